@@ -297,7 +297,9 @@ impl ServeArgs {
 
     async fn source(&self, prometheus: Option<&Sources>) -> Result<Source, Failure> {
         let paths = self.source.from_files.clone();
-        let options = self.decisions.cluster_options();
+        let mut options = self.decisions.cluster_options();
+        let has_query = prometheus.is_some_and(|sources| sources.load_query.is_some());
+        options.lacks_cpu_samples = has_query || !self.controller.is_enabled();
         let is_standard_input = |path: &PathBuf| path.as_os_str() == files::STANDARD_INPUT;
         if paths.iter().any(is_standard_input) {
             return Err(Failure::usage(

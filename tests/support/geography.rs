@@ -9,7 +9,7 @@ use std::fmt;
 use serde_json::{Value, json};
 use zonewise_core::files::Objects;
 
-use super::builders::{Build as _, ZONE, endpoint, service, slice};
+use super::builders::{Build as _, ZONE, endpoint, service, slice, zoneless_node};
 use super::dice::Dice;
 use super::loads::Loads;
 
@@ -245,12 +245,15 @@ fn region_of(node: &Value) -> usize {
 }
 
 fn is_counted(node: &Value) -> bool {
+    label(node, CONTROL_PLANE).is_none() && is_ready(node)
+}
+
+fn is_ready(node: &Value) -> bool {
     let mut conditions = node["status"]["conditions"]
         .as_array()
         .into_iter()
         .flatten();
-    label(node, CONTROL_PLANE).is_none()
-        && conditions.any(|c| c["type"] == "Ready" && c["status"] == "True")
+    conditions.any(|c| c["type"] == "Ready" && c["status"] == "True")
 }
 
 /// Sets the label to the name at index `region` of `REGIONS`, or removes it.
@@ -279,7 +282,7 @@ pub fn add_regions(objects: &mut Objects, dice: &mut Dice) {
     }
     for region in &REGIONS[..2] {
         let labels = json!({REGION: region, CONTROL_PLANE: ""});
-        let node = json!({"metadata": {"name": region, "labels": labels}});
+        let node = zoneless_node(region, "0m").with("/metadata/labels", labels);
         objects.nodes.push(node);
     }
     if dice.one_in(8) {
@@ -292,7 +295,10 @@ pub fn add_regions(objects: &mut Objects, dice: &mut Dice) {
         if endpoint["nodeName"].is_null() {
             let node = nodes.entry(endpoint["addresses"].to_string());
             let node = *node.or_insert_with(|| dice.below(objects.nodes.len()));
-            endpoint["nodeName"] = objects.nodes[node]["metadata"]["name"].clone();
+            // No ceiling counts the pods of a NotReady node, so they have tests of their own.
+            let ready = objects.nodes[node..].iter().find(|it| is_ready(it));
+            endpoint["nodeName"] =
+                ready.expect("the last node is Ready")["metadata"]["name"].clone();
         }
     }
 }

@@ -45,6 +45,7 @@ pub mod loose;
 pub mod name_hash;
 #[doc(hidden)]
 pub mod namespace;
+pub(crate) mod need;
 pub mod node;
 pub(crate) mod open_connections;
 #[doc(hidden)]

@@ -32,6 +32,7 @@ pub mod drift;
 #[doc(hidden)]
 pub mod endpoint_set;
 pub(crate) mod fallback;
+pub(crate) mod headroom;
 mod heuristics;
 mod isolation;
 mod kept;
@@ -52,6 +53,7 @@ pub mod removal;
 #[doc(hidden)]
 pub mod rounds;
 mod safety;
+mod safety_net;
 #[doc(hidden)]
 pub mod service;
 #[doc(hidden)]

@@ -9,7 +9,7 @@
 //!    zone whose load dropped.
 //! 4. `demand` carries an estimate from window to window, `learning` decides when it becomes weights, and `change` which.
 //! 5. `fullness` compares the pods' CPU with their capacity, and `busy` says when they need help. `spread` lends pods while
-//!    the estimate can't be trusted, and `headroom` raises the threshold while pods have CPU to spare.
+//!    the estimate can't be trusted, and `need` counts the pods that the traffic needs at a CPU target.
 //! 6. `lasting` tells an overload that deserves an alert from noise.
 //!
 //! [`NamespaceLoad`] runs steps 1 and 2, and a [`Tracker`] adds the others for each window. `driver` says when it does.
@@ -20,7 +20,7 @@
 //! | demand | the zones' true shares of the traffic, as far as load, bytes or nodes show them |
 //! | peers | pods with the same hints |
 //! | lag | load that has not followed the hints |
-//! | tuning | what the loop stores beside the weights: a *spread*, which is a higher floor, or a raised threshold |
+//! | tuning | what the loop stores beside the weights: a *spread*, which is a higher floor, or a *need* of pods, which sets the threshold |
 //! | spared zone | a zone whose pods a spread does not lend, because they may do no work |
 //! | glance | a read of the samples between two windows |
 //! | `Hold` | what in the cluster keeps learned weights as they are |
@@ -36,7 +36,6 @@ pub(crate) mod driver;
 mod estimator;
 mod failing;
 mod fullness;
-mod headroom;
 mod hold;
 mod hold_clock;
 mod lag;
@@ -44,6 +43,7 @@ mod lasting;
 mod learning;
 mod measurement;
 mod namespace;
+mod need;
 mod outliers;
 mod pods;
 mod prediction;
@@ -61,10 +61,10 @@ pub use self::cause::ChangeCause;
 pub use self::change::Change;
 pub use self::failing::{FailingZone, ZoneWatch};
 pub(crate) use self::fullness::{BUSY, would_be_busy};
-pub(crate) use self::headroom::RISE_WINDOWS;
 pub use self::hold::Hold;
 pub use self::hold_clock::NOT_READY_WINDOWS;
 pub use self::lasting::WINDOWS;
+pub(crate) use self::learning::FALL_WINDOWS;
 pub use self::learning::TOLERANCE;
 pub(crate) use self::measurement::is_overload;
 pub use self::measurement::{Fit, HotPod, MARGIN, Measurement, ZoneLoad};

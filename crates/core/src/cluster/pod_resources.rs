@@ -135,6 +135,14 @@ impl PodResources {
         self.request
     }
 
+    /// The pod's CPU limit; `None` if a container has none.
+    pub(crate) fn limit(&self) -> Option<f64> {
+        match self.whole? {
+            (cores, Basis::Limit) => Some(cores),
+            _ => None,
+        }
+    }
+
     /// What the pod uses of each capacity, given its `cores` in all and those of its `containers`. If the source does not name
     /// the containers, the pod counts as a whole.
     pub(crate) fn usages(

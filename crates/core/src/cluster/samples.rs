@@ -121,7 +121,7 @@ impl Samples {
     }
 
     /// The cores that each container of a pod uses, if the source knows them.
-    fn containers(&self, pod: PodId) -> impl Iterator<Item = (NameHash, f64)> {
+    pub(crate) fn containers(&self, pod: PodId) -> impl Iterator<Item = (NameHash, f64)> {
         let first = self.containers.partition_point(|(other, ..)| *other < pod);
         let own = self.containers[first..]
             .iter()

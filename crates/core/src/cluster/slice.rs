@@ -39,6 +39,14 @@ pub enum Manager {
 }
 
 impl Manager {
+    /// Whether another controller than Kubernetes' EndpointSlice controller writes the slice.
+    pub(crate) fn is_foreign(&self) -> bool {
+        matches!(
+            self,
+            Self::EndpointSliceMirroringController | Self::Other(_)
+        )
+    }
+
     /// The value for Kubernetes' EndpointSlice controller.
     pub const CONTROLLER: &str = "endpointslice-controller.k8s.io";
     const MIRRORING_CONTROLLER: &str = "endpointslicemirroring-controller.k8s.io";

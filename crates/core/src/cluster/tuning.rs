@@ -6,6 +6,7 @@
 use std::fmt;
 
 use super::name_hash::NameHash;
+use super::need::Need;
 use crate::planner::allocation::Threshold;
 
 /// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=65`.
@@ -14,16 +15,21 @@ pub const TUNING: &str = "zonewise.dev/tuning";
 /// The key of the spared zone, as in `spread=100,except=eu-1c`. Only the weights have the zone's name, so they write it.
 pub(super) const SPARED: &str = "except";
 
+/// A CPU target raises the threshold no further, except under the safety net.
+pub(crate) const MAX_RAISED: Threshold = Threshold::from_millionths(2_000_000);
+
 /// The loop's demands on the plan of one Service. The default demands nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Tuning {
     /// Each zone is served by at least this percentage of its region's endpoints.
     pub spread: u8,
-    /// A threshold in percent, which applies if it is above the configured one.
+    /// The threshold in percent that the CPU target allowed when this was stored, or 0 for the configured one. Plans use it only
+    /// without a need, which 0.1.4 neither reads nor keeps.
     pub threshold: u8,
     /// The zone whose endpoints the spread does not lend to other zones.
     pub(crate) spared: Option<NameHash>,
+    pub(crate) need: Option<Need>,
 }
 
 impl Tuning {
@@ -34,6 +40,7 @@ impl Tuning {
             match item.split_once('=')? {
                 ("spread", value) => tuning.spread = value.parse().ok()?,
                 ("threshold", value) => tuning.threshold = value.parse().ok()?,
+                ("need", value) => tuning.need = Some(Need::parse(value)?),
                 (SPARED, zone) => tuning.spared = Some(NameHash::of(zone)),
                 // A later release may store more.
                 _ => {}
@@ -43,6 +50,19 @@ impl Tuning {
             return None;
         }
         Some(tuning)
+    }
+
+    /// Whether a CPU target may raise the threshold.
+    pub(crate) fn raises_threshold(self) -> bool {
+        self.need.is_some() || self.threshold > 0
+    }
+
+    pub(crate) fn without_spread(self) -> Self {
+        Self {
+            spread: 0,
+            spared: None,
+            ..self
+        }
     }
 
     /// [`Self::threshold`] in the planner's form.
@@ -60,6 +80,10 @@ impl fmt::Display for Tuning {
             (_, 0) => write!(f, "spread={spread}"),
             (0, _) => write!(f, "threshold={threshold}"),
             _ => write!(f, "spread={spread},threshold={threshold}"),
+        }?;
+        match self.need {
+            Some(need) => write!(f, ",need={need}"),
+            None => Ok(()),
         }
     }
 }

@@ -127,11 +127,8 @@ impl StoredWeights {
         };
         let time = Timestamp::from_second(now.as_second().max(earliest)).ok()?;
         let value = Self::parse(format!("{time} {weights}").trim_end())?;
-        let threshold = previous.map_or(0, |previous| previous.tuning().threshold);
-        Some(value.with_tuning(Tuning {
-            threshold,
-            ..Tuning::default()
-        }))
+        let tuning = previous.map(Self::tuning).unwrap_or_default();
+        Some(value.with_tuning(tuning.without_spread()))
     }
 
     /// Stops a client from storing the last valid time, which the leader could never replace. A time beyond `MAX_SECOND

@@ -14,8 +14,10 @@ use super::isolation::Isolated;
 use super::merge::{self, Merged};
 use super::overloaded::{self, Overloaded};
 use super::own_zone;
-use super::policy::Policy;
+use super::policy::{PlanParams, Policy};
+use super::removal::is_hinted_elsewhere;
 use super::safety;
+use super::safety_net::keeps_kubernetes_hints;
 use super::siblings::{is_ignored, with_siblings};
 use super::slice::usable_zones;
 use super::snapshot::Snapshot;
@@ -65,8 +67,8 @@ impl Breach {
     ///
     /// Only an opted-in Service in mode `Active` can have one: zonewise promises nothing for the hints of others.
     pub fn find(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
-        find_in_slices(snapshot, name, settings, |slices, policy| {
-            let breach = find_in_plans(snapshot, slices, policy, settings, Self::in_plan);
+        find_in_slices(snapshot, name, settings, |slices, params, spread| {
+            let breach = find_in_plans(snapshot, slices, params, spread, settings, Self::in_plan);
             if !matches!(breach, Some(Self::EntersIsolatedZone { .. }))
                 && slices.iter().any(|slice| slice.has_zone_hints())
                 && let Some(dead_pods) = DeadPods::among(snapshot, slices)
@@ -147,22 +149,22 @@ pub(super) fn find_in_stored<T>(
     settings: &Settings,
     judge: impl Fn(&Merged<'_>) -> Option<T>,
 ) -> Option<T> {
-    find_in_slices(snapshot, name, settings, |slices, policy| {
-        find_in_plans(snapshot, slices, policy, settings, &judge)
+    find_in_slices(snapshot, name, settings, |slices, params, spread| {
+        find_in_plans(snapshot, slices, params, spread, settings, &judge)
     })
 }
 
-/// Like [`find_in_stored`]. `judge` gets the slices of each address type.
+/// Like [`find_in_stored`]. `judge` gets the slices of each address type, their parameters and the fixed spread.
 fn find_in_slices<T>(
     snapshot: &Snapshot<'_>,
     name: &str,
     settings: &Settings,
-    judge: impl Fn(&[&SliceRecord], &Policy) -> Option<T>,
+    judge: impl Fn(&[&SliceRecord], &PlanParams, u8) -> Option<T>,
 ) -> Option<T> {
     let state = snapshot.service().filter(|state| state.service.is_some())?;
     let policy = Policy::of(snapshot, name, settings);
-    let is_planned = policy.params.is_ok() && !policy.is_reserved;
-    if policy.mode != Mode::Active || !is_planned || !snapshot.is_synced() {
+    let params = policy.params.as_ref().ok()?;
+    if policy.mode != Mode::Active || policy.is_reserved || !snapshot.is_synced() {
         return None;
     }
 
@@ -175,7 +177,15 @@ fn find_in_slices<T>(
                 && !is_ignored(slice, settings)
                 && (is_isolating || slice.has_zone_hints())
         })?;
-        judge(&with_siblings(state, first, settings), &policy)
+        let slices = with_siblings(state, first, settings);
+        let params = policy.for_slices(params, snapshot, &slices);
+        let mut endpoints = slices.iter().flat_map(|slice| &slice.endpoints);
+        if keeps_kubernetes_hints(snapshot, &slices, &params, &policy)
+            && !endpoints.any(is_hinted_elsewhere)
+        {
+            return None;
+        }
+        judge(&slices, &params, policy.spread)
     })
 }
 
@@ -183,7 +193,8 @@ fn find_in_slices<T>(
 fn find_in_plans<T>(
     snapshot: &Snapshot<'_>,
     slices: &[&SliceRecord],
-    policy: &Policy,
+    params: &PlanParams,
+    spread: u8,
     settings: &Settings,
     judge: impl Fn(&Merged<'_>) -> Option<T>,
 ) -> Option<T> {
@@ -192,9 +203,9 @@ fn find_in_plans<T>(
         Some(marked) => &Vec::from_iter(marked),
         None => slices,
     };
-    let params = policy.params.as_ref().ok()?;
+
     let rules = params.rules(settings);
-    let zones = usable_zones(snapshot, slices, params, policy.spread, settings).ok()?;
+    let zones = usable_zones(snapshot, slices, params, spread, settings).ok()?;
     let among =
         |slices: &[&SliceRecord]| judge(&Merged::new(snapshot, &zones, rules, slices).ok()?);
     if snapshot.capacity().isolation.is_empty() {

@@ -41,16 +41,20 @@ impl<'a> DeadPods<'a> {
     }
 
     pub fn dead(&self) -> impl Iterator<Item = &'a EndpointRecord> {
-        self.ready().filter(|it| self.zone_if_dead(it).is_some())
+        self.ready().filter(|it| self.contains(it))
     }
 
     fn alive(&self) -> impl Iterator<Item = &'a EndpointRecord> {
-        self.ready().filter(|it| self.zone_if_dead(it).is_none())
+        self.ready().filter(|it| !self.contains(it))
     }
 
     fn ready(&self) -> impl Iterator<Item = &'a EndpointRecord> {
         let routed = self.slices.iter().filter(|slice| !slice.ports.is_empty());
         routed.flat_map(|it| &it.endpoints).filter(|it| it.ready)
+    }
+
+    pub(super) fn contains(&self, endpoint: &EndpointRecord) -> bool {
+        self.zone_if_dead(endpoint).is_some()
     }
 
     /// No hint can confine an endpoint whose zone is unknown, so that is planned as usual.
@@ -75,7 +79,7 @@ impl<'a> DeadPods<'a> {
     pub(super) fn marked(&self) -> Vec<SliceRecord> {
         let mut slices: Vec<SliceRecord> = self.slices.iter().copied().cloned().collect();
         for endpoint in slices.iter_mut().flat_map(|slice| &mut slice.endpoints) {
-            if self.zone_if_dead(endpoint).is_some() {
+            if self.contains(endpoint) {
                 endpoint.ready = false;
             }
         }

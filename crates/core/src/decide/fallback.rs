@@ -8,7 +8,7 @@ use super::snapshot::Snapshot;
 use super::traffic::{PortTraffic, by_port, quality};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution};
-use crate::cluster::slice::{EndpointRecord, HintSet, Manager, SliceRecord};
+use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::planner::allocation::{Needs, Threshold};
 use crate::planner::auto;
 
@@ -42,7 +42,7 @@ impl Fallback {
         weights: &[u64],
     ) -> Option<Vec<PortTraffic>> {
         let (foreign, own): (Vec<&SliceRecord>, Vec<_>) =
-            slices.iter().partition(|slice| is_foreign(slice));
+            slices.iter().partition(|slice| slice.manager.is_foreign());
         let in_own_zones: Vec<SliceRecord> = own.into_iter().map(with_kubernetes_hints).collect();
         let traffic = |hinted: &[SliceRecord]| {
             let all: Vec<&SliceRecord> = hinted.iter().chain(foreign.iter().copied()).collect();
@@ -74,14 +74,6 @@ impl Fallback {
             Some(receives_last)
         }
     }
-}
-
-/// Whether another controller than Kubernetes' EndpointSlice controller writes the slice.
-pub(crate) fn is_foreign(slice: &SliceRecord) -> bool {
-    matches!(
-        slice.manager,
-        Manager::EndpointSliceMirroringController | Manager::Other(_)
-    )
 }
 
 /// Lends endpoints to other zones, as Kubernetes' Auto does. `zones` has the CPU of each, and the earlier zone wins a tie.

@@ -8,10 +8,15 @@
 //!
 //! A `trafficDistribution` alone does not opt in, because the field asks for local traffic, not for a ceiling.
 
+mod net;
+
+use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::sync::Arc;
 
+pub(crate) use self::net::Net;
 use super::callers::CallerCounts;
+use super::headroom::{Headroom, cached_ready_pods, ready_pods};
 use super::heuristics::strategy;
 use super::plan_rules::{Naming, PlanRules};
 use super::snapshot::Snapshot;
@@ -25,6 +30,7 @@ use crate::cluster::callers::Callers;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::{HintsUnused, ServiceRecord, TrafficDistribution};
+use crate::cluster::slice::SliceRecord;
 use crate::cluster::split;
 use crate::cluster::store::MeasuredCapacity;
 use crate::cluster::weights::StoredWeights;
@@ -50,6 +56,10 @@ pub struct Policy {
     pub(super) params: Result<PlanParams, NoPlan>,
     /// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
     pub(crate) spread: u8,
+    /// Set if the Service has a CPU target, and its weights follow its load.
+    pub(crate) headroom: Option<Headroom>,
+    /// Set if the Service is under the safety net.
+    pub(crate) net: Option<Net>,
 }
 
 impl Policy {
@@ -92,6 +102,8 @@ impl Policy {
                 _ => params,
             },
             spread: 0,
+            headroom: None,
+            net: None,
         }
     }
 
@@ -104,11 +116,11 @@ impl Policy {
             .as_deref()
             .and_then(|state| state.service.as_deref());
         let service = known.unwrap_or(&unknown);
-        let policy = Self::resolve(name, service, snapshot.namespace(), settings);
+        let policy = Self::resolve(name, service, snapshot.namespace(), settings)
+            .with_cpu_target(snapshot, name, settings);
         let params = policy
             .params
-            .and_then(|params| with_current_weights(params, snapshot, name, settings))
-            .map(|params| with_raised_threshold(params, snapshot, name));
+            .and_then(|params| with_current_weights(params, snapshot, name, settings));
         let mut policy = Self { params, ..policy };
         let spread = snapshot.fixed_spread(name);
         if spread == EVEN {
@@ -120,6 +132,46 @@ impl Policy {
             policy.params = Err(invalid_annotation(name, error.owner, &error.invalid));
         }
         policy.with_spread(spread)
+    }
+
+    /// Raises the threshold as far as what the load loop has stored allows for the cached pods.
+    fn with_cpu_target(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+        let Ok(params) = &mut self.params else {
+            return self;
+        };
+        if !params.learns() || snapshot.cpu_target(name).is_none() {
+            return self;
+        }
+        self.net = Net::of(snapshot, params, settings);
+        let headroom = Headroom {
+            configured: params.threshold,
+            is_net: self.net.is_some(),
+        };
+        self.headroom = Some(headroom);
+
+        let tuning = snapshot.tuning();
+        params.threshold = match tuning.need {
+            Some(need) => headroom.threshold(need, cached_ready_pods(snapshot, settings)),
+            None if self.net == Some(Net::Unmeasured) => Threshold::MAX,
+            None => tuning.raised_threshold().max(params.threshold),
+        };
+        self
+    }
+
+    /// `params`, with the threshold for the pods in `slices`. A write can have other pods than the cache.
+    pub(super) fn for_slices<'a>(
+        &self,
+        params: &'a PlanParams,
+        snapshot: &Snapshot<'_>,
+        slices: &[&SliceRecord],
+    ) -> Cow<'a, PlanParams> {
+        let mut params = Cow::Borrowed(params);
+        if let Some(headroom) = self.headroom
+            && let Some(need) = snapshot.tuning().need
+        {
+            params.to_mut().threshold = headroom.threshold(need, ready_pods(snapshot, slices));
+        }
+        params
     }
 
     /// Only Overlap can follow a spread, because the other heuristics give each endpoint one zone.
@@ -257,22 +309,6 @@ pub(crate) fn uses_confirmed(params: &PlanParams, snapshot: &Snapshot<'_>) -> bo
             .weights
             .as_ref()
             .is_some_and(StoredWeights::is_confirmed)
-}
-
-/// Gives `params` the threshold that the load loop has stored, while the Service still asks for one.
-fn with_raised_threshold(
-    mut params: PlanParams,
-    snapshot: &Snapshot<'_>,
-    name: &str,
-) -> PlanParams {
-    let Some(stored) = &snapshot.weights else {
-        return params;
-    };
-    let raised = stored.tuning().raised_threshold();
-    if raised > params.threshold && params.learns() && snapshot.cpu_target(name).is_some() {
-        params.threshold = raised;
-    }
-    params
 }
 
 /// The threshold from the annotations or the settings, whatever the load loop has stored.

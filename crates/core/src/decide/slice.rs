@@ -7,6 +7,7 @@ use super::decision::{Action, Decision};
 use super::kept::KeptHints;
 use super::merge::{self, Merged};
 use super::policy::{OptInSource, PlanParams, Policy, configured_threshold, uses_confirmed};
+use super::safety_net::{keeps_kubernetes_hints, kubernetes_hints};
 use super::siblings::{is_ignored, with_siblings};
 use super::snapshot::Snapshot;
 use super::stored::StoredHints;
@@ -37,7 +38,13 @@ pub fn decide(
     let planned = match &allowed {
         Ok((state, params)) => {
             let slice = stored.apply_to(sent);
-            plan_one(snapshot, state, &slice, params, policy.spread, settings)
+            let slices = with_siblings(state, &slice, settings);
+            let params = policy.for_slices(params, snapshot, &slices);
+            if keeps_kubernetes_hints(snapshot, &slices, &params, &policy) {
+                kubernetes_hints(snapshot, sent)
+            } else {
+                plan_one(snapshot, state, &slices, &params, policy.spread, settings)
+            }
         }
         Err(no_plan) => Err(no_plan.clone()),
     };
@@ -67,7 +74,15 @@ pub fn decide_all(
             Ok((state, params)) => {
                 if !waiting.contains_key(&*slice.name) {
                     let slices = with_siblings(state, slice, settings);
-                    let planned = plan_all(snapshot, &slices, params, policy.spread, settings);
+                    let params = policy.for_slices(params, snapshot, &slices);
+                    let planned = if keeps_kubernetes_hints(snapshot, &slices, &params, &policy) {
+                        slices
+                            .iter()
+                            .map(|it| kubernetes_hints(snapshot, it))
+                            .collect()
+                    } else {
+                        plan_all(snapshot, &slices, &params, policy.spread, settings)
+                    };
                     waiting.extend(slices.iter().map(|slice| &*slice.name).zip(planned));
                 }
                 waiting
@@ -180,21 +195,21 @@ pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> O
     Policy::of(snapshot, name, settings).params()
 }
 
-/// Plans the hints of `slice` for a single write. Its siblings keep their stored hints.
+/// Plans the hints of the first of `slices` for a single write. Its siblings keep their stored hints.
 fn plan_one(
     snapshot: &Snapshot<'_>,
     state: &ServiceState,
-    slice: &SliceRecord,
+    slices: &[&SliceRecord],
     params: &PlanParams,
     spread: u8,
     settings: &Settings,
 ) -> Planned {
-    let slices = with_siblings(state, slice, settings);
-    if DeadPods::among(snapshot, &slices).is_some() {
-        return plan_all(snapshot, &slices, params, spread, settings).swap_remove(0);
+    let slice = slices[0];
+    if DeadPods::among(snapshot, slices).is_some() {
+        return plan_all(snapshot, slices, params, spread, settings).swap_remove(0);
     }
-    let zones = usable_zones(snapshot, &slices, params, spread, settings)?;
-    let groups = merge::groups(&slices, params.heuristic).map_err(NoPlan::strip)?;
+    let zones = usable_zones(snapshot, slices, params, spread, settings)?;
+    let groups = merge::groups(slices, params.heuristic).map_err(NoPlan::strip)?;
     let cached = state.slices.get(&slice.name);
     let changes_endpoints = cached.is_none_or(|cached| !has_same_endpoints(cached, slice));
 

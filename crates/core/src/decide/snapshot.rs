@@ -8,6 +8,7 @@ use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{EndpointRecord, Location, SliceRecord};
 use crate::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
+use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
 
 /// The cluster state for the decisions on one Service.
@@ -132,6 +133,12 @@ impl<'a> Snapshot<'a> {
     /// The Service and its slices; `None` if the cache has neither.
     pub fn service(&self) -> Option<&Arc<ServiceState>> {
         self.service.as_ref()
+    }
+
+    /// What is stored beside the weights.
+    pub(crate) fn tuning(&self) -> Tuning {
+        let weights = self.weights.as_ref();
+        weights.map(StoredWeights::tuning).unwrap_or_default()
     }
 
     /// The share of their CPU request that the pods of the Service `namespace/name` may use, if it has a valid target.

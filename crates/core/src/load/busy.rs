@@ -15,6 +15,7 @@ use super::cause::ChangeCause;
 use super::fullness::{ContainerId, PodUsage, assess};
 use super::lasting::WINDOWS;
 use super::namespace::CachedService;
+use super::need::{MeasuredNeed, PodSize, ready_pods};
 use super::pods::{PodHistory, pods};
 use super::sampling::is_new;
 use crate::cluster::pod_id::PodId;
@@ -38,6 +39,9 @@ const SILENT_WINDOWS: usize = 2;
 pub(super) struct BusyWatch {
     /// That of the last reading.
     pub utilization: Option<Utilization>,
+    /// That of the last reading, if the Service has a CPU target.
+    pub measured_need: Option<MeasuredNeed>,
+    size: PodSize,
     /// The name and share of the fullest busy pod, or else of the fullest of all. `None` if only the slices show a need.
     pub fullest: Option<(Box<str>, f64)>,
     /// Why pods need help.
@@ -71,11 +75,19 @@ impl BusyWatch {
         history: &PodHistory,
         window: usize,
     ) {
-        let assessment = assess(service, history, &self.spinning);
+        let ready = ready_pods(service, history);
+        self.size.observe(&ready, window);
+        let assessment = assess(
+            service,
+            history,
+            &self.spinning,
+            self.size.is_request_too_small(),
+        );
         if let Some(assessment) = &assessment {
             self.spinning = assessment.spinning.as_slice().into();
         }
         self.utilization = assessment.as_ref().map(|it| it.utilization);
+        self.measured_need = self.size.need(service, history, &ready, self.utilization);
         self.fullest = assessment
             .as_ref()
             .map(|it| (it.busiest.into(), it.utilization.busiest));
@@ -171,10 +183,15 @@ impl BusyWatch {
 
     /// Whether the pods' capacity is known, and none of them needs help.
     pub(super) fn has_room(&self) -> bool {
-        self.need.is_none()
-            && self
+        if self.need.is_some() {
+            return false;
+        }
+        match self.measured_need {
+            Some(measured) => !measured.has_full_thread,
+            None => self
                 .utilization
-                .is_some_and(|it| it.mean_fullness().is_some())
+                .is_some_and(|it| it.mean_fullness().is_some()),
+        }
     }
 
     /// Whether pods in this zone are busy, or have lost readiness under load.

@@ -49,12 +49,19 @@ pub enum ChangeCause {
     Confirmed,
     /// No weights end an overload, so the traffic is spread.
     TooFewPods,
+    /// The safety net stores the demand and the need, and no hint changes.
+    Measured,
 }
 
 impl ChangeCause {
     /// The name used in JSON.
     pub fn as_str(self) -> &'static str {
         self.into()
+    }
+
+    /// Whether the change only records what the load shows.
+    pub fn is_bookkeeping(self) -> bool {
+        matches!(self, Self::Confirmed | Self::Measured)
     }
 
     /// Whether the change spreads the traffic for pods that are short of CPU.
@@ -70,6 +77,7 @@ impl ChangeCause {
             Self::Busy
             | Self::Unready
             | Self::Overload
+            | Self::TooFewPods
             | Self::NewStart
             | Self::NoSpareCpu
             | Self::FailingZone
@@ -101,6 +109,7 @@ impl fmt::Display for ChangeCause {
             Self::LendAgain => "the pods that were not lent may work again",
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",
+            Self::Measured => "the safety net has measured the traffic",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })
     }

@@ -7,8 +7,10 @@ use super::hold::Hold;
 use super::namespace::CachedService;
 use super::prediction::Prediction;
 use super::shares::{in_percent, learnable, normalize};
+use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
+use crate::decide::policy::Net;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
@@ -70,9 +72,13 @@ impl<'a> Comparison<'a> {
         self
     }
 
-    pub(super) fn with_threshold(mut self, threshold: u8) -> Self {
-        self.tuning.threshold = threshold;
+    pub(super) fn with_need(mut self, need: Option<Need>) -> Self {
+        self.tuning = self.service.tuning_with(need);
         self
+    }
+
+    pub(super) fn has_same_hints(&self, prediction: &Prediction<'_>) -> bool {
+        self.present.hints().eq(prediction.hints())
     }
 
     /// What the stored hints do.
@@ -207,7 +213,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// The update to these shares, or to the starting weights, whatever it does to protected zones. `None` if the
-    /// starting weights are wanted and already apply, with this threshold.
+    /// starting weights are wanted and already apply, with this need.
     pub(super) fn update_to(
         &self,
         shares: Option<&[f64]>,
@@ -215,8 +221,9 @@ impl<'a> Comparison<'a> {
     ) -> Option<WeightsUpdate> {
         let service = self.service;
         let capacity = service.snapshot.capacity();
-        let has_same_threshold = self.tuning.threshold == service.tuning().threshold;
-        if shares.is_none() && !service.is_learned() && has_same_threshold {
+        let has_same_need = self.tuning.without_spread() == service.tuning().without_spread();
+        let is_at_start = !service.is_learned() && service.net != Some(Net::Inherited);
+        if shares.is_none() && is_at_start && has_same_need {
             return None;
         }
 

@@ -10,14 +10,18 @@
 //! true part is larger, the loop corrects only larger overloads. If it is smaller, the loop lends a busy zone a few more
 //! pods than it needs. Under a spread, a small difference in load stands for a large one in demand, so a wrong guess would
 //! move the estimate far. It then assumes the part up to 40 % that fits best.
+//!
+//! The safety net asks how much CPU a zone's pods would use, and not how many requests they get. So it assumes no idle part,
+//! which would exaggerate an uneven load that is within the target.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::estimator::{Peers, Prior, estimate, total_load};
 use super::measurement::PodLoads;
+use super::namespace::CachedService;
 use super::routing::{Routing, float};
-use super::shares::normalize;
+use super::shares::{NEAR, normalize};
 use crate::planner::capacity::Zone;
 
 /// How far each window moves the estimate toward the starting weights.
@@ -36,9 +40,6 @@ const MAX_RESIDUAL: f64 = 0.5;
 /// for a demand that never existed. The same holds under a spread: the pods' loads then differ little whatever the demand
 /// is, and the usual weight would drown these differences.
 const PRIOR_PODS_IN_DOUBT: f64 = 0.05;
-
-/// The estimate is near the starting weights if no share exceeds its starting share by more than this fraction.
-pub(super) const NEAR: f64 = 0.1;
 
 /// A share up to this is near any starting share, also one of zero.
 const NEGLIGIBLE_SHARE: f64 = 0.02;
@@ -143,16 +144,22 @@ impl DemandEstimate {
     }
 
     /// Takes one damped least-squares step. With ten pods in each zone, it goes four fifths of the way.
-    pub(super) fn learn(&mut self, pod_loads: &PodLoads<'_>, has_spread: bool) {
+    pub(super) fn learn(&mut self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) {
+        let has_spread = service.tuning().spread > 0;
         let routing = pod_loads.routing;
         let shares = self.shares();
-        let mut fractions = &IDLE_FRACTIONS[..];
-        if !has_spread {
-            fractions = &fractions[..1];
-        }
+        let fractions = if has_spread {
+            &IDLE_FRACTIONS[..]
+        } else if service.net.is_some() {
+            &[0.0]
+        } else {
+            &IDLE_FRACTIONS[..1]
+        };
         let (loads, residual) = best_work(pod_loads, &shares, fractions);
 
-        let prior_pods = if has_spread || residual > MAX_RESIDUAL {
+        // The safety net stores its first estimate at once, and the nodes must have no part in that.
+        let is_first = service.net.is_some() && !service.is_learned();
+        let prior_pods = if has_spread || is_first || residual > MAX_RESIDUAL {
             PRIOR_PODS_IN_DOUBT
         } else {
             PRIOR_PODS

@@ -79,7 +79,8 @@ impl NamespaceLoad<'_> {
     /// What one sample shows about the pods of the Service `namespace/name`. It can't tell which have just started.
     pub(crate) fn utilization(&self, name: &str, now: Timestamp) -> Option<Utilization> {
         let service = self.service(name, now);
-        Some(assess(&service, &PodHistory::default(), &[])?.utilization)
+        let ignores_requests = false;
+        Some(assess(&service, &PodHistory::default(), &[], ignores_requests)?.utilization)
     }
 }
 
@@ -88,6 +89,7 @@ pub(super) fn assess<'a>(
     service: &'a CachedService<'_>,
     history: &PodHistory,
     spinning: &[ContainerId],
+    ignores_requests: bool,
 ) -> Option<Assessment<'a>> {
     let mut all = usages(service, history)?;
     all.sort_by_key(|it| (it.usage.container, it.region, it.hints, it.zone));
@@ -95,7 +97,7 @@ pub(super) fn assess<'a>(
     let same = |one: &PodUsage<'_>, other: &PodUsage<'_>| {
         one.usage.container == other.usage.container && one.region == other.region
     };
-    let judge = |pods| Container::judge(pods, history, spinning);
+    let judge = |pods| Container::judge(pods, history, spinning, ignores_requests);
     let mut containers: Vec<_> = all.chunk_by(same).map(judge).collect();
     // Reports show the container that limits the Service most.
     containers.sort_by(|one, other| one.rank().partial_cmp(&other.rank()).expect("no NaN"));
@@ -147,7 +149,12 @@ struct Container<'a, 'b> {
 }
 
 impl<'a, 'b> Container<'a, 'b> {
-    fn judge(pods: &'b [PodUsage<'a>], history: &PodHistory, spun: &[ContainerId]) -> Self {
+    fn judge(
+        pods: &'b [PodUsage<'a>],
+        history: &PodHistory,
+        spun: &[ContainerId],
+        ignores_requests: bool,
+    ) -> Self {
         let fullness = mean(pods.iter().map(|it| it.usage.fullness()));
         let rest = mean(pods.iter().map(PodUsage::rest));
         let is_sidecar = mean(pods.iter().map(|it| it.usage.cores)) < rest;
@@ -161,7 +168,8 @@ impl<'a, 'b> Container<'a, 'b> {
         let is_request_too_small =
             most_exceed && mean(pods.iter().map(|it| it.usage.share())) > 1.0;
         let always_spins = is_sidecar && fullness > BUSY;
-        let is_telling = !is_request_too_small && !always_spins;
+        let is_ignored = ignores_requests && pods.iter().all(|it| it.usage.basis == Basis::Request);
+        let is_telling = !is_request_too_small && !is_ignored && !always_spins;
 
         let mut busy = Vec::new();
         if is_telling {
@@ -255,7 +263,7 @@ fn usages<'a>(service: &'a CachedService<'_>, history: &PodHistory) -> Option<Ve
         let zone = service.snapshot.zone_of(endpoint).counted();
         let sample = service.current_sample(pod);
         let is_lost = sample.is_some_and(|sample| history.was_lost_after(pod, sample));
-        if !(endpoint.ready || is_lost) || zone.is_some_and(|zone| service.is_isolated(zone)) {
+        if !(endpoint.ready || is_lost) || zone.is_some_and(|zone| capacity.is_isolated(zone)) {
             continue;
         }
 

@@ -2,17 +2,20 @@
 //!
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks their result, and can also
 //! happen between two windows (`help`). If nothing else changes, the Service may keep more traffic in its zone again
-//! (`tuning`).
+//! (`tuning`, `target`).
 //!
 //! A new leader keeps the stored weights and spreads, but forgets pauses and relapses.
 
 mod confirm;
 mod help;
+mod target;
 mod tuning;
 mod weights;
 
 use std::ops::RangeInclusive;
 
+pub(crate) use self::target::FALL_WINDOWS;
+use self::target::RecentNeeds;
 pub use self::weights::TOLERANCE;
 use self::weights::{Evidence, Streak, is_slight};
 use super::baseline::Baseline;
@@ -21,7 +24,6 @@ use super::cause::ChangeCause;
 use super::change::{Review, WeightsUpdate};
 use super::demand::DemandEstimate;
 use super::failing::ServiceReport;
-use super::headroom::Rise;
 use super::hold::Hold;
 use super::hold_clock::HoldClock;
 use super::lag::Response;
@@ -81,7 +83,7 @@ pub(super) struct Learner {
     pub last_report: Option<ServiceReport>,
 
     patience: Patience,
-    rise: Rise,
+    needs: RecentNeeds,
 }
 
 impl Learner {
@@ -106,7 +108,7 @@ impl Learner {
             baseline: Baseline::new(window),
             last_report: None,
             patience: Patience::new(window),
-            rise: Rise::default(),
+            needs: RecentNeeds::new(window),
         }
     }
 
@@ -143,7 +145,7 @@ impl Learner {
             self.drop_weights();
         }
         self.is_learned = service.is_learned();
-        self.has_raised_threshold = service.tuning().threshold > 0;
+        self.has_raised_threshold = service.tuning().raises_threshold();
 
         // 1. What depends only on time, and so must happen whatever the window brings.
         self.holds.observe(service, window);
@@ -153,18 +155,18 @@ impl Learner {
         let load_of = |zone: &str| mean_load(reading.pod_loads?, service.zone_number(zone)?);
         self.response.end_pause_if_due(window, load_of);
         self.forget_after_gap(window);
-        self.count_rise(service, reading);
+        self.needs.add(service, reading);
 
         // 2. The rules, of which the most urgent wins.
         let mut review = self.review(service, reading);
         let mut wait = None;
-        if let Some(urgent) = self.react_in_window(service, reading) {
+        if let Some(urgent) = self.react(service, reading, &self.demand.shares()) {
             review = Ok(Some(urgent));
         } else if let Err(hold) = &review {
             wait = Some(SpreadWait::Hold(hold.clone()));
         } else if matches!(review, Ok(None)) {
             match self.narrow(service, reading) {
-                Ok(step) => review = Ok(step.or_else(|| self.raise_threshold(service))),
+                Ok(step) => review = Ok(step.or_else(|| self.lower_need(service, reading))),
                 Err(reason) => wait = Some(reason),
             }
         }
@@ -269,7 +271,7 @@ impl Learner {
     ) {
         let tuning = update.stored.tuning();
         self.is_learned = update.is_learned;
-        self.has_raised_threshold = tuning.threshold > 0;
+        self.has_raised_threshold = tuning.raises_threshold();
         self.last_cause = Some(update.cause);
         let oldest = match &self.proposed {
             Some(proposed) => proposed.start(),
@@ -281,18 +283,24 @@ impl Learner {
             ChangeCause::Overload => {
                 tuning.spread == 0 && !is_slight(service, update.change.overload)
             }
+            ChangeCause::NoSpareCpu => service.net.is_some(),
             ChangeCause::FixedSpread | ChangeCause::IdlePods => false,
             _ => tuning.spread > service.tuning().spread,
         };
+        // The safety net has no other attempt at more traffic in zone, and a load near the target would repeat this one.
+        let mut attempt = update.cause;
+        if attempt == ChangeCause::SpareCpu && service.net.is_some() {
+            attempt = ChangeCause::Locality;
+        }
         self.patience
-            .note(update.cause, is_setback, reading.busy, reading.window);
+            .note(attempt, is_setback, reading.busy, reading.window);
         self.note_spread(service, Some(&update.stored), None, reading);
 
         // A drop that has already begun needs the baseline to go on. Help evens the load out, so it causes no drop, and it may
-        // come before any window has seen one. Confirmed weights move no load.
+        // come before any window has seen one. Bookkeeping moves no load.
         let report = self.last_report.as_ref();
         let has_drop = report.is_some_and(|report| report.load_drop.is_some());
-        if !has_drop && !update.cause.is_help() && update.cause != ChangeCause::Confirmed {
+        if !has_drop && !update.cause.is_help() && !update.cause.is_bookkeeping() {
             self.baseline.restart(reading.window);
         }
     }

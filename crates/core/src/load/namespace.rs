@@ -5,23 +5,26 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::demand::NEAR;
 use super::failing::{FailingZone, ZoneWatch};
 use super::measurement::{self, Measurement, PodLoads};
 use super::pods::PodHistory;
 use super::routing::Routing;
 use super::sampling::{Moment, is_current};
-use super::shares::learned_weights;
+use super::shares::{NEAR, learned_weights, normalize};
 use super::silence::Silence;
 use crate::cluster::name_hash::NameHash;
+use crate::cluster::need::Need;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::samples::{Sample, Samples};
 use crate::cluster::slice::{EndpointRecord, Location};
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
-use crate::cluster::tuning::Tuning;
+use crate::cluster::tuning::{MAX_RAISED, Tuning};
 use crate::cluster::weights::StoredWeights;
-use crate::decide::policy::{PlanParams, configured_threshold, uses_confirmed};
+use crate::decide::headroom::{Headroom, cached_ready_pods};
+use crate::decide::policy::{Net, PlanParams, Policy, configured_threshold, uses_confirmed};
+use crate::decide::removal::is_hinted_elsewhere;
+
 use crate::decide::{Snapshot, Verdict, decide_all, params_for};
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
@@ -49,9 +52,12 @@ pub(super) struct CachedService<'a> {
     starting_params: Option<PlanParams>,
     /// Each zone's share of the weights that the Service is planned with.
     pub present: Vec<f64>,
-    /// Each zone's share of the weights that apply without the loop.
+    /// Each zone's share of the weights that apply without the loop. Under the safety net, those are its share of the pods,
+    /// which Kubernetes' hints suit.
     pub starting: Vec<f64>,
     routings: Result<Vec<Routing>, Silence>,
+    /// Set if the Service is under the safety net.
+    pub net: Option<Net>,
 }
 
 impl<'a> NamespaceLoad<'a> {
@@ -100,13 +106,21 @@ impl<'a> NamespaceLoad<'a> {
             Some(_) => params_for(&snapshot.with_stored(None), name, self.settings),
             None => params.clone(),
         };
+        let net = Policy::of(&snapshot, name, self.settings).net;
+        let mut starting = shares(&snapshot, starting_params.as_ref());
+        if net.is_some()
+            && let Some(pods) = shares_of_pods(&snapshot)
+        {
+            starting = pods;
+        }
         CachedService {
             load: self,
+            net,
             name,
             now,
             stored,
             present: shares(&snapshot, params.as_ref()),
-            starting: shares(&snapshot, starting_params.as_ref()),
+            starting,
             params,
             starting_params,
             routings: Routing::all(&snapshot),
@@ -125,6 +139,27 @@ fn shares(snapshot: &Snapshot<'_>, params: Option<&PlanParams>) -> Vec<f64> {
     };
     let total = weights.iter().sum();
     weights.iter().map(|weight| ratio(*weight, total)).collect()
+}
+
+/// Each zone's share of the ready endpoints; `None` without any.
+fn shares_of_pods(snapshot: &Snapshot<'_>) -> Option<Vec<f64>> {
+    let mut pods = vec![0.0; snapshot.capacity().weights.len()];
+    for endpoint in snapshot
+        .service()?
+        .slices
+        .iter()
+        .flat_map(|it| &it.endpoints)
+    {
+        if endpoint.ready
+            && let Some(zone) = snapshot.zone_of(endpoint).counted()
+        {
+            pods[usize::from(zone)] += 1.0;
+        }
+    }
+    if !pods.iter().any(|count| *count > 0.0) {
+        return None;
+    }
+    Some(normalize(pods.into_iter()))
 }
 
 impl<'a> CachedService<'a> {
@@ -191,12 +226,10 @@ impl<'a> CachedService<'a> {
 
     /// Whether the zone's learned share is clearly above its starting share, so that it probably uses the pods of others.
     pub(super) fn has_borrowed(&self, zone: usize) -> bool {
+        if self.net.is_some() && self.has_kubernetes_hints() {
+            return false;
+        }
         self.is_learned() && self.present[zone] > (1.0 + NEAR) * self.starting[zone]
-    }
-
-    pub(super) fn is_isolated(&self, zone: u16) -> bool {
-        let name = &self.zones()[usize::from(zone)].name;
-        self.snapshot.capacity().isolation.until(name).is_some()
     }
 
     pub(super) fn samples(&self) -> &'a Samples {
@@ -224,6 +257,42 @@ impl<'a> CachedService<'a> {
         self.routings == Err(Silence::NoHints)
     }
 
+    /// Whether each pod serves just its own zone.
+    pub(super) fn has_kubernetes_hints(&self) -> bool {
+        !self.lacks_hints() && !self.endpoints().any(is_hinted_elsewhere)
+    }
+
+    pub(super) fn ready_pods(&self) -> usize {
+        cached_ready_pods(&self.snapshot, self.load.settings)
+    }
+
+    /// The threshold that the present pods would have with this need.
+    pub(super) fn threshold_for(&self, need: Need) -> Threshold {
+        let headroom = Headroom {
+            configured: self.configured_threshold(),
+            is_net: self.net.is_some(),
+        };
+        headroom.threshold(need, self.ready_pods())
+    }
+
+    /// The stored tuning with another need, and with the threshold that stands in for it in 0.1.4.
+    pub(super) fn tuning_with(&self, need: Option<Need>) -> Tuning {
+        let mut tuning = Tuning {
+            need,
+            threshold: 0,
+            ..self.tuning()
+        };
+        if let Some(need) = need
+            && let raised = self.threshold_for(need).min(MAX_RAISED)
+            && raised > self.configured_threshold()
+        {
+            tuning.threshold = (raised.millionths() / 10_000)
+                .try_into()
+                .expect("it is at most 200");
+        }
+        tuning
+    }
+
     pub(super) fn cpu_target(&self) -> Option<f64> {
         self.snapshot.cpu_target(self.name)
     }
@@ -235,8 +304,7 @@ impl<'a> CachedService<'a> {
 
     /// What is stored beside the weights.
     pub(super) fn tuning(&self) -> Tuning {
-        let stored = self.stored.as_ref();
-        stored.map(StoredWeights::tuning).unwrap_or_default()
+        self.snapshot.tuning()
     }
 
     pub(super) fn configured_threshold(&self) -> Threshold {
@@ -286,20 +354,20 @@ impl<'a> CachedService<'a> {
         None
     }
 
-    /// What to store for these shares, or for the starting weights. Those have no floor, and so no spread.
+    /// What to store for these shares, or for the starting weights. Those have no floor, and so no spread. The safety
+    /// net starts from Kubernetes' hints, and so from nothing.
     pub(super) fn to_store(&self, shares: Option<&[f64]>, tuning: Tuning) -> Option<StoredWeights> {
         let Some(shares) = shares else {
-            let tuning = Tuning {
-                threshold: tuning.threshold,
-                ..Tuning::default()
-            };
+            if self.net.is_some() {
+                return Some(self.starting_value()?.with_tuning(Tuning::default()));
+            }
             let weights = match &self.stored {
                 Some(stored) if self.is_confirmed() => {
                     StoredWeights::after(Some(stored), self.now, &stored.zones().collect())?
                 }
                 _ => self.starting_value()?,
             };
-            return Some(weights.with_tuning(tuning));
+            return Some(weights.with_tuning(tuning.without_spread()));
         };
         let capacity = self.snapshot.capacity();
         let weights = learned_weights(shares, capacity, self.stored.as_ref(), self.now)?;
@@ -326,7 +394,10 @@ impl<'a> CachedService<'a> {
             .service()
             .into_iter()
             .flat_map(|state| state.slices.iter());
-        let has_plan = decisions.iter().any(|it| it.verdict() == Verdict::Hints);
+        // The safety net stores only the true demand. If that allows no hints, the even load without them is its help, unless
+        // the traffic would leave its region.
+        let needs_no_hints = self.net.is_some() && snapshot.capacity().regions().is_none();
+        let has_plan = needs_no_hints || decisions.iter().any(|it| it.verdict() == Verdict::Hints);
         let mut planned = Vec::new();
         for (slice, decision) in slices.zip(decisions) {
             planned.push(Arc::new(decision.apply(slice)));

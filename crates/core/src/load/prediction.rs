@@ -35,6 +35,12 @@ impl<'a> Prediction<'a> {
         quality(&self.ports)
     }
 
+    /// The zones that each ready endpoint serves.
+    pub(super) fn hints(&self) -> impl Iterator<Item = &[usize]> {
+        let endpoints = self.ports.iter().flat_map(|port| &port.endpoints);
+        endpoints.map(|endpoint| &endpoint.hints[..])
+    }
+
     /// The share of the traffic that the pods of `zone` get, on the worst port.
     pub(super) fn received(&self, zone: usize) -> f64 {
         let by_port = self

@@ -6,6 +6,9 @@ use crate::cluster::store::MeasuredCapacity;
 use crate::cluster::weights::StoredWeights;
 use crate::planner::zone_weights::ZoneWeights;
 
+/// An estimate is near the starting weights if no share exceeds its starting share by more than this fraction.
+pub(super) const NEAR: f64 = 0.1;
+
 /// The least share that counts in fixed weights, among so many zones. They have no floor, so a zone with a tiny weight
 /// would get one pod, which is overwhelmed when its demand returns.
 fn least_share(zones: f64) -> f64 {

@@ -14,7 +14,7 @@ use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
 use crate::decide::Verdict;
-use crate::decide::fallback::{Fallback, is_foreign};
+use crate::decide::fallback::Fallback;
 use crate::decide::policy::{OptInSource, Policy, opted_in_heuristic};
 use crate::decide::traffic::quality;
 use crate::load::{is_overload, would_be_busy};
@@ -107,7 +107,7 @@ impl OutageReport {
         // A Service whose hints are kept may be opted in, although its decision has no parameters.
         let is_unaffected = run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept;
         let has_other_manager =
-            !run.before.is_empty() && run.before.iter().all(|slice| is_foreign(slice));
+            !run.before.is_empty() && run.before.iter().all(|slice| slice.manager.is_foreign());
 
         let fallback = Fallback::of(service);
         let (keyword, effect) = match fallback {

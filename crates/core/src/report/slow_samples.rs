@@ -31,8 +31,7 @@ impl SlowSamples {
         if !is_slow || !params.learns() || snapshot.fixed_spread(service) > 0 {
             return None;
         }
-        // Without a request, a target has no effect.
-        if snapshot.cpu_target(service).is_some() && pods.mean_of_request.is_some() {
+        if snapshot.cpu_target(service).is_some() {
             return Some(Self::WithCpuTarget);
         }
         Some(Self::Delay)

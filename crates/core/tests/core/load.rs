@@ -9,6 +9,7 @@ mod headroom;
 mod learning;
 mod readiness;
 mod response;
+mod safety_net;
 mod scoreboard;
 mod world;
 

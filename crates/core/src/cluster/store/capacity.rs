@@ -90,6 +90,11 @@ impl MeasuredCapacity {
         self.node_regions = entries.collect();
     }
 
+    pub(crate) fn is_isolated(&self, zone: u16) -> bool {
+        let name = &self.capacity.zones[usize::from(zone)].name;
+        self.isolation.until(name).is_some()
+    }
+
     /// `None` if all zones are in one region.
     pub fn regions(&self) -> Option<&Regions> {
         self.capacity.regions.as_ref()

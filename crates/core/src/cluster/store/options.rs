@@ -14,6 +14,8 @@ pub struct ClusterOptions {
     pub store: StoreRules,
     /// The default of `zonewise.dev/target-cpu-utilization`.
     pub cpu_target: CpuTarget,
+    /// Whether the load loop reads a query instead of CPU, or does not run. A CPU target then makes no safety net.
+    pub lacks_cpu_samples: bool,
 }
 
 impl ClusterOptions {

@@ -1,58 +1,43 @@
 //! The changes that can't wait for a window. A spread is only what Kubernetes does without hints, and it ends by itself. So in
 //! doubt, the loop helps first, and takes that back if it was wrong.
 
-use super::tuning::lower_threshold;
 use super::{Learner, ServiceReading};
 use crate::cluster::name_hash::NameHash;
+use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::lag::Response;
 use crate::load::namespace::CachedService;
-use crate::load::{headroom, spread};
+use crate::load::pods::pods;
+use crate::load::routing::float;
+use crate::load::spread;
 
 impl Learner {
-    /// What can't wait, in a window whose samples the estimate has already seen.
-    pub(super) fn react_in_window(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<WeightsUpdate> {
-        let present = service.tuning().threshold;
-        let allowed = headroom::allowed(service, reading.busy.utilization)
-            .unwrap_or_else(|| headroom::step_below(service, present));
-        self.react(service, reading, &self.demand.shares(), allowed)
-    }
-
-    /// The same between two windows. Their samples do not move the estimate.
+    /// Like [`Self::react`], between two windows. Their samples do not move the estimate.
     pub(super) fn react_between_windows(
         &mut self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Option<WeightsUpdate> {
-        let present = service.tuning().threshold;
-        let allowed = headroom::allowed(service, reading.busy.utilization).unwrap_or(present);
         // Zones or callers may have changed since the last window.
         let mut estimate = self.demand.clone();
         estimate.rebase(service.zones(), &service.starting, service.has_callers());
-        let update = self.react(service, reading, &estimate.shares(), allowed)?;
+        let update = self.react(service, reading, &estimate.shares())?;
         self.demand = estimate;
         Some(update)
     }
 
-    /// `estimate` has each zone's share, and `allowed` is the highest threshold that may stay.
-    fn react(
+    /// What can't wait. `estimate` has each zone's share.
+    pub(super) fn react(
         &mut self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
         estimate: &[f64],
-        mut allowed: u8,
     ) -> Option<WeightsUpdate> {
         if reading.busy.need.is_some() {
             self.patience.restart(reading.window);
             self.response.end_pause(reading.window);
-            // Busy pods end a raised threshold, even if they can't have more pods.
-            allowed = 0;
         }
         let demand = match self.holds.hold(service) {
             Some(_) => &service.present,
@@ -66,12 +51,8 @@ impl Learner {
             self.is_dropping = false;
             return Some(update);
         }
-        if allowed < service.tuning().threshold {
-            let cause = match reading.busy.utilization {
-                Some(_) => ChangeCause::NoSpareCpu,
-                None => ChangeCause::Unmeasured,
-            };
-            return lower_threshold(service, demand, allowed, cause);
+        if let Some(update) = self.raise_need(service, reading, demand) {
+            return Some(update);
         }
         restore_hints(service)
     }
@@ -91,6 +72,7 @@ impl Learner {
         let widest = |spared: Option<&str>| Tuning {
             spread: spread::WIDEST,
             threshold: 0,
+            need: need_of_busy_pods(service),
             spared: spared.map(NameHash::of),
         };
 
@@ -135,6 +117,18 @@ impl Learner {
         service.failing(dropped)?;
         Some(dropped)
     }
+}
+
+/// Full pods understate the need, so the configured threshold applies. Under the safety net, that takes a need of all pods.
+fn need_of_busy_pods(service: &CachedService<'_>) -> Option<Need> {
+    service.net?;
+    let present = service.tuning();
+    // Pods that an autoscaler adds must not cause further writes.
+    if present.spread == spread::WIDEST && present.need.is_some() {
+        return present.need;
+    }
+    let all = Need::of(float(pods(&service.snapshot).len()));
+    present.need.max(Some(all))
 }
 
 /// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs

@@ -1,38 +1,17 @@
-//! The rules that narrow the spread of a Service and change its threshold. Savings come slowly, and never at the price of busy
-//! pods.
+//! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
-use super::weights::{has_too_few_pods, makes_pods_busy, tolerance};
+use super::weights::{has_too_few_pods, makes_pods_busy};
 use super::{Learner, ServiceReading};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::demand::is_near;
 use crate::load::fullness::would_be_busy;
-use crate::load::headroom;
 use crate::load::lag::{NO_WORK, Response};
 use crate::load::measurement::is_overload;
 use crate::load::namespace::CachedService;
 use crate::load::spread::{self, SpreadWait};
 
 impl Learner {
-    /// Counts a window toward a higher threshold.
-    pub(super) fn count_rise(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) {
-        let present = service.tuning();
-        let is_settled = present.spread == 0 && !reading.busy.is_busy();
-        let allowed = match headroom::allowed(service, reading.busy.utilization) {
-            Some(allowed) if is_settled => allowed,
-            _ => 0,
-        };
-        self.rise.count(present.threshold, allowed);
-    }
-
-    /// The update to a higher threshold, once it is due.
-    pub(super) fn raise_threshold(&mut self, service: &CachedService<'_>) -> Option<WeightsUpdate> {
-        let threshold = self.rise.take_due()?;
-        let comparison = Comparison::new(service, &service.present).with_threshold(threshold);
-        let review = comparison.change_to(service.learned_shares(), ChangeCause::SpareCpu);
-        review.ok()?
-    }
-
     /// The next step toward the usual plan; `None` if the loop has no spread to narrow.
     ///
     /// # Errors
@@ -99,11 +78,17 @@ impl Learner {
         }
 
         // Under equal hints, nothing shows whether the clients have moved for good or only for a burst, so the step must suit
-        // both. The plan for the starting weights comes first, because its load shows the difference best.
+        // both. The plan for the starting weights comes first, because its load shows the difference best. The safety net
+        // has only the measured demand.
+        let usual = if service.net.is_some() {
+            &demand
+        } else {
+            &service.starting
+        };
         let mut candidates = Vec::new();
         for step in steps {
             if step >= spread::STEPS[0] {
-                candidates.push((step, &service.starting));
+                candidates.push((step, usual));
             }
             candidates.push((step, &demand));
             // A step is skipped only once the estimate has no say left.
@@ -111,7 +96,7 @@ impl Learner {
                 break;
             }
         }
-        let as_at_start = Comparison::new(service, &service.starting);
+        let as_at_start = Comparison::new(service, usual);
         for (step, weights) in candidates {
             if let Some(update) = step_to(step, weights)?
                 && !makes_pods_busy(&as_at_start, &update, reading)
@@ -140,7 +125,8 @@ fn step_to_start(
     demand: &[f64],
     reading: ServiceReading<'_>,
 ) -> Option<WeightsUpdate> {
-    if service.fixed_spread() > 0 {
+    // The safety net would lose its measurement.
+    if service.fixed_spread() > 0 || service.net.is_some() {
         return None;
     }
     let comparison = Comparison::new(service, demand);
@@ -155,30 +141,4 @@ fn step_to_start(
         return None;
     }
     Some(update)
-}
-
-/// While the threshold was high, no overload made the weights follow the estimate. So they do now, if they need to. The
-/// threshold stays if a lower one would send more traffic to a failing zone.
-pub(super) fn lower_threshold(
-    service: &CachedService<'_>,
-    demand: &[f64],
-    threshold: u8,
-    cause: ChangeCause,
-) -> Option<WeightsUpdate> {
-    let comparison = Comparison::new(service, demand).with_threshold(threshold);
-    let same_weights = comparison.update_to(service.learned_shares(), cause)?;
-
-    let raised = same_weights.stored.tuning().raised_threshold();
-    let limit = raised.max(service.configured_threshold()).as_fraction() + tolerance(service);
-    let prediction = comparison.predict(same_weights.stored.clone());
-    let overloads = prediction
-        .quality()
-        .is_some_and(|it| it.worst_overload > limit);
-    if overloads && let Ok(Some(update)) = comparison.change_to(Some(demand), cause) {
-        return Some(update);
-    }
-    if comparison.burdens_failing_zone(&prediction) {
-        return None;
-    }
-    Some(same_weights)
 }

@@ -6,13 +6,15 @@
 //! 2. If the load does not follow the hints, the window teaches nothing. `lag.rs` says what happens if that lasts.
 //! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
+//!
+//! The safety net has no starting weights to fade to, and `target.rs` takes the place of rule 4.
 
 use super::{Learner, ServiceReading, confirm};
+use crate::cluster::need::Need;
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::demand::is_near;
 use crate::load::fullness::would_be_busy;
-use crate::load::headroom;
 use crate::load::hold::Hold;
 use crate::load::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, NO_WORK, Response};
 use crate::load::lasting::WINDOWS;
@@ -136,7 +138,7 @@ impl Learner {
 
         // 1. Fade. A spread can hide the demand, and needs the last estimate for its next step.
         let has_spread = service.tuning().spread > 0;
-        if !has_spread && !matches!(evidence, Evidence::Repeated) {
+        if !has_spread && service.net.is_none() && !matches!(evidence, Evidence::Repeated) {
             self.demand.fade();
         }
 
@@ -167,7 +169,7 @@ impl Learner {
         let has_stored_weights = service.is_learned() || service.is_confirmed();
         match evidence {
             Evidence::Measured(pod_loads) if pod_loads.fit.reveals_demand => {
-                self.demand.learn(pod_loads, has_spread);
+                self.demand.learn(service, pod_loads);
                 // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
                 let threshold = service.threshold().as_fraction();
                 let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
@@ -231,7 +233,8 @@ impl Learner {
 
         // A pause brings the starting weights back at once, so it does not begin if they would fill pods again. But without a
         // spread, only a pause takes traffic from pods that do no work.
-        let can_do_without = now.has_spread || (pods_work && self.patience.follows_help());
+        let was_needed = self.patience.follows_help() || service.net.is_some();
+        let can_do_without = now.has_spread || (pods_work && was_needed);
         if can_do_without && matches!(self.response, Response::Paused { .. }) {
             let demand = self.demand.shares();
             let comparison = Comparison::new(service, &demand);
@@ -284,6 +287,10 @@ impl Learner {
         has_evidence: bool,
         reading: ServiceReading<'_>,
     ) -> Review {
+        if service.net.is_some() {
+            self.streak = Streak::default();
+            return Ok(None);
+        }
         let demand = self.demand.shares();
         let comparison = Comparison::new(service, &demand);
         let Some(now) = comparison.now() else {
@@ -326,10 +333,11 @@ impl Learner {
             return Ok(update);
         }
         self.streak.reviews = 0;
-        if service.is_confirmed() {
+        let is_near_start = is_near(&demand, &service.starting);
+        if service.is_confirmed() && is_near_start {
             return Ok(confirm::end(service));
         }
-        let update = if is_near(&demand, &service.starting) {
+        let update = if is_near_start {
             comparison.change_to(None, ChangeCause::NearStart)?
         } else {
             comparison.change_to(Some(&demand), ChangeCause::Locality)?
@@ -367,25 +375,30 @@ pub(super) fn has_too_few_pods(
     let Some(planned) = comparison.with(Some(&nearest)).and_then(|it| it.quality()) else {
         return false;
     };
-    let allowed = headroom::allowed(service, reading.busy.utilization).unwrap_or(0);
-    let overload = planned.worst_overload;
-    !is_slight(service, overload) && overload > f64::from(allowed) / 100.0
+    if let Some(measured) = reading.busy.measured_need
+        && planned.worst_overload <= service.threshold_for(Need::of(measured.pods)).as_fraction()
+    {
+        return false;
+    }
+    !is_slight(service, planned.worst_overload)
 }
 
-/// Whether stored weights that overload no pod should still give way. A spread gives traffic back in steps of its own.
+/// Whether weights that overload no pod should still give way. A spread gives traffic back in steps of its own.
 fn is_suboptimal(
     service: &CachedService<'_>,
     comparison: &Comparison<'_>,
     now: Quality,
     demand: &[f64],
 ) -> bool {
-    let is_near_start = is_near(demand, &service.starting);
-    if service.is_confirmed() {
-        return is_near_start && !is_near(&service.present, &service.starting);
+    if service.tuning().spread > 0 {
+        return false;
     }
-    service.is_learned()
-        && service.tuning().spread == 0
-        && (is_near_start || keeps_more_in_zone(comparison, now, demand))
+    if is_near(demand, &service.starting) {
+        let have_nodes_changed =
+            service.is_confirmed() && !is_near(&service.present, &service.starting);
+        return service.is_learned() || have_nodes_changed;
+    }
+    keeps_more_in_zone(comparison, now, demand)
 }
 
 /// Whether the `update` would make pods busy, under the demand of the `comparison`.

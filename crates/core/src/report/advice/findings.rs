@@ -46,7 +46,6 @@ use super::steps::{LOOP_IS_OFF, LOOP_VALUES};
 use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::{CALLERS, HEURISTIC, TOPOLOGY_MODE, TopologyMode};
 use crate::cluster::service::TrafficDistribution;
-use crate::decide::fallback::is_foreign;
 use crate::decide::policy::OptInSource;
 use crate::load::is_overload;
 use crate::planner::heuristic::Heuristic;
@@ -305,7 +304,7 @@ fn handed_to_kubernetes(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     run.record()?.traffic_distribution?;
     let is_opted_out = matches!(run.overall.reason, Some(Reason::OptedOut));
-    if !is_opted_out || run.before.iter().all(|slice| is_foreign(slice)) {
+    if !is_opted_out || run.before.iter().all(|slice| slice.manager.is_foreign()) {
         return None;
     }
     let sentence = "Despite the opt-out, Kubernetes hints this Service by its trafficDistribution, without a ceiling. For no \

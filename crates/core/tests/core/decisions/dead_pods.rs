@@ -1,10 +1,14 @@
 //! Pods on NotReady nodes that Kubernetes has not marked yet.
 
 use zonewise_core::decide::breach::Breach;
-use zonewise_core::decide::decide_all;
+use zonewise_core::decide::rounds::MAX_ROUNDS;
+use zonewise_core::decide::{decide_all, decide_stored};
+use zonewise_core::report::{Filter, Report};
 
 use super::*;
 use crate::dice::Dice;
+use crate::for_all::cases;
+use crate::sample::{SERVICE, Sample, Shape};
 
 const OVERLAP: &str = "zonewise.dev/Overlap";
 const MODES: [&str; 3] = ["Auto", OVERLAP, "zonewise.dev/PreferZone"];
@@ -165,6 +169,40 @@ fn in_any_slices_the_hints_come_to_rest_and_lend_no_dead_pod() {
             .iter()
             .zip(snapshot.service().unwrap().slices.iter())
         {
+            assert!(!decision.differs(slice), "{seed}");
+        }
+    }
+}
+
+#[test]
+fn hints_also_come_to_rest_with_regions_ports_and_duplicates() {
+    for seed in cases(4000) {
+        let dice = &mut Dice(seed.into());
+        let mut sample = Sample::random(dice.pick(&Shape::ALL), dice);
+        sample.sometimes_expose(seed);
+        let node = dice.below(sample.objects.nodes.len());
+        sample.objects.nodes[node]["status"]["conditions"][0]["status"] = "Unknown".into();
+        let cluster = sample.load();
+        let report = Report::new(
+            &cluster,
+            &sample.settings,
+            &sample.objects,
+            &Filter::default(),
+        );
+        assert!(report.services.iter().any(|it| it.row.key() == SERVICE));
+
+        let mut snapshot = Snapshot::take(&cluster, Some(SERVICE));
+        for _ in 0..MAX_ROUNDS {
+            for index in 0..sample.slices.len() {
+                let slice = &mut sample.slices[index];
+                *slice = decide_stored(&snapshot, Some(SERVICE), slice, &sample.settings)
+                    .apply(slice)
+                    .into();
+                snapshot = snapshot.with_slices(sample.slices.clone());
+            }
+        }
+        let decisions = decide_all(&snapshot, Some(SERVICE), &sample.settings);
+        for (decision, slice) in decisions.iter().zip(&sample.slices) {
             assert!(!decision.differs(slice), "{seed}");
         }
     }

@@ -64,3 +64,16 @@ fn they_yield_at_once_to_a_new_zone_and_to_other_annotations() {
         assert!(world.shares()[0] > 0.6, "{:?}", world.shares());
     }
 }
+
+#[test]
+fn starting_weights_give_way_to_a_demand_that_keeps_more_in_zone() {
+    for cores in [[5, 4, 3], [2, 3, 2]] {
+        let mut world = World::new("a a a b b b c c c");
+        let zones = ["a", "b", "c"].into_iter().zip(cores);
+        world.scene.nodes = zones.map(|(zone, cores)| node(zone, zone, cores)).collect();
+        world.play(1, EVEN);
+        assert!(world.in_zone() < 0.9, "{cores:?}: {}", world.in_zone());
+        assert_eq!(world.play(120, EVEN), 1);
+        assert!(world.in_zone() > 0.999);
+    }
+}

@@ -1,4 +1,4 @@
-//! Tests the threshold that follows the pods' spare CPU. The request and the limit are 5, so an even load is at 20 %.
+//! Tests the threshold that follows the pods' spare CPU. Their CPU capacity is 5, so an even load is at 20 %.
 
 use zonewise_core::decide::{Snapshot, params_for};
 use zonewise_core::settings::Settings;
@@ -18,6 +18,7 @@ fn with_target(pods: &str) -> World {
     world.request = Some(5.0);
     world.limit = Some(5.0);
     annotations(&mut world.scene.services[0])[TARGET] = "80%".into();
+    annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "5".into();
     world
 }
 
@@ -57,16 +58,29 @@ fn it_rises_to_what_all_of_the_windows_allow() {
         threshold(&world)
     };
     assert_eq!([play(2, 20.0), play(1, 62.0), play(2, 20.0)], [20; 3]);
-    assert_eq!(play(1, 43.0), 75);
+    // With its reserve, the need is that of 47.3 %.
+    assert_eq!(play(1, 43.0), 69);
 }
 
 #[test]
-fn a_mean_that_wavers_around_a_step_changes_it_once() {
+fn a_mean_that_wavers_changes_it_once() {
     let mut world = with_target(SIX);
-    world.play(10, &[1.9; 3]);
-    assert_eq!(threshold(&world), 100);
+    world.play(10, &[1.8; 3]);
+    assert_eq!(threshold(&world), 102);
     let mut waver = || world.play(5, &[2.05; 3]) + world.play(5, &[1.95; 3]);
     assert_eq!([waver(), waver(), waver()], [1, 0, 0]);
+}
+
+#[test]
+fn it_falls_in_the_write_that_loses_pods() {
+    let mut world = with_target("a a a a b b b b c c c c");
+    world.play(8, &[1.5; 3]);
+    for pod in [1, 2, 3, 7, 11] {
+        world.pods[pod].is_ready = false;
+    }
+    world.publish();
+    let busiest = 30.0 * 12.0 / 7.0 * (1.0 + world.overload());
+    assert!(busiest <= 80.0, "{busiest}");
 }
 
 #[test]
@@ -75,7 +89,7 @@ fn it_falls_at_once_and_with_the_weights_that_the_clients_need() {
     let mut world = with_target(SIX);
     world.play(31, &[1.0; 3]);
     assert_eq!(world.play(10, &at(20.0)), 0);
-    for (percent, expected) in [(30, 150), (35, 100), (43, 75), (50, 50), (57, 35), (62, 20)] {
+    for (percent, expected) in [(30, 141), (35, 107), (43, 69), (50, 45), (57, 27), (63, 20)] {
         assert_eq!(world.glance(&at(percent.into())), 1, "{percent}");
         assert_eq!(
             (threshold(&world), world.spread()),
@@ -95,12 +109,12 @@ fn a_sudden_step_ends_it_and_spreads_the_traffic() {
 }
 
 #[test]
-fn without_samples_it_steps_down_by_itself_under_any_leader() {
+fn without_samples_it_ends_in_one_write_under_any_leader() {
     let mut world = raised();
     world.change_leader();
     assert_eq!(world.play(5, &at(20.0)), 0);
     world.is_sampled = false;
-    for expected in [150, 100, 75, 50, 35, 20] {
+    for expected in [200, 20] {
         world.play(1, &at(20.0));
         assert_eq!(threshold(&world), expected);
     }
@@ -117,7 +131,7 @@ fn it_ends_with_the_target_even_without_a_leader() {
 
 #[test]
 fn a_namespace_passes_its_target_on_unless_the_service_has_its_own() {
-    for (own, expected) in [(None, 100), (Some("none"), 20), (Some("50%"), 150)] {
+    for (own, expected) in [(None, 102), (Some("none"), 20), (Some("50%"), 152)] {
         let mut world = with_target(SIX);
         annotations(&mut world.scene.namespace)[TARGET] = "40%".into();
         annotations(&mut world.scene.services[0])[TARGET] = own.into();
@@ -127,9 +141,8 @@ fn a_namespace_passes_its_target_on_unless_the_service_has_its_own() {
 }
 
 #[test]
-fn the_configured_threshold_applies_unless_the_request_is_known_and_the_loop_runs() {
-    let changes: [fn(&mut World); 4] = [
-        |it| it.request = None,
+fn the_configured_threshold_applies_unless_the_loop_reads_cpu() {
+    let changes: [fn(&mut World); 3] = [
         |it| it.is_cpu = false,
         |it| annotations(&mut it.scene.services[0])["zonewise.dev/heuristic"] = "Auto".into(),
         |it| {

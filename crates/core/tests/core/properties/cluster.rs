@@ -528,6 +528,12 @@ fn nodes() -> impl Strategy<Value = (usize, Vec<Node>)> {
                 state,
             })
             .collect();
+        // Pods run on the first two nodes. No ceiling counts those of a NotReady node, so they have tests of their own.
+        for node in &mut nodes[..2] {
+            if node.state == NodeState::NotReady {
+                node.state = NodeState::Ready;
+            }
+        }
         match roll {
             19 => nodes[0].zone = None,
             18 => nodes[0].millicores = 0,

@@ -327,8 +327,8 @@ impl ServiceHistory {
         let tunings = [old_tuning.unwrap_or_default(), weights.tuning()];
 
         let is_learned = self.tracker.has_learned();
-        // A confirmation changes no hints, so only the log has it.
-        let is_reported = cause != ChangeCause::Confirmed;
+        // Bookkeeping changes no hints, so only the log has it.
+        let is_reported = !cause.is_bookkeeping();
         let mut record = LoopChange::new(read.now, cause, tunings);
         record.set_weights(change, is_learned);
         if let Some((pod, cpu)) = self.tracker.last_trigger()

@@ -5,7 +5,7 @@ use crate::cluster::annotations::{CPU_CAPACITY, SPREAD, TARGET_CPU};
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{Basis, Pressure};
 use crate::decide::policy::configured_threshold;
-use crate::load::{BUSY, RISE_WINDOWS, has_twin_zones};
+use crate::load::{BUSY, FALL_WINDOWS, has_twin_zones};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::report::slow_samples::SlowSamples;
@@ -131,7 +131,7 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     } else if let Some(mean) = mean {
         format!(
             "the pods use {} of their {request} on average. It rises once the busiest pod would have stayed clearly within the \
-             target at a higher one for {RISE_WINDOWS} windows",
+             target at a higher one for {FALL_WINDOWS} windows",
             share(Some(mean))
         )
     } else {

@@ -107,8 +107,18 @@ impl World {
         self.changes - before
     }
 
+    /// The demand under which the traffic of each zone takes so many cores.
+    pub fn demand_for(&self, cores: [f64; 3]) -> [f64; 3] {
+        cores.map(|it| it / self.work(cores.len()))
+    }
+
+    /// The load that a demand of 1 causes.
+    fn work(&self, zones: usize) -> f64 {
+        (1.0 - self.idle) * float(self.pods.len()) / float(zones)
+    }
+
     fn apply_settings(&mut self) {
-        let work = (1.0 - self.idle) * float(self.pods.len()) / float(self.demand.len());
+        let work = self.work(self.demand.len());
         for (index, pod) in self.pods.iter_mut().enumerate() {
             let bias = self.bias.get(index).unwrap_or(&1.0);
             pod.containers = vec![Container {

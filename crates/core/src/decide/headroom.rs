@@ -1,0 +1,59 @@
+//! The threshold of a Service with a CPU target. The load loop stores the [`Need`], and each plan counts the ready pods. So the
+//! write that removes a pod also lowers the threshold.
+
+use super::dead_pods::DeadPods;
+use super::siblings::{is_eligible, with_siblings};
+use super::snapshot::Snapshot;
+use crate::cluster::need::Need;
+use crate::cluster::slice::SliceRecord;
+use crate::cluster::tuning::MAX_RAISED;
+use crate::planner::allocation::Threshold;
+use crate::settings::Settings;
+
+/// The range within which a need moves the threshold.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Headroom {
+    pub configured: Threshold,
+    /// Whether the Service is under [the safety net](super::safety_net), which promises no ceiling.
+    pub is_net: bool,
+}
+
+impl Headroom {
+    pub fn threshold(self, need: Need, ready: usize) -> Threshold {
+        let highest = if self.is_net {
+            Threshold::MAX
+        } else {
+            MAX_RAISED
+        };
+        need.threshold(ready).min(highest).max(self.configured)
+    }
+}
+
+/// The pods that can take traffic, in `slices` of one address type.
+pub(super) fn ready_pods(snapshot: &Snapshot<'_>, slices: &[&SliceRecord]) -> usize {
+    let dead_pods = DeadPods::among(snapshot, slices);
+    let mut addresses = Vec::new();
+    let routed = slices.iter().filter(|slice| !slice.ports.is_empty());
+    for endpoint in routed.flat_map(|slice| &slice.endpoints) {
+        let is_dead = dead_pods.as_ref().is_some_and(|it| it.contains(endpoint));
+        if endpoint.ready && !is_dead {
+            addresses.push(endpoint.address);
+        }
+    }
+    // A pod can be in several slices.
+    addresses.sort_unstable();
+    addresses.dedup();
+    addresses.len()
+}
+
+/// Like [`ready_pods`], for the cached slices. The first address type that has endpoints stands for the Service.
+pub(crate) fn cached_ready_pods(snapshot: &Snapshot<'_>, settings: &Settings) -> usize {
+    let Some(state) = snapshot.service() else {
+        return 0;
+    };
+    let mut slices = state.slices.iter();
+    match slices.find(|slice| is_eligible(slice, settings) && !slice.endpoints.is_empty()) {
+        Some(first) => ready_pods(snapshot, &with_siblings(state, first, settings)),
+        None => 0,
+    }
+}

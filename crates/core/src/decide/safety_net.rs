@@ -1,0 +1,86 @@
+//! The safety net: a Service with `PreferSameZone` keeps Kubernetes' hints until its samples show a need for others.
+//!
+//! The nodes only suggest a demand, so they never count here. Until the load loop has stored the measured demand and the
+//! [need](crate::cluster::need), Kubernetes' hints are the plan. From then on, they are the plan while they meet the CPU target
+//! under that demand. Neither the floor of learned weights nor a keep margin displaces them, because the EndpointSlice
+//! controller rewrites every slice that has other hints.
+//!
+//! Example: three zones have two pods each and send 50, 25 and 25 %, and the traffic needs three pods. The first zone needs one
+//! and a half, so the hints stay. The write that removes one of its pods lets it borrow.
+
+use super::dead_pods::DeadPods;
+use super::policy::{Net, PlanParams, Policy};
+use super::removal::{is_hinted_elsewhere, with_kubernetes_hints};
+use super::snapshot::Snapshot;
+use super::traffic::{by_port, quality};
+use super::verdict::{NoPlan, Planned};
+use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
+use crate::planner::counts::ROUNDING;
+use crate::planner::reason::Reason;
+use crate::planner::zone_set::ZoneSet;
+
+/// Whether Kubernetes' hints are the plan for `slices`, which have one address type. `params` are those for these slices.
+pub(super) fn keeps_kubernetes_hints(
+    snapshot: &Snapshot<'_>,
+    slices: &[&SliceRecord],
+    params: &PlanParams,
+    policy: &Policy,
+) -> bool {
+    let Some(net @ (Net::Unmeasured | Net::Measured)) = policy.net else {
+        return false;
+    };
+    let has_spread = policy.spread > 0 || snapshot.tuning().spread > 0;
+    let is_malformed = slices.iter().any(|slice| slice.malformed_field.is_some());
+    if has_spread || is_malformed || is_split_by_isolation(snapshot, slices) {
+        return false;
+    }
+    if net == Net::Unmeasured {
+        return true;
+    }
+
+    let own: Vec<SliceRecord> = slices.iter().copied().map(with_kubernetes_hints).collect();
+    let own = Vec::from_iter(&own);
+    if DeadPods::among(snapshot, &own).is_some_and(|pods| pods.in_use().is_some()) {
+        return false;
+    }
+    let weights = params.zones(snapshot.capacity()).weights;
+    let limit = params.threshold.as_fraction() + ROUNDING;
+    quality(&by_port(snapshot, &own, &weights)).is_none_or(|it| it.worst_overload <= limit)
+}
+
+/// Whether there are ready endpoints both inside and outside the isolated zones.
+fn is_split_by_isolation(snapshot: &Snapshot<'_>, slices: &[&SliceRecord]) -> bool {
+    let capacity = snapshot.capacity();
+    if capacity.isolation.is_empty() {
+        return false;
+    }
+    let is_isolated = |endpoint: &EndpointRecord| {
+        let zone = snapshot.zone_of(endpoint).counted();
+        zone.is_some_and(|zone| capacity.is_isolated(zone))
+    };
+    let ready = || {
+        slices
+            .iter()
+            .flat_map(|it| &it.endpoints)
+            .filter(|it| it.ready)
+    };
+    ready().any(is_isolated) && !ready().all(is_isolated)
+}
+
+/// The hints that Kubernetes gives the slice. They equal those that its controller has `sent`, so its writes get no patch.
+pub(super) fn kubernetes_hints(snapshot: &Snapshot<'_>, sent: &SliceRecord) -> Planned {
+    let mut hints = Vec::with_capacity(sent.endpoints.len());
+    for endpoint in &sent.endpoints {
+        // The controller gives an unready endpoint no hint, but may leave it that for its own zone.
+        if !endpoint.ready && (endpoint.hints == HintSet::Empty || is_hinted_elsewhere(endpoint)) {
+            hints.push(ZoneSet::EMPTY);
+            continue;
+        }
+        let own = endpoint
+            .zone
+            .and_then(|zone| snapshot.capacity().hint_number(zone));
+        let own = own.ok_or(NoPlan::untouched(Reason::LeftToKubernetes))?;
+        hints.push(ZoneSet::one(own));
+    }
+    Ok(hints)
+}
