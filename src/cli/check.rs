@@ -160,10 +160,12 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
 
     let decisions = discovery.args_or(&args.decisions);
     let namespace = discovery.namespace_or(&search.installation.namespace);
+    let mut options = decisions.cluster_options_in(namespace);
+    options.lacks_cpu_samples = discovery.lacks_cpu_samples();
     Rules {
         settings: decisions.settings(),
         is_installed: discovery.installed().is_some(),
-        options: decisions.cluster_options_in(namespace),
+        options,
         scopes,
         origin,
     }

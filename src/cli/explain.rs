@@ -11,6 +11,7 @@ mod live;
 mod metrics;
 mod needed_help;
 mod patch;
+mod preview;
 mod refusals;
 mod repeat;
 mod rewrites;
@@ -46,7 +47,7 @@ use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::FullRow;
+use zonewise_core::internal::{FullRow, NetPreview};
 use zonewise_core::report::{Depth, Filter, Reporter, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 
@@ -187,6 +188,7 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     drop(writer);
     let steady = std::mem::take(&mut input.steady);
     let data_plane = DataPlane::of_files(&mut input).await;
+    let settings = preview::with_load_loop(args.decisions.settings(), &cluster);
     let view = View {
         data_plane,
         origin: Origin::Files(&input),
@@ -195,7 +197,7 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
         objects: &input.objects,
         proxied: &input.proxied,
         steady,
-        settings: args.decisions.settings(),
+        settings,
         scopes: Vec::new(),
     };
     explain(args, view, sources).await
@@ -209,8 +211,9 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     let search = args.replicas.search(args.decisions.own_service());
     let discovery = Discovery::run(&connection.client, &search).await;
     let decisions = discovery.args_or(&args.decisions);
-    let options =
+    let mut options =
         decisions.cluster_options_in(discovery.namespace_or(&args.replicas.zonewise_namespace));
+    options.lacks_cpu_samples = discovery.lacks_cpu_samples();
     let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
     // Only full records need whole slices, so a list keeps none in memory. If the filter is invalid, `explain` reports that.
     let shown = |cluster: &Cluster| {
@@ -242,6 +245,10 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     );
     discovery.announce();
     discovery.warn_if_absent(&args.replicas.zonewise_namespace);
+    let mut settings = decisions.settings();
+    if discovery.installed().is_none() {
+        settings = preview::with_load_loop(settings, &cluster);
+    }
     let view = View {
         data_plane,
         origin: Origin::Cluster {
@@ -253,7 +260,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         objects: &listing.objects,
         proxied: &listing.proxied,
         steady: listing.steady,
-        settings: decisions.settings(),
+        settings,
         scopes: discovery.scopes_or_warn(&connection.client, None).await,
     };
     explain(args, view, Ok(sources)).await
@@ -326,15 +333,24 @@ async fn explain(
         ExplainOutput::Slices => Depth::Remedies,
         _ => Depth::TradeOffs,
     };
-    let needs_load = depth == Depth::TradeOffs || args.fail_on.contains(&FailOn::Overload);
+    let is_preview = preview::is_asked(&settings);
+    let needs_load =
+        is_preview || depth == Depth::TradeOffs || args.fail_on.contains(&FailOn::Overload);
     let prometheus = sources.as_ref().ok().and_then(Option::as_ref);
     let sampling = if needs_load && let Some(source) = load_source(args, origin, prometheus) {
-        metrics::read(&*source, &cluster, &filter, view.steady).await
+        metrics::read(&*source, &cluster, &filter, view.steady, is_preview).await
     } else if let Some(input) = files {
         input.sampling.clone()
     } else {
         None
     };
+    if is_preview {
+        let selected = known.iter().filter(|name| filter.selects(&cluster, name));
+        let net = NetPreview::assume(&cluster, &settings, selected, sampling.as_ref());
+        if args.is_text() {
+            preview::print(&mut anstream::stdout(), &net).or_else(super::ignore_closed_pipe)?;
+        }
+    }
     let mut source = match origin {
         Origin::Cluster { refusals, .. } => {
             let mut source = SourceObjects::new(objects);

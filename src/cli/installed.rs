@@ -100,6 +100,14 @@ impl<A: Args> Discovery<A> {
         self.found.as_ref().map(|(installed, _)| installed)
     }
 
+    /// Whether the installation has no load loop, or one that reads a query. `serve` decides that in the same way.
+    pub(super) fn lacks_cpu_samples(&self) -> bool {
+        let Some(installed) = self.installed() else {
+            return false;
+        };
+        installed.flags.contains_key("load-query") || installed.flag("controller") == Some("false")
+    }
+
     /// Flags that the running command does not take, with the installation's values or else their defaults. `None` if
     /// this version does not accept one of those values.
     pub(super) fn other_args<B: Args>(&self) -> Option<B> {

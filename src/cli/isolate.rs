@@ -154,6 +154,7 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     // 2. Copy the cluster for the preview. The preview promises writes, and the command waits for them. So it must know
     // if the installation's mode holds them back.
     let mut rules = installed.rules(namespace);
+    rules.options.lacks_cpu_samples = discovery.lacks_cpu_samples();
     let mode_flag = discovery.installed().and_then(|found| found.flag("mode"));
     let mode = mode_flag.and_then(|name| values::named(values::MODES, name));
     let is_off = mode == Some(Mode::Off);

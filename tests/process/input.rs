@@ -10,6 +10,7 @@ mod limits;
 mod lists;
 mod metrics;
 mod patch;
+mod preview;
 
 use serde_json::{Value, json};
 

@@ -47,6 +47,7 @@ mod need;
 mod outliers;
 mod pods;
 mod prediction;
+pub(crate) mod preview;
 mod response;
 mod routing;
 mod sampling;

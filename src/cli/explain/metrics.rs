@@ -16,7 +16,7 @@ use zonewise_core::report::Filter;
 /// For more namespaces, one list of all namespaces is faster.
 const MAX_LISTS: usize = 3;
 
-/// For more Services, no pods are read: that takes a call for each workload.
+/// For more Services, only a preview reads pods: that takes a call for each workload.
 const MAX_WITH_RESOURCES: usize = 50;
 
 /// Reads the namespaces of the selected Services that have pods or hints. `None` if there are no samples.
@@ -25,6 +25,7 @@ pub(super) async fn read(
     cluster: &Cluster,
     filter: &Filter,
     slices: Vec<SteadySlice>,
+    is_preview: bool,
 ) -> Option<Sampling> {
     let names = cluster.service_names();
     let selected = names.iter().filter(|name| filter.selects(cluster, name));
@@ -45,7 +46,7 @@ pub(super) async fn read(
     let samples = lists.map(|lists| lists.into_iter().flatten().collect::<SamplesByNamespace>());
     let problem = match samples {
         Ok(mut samples) if !samples.is_empty() => {
-            if measurable.len() <= MAX_WITH_RESOURCES {
+            if is_preview || measurable.len() <= MAX_WITH_RESOURCES {
                 add_resources(source, cluster, &measurable, &mut samples).await;
             }
             return Some(Sampling::new(samples, Timestamp::now(), slices));

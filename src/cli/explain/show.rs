@@ -31,7 +31,7 @@ impl ExplainArgs {
         }
     }
 
-    fn is_text(&self) -> bool {
+    pub(super) fn is_text(&self) -> bool {
         matches!(self.output, ExplainOutput::Table | ExplainOutput::Wide)
     }
 

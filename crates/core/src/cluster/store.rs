@@ -29,9 +29,10 @@ use super::namespace::NamespaceRecord;
 use super::provider::Provider;
 use super::rewrites::{KubernetesCapacity, ServiceRewrites};
 use super::selector::{HashedLabels, Selector};
-use super::slice::Address;
+use super::slice::{Address, SliceRecord};
 use super::split;
 use super::utilization::Utilizations;
+use super::weights::StoredWeights;
 use crate::planner::capacity::CapacityNode;
 
 type FastMap<K, V> = papaya::HashMap<K, V, foldhash::fast::RandomState>;
@@ -155,6 +156,20 @@ impl Cluster {
     /// The current state of a Service, by `namespace/name`.
     pub fn service(&self, key: &str) -> Option<Arc<ServiceState>> {
         self.services.pin().get(key).cloned()
+    }
+
+    /// Answers "what if": the slices of the Service `namespace/name` store these weights.
+    pub(crate) fn assume_weights(&self, name: &Arc<str>, weights: &StoredWeights) {
+        let with_weights = |slice: &Arc<SliceRecord>| {
+            Arc::new(SliceRecord {
+                weights: Some(weights.clone()),
+                ..SliceRecord::clone(slice)
+            })
+        };
+        self.services.pin().update(name.clone(), |state| {
+            let slices: Vec<_> = state.slices.iter().map(with_weights).collect();
+            Arc::new(state.with_slices(slices.into()))
+        });
     }
 
     /// Whether the Service `namespace/name` exists and its labels match `selector`.

@@ -54,6 +54,7 @@ use crate::cluster::store::Bypass;
 use crate::cluster::utilization::Utilization;
 use crate::load::{Fit, is_overload, would_be_busy};
 use crate::planner::floor::EVEN;
+use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
 
@@ -259,6 +260,16 @@ impl<'a> Advice<'a> {
             }
         };
         load.iter().chain(self.bytes()).map(weights).collect()
+    }
+
+    /// The results of Kubernetes' hints and of those that would replace them, if the load shows another demand than the plan
+    /// assumes. Own-zone hints show the demand well.
+    pub fn takeover(&self) -> Option<(Quality, Quality)> {
+        let load = self.load.as_ref()?;
+        if !load.differs || !self.run.takes_over() {
+            return None;
+        }
+        Some((load.now?, load.decided?))
     }
 
     /// The demand that the clients' bytes show, if enough of them come from known zones.

@@ -10,8 +10,8 @@ use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::decide::drift::SliceWrite;
 use crate::decide::policy::uses_confirmed;
-use crate::decide::policy::{PlanParams, Policy, configured_threshold};
-use crate::decide::removal::with_kubernetes_hints;
+use crate::decide::policy::{Net, OptInSource, PlanParams, Policy, configured_threshold};
+use crate::decide::removal::{is_hinted_elsewhere, with_kubernetes_hints};
 use crate::decide::{Action, Decision, Snapshot, Verdict, decide_stored, is_ignored};
 use crate::files::Problem;
 use crate::planner::allocation::Threshold;
@@ -204,6 +204,20 @@ impl<'a> DryRun<'a> {
     /// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
     pub fn fixed_spread(&self) -> u8 {
         Policy::of(self.snapshot, self.service, self.settings).spread
+    }
+
+    /// `None` unless the Service is under the safety net.
+    pub fn net(&self) -> Option<Net> {
+        Policy::of(self.snapshot, self.service, self.settings).net
+    }
+
+    /// Whether `--traffic-distribution` would replace Kubernetes' hints.
+    pub fn takes_over(&self) -> bool {
+        let source = self.overall.params.as_ref().map(|params| params.source);
+        let mut stored = self.before.iter().flat_map(|slice| &slice.endpoints);
+        source == Some(OptInSource::TrafficDistribution)
+            && self.before != self.after
+            && !stored.any(is_hinted_elsewhere)
     }
 
     /// Whether the load loop has raised the threshold.

@@ -13,6 +13,7 @@ use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::MeasuredCapacity;
 use crate::decide::endpoint_set::{EndpointSet, EndpointZone};
 use crate::decide::is_ignored;
+use crate::decide::policy::Net;
 use crate::decide::traffic::{self, PortTraffic, by_port};
 use crate::planner::allocation::{self, Threshold};
 use crate::planner::capacity::Zone;
@@ -143,7 +144,8 @@ impl ServiceFigures {
         let ports = by_port(run.snapshot, &records, &weights);
         let follows_hints =
             |port: &PortTraffic| port.traffic.modes.contains(&TrafficMode::PreferSameZone);
-        let is_unplanned = run.overall.params.is_none() && ports.iter().any(follows_hints);
+        let is_by_kubernetes = run.overall.params.is_none() || run.net() == Some(Net::Unmeasured);
+        let is_unplanned = is_by_kubernetes && ports.iter().any(follows_hints);
         Self {
             capacity: run.snapshot.capacity().clone(),
             ready: set.members().len(),

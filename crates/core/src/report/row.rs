@@ -235,6 +235,10 @@ impl ServiceRow {
             None
         };
 
+        let (now_quality, after_quality) = match advice.takeover() {
+            Some((now, after)) => (Some(now), Some(after)),
+            None => (now.quality(), after.quality()),
+        };
         let mut details = RowDetails {
             address_type: run.address_type.as_str().into(),
             opt_in: params.as_ref().map(|params| params.source.as_str().into()),
@@ -246,8 +250,8 @@ impl ServiceRow {
             category,
             ready_endpoints: after.ready,
             without_hints: now.report_without_hints(),
-            now: now.report(now.quality()),
-            after: after.report(after.quality()),
+            now: now.report(now_quality),
+            after: after.report(after_quality),
             changes: run.before != run.after,
             drifted,
             problem,
@@ -482,7 +486,9 @@ fn why(
 
     parts.extend(advice.brief_finding());
     parts.extend(brief.as_deref());
-    if parts.is_empty() && run.has_raised_threshold() {
+    if parts.is_empty() && run.net().is_some() {
+        parts.push("safety net");
+    } else if parts.is_empty() && run.has_raised_threshold() {
         parts.push("threshold raised for spare CPU");
     } else if parts.is_empty() && uses_learned_weights(run) {
         parts.push("weights learned from load");

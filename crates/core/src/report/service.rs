@@ -184,10 +184,15 @@ impl<'a> ServiceAnalysis<'a> {
             _ if self.row.category == Category::Idle && run.lacks_ports() => {
                 (NO_PORT.to_owned(), NO_PORT.to_owned())
             }
-            (None, None) => (
-                after.summary(summary::loads),
-                after.summary(|_| String::new()),
-            ),
+            (None, None) => {
+                match summary::as_kubernetes(&run.overall, run.after.iter().map(Arc::as_ref)) {
+                    Some(sentence) => (sentence.clone(), sentence),
+                    None => (
+                        after.summary(summary::loads),
+                        after.summary(|_| String::new()),
+                    ),
+                }
+            }
             (None, Some(reason)) => self.describe(run, reason),
         };
 

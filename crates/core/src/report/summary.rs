@@ -2,6 +2,8 @@
 
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::MeasuredCapacity;
+use crate::decide::policy::OptInSource;
+use crate::decide::removal::is_hinted_elsewhere;
 use crate::decide::traffic::{PortTraffic, by_port};
 use crate::decide::{Decision, Snapshot};
 use crate::planner::capacity::Measure;
@@ -13,11 +15,30 @@ use crate::words;
 /// `slices` are the Service's slices of one address type, after [`Decision::apply`]. Leave out ignored slices.
 /// `decision` is the decision for any one of `slices`.
 pub fn hinted(snapshot: &Snapshot<'_>, decision: &Decision, slices: &[&SliceRecord]) -> String {
+    if let Some(sentence) = as_kubernetes(decision, slices.iter().copied()) {
+        return sentence;
+    }
     let mut weights = decision.weights();
     // The decision may also number zones without capacity.
     weights.truncate(snapshot.capacity().weights.len());
     let ports = by_port(snapshot, slices, &weights);
     summarize(&ports, &weights, snapshot.capacity(), loads)
+}
+
+/// The summary of a `PreferSameZone` Service that follows its load and keeps Kubernetes' hints, which suit no weights.
+pub(super) fn as_kubernetes<'a>(
+    decision: &Decision,
+    slices: impl Iterator<Item = &'a SliceRecord>,
+) -> Option<String> {
+    let params = decision.params.as_ref()?;
+    let mut endpoints = slices.flat_map(|slice| &slice.endpoints);
+    if params.source != OptInSource::TrafficDistribution
+        || !params.learns()
+        || endpoints.any(is_hinted_elsewhere)
+    {
+        return None;
+    }
+    Some("Each ready endpoint serves its own zone, as with Kubernetes' own hints.".into())
 }
 
 /// Like [`hinted`], for traffic that is already computed. `ending` completes the sentence of each port group.

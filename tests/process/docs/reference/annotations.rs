@@ -88,8 +88,8 @@ const KEYS: &[[&str; 4]] = &[
     [
         TUNING,
         "EndpointSlice",
-        "`2026-01-01T00:00:00Z spread=65` or `threshold=100`, in percent",
-        "The load loop's spread or raised threshold. It counts only beside weights of the same time",
+        "`2026-01-01T00:00:00Z spread=65` or `threshold=100,need=2.5`",
+        "The load loop's spread, or the pods that a CPU target needs and the threshold that they allowed, in percent. It counts only beside weights of the same time",
     ],
     [
         "zonewise.dev/webhook-selectors",

@@ -17,6 +17,7 @@
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
 //! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
 //! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | Overlap is advised, even if less stays in zone |
+//! | `TakeoverOverloads` | `--traffic-distribution` would replace Kubernetes' hints with worse ones, by the measured demand | none |
 //! | `StoredLentPod` | only the stored hints lend such a pod | none |
 //! | `LendingRemedy` | under Auto, other pods or another threshold would lend such a pod | none |
 //! | `BusyPods` | a higher threshold or moved pods would make pods busy | these are not advised |
@@ -155,6 +156,7 @@ pub(super) static RULES: &[Rule] = {
         ..rule(Futile, "OneZone", "hints alone can't help pods in one zone", one_zone)
     },
     rule(Risk, LENT_POD, LOSES_TRAFFIC, own_zone::lent_pod),
+    rule(Risk, "TakeoverOverloads", "by the measured load, the new hints overload a pod", cpu::takeover_overloads),
     Rule {
         withholds: |_| true,
         ..rule(Doubt, "OutdatedHints", "the stored hints are outdated", outdated_hints)

@@ -3,14 +3,14 @@
 use super::super::Advice;
 use crate::cluster::annotations::{CPU_CAPACITY, SPREAD, TARGET_CPU};
 use crate::cluster::tuning::Tuning;
-use crate::cluster::utilization::{Basis, Pressure};
-use crate::decide::policy::configured_threshold;
-use crate::load::{BUSY, FALL_WINDOWS, has_twin_zones};
+use crate::cluster::utilization::Pressure;
+use crate::decide::policy::{Net, configured_threshold};
+use crate::load::{BUSY, FALL_WINDOWS, has_twin_zones, is_overload};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::report::slow_samples::SlowSamples;
 use crate::report::weights::uses_learned_weights;
-use crate::words::{at_least_of_pods, share};
+use crate::words::{at_least_of_pods, busiest, share};
 
 /// What the load loop has stored, if the Service is planned with it.
 fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
@@ -98,6 +98,19 @@ fn slow_seconds(advice: &Advice<'_>, kind: SlowSamples) -> Option<f64> {
     Some(pods.sample_seconds)
 }
 
+pub(super) fn takeover_overloads(advice: &Advice<'_>) -> Option<String> {
+    let (now, decided) = advice.takeover()?;
+    let overload = decided.worst_overload;
+    if overload <= now.worst_overload || !is_overload(overload, advice.run.threshold()) {
+        return None;
+    }
+    Some(format!(
+        "By the measured demand, the new hints would put a pod at {}. With a CPU target, Kubernetes' hints stay until a pod \
+         needs others.",
+        busiest(Some(overload))
+    ))
+}
+
 /// Gives the reason for the threshold of a Service with a CPU target.
 pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
@@ -105,39 +118,40 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     let params = run.overall.params.as_ref()?;
     let configured = configured_threshold(run.snapshot, run.settings);
     let configured = share(Some(configured.as_fraction()));
-    let mean = advice.utilization.and_then(|it| it.mean_of_request);
-    let request = match advice.utilization.map(|it| it.basis) {
-        Some(Basis::Annotation) => "CPU capacity",
-        _ => "CPU request",
-    };
+    let threshold = share(Some(run.threshold().as_fraction()));
+    if run.net() == Some(Net::Unmeasured) {
+        return Some(format!(
+            "The safety net keeps Kubernetes' hints, whatever the threshold, until samples show a pod beyond the CPU target of \
+             {target}."
+        ));
+    }
+    if let Some(need) = tuning(advice).and_then(|it| it.need) {
+        let mut sentence = format!(
+            "At the CPU target of {target}, the traffic needs {:.1} pods. So the threshold is {threshold} with the present \
+             pods, and never below {configured}.",
+            need.pods()
+        );
+        if run.net().is_some() {
+            sentence.push_str(" The safety net keeps Kubernetes' hints while they meet it.");
+        }
+        return Some(sentence);
+    }
     if run.has_raised_threshold() {
-        let threshold = share(Some(run.threshold().as_fraction()));
-        let raised = format!("The threshold is raised from {configured} to {threshold}");
-        return Some(match mean {
-            Some(_) => format!(
-                "{raised}, because the busiest pod then stays within the target of {target} of its {request}. It falls as \
-                 soon as the pods use more."
-            ),
-            None => format!(
-                "{raised} for the CPU target of {target}. It falls in each window in which the leader has no samples."
-            ),
-        });
+        return Some(format!(
+            "The threshold is raised from {configured} to {threshold} for the CPU target of {target}."
+        ));
     }
 
     let why = if params.heuristic != Heuristic::Overlap {
         "only Overlap can raise it".to_owned()
     } else if !params.learns() {
         "the weights do not follow the load".to_owned()
-    } else if let Some(mean) = mean {
-        format!(
-            "the pods use {} of their {request} on average. It rises once the busiest pod would have stayed clearly within the \
-             target at a higher one for {FALL_WINDOWS} windows",
-            share(Some(mean))
-        )
+    } else if advice.utilization.is_some() {
+        format!("the pods have not had enough CPU to spare for {FALL_WINDOWS} windows")
     } else {
         format!(
-            "the pods' share of their CPU request is unknown. That takes current samples from the metrics API rather than \
-             --load-query, and either {CPU_CAPACITY} or a request and the permission to get pods"
+            "no spare CPU is known. That takes current samples from the metrics API rather than --load-query, and either \
+             {CPU_CAPACITY} or the permission to get pods"
         )
     };
     Some(format!(
