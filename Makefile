@@ -110,7 +110,7 @@ help: ## List the targets
 	$(call help_group,Start here,demo test-core test lint ci)
 	$(call help_group,More tests,test-cluster chart-test test-page test-api quantities)
 	$(call help_group,Long tests,test-nodes full-size compat traffic faults soak fuzz)
-	$(call help_group,Benchmarks,scoreboard bench memory-bench prometheus-bench simulate-bench bench-nodes)
+	$(call help_group,Benchmarks,scoreboard safety-net bench memory-bench prometheus-bench simulate-bench bench-nodes)
 	$(call help_group,Generated files,reference chart-files chart-readme replica-table screenshot fuzz-corpus docs)
 	$(call help_group,Release,release-check dist audit test-install package image test-image record-release)
 	$(call help_group,Tools,controlplane chart-tools stores node-images clean help)
@@ -144,6 +144,10 @@ test-core: need-rust ## Test only the rules (crates/core), without building the 
 .PHONY: scoreboard
 scoreboard: need-rust ## Score the load loop by traffic in zone and harm (SCENES="burst hot" selects by name; TRACE=1)
 	@cargo test --workspace --test core -- --ignored --nocapture --exact load::scoreboard::print
+
+.PHONY: safety-net
+safety-net: need-rust ## Count the rewrites and patches of the safety net for 5,000 made-up Services, and in a day
+	@cargo test --workspace --test core -- --ignored --nocapture --exact load::safety_net::population::print
 
 # One build for all steps keeps every core busy.
 test-build: need-rust
@@ -465,7 +469,7 @@ nodes-binary: $(if $(NODES_BINARY),,dist)
 bench-nodes-flags: need-go
 	@go run -C tests/nodes ./bench -check $(BENCH_NODES_FLAGS)
 
-bench-nodes: need-go node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; an hour, or PARTS=harm)
+bench-nodes: need-go node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; 70 minutes, or PARTS=harm)
 	$(call step,the benchmark on real nodes)
 	@$(PREPARE_NODES)
 	@$(NODES_ENV) $(WITH_NODES) bench -output $(NODES_FOLDER) $(BENCH_NODES_FLAGS)
