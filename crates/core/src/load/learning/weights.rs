@@ -24,7 +24,6 @@ use crate::load::response;
 use crate::load::spread::NARROWEST;
 use crate::load::zone_means::mean_load;
 use crate::planner::counts::ROUNDING;
-use crate::planner::keep::Quality;
 
 /// The loop leaves the starting weights once an overload lasts more than this above the threshold.
 pub const TOLERANCE: f64 = 0.15;
@@ -298,9 +297,10 @@ impl Learner {
         };
 
         let limit = service.threshold().as_fraction() + tolerance(service);
+        let local = more_local_weights(service, &demand, reading);
         let verdict = if has_evidence && now.worst_overload > limit {
             Verdict::Overloaded
-        } else if is_suboptimal(service, &comparison, now, &demand) {
+        } else if local.is_some() || is_back_at_start(service, &demand) {
             Verdict::Suboptimal
         } else {
             Verdict::Fine
@@ -333,14 +333,10 @@ impl Learner {
             return Ok(update);
         }
         self.streak.reviews = 0;
-        let is_near_start = is_near(&demand, &service.starting);
-        if service.is_confirmed() && is_near_start {
-            return Ok(confirm::end(service));
-        }
-        let update = if is_near_start {
-            comparison.change_to(None, ChangeCause::NearStart)?
-        } else {
-            comparison.change_to(Some(&demand), ChangeCause::Locality)?
+        let update = match &local {
+            Some(weights) => comparison.change_to(Some(weights), ChangeCause::Locality)?,
+            None if service.is_confirmed() => return Ok(confirm::end(service)),
+            None => comparison.change_to(None, ChangeCause::NearStart)?,
         };
         Ok(update.filter(|update| !makes_pods_busy(&comparison, update, reading)))
     }
@@ -383,22 +379,42 @@ pub(super) fn has_too_few_pods(
     !is_slight(service, planned.worst_overload)
 }
 
-/// Whether weights that overload no pod should still give way. A spread gives traffic back in steps of its own.
-fn is_suboptimal(
+/// Whether the starting weights would do in place of the stored ones. A spread gives traffic back in steps of its own.
+fn is_back_at_start(service: &CachedService<'_>, demand: &[f64]) -> bool {
+    let have_nodes_changed =
+        service.is_confirmed() && !is_near(&service.present, &service.starting);
+    (service.is_learned() || have_nodes_changed)
+        && service.tuning().spread == 0
+        && is_near(demand, &service.starting)
+}
+
+/// Weights other than the starting ones that would keep much more traffic in its zone.
+fn more_local_weights(
     service: &CachedService<'_>,
-    comparison: &Comparison<'_>,
-    now: Quality,
-    demand: &[f64],
-) -> bool {
+    estimate: &[f64],
+    reading: ServiceReading<'_>,
+) -> Option<Vec<f64>> {
     if service.tuning().spread > 0 {
-        return false;
+        return None;
     }
-    if is_near(demand, &service.starting) {
-        let have_nodes_changed =
-            service.is_confirmed() && !is_near(&service.present, &service.starting);
-        return service.is_learned() || have_nodes_changed;
+    if keeps_more_in_zone(service, estimate) {
+        return Some(estimate.to_vec());
     }
-    keeps_more_in_zone(comparison, now, demand)
+
+    // Where zones share pods, the estimate's guess of the idle CPU can hide an even demand. Starting weights are only a guess
+    // too, so they also give way to the samples as they are, unless the estimate clearly objects.
+    let fit = &reading.pod_loads?.fit;
+    let sampled: Vec<f64> = fit.zones.iter().map(|zone| zone.share).collect();
+    if service.is_learned() || !fit.reveals_demand || !keeps_more_in_zone(service, &sampled) {
+        return None;
+    }
+    let by_estimate = Comparison::new(service, estimate)
+        .with(Some(&sampled))?
+        .quality()?;
+    if !is_slight(service, by_estimate.worst_overload) {
+        return None;
+    }
+    Some(sampled)
 }
 
 /// Whether the `update` would make pods busy, under the demand of the `comparison`.
@@ -441,8 +457,16 @@ fn return_to_start(service: &CachedService<'_>, cause: ChangeCause) -> Review {
     Comparison::new(service, &service.present).change_to(None, cause)
 }
 
-/// Whether `demand`, used as weights, would keep much more traffic in its zone than the stored hints do.
-fn keeps_more_in_zone(comparison: &Comparison<'_>, now: Quality, demand: &[f64]) -> bool {
+/// Whether `demand`, used as weights, would keep much more traffic in its zone than the stored hints do. Near the starting
+/// weights, it would soon give way to those again.
+fn keeps_more_in_zone(service: &CachedService<'_>, demand: &[f64]) -> bool {
+    if is_near(demand, &service.starting) {
+        return false;
+    }
+    let comparison = Comparison::new(service, demand);
+    let Some(now) = comparison.now() else {
+        return false;
+    };
     // Planning is the costly part of a window, so skip it if no plan could gain enough.
     if now.in_zone > 1.0 - GAIN {
         return false;

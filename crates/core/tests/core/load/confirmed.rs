@@ -2,7 +2,7 @@
 
 use zonewise_core::load::ChangeCause;
 
-use super::world::{EVEN, SIX, World, annotations};
+use super::world::{EVEN, NINE, SIX, World, annotations};
 use crate::builders::node;
 
 fn confirmed() -> World {
@@ -67,13 +67,17 @@ fn they_yield_at_once_to_a_new_zone_and_to_other_annotations() {
 
 #[test]
 fn starting_weights_give_way_to_a_demand_that_keeps_more_in_zone() {
-    for cores in [[5, 4, 3], [2, 3, 2]] {
-        let mut world = World::new("a a a b b b c c c");
-        let zones = ["a", "b", "c"].into_iter().zip(cores);
-        world.scene.nodes = zones.map(|(zone, cores)| node(zone, zone, cores)).collect();
-        world.play(1, EVEN);
-        assert!(world.in_zone() < 0.9, "{cores:?}: {}", world.in_zone());
-        assert_eq!(world.play(120, EVEN), 1);
-        assert!(world.in_zone() > 0.999);
+    for (pods, cores) in [(SIX, [5, 4, 3]), (NINE, [2, 3, 2])] {
+        for idle in [0.0, 0.15, 0.35] {
+            let mut world = World::new(pods);
+            let zones = ["a", "b", "c"].into_iter().zip(cores);
+            world.scene.nodes = zones.map(|(zone, cores)| node(zone, zone, cores)).collect();
+            world.idle = idle;
+            world.write_kubernetes_hints();
+            world.play(1, EVEN);
+            assert!(world.in_zone() < 0.8, "{cores:?}: {}", world.in_zone());
+            assert_eq!(world.play(120, EVEN), 1, "{cores:?}, {idle}");
+            assert!(world.in_zone() > 0.999, "{cores:?}, {idle}");
+        }
     }
 }
