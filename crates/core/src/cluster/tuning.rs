@@ -100,7 +100,7 @@ mod tests {
             let tuning = Tuning {
                 spread,
                 threshold,
-                spared: None,
+                ..Tuning::default()
             };
             let text = format!("{TIME} {tuning},later=1");
             assert_eq!(Tuning::parse(&text, TIME), Some(tuning));

@@ -33,7 +33,7 @@ pub struct Decision {
 #[derive(Debug, Clone)]
 pub enum Action {
     /// The planned zones of each endpoint, in slice order. Unready endpoints get zones too. A set is empty only if
-    /// kube-proxy sees no ready endpoint.
+    /// kube-proxy sees no ready endpoint, or for an unready one among Kubernetes' own hints.
     Hint(Vec<ZoneSet>),
     /// Every hint is removed.
     Strip,

@@ -83,6 +83,7 @@ impl ChangeCause {
             | Self::FailingZone
             | Self::IdlePods
             | Self::LendAgain => true,
+            Self::SpareCpu => false,
             _ => after.threshold < before.threshold,
         }
     }

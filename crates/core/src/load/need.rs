@@ -163,12 +163,8 @@ impl PodSize {
         let has_young_pods = pods.iter().any(|pod| pod.is_young);
         let mut of_target = self.mean_share(pods) / service.cpu_target()?;
         // Whatever the target allows, no container may become busy.
-        if let Some(utilization) = utilization
-            && !has_young_pods
-            && !(utilization.basis == Basis::Request && self.is_request_too_small())
-            && let Some(fullness) = utilization.mean_fullness()
-        {
-            of_target = of_target.max(fullness / (BUSY - MARGIN));
+        if !has_young_pods {
+            of_target = of_target.max(self.mean_fullness(pods, utilization) / (BUSY - MARGIN));
         }
 
         let has_full_thread = settled(pods).any(|cpu| self.share_of_thread(cpu) > BUSY);
@@ -179,6 +175,18 @@ impl PodSize {
             may_be_higher: is_full || has_young_pods || is_outdated,
             has_full_thread,
         })
+    }
+
+    /// The mean share of its capacity, or of one thread, of the container that limits the pods most.
+    fn mean_fullness(&self, pods: &[ReadyPod<'_>], utilization: Option<Utilization>) -> f64 {
+        let of_thread = mean(settled(pods).map(|cpu| self.share_of_thread(cpu)));
+        let Some(utilization) = utilization else {
+            return of_thread;
+        };
+        if utilization.basis == Basis::Request && self.is_request_too_small() {
+            return of_thread;
+        }
+        of_thread.max(utilization.mean_fullness().unwrap_or(0.0))
     }
 
     /// The pods' mean share of their size, in the region where it is highest.

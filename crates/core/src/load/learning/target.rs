@@ -127,14 +127,23 @@ impl Learner {
         let comparison = Comparison::new(service, demand);
         let mut pods = measured.pods;
         let mut is_outdated = true;
+        let reveals_demand = reading.pod_loads.is_some_and(|it| it.fit.reveals_demand);
+        let has_just_learned =
+            reveals_demand && reading.is_new && self.measured_in == reading.window;
+        // Kubernetes' hints suit a Service that one pod could carry, and they show the demand of any other.
+        let can_start_anew = pods <= 1.0 || !(reveals_demand || service.is_learned());
         match net {
-            Net::Unmeasured if pods <= 1.0 || !self.has_just_seen_demand(reading) => return None,
+            Net::Unmeasured if pods <= 1.0 => return None,
             // Pods that warm up are not counted, so the need could be far too low.
             Net::Inherited if reading.pods.has_young_pods() => return None,
-            Net::Inherited if pods <= 1.0 && service.fixed_spread() == 0 => {
+            Net::Inherited if can_start_anew && service.fixed_spread() == 0 => {
                 return comparison.change_to(None, ChangeCause::SpareCpu).ok()?;
             }
-            Net::Unmeasured | Net::Inherited => {}
+            Net::Unmeasured | Net::Inherited => {
+                if !has_just_learned && !service.is_learned() {
+                    return None;
+                }
+            }
             Net::Measured => {
                 let stored = service.tuning().need?.pods();
                 is_outdated = has_grown(service, stored, pods, demand);
@@ -152,22 +161,19 @@ impl Learner {
         if is_short || comparison.now()?.worst_overload <= allowed {
             pods = with_reserve;
         }
-        let update = store_with_demand(service, demand, pods)?;
-        if !is_outdated && update.cause == ChangeCause::Measured {
-            return None;
+        let mut update = store_with_demand(service, demand, pods)?;
+        match update.cause {
+            ChangeCause::Measured if !is_outdated => return None,
+            // Hints that relieve a pod can also keep more traffic in its zone.
+            ChangeCause::SpareCpu if is_short => update.cause = ChangeCause::NoSpareCpu,
+            _ => {}
         }
         Some(update)
     }
 
-    /// Whether the estimate has learned from this very reading.
-    fn has_just_seen_demand(&self, reading: ServiceReading<'_>) -> bool {
-        let reveals_demand = reading.pod_loads.is_some_and(|it| it.fit.reveals_demand);
-        reveals_demand && reading.is_new && self.measured_in == reading.window
-    }
-
     /// The update to a lower need, once it is due.
     pub(super) fn lower_need(
-        &self,
+        &mut self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Option<WeightsUpdate> {
@@ -196,7 +202,7 @@ impl Learner {
     }
 
     fn lower_under_net(
-        &self,
+        &mut self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Option<WeightsUpdate> {
@@ -209,9 +215,13 @@ impl Learner {
         if reading.window - known_in >= 3 * HOUR
             && service.fixed_spread() == 0
             && let Ok(Some(update)) = comparison.change_to(None, ChangeCause::Unmeasured)
-            && !makes_pods_busy(&comparison, &update, reading)
         {
-            return Some(update);
+            if !makes_pods_busy(&comparison, &update, reading) {
+                return Some(update);
+            }
+            // No sample corrects the estimate, so it would refuse the return for ever.
+            self.demand.distrust();
+            return None;
         }
 
         let pods = self.lowest_safe_need()?.pods();
@@ -238,6 +248,18 @@ impl Learner {
             return None;
         }
         Some(Need::of(STEP * highest))
+    }
+}
+
+/// The need to store with a step of a spread. Under the safety net, it must cover the pods that were added since the help.
+pub(super) fn need_for_step(
+    service: &CachedService<'_>,
+    reading: ServiceReading<'_>,
+) -> Option<Need> {
+    let stored = service.tuning().need;
+    match reading.busy.measured_need {
+        Some(measured) if service.net.is_some() => stored.max(Some(Need::of(STEP * measured.pods))),
+        _ => stored,
     }
 }
 

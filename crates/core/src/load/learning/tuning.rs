@@ -1,5 +1,6 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
+use super::target::need_for_step;
 use super::weights::{has_too_few_pods, makes_pods_busy};
 use super::{Learner, ServiceReading};
 use crate::load::cause::ChangeCause;
@@ -48,7 +49,9 @@ impl Learner {
         let demand = self.demand.shares();
         let steps = spread::steps_below(present).map(|step| step.max(service.fixed_spread()));
         let step_to = |spread: u8, weights: &[f64]| {
-            let comparison = Comparison::new(service, &demand).with_spread(spread);
+            let comparison = Comparison::new(service, &demand)
+                .with_need(need_for_step(service, reading))
+                .with_spread(spread);
             let review = comparison.change_to(Some(weights), cause);
             let update = review.map_err(SpreadWait::Hold)?;
             Ok(update.filter(|it| !makes_pods_busy(&comparison, it, reading)))

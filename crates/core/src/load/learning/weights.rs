@@ -300,7 +300,7 @@ impl Learner {
         let local = more_local_weights(service, &demand, reading);
         let verdict = if has_evidence && now.worst_overload > limit {
             Verdict::Overloaded
-        } else if local.is_some() || is_back_at_start(service, &demand) {
+        } else if local.is_some() || is_back_at_start(service, &demand, reading) {
             Verdict::Suboptimal
         } else {
             Verdict::Fine
@@ -380,12 +380,29 @@ pub(super) fn has_too_few_pods(
 }
 
 /// Whether the starting weights would do in place of the stored ones. A spread gives traffic back in steps of its own.
-fn is_back_at_start(service: &CachedService<'_>, demand: &[f64]) -> bool {
-    let have_nodes_changed =
-        service.is_confirmed() && !is_near(&service.present, &service.starting);
-    (service.is_learned() || have_nodes_changed)
-        && service.tuning().spread == 0
-        && is_near(demand, &service.starting)
+fn is_back_at_start(
+    service: &CachedService<'_>,
+    demand: &[f64],
+    reading: ServiceReading<'_>,
+) -> bool {
+    if service.tuning().spread > 0 || !is_near(demand, &service.starting) {
+        return false;
+    }
+    if !service.is_learned() {
+        return service.is_confirmed() && !is_near(&service.present, &service.starting);
+    }
+    if reading.pod_loads.is_none() {
+        return true;
+    }
+    // The samples would soon displace starting weights that keep much less traffic in its zone.
+    let comparison = Comparison::new(service, demand);
+    match (
+        comparison.now(),
+        comparison.with(None).and_then(|it| it.quality()),
+    ) {
+        (Some(now), Some(at_start)) => now.in_zone - at_start.in_zone <= GAIN,
+        _ => true,
+    }
 }
 
 /// Weights other than the starting ones that would keep much more traffic in its zone.
@@ -457,8 +474,8 @@ fn return_to_start(service: &CachedService<'_>, cause: ChangeCause) -> Review {
     Comparison::new(service, &service.present).change_to(None, cause)
 }
 
-/// Whether `demand`, used as weights, would keep much more traffic in its zone than the stored hints do. Near the starting
-/// weights, it would soon give way to those again.
+/// Whether `demand`, used as weights, would keep much more traffic in its zone than the stored hints do. A demand near the
+/// starting weights is no reason to leave them.
 fn keeps_more_in_zone(service: &CachedService<'_>, demand: &[f64]) -> bool {
     if is_near(demand, &service.starting) {
         return false;

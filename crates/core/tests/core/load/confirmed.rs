@@ -81,3 +81,11 @@ fn starting_weights_give_way_to_a_demand_that_keeps_more_in_zone() {
         }
     }
 }
+
+#[test]
+fn weights_from_the_samples_stay_although_the_estimate_is_near_the_start() {
+    let mut world = World::new(SIX);
+    world.scene.nodes = vec![node("a", "a", 5), node("b", "b", 4), node("c", "c", 3)];
+    world.idle = 0.0;
+    assert_eq!(world.play(120, &[1.14, 1.005, 0.855]), 1);
+}

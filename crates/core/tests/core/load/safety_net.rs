@@ -205,3 +205,33 @@ fn the_need_is_stored_beside_a_threshold_that_the_last_release_reads() {
         "threshold=200,need=1.66"
     );
 }
+
+#[test]
+fn hints_that_were_removed_return_although_no_sample_shows_the_demand() {
+    let mut world = net("a b");
+    world.scene.nodes.truncate(2);
+    world.play(15, &[0.49, 0.15]);
+    assert!(!world.has_hints());
+    world.play(200, &[0.32, 0.32]);
+    assert!(world.has_kubernetes_hints());
+}
+
+#[test]
+fn a_spread_ends_after_a_scale_out() {
+    let mut world = net(SIX);
+    world.send(2, [1.2, 0.6, 0.6]);
+    assert_eq!(world.spread(), 100);
+    world.set_pods("a a a a b b b b c c c c");
+    world.send(15, [1.95, 0.975, 0.975]);
+    assert!(world.spread() == 0 && world.overload() < 0.25);
+}
+
+#[test]
+fn a_full_thread_gets_help_under_any_target() {
+    let mut world = net(SIX);
+    world.request = Some(2.0);
+    world.limit = None;
+    annotations(&mut world.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
+        "100%".into();
+    assert_eq!(world.send(5, [1.99, 0.6, 0.6]), 5);
+}
