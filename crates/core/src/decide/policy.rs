@@ -129,6 +129,10 @@ impl Policy {
         if let Ok(params) = &policy.params
             && let Err(error) = check_cpu_annotations(params, snapshot, name)
         {
+            // Kept hints would defeat an isolation. An even load is safe whatever the annotation was meant to say.
+            if !snapshot.capacity.isolation.is_empty() {
+                return policy.evened(snapshot, settings);
+            }
             policy.params = Err(invalid_annotation(name, error.owner, &error.invalid));
         }
         policy.with_spread(spread)

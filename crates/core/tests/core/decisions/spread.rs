@@ -151,6 +151,15 @@ fn an_isolation_wins_and_the_other_zones_share_their_pods() {
 }
 
 #[test]
+fn a_mistyped_spread_does_not_defeat_an_isolation() {
+    let mut env = with_spread("zonewise.dev/Overlap", "100");
+    env.settings.own_service = Some("zonewise/zonewise".into());
+    let isolation = "c until 2026-01-01T01:00:00Z";
+    env.add(namespace("zonewise").annotated("zonewise.dev/isolate", isolation));
+    assert_eq!(hints(&env), "ab ab ab ab c c");
+}
+
+#[test]
 fn a_new_spread_on_a_namespace_makes_its_slices_drift() {
     let mut env = Fixture::auto();
     let mut writer = env.add(hinted(slice("aabbcc"), OWN)).writer();
