@@ -28,15 +28,18 @@ pub(super) fn print(out: &mut impl Write, preview: &NetPreview) -> io::Result<()
     if preview.services == 0 {
         return Ok(());
     }
-    let services = words::count(preview.services, "Service");
-    let mut answer = format!(
-        "{} of {services} would borrow pods",
-        preview.borrowing.len()
-    );
-    if !preview.borrowing.is_empty() {
-        answer = format!("{answer}: {}", words::short_list(&preview.borrowing));
+    let judged = preview.services - preview.unmeasured.len();
+    if judged > 0 {
+        let services = words::count(judged, "Service");
+        let mut answer = format!(
+            "{} of {services} would borrow pods",
+            preview.borrowing.len()
+        );
+        if !preview.borrowing.is_empty() {
+            answer = format!("{answer}: {}", words::short_list(&preview.borrowing));
+        }
+        writeln!(out, "{}.", words::printable(&answer))?;
     }
-    writeln!(out, "{}.", words::printable(&answer))?;
     if !preview.unmeasured.is_empty() {
         writeln!(
             out,

@@ -23,9 +23,7 @@ fn with_a_target_it_starts_with_the_services_that_would_borrow() {
     let answer = |objects: &str| {
         stdout(&Folder::with("a", objects).run(&format!("explain {NET}"))).to_owned()
     };
-    assert!(
-        answer(EVEN_LOAD).starts_with("0 of 1 Service would borrow pods.\nNot judged: shop/cart")
-    );
+    assert!(answer(EVEN_LOAD).starts_with("Not judged: shop/cart"));
 
     let sized = EVEN_LOAD.replace(
         r#""annotations": {}"#,

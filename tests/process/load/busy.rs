@@ -281,20 +281,28 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
         ("--target-cpu-utilization", "80%"),
     ];
     let serve = start(&api, &flags).await;
-    for _ in 0..3 {
-        more_lists(&api, 10).await;
-    }
-    until("the rise", || tuning(&api), Some("threshold=200".into())).await;
+    // Twelve pods at a quarter of the target need three, and a tenth more is stored.
+    until(
+        "the need",
+        || tuning(&api),
+        Some("threshold=200,need=3.3".into()),
+    )
+    .await;
     shows(
         &serve,
         "services/shop/web",
         "/services/0/threshold",
-        json!(2.0),
+        json!(2.63),
     )
     .await;
 
     report(&api, [330; 3], "one");
-    until("the fall", || tuning(&api), None).await;
+    until(
+        "the fall",
+        || tuning(&api),
+        Some("spread=0,need=10.89".into()),
+    )
+    .await;
     shows(
         &serve,
         "services/shop/web",

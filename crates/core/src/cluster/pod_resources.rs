@@ -9,6 +9,9 @@ use super::name_hash::NameHash;
 use super::utilization::Basis;
 use crate::planner::quantity::parse_cores;
 
+/// An idle container can use so many cores, so a smaller request says nothing about its room.
+pub(crate) const LEAST_REQUEST: f64 = 0.05;
+
 /// The CPU figures of a pod, in cores. Nothing else of the pod is kept.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct PodResources {
@@ -117,7 +120,7 @@ impl PodResources {
         for (name, figures) in &all {
             // Under pod-level resources, only a limit keeps a container from using all of them.
             if let Some((size, basis)) = figures.size()
-                && (basis == Basis::Limit || !has_pod_level)
+                && (basis == Basis::Limit || (!has_pod_level && size >= LEAST_REQUEST))
             {
                 containers.push((*name, size, basis));
             }
@@ -219,6 +222,16 @@ mod tests {
         let expected = [(0.5, Basis::Request), (0.25, Basis::Request)];
         assert_eq!(shares(&pod, 0.5, 0.25), expected);
         assert_eq!(PodResources::read(&pod).request(), Some(2.0));
+    }
+
+    #[test]
+    fn a_sidecar_with_a_tiny_request_and_no_limit_is_not_judged() {
+        let containers = [
+            container("app", Some("1"), None),
+            container("proxy", Some("10m"), None),
+        ];
+        let pod = json!({"spec": {"containers": containers}});
+        assert_eq!(shares(&pod, 0.1, 0.009), [(0.1, Basis::Request)]);
     }
 
     #[test]

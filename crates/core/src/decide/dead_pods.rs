@@ -119,6 +119,14 @@ impl<'a> DeadPods<'a> {
         if let Some(lent) = self.dead().find(|it| !self.is_confined(it)) {
             return Some(lent.address);
         }
+        if self.strands_a_zone() {
+            return Some(self.dead().next()?.address);
+        }
+        None
+    }
+
+    /// Whether no live endpoint names a zone that still has nodes.
+    pub(super) fn strands_a_zone(&self) -> bool {
         let capacity = self.snapshot.capacity();
         let mut is_named = vec![false; capacity.weights.len()];
         let named = self.alive().flat_map(|endpoint| endpoint.hints.zones());
@@ -126,9 +134,6 @@ impl<'a> DeadPods<'a> {
             is_named[usize::from(zone)] = true;
         }
         let mut zones = capacity.capacity.zones.iter().zip(is_named);
-        if zones.any(|(zone, is_named)| zone.nodes > 0 && !is_named) {
-            return Some(self.dead().next()?.address);
-        }
-        None
+        zones.any(|(zone, is_named)| zone.nodes > 0 && !is_named)
     }
 }

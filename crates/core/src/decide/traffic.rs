@@ -66,10 +66,10 @@ pub fn by_port(
             node_hints: nodes.iter().flatten().filter_map(number).collect(),
         }
     };
-    let dead_pods = DeadPods::among(snapshot, slices);
+    let unused = DeadPods::among(snapshot, slices).filter(|it| !it.strands_a_zone());
     let traffic = |ports: Vec<&PortKey>, mut backends: Vec<Backend<'_>>| {
         // These endpoints do no work, so they would make all others look overloaded.
-        if let Some(dead_pods) = &dead_pods {
+        if let Some(dead_pods) = &unused {
             backends.retain(|backend| !dead_pods.is_confined(set.used_entry(*backend).record));
         }
         let pods = backends

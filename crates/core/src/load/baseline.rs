@@ -77,7 +77,7 @@ impl Baseline {
                 if self.idle_zone == was_idle {
                     self.fall = earlier_fall;
                 } else if window - self.moved_in > MOVING_WINDOWS
-                    && self.has_steady_zone(service, &means)
+                    && quietest.load < IDLE * baseline * self.share_left(service, &means)
                 {
                     self.fall = Some((service.now, remaining));
                 }
@@ -118,12 +118,13 @@ impl Baseline {
         Some(Hold::ZoneCollapsed { zone, remaining })
     }
 
-    /// Whether the load of any zone has not dropped.
-    fn has_steady_zone(&self, service: &CachedService<'_>, means: &[ZoneMean]) -> bool {
-        means.iter().any(|mean| {
-            let baseline = self.of(&service.zones()[mean.zone].name);
-            baseline.is_some_and(|baseline| mean.load >= BELOW_BASELINE * baseline)
-        })
+    /// The largest fraction of its baseline that the load of any zone still has.
+    fn share_left(&self, service: &CachedService<'_>, means: &[ZoneMean]) -> f64 {
+        let shares = means.iter().filter_map(|mean| {
+            let baseline = self.of(&service.zones()[mean.zone].name)?;
+            Some(mean.load / baseline)
+        });
+        shares.fold(0.0, f64::max)
     }
 
     fn of(&self, zone: &str) -> Option<f64> {

@@ -103,7 +103,7 @@ impl fmt::Display for ChangeCause {
             Self::Busy => "pods were busy while others had room",
             Self::Calm => "the load has been steady",
             Self::SpareCpu => "the pods have had CPU to spare",
-            Self::NoSpareCpu => "the pods' CPU or the CPU target no longer allows that threshold",
+            Self::NoSpareCpu => "the CPU target no longer allows so uneven a load",
             Self::Unmeasured => "the load is not measured",
             Self::Unready => "several pods of one zone lost readiness under load",
             Self::IdlePods => "the pods of one zone do no work",

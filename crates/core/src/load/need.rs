@@ -5,7 +5,8 @@
 //!
 //! The target is a share of `zonewise.dev/cpu-capacity`, or else of the request. There are two exceptions:
 //!
-//! - A request that is absent, or that the average pod exceeds, says nothing. The limit takes its place, or else one core.
+//! - A request that is absent or tiny, or that the average pod exceeds, says nothing. The limit takes its place, or else one
+//!   core.
 //! - A program with one thread is full at one core, whatever it requests. So no container counts as having more, unless one has
 //!   been seen to use more.
 //!
@@ -18,7 +19,7 @@ use super::measurement::MARGIN;
 use super::namespace::CachedService;
 use super::pods::{PodHistory, pods};
 use super::routing::{float, mean};
-use crate::cluster::pod_resources::PodResources;
+use crate::cluster::pod_resources::{LEAST_REQUEST, PodResources};
 use crate::cluster::samples::Sample;
 use crate::cluster::utilization::{Basis, Utilization};
 
@@ -42,8 +43,8 @@ pub(super) struct MeasuredNeed {
 /// What the pods of a Service have shown of their size.
 #[derive(Debug, Default)]
 pub(super) struct PodSize {
-    /// The last window in which the average pod exceeded its request.
-    above_request_in: Option<usize>,
+    /// The last window in which the request was tiny, or the average pod exceeded it.
+    small_request_in: Option<usize>,
     /// The last window in which a container used several threads.
     threaded_in: Option<usize>,
 }
@@ -120,7 +121,7 @@ fn settled<'a>(pods: &[ReadyPod<'a>]) -> impl Iterator<Item = PodCpu<'a>> + Clon
 
 impl PodSize {
     pub(super) fn observe(&mut self, pods: &[ReadyPod<'_>], window: usize) {
-        self.above_request_in
+        self.small_request_in
             .take_if(|seen| window - *seen > MEMORY_WINDOWS);
         self.threaded_in
             .take_if(|seen| window - *seen > MEMORY_WINDOWS);
@@ -131,18 +132,21 @@ impl PodSize {
                 && let Some(request) = resources.request()
             {
                 excess += cpu.sample.load - request;
+                if request < LEAST_REQUEST {
+                    self.small_request_in = Some(window);
+                }
             }
             if cpu.largest > SEVERAL_THREADS {
                 self.threaded_in = Some(window);
             }
         }
         if excess > 0.0 {
-            self.above_request_in = Some(window);
+            self.small_request_in = Some(window);
         }
     }
 
     pub(super) fn is_request_too_small(&self) -> bool {
-        self.above_request_in.is_some()
+        self.small_request_in.is_some()
     }
 
     /// `None` if the CPU of most settled pods is unknown. `utilization` is that of the same reading.

@@ -235,3 +235,21 @@ fn a_full_thread_gets_help_under_any_target() {
         "100%".into();
     assert_eq!(world.send(5, [1.99, 0.6, 0.6]), 5);
 }
+
+#[test]
+fn idle_pods_just_below_a_tiny_request_keep_their_hints() {
+    for limit in [None, Some(1.0)] {
+        let mut world = net("a b b c c c");
+        world.request = Some(0.01);
+        world.limit = limit;
+        assert_eq!(world.send(12, [0.015; 3]), 0, "{limit:?}");
+    }
+}
+
+#[test]
+fn a_zone_that_falls_idle_while_all_traffic_dips_is_not_lent() {
+    let mut world = net(NINE);
+    world.send(10, [1.0; 3]);
+    world.send(5, [0.6, 0.0, 0.6]);
+    assert_eq!(world.send(10, [1.27, 0.0, 1.27]), 0);
+}

@@ -6,6 +6,7 @@ use super::figures;
 use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use crate::cluster::name_hash::NameHash;
 use crate::decide::dead_pods::DeadPods;
+use crate::decide::policy::Net;
 use crate::load::is_overload;
 use crate::planner::capacity::Exclusion;
 use crate::report::advice::Advice;
@@ -26,9 +27,13 @@ pub(super) fn pods_on_not_ready_nodes(advice: &Advice<'_>) -> Option<String> {
     let slices: Vec<_> = run.before.iter().map(|slice| &**slice).collect();
     let pods = DeadPods::among(run.snapshot, &slices)?;
     let addresses: Vec<String> = pods.dead().map(|it| it.address.to_string()).collect();
+    let effect = if run.net() == Some(Net::Unmeasured) {
+        "Their own zone uses them until it does."
+    } else {
+        "zonewise plans without them, and hints them for no other zone."
+    };
     Some(format!(
-        "Some endpoints are on NotReady nodes, and Kubernetes has not marked them unready yet: {}. zonewise plans without \
-         them, and hints them for no other zone.",
+        "Some endpoints are on NotReady nodes, and Kubernetes has not marked them unready yet: {}. {effect}",
         short_list(&addresses)
     ))
 }
