@@ -149,8 +149,10 @@ pub(crate) async fn run(
     opt_ins.lending = cluster.lending();
     let kubelet = cluster.kubelets.first().copied();
     let ignored = &cluster.ignored_slice_managers;
-    let mut data_plane = data_plane::check(client, &groups, &opt_ins, kubelet, ignored).await;
-    if options.test_pod.is_none() {
+    let is_measured = options.test_pod.is_some();
+    let mut data_plane =
+        data_plane::check(client, &groups, &opt_ins, kubelet, ignored, is_measured).await;
+    if !is_measured {
         data_plane = data_plane::as_guess(data_plane);
     }
     let skew = versions::skew(essentials.version, &cluster.kubelets);
@@ -215,6 +217,8 @@ async fn decisions(
                 format!("zonewise does not run in namespace {namespace}, so {source}"),
                 "install it, or pass the --namespace in which it runs",
             ),
+            // The chart gives the pod of `helm test` no port-forward, so its reader has nothing to ask for.
+            Some(ReplicaError::Forbidden { .. }) if options.test_pod.is_some() => ok(source),
             Some(why) => ok(format!("{source}, without asking a replica: {why}")),
             None => ok(source),
         };

@@ -19,7 +19,7 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::rewrites::Rewrites;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::lends_a_pod;
+use zonewise_core::internal::{DataPlane, lends_a_pod};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceFallback, ServiceRow};
 use zonewise_core::settings::{Mode, Settings};
@@ -125,6 +125,7 @@ impl ClusterState {
     /// Decides for every Service in `cluster`. The caller fills in the list errors and the kubelets.
     fn decide(cluster: &Cluster, settings: Settings, scopes: Vec<Scope>) -> Self {
         let inputs = ReportInputs {
+            data_plane: DataPlane::default(),
             cluster,
             settings: &settings,
             scopes: Arc::new(scopes),

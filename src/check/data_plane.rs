@@ -25,6 +25,17 @@ use zonewise_core::words;
 
 const SOURCES: &str = doc_url!("data-planes.md#data-planes");
 
+/// How the names of the DaemonSets begin that a guess depends on.
+const AGENTS: [&str; 7] = [
+    "kube-proxy",
+    "cilium",
+    cilium::ANETD,
+    "ovnkube-node",
+    "antrea-agent",
+    "kube-router",
+    "calico-node",
+];
+
 /// `kubelet` finds the oldest version of the nodes, and is called only if that matters. Fails if the DaemonSets can't be listed.
 pub(crate) async fn guess(
     source: Source<'_>,
@@ -39,13 +50,15 @@ pub(crate) async fn guess(
 
 /// Reports which data plane serves ClusterIPs and whether it follows zone hints. `kubelet` is the oldest version of the nodes.
 ///
-/// zonewise ignores a slice if its `endpointslice.kubernetes.io/managed-by` label is in `ignored_managers`.
+/// zonewise ignores a slice if its `endpointslice.kubernetes.io/managed-by` label is in `ignored_managers`. `is_measured` if
+/// the check `connections` runs too.
 pub(super) async fn check(
     client: &Client,
     groups: &ApiGroups,
     opt_ins: &OptIns,
     kubelet: Option<Version>,
     ignored_managers: &[String],
+    is_measured: bool,
 ) -> Finding {
     let source = Source::Cluster(client);
     let agents = match Agents::read(source).await {
@@ -59,10 +72,13 @@ pub(super) async fn check(
         return for_services(guess, opt_ins).await;
     }
 
-    let guess = match replacement {
+    let mut guess = match replacement {
         Some(guess) => guess,
         None => agents.kube_proxy(async || kubelet).await,
     };
+    if is_measured && !agents.has_kube_proxy() {
+        guess.finding = ok("no DaemonSet of a known data plane; see the check connections");
+    }
     let mut finding = for_services(guess, opt_ins).await;
     if !ignored_managers.is_empty() {
         finding = finding.and(ignored_slices(ignored_managers));
@@ -138,10 +154,22 @@ struct Agents {
 impl Agents {
     async fn read(source: Source<'_>) -> Result<Self, ApiError> {
         let kind = source::kind("apps", "v1", "DaemonSet");
-        let daemon_sets = source.list(&kind, None).await?;
-        Ok(Self {
-            all: daemon_sets.into_iter().filter_map(Agent::of).collect(),
-        })
+        let mut all = Vec::new();
+        for daemon_set in source.list(&kind, None).await? {
+            let name = daemon_set["metadata"]["name"]
+                .as_str()
+                .unwrap_or_default()
+                .to_owned();
+            match Agent::of(daemon_set) {
+                Some(agent) => all.push(agent),
+                None if name.is_empty() || AGENTS.iter().any(|it| name.starts_with(it)) => {
+                    let problem = format!("a field of the DaemonSet {name:?} has the wrong type");
+                    return Err(ApiError::Transport(problem));
+                }
+                None => {}
+            }
+        }
+        Ok(Self { all })
     }
 
     fn kube_proxies(&self) -> impl Iterator<Item = &Agent> {
@@ -181,10 +209,9 @@ impl Agents {
             version = kubelet().await;
         }
         match version {
-            Some(version) if version < TRAFFIC_DISTRIBUTION => guess.needing(
-                format!("kube-proxy {version}"),
-                Requirement::AnnotationOr(&[]),
-            ),
+            Some(version) if version < TRAFFIC_DISTRIBUTION => {
+                guess.needing(format!("kube-proxy {version}"), Requirement::Annotation)
+            }
             _ => guess,
         }
     }

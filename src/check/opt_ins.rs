@@ -1,14 +1,14 @@
 //! Lists what other programs see of the opted-in Services.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use kube::Client;
 use tokio::sync::OnceCell;
 
 use zonewise_client::api::ApiError;
-use zonewise_client::api::loader::{self, Listed};
-use zonewise_core::cluster::store::Resource;
-use zonewise_core::internal::{ServiceTopologies, TopologySettings};
+use zonewise_client::api::loader;
+use zonewise_core::cluster::store::{Cluster, Resource, ServiceState, Writer};
 
 /// The advice for Services whose opt-in a data plane does not see. Cilium and kube-proxy 1.30 accept any value but `Disabled`,
 /// and Kubernetes writes no hints for this one.
@@ -22,7 +22,7 @@ pub(super) struct OptIns {
     names: BTreeSet<String>,
     /// Those in which Auto hints a pod behind a node port only for other zones.
     pub lending: Vec<String>,
-    settings: OnceCell<Result<ServiceTopologies, ApiError>>,
+    settings: OnceCell<Result<Arc<Cluster>, ApiError>>,
 }
 
 impl OptIns {
@@ -38,25 +38,23 @@ impl OptIns {
     /// The sorted names of the Services whose settings match.
     pub(super) async fn matching(
         &self,
-        matches: impl Fn(TopologySettings) -> bool,
+        matches: impl Fn(&ServiceState) -> bool,
     ) -> Result<Vec<String>, &ApiError> {
         if self.names.is_empty() {
             return Ok(Vec::new());
         }
-        let listed = self.settings.get_or_init(|| topologies(&self.client, None));
-        let settings = listed.await.as_ref()?;
-        let matching = self.names.iter().filter(|name| matches(settings.get(name)));
+        let listed = self.settings.get_or_init(|| services(&self.client));
+        let cluster = listed.await.as_ref()?;
+        let matching = self
+            .names
+            .iter()
+            .filter(|name| cluster.service(name).is_some_and(|state| matches(&state)));
         Ok(matching.cloned().collect())
     }
 }
 
-/// The settings of the Services in `namespace`, or else of all.
-pub(crate) async fn topologies(
-    client: &Client,
-    namespace: Option<&str>,
-) -> Result<ServiceTopologies, ApiError> {
-    let mut all = ServiceTopologies::default();
-    let add = |service: &Listed| all.add(&service.read());
-    loader::list(client, Resource::Services, namespace, add).await?;
-    Ok(all)
+async fn services(client: &Client) -> Result<Arc<Cluster>, ApiError> {
+    let mut writer = Writer::default();
+    loader::load(client, &mut writer, Resource::Services, None, |_| {}).await?;
+    Ok(writer.cluster())
 }

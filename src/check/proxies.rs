@@ -8,7 +8,7 @@ use kube::Client;
 use super::api_groups::ApiGroups;
 use super::opt_ins::OptIns;
 use super::report::{Finding, Status, count_and_list, ok, warning};
-use zonewise_core::internal::TopologySettings;
+use zonewise_core::cluster::service::ServiceRecord;
 use zonewise_core::report::CapacityReport;
 
 /// A proxy that an API group reveals.
@@ -21,7 +21,7 @@ struct Proxy {
 
 /// Routing that keeps traffic in its zone without reading hints, and so without a ceiling.
 struct OwnRouting {
-    applies_to: fn(TopologySettings) -> bool,
+    applies_to: fn(&ServiceRecord) -> bool,
     /// The settings that turn it on.
     settings: &'static str,
     advice: &'static str,
@@ -41,7 +41,9 @@ const PROXIES: [Proxy; 6] = [
         groups: &["gateway.envoyproxy.io"],
         behavior: IGNORES,
         own_routing: Some(OwnRouting {
-            applies_to: |service| service.is_auto || service.traffic_distribution.is_some(),
+            applies_to: |service| {
+                service.annotations.says_auto() || service.traffic_distribution.is_some()
+            },
             settings: "topology-mode: Auto and trafficDistribution",
             advice: "give the routes of these Services a BackendTrafficPolicy with loadBalancer.zoneAware.preferLocal \
                      and without force",
@@ -114,7 +116,8 @@ impl Proxy {
         };
         let local =
             format!("{name} {behavior}, and keeps its traffic in the zone without a ceiling");
-        match opt_ins.matching(applies_to).await {
+        let routed = opt_ins.matching(|state| state.service.as_deref().is_some_and(applies_to));
+        match routed.await {
             Ok(services) if services.is_empty() => ok(format!("{name} {behavior}")),
             Ok(services) => warning(
                 format!("{local} if it routes to {}", count_and_list(&services)),

@@ -67,7 +67,7 @@ fn judge(deployment: &Deployment, is_awaited: bool) -> Finding {
 fn failed_search(error: &SearchError) -> Finding {
     match error {
         SearchError::Elsewhere(error) => failed_search(error),
-        SearchError::ListAll(_) | SearchError::List { .. } => {
+        SearchError::ListAll(_) | SearchError::Instead(_) | SearchError::List { .. } => {
             failure(error.to_string(), ASK_KUBECTL)
         }
         SearchError::Forbidden(_) | SearchError::Several { .. } => {

@@ -23,7 +23,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use self::data_plane::DataPlane;
+use self::data_plane::Detection;
 use self::fail_on::{Basis, FailOn};
 use self::input::InputReport;
 use self::listing::Listing;
@@ -81,8 +81,8 @@ use zonewise_core::settings::Settings;
 Exit status:
   0  success
   1  a Service meets a condition of --fail-on
-  2  the cluster or a file can't be read, --fail-on lacks objects or metrics, there is no such
-     Service, or the arguments are wrong")]
+  2  the cluster or a file can't be read, --fail-on lacks objects, settings or metrics, there is
+     no such Service, or the arguments are wrong")]
 pub(super) struct ExplainArgs {
     #[command(flatten)]
     services: ServiceArgs,
@@ -140,10 +140,17 @@ enum ExplainOutput {
 impl ExplainArgs {
     /// How much of the objects the output and `--fail-on` need.
     fn retention(&self) -> Retention {
-        if self.is_list() && !self.fail_on.contains(&FailOn::Invalid) {
-            return Retention::Rows;
+        if self.fail_on.contains(&FailOn::Invalid) {
+            Retention::Manifests
+        } else if self.is_list() {
+            Retention::Rows
+        } else {
+            Retention::Records
         }
-        Retention::Records
+    }
+
+    fn wants_steps(&self) -> bool {
+        self.services.has_gains() || matches!(self.output, ExplainOutput::Patch)
     }
 }
 
@@ -187,10 +194,10 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     let cluster = writer.cluster();
     drop(writer);
     let steady = std::mem::take(&mut input.steady);
-    let data_plane = DataPlane::of_files(&mut input).await;
+    let detection = Detection::of_files(&mut input).await;
     let settings = preview::with_load_loop(args.decisions.settings(), &cluster);
     let view = View {
-        data_plane,
+        detection,
         origin: Origin::Files(&input),
         own_namespace,
         cluster,
@@ -199,6 +206,7 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
         steady,
         settings,
         scopes: Vec::new(),
+        lacks_settings: false,
     };
     explain(args, view, sources).await
 }
@@ -227,7 +235,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     let mut writer = Writer::with_options(options);
     let only_namespace = args.services.only_namespace(&connection.namespace);
     let only_namespace = only_namespace.as_deref();
-    let mut listing = Listing::read(
+    let listing = Listing::read(
         &connection,
         only_namespace,
         &mut writer,
@@ -239,9 +247,9 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     drop(writer);
     let namespace = only_namespace.unwrap_or(&connection.namespace);
     let kubelet = listing.kubelets.first().copied();
-    let ((), data_plane) = tokio::join!(
-        routes::read(&connection.client, namespace, &mut listing.proxied),
-        DataPlane::of_cluster(&connection.client, listing.topologies, kubelet)
+    let (proxied, detection) = tokio::join!(
+        routes::read(&connection.client, namespace),
+        Detection::of_cluster(&connection.client, async || kubelet)
     );
     discovery.announce();
     discovery.warn_if_absent(&args.replicas.zonewise_namespace);
@@ -249,8 +257,9 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     if discovery.installed().is_none() {
         settings = preview::with_load_loop(settings, &cluster);
     }
+    let scopes = discovery.scopes_or_warn(&connection.client, None).await;
     let view = View {
-        data_plane,
+        detection,
         origin: Origin::Cluster {
             connection: &connection,
             refusals: &listing.refusals,
@@ -258,10 +267,11 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         own_namespace,
         cluster,
         objects: &listing.objects,
-        proxied: &listing.proxied,
+        proxied: &proxied,
         steady: listing.steady,
         settings,
-        scopes: discovery.scopes_or_warn(&connection.client, None).await,
+        lacks_settings: discovery.lacks_settings(&scopes),
+        scopes,
     };
     explain(args, view, Ok(sources)).await
 }
@@ -269,7 +279,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
 /// A cluster, and how zonewise decides in it.
 struct View<'a> {
     origin: Origin<'a>,
-    data_plane: DataPlane,
+    detection: Detection,
     own_namespace: String,
     cluster: Arc<Cluster>,
     objects: &'a Objects,
@@ -278,6 +288,7 @@ struct View<'a> {
     settings: Settings,
     /// The webhook's selectors; empty if they are unknown.
     scopes: Vec<Scope>,
+    lacks_settings: bool,
 }
 
 /// Where the objects come from.
@@ -323,10 +334,11 @@ async fn explain(
         Origin::Cluster { refusals, .. } => InputReport::announce_refusals(refusals),
         Origin::Files(files) => Some(InputReport::announce(files, &filter, &plain)),
     };
-    args.services.check_exist(&filter, &known)?;
-    let selected = known.iter().filter(|name| filter.selects(&cluster, name));
-    view.data_plane
-        .announce(selected.flat_map(|name| plain.rows(name)));
+    // Manifests need no Service, even in the namespace of `-n`.
+    let are_manifests = files.is_some() && args.retention() == Retention::Manifests;
+    if !are_manifests || !known.is_empty() || args.services.has_names() {
+        args.services.check_exist(&filter, &known)?;
+    }
     // 2. Read the load and the bytes.
     // `-o slices` prints only the slices, so it needs no trade-offs, and the load only for `--fail-on overload`.
     let depth = match args.output {
@@ -361,7 +373,14 @@ async fn explain(
         }
         Origin::Files(input) => SourceObjects::of_files(input),
     };
-    view.data_plane.ignored.add_to(&mut source);
+    view.detection.data_plane().add_to(&mut source);
+    let decider = Reporter {
+        source: Some(&source),
+        ..plain
+    };
+    let selected = known.iter().filter(|name| filter.selects(&cluster, name));
+    let rows = selected.flat_map(|name| decider.rows(name));
+    view.detection.announce(rows, args.wants_steps());
     let loads = measure_once(&cluster, &settings, sampling.as_ref());
     let (traffic, status) = bytes::read(sources, &cluster, &settings, args.price.price()).await;
     // 3. Decide and print.
@@ -389,6 +408,7 @@ async fn explain(
         has_samples: sampling.is_some(),
         bytes: status,
         mistakes,
+        lacks_settings: view.lacks_settings,
         has_zones: !capacity.zones.is_empty(),
         rewrites: count_rewrites(args, &filter, &reporter, origin),
     };

@@ -155,6 +155,14 @@ impl<A: Args> Discovery<A> {
         }
     }
 
+    /// Whether an installation may have other settings than those found, or other selectors than `scopes`.
+    pub(super) fn lacks_settings(&self, scopes: &[Scope]) -> bool {
+        let configuration = self
+            .installed()
+            .and_then(|it| it.flag("webhook-configuration"));
+        self.problem.is_some() || (configuration.is_some() && scopes.is_empty())
+    }
+
     /// Whether the search has shown that nothing is installed.
     pub(super) fn is_absent(&self) -> bool {
         self.found.is_none() && self.problem.is_none()

@@ -55,6 +55,8 @@ pub(crate) enum SearchError {
         "you need permission to list deployments.apps in namespace {0}, which the chart's rbac.viewerRole grants"
     )]
     Forbidden(String),
+    #[error("found no Deployment, and can't list its pods or its Service instead: {0}")]
+    Instead(#[source] ApiError),
     #[error("there are several installations ({}); pass {flag}", words::short_list(.names))]
     Several { names: Vec<String>, flag: String },
 }
@@ -112,7 +114,7 @@ impl Search {
                     .installation
                     .list(Api::<Service>::all(client.clone()))
                     .await;
-                let services = services.unwrap_or_default();
+                let services = or_none_if_refused(services).map_err(SearchError::Instead)?;
                 let namespaces: BTreeSet<_> =
                     services.iter().filter_map(Service::namespace).collect();
                 match namespaces.first() {
@@ -144,7 +146,8 @@ impl Search {
 
         let pods = Api::namespaced(client.clone(), namespace);
         let pods = self.installation.list(pods).await;
-        if let Some(installed) = self.newest_pod(&pods.unwrap_or_default())? {
+        let pods = or_none_if_refused(pods).map_err(SearchError::Instead)?;
+        if let Some(installed) = self.newest_pod(&pods)? {
             return Ok(Some(installed));
         }
 
@@ -190,6 +193,14 @@ impl Search {
             "--zonewise-namespace".to_owned()
         };
         SearchError::Several { names, flag }
+    }
+}
+
+/// For a list whose permission is optional. Any other failure does not show that nothing is installed.
+fn or_none_if_refused<K>(listed: Result<Vec<K>, ApiError>) -> Result<Vec<K>, ApiError> {
+    match listed {
+        Err(ApiError::Forbidden(_) | ApiError::NotFound(_)) => Ok(Vec::new()),
+        other => other,
     }
 }
 

@@ -12,6 +12,7 @@ use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
 use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::cluster::selector::Selector;
+use zonewise_core::internal::DataPlane;
 use zonewise_core::report::Filter;
 use zonewise_core::words;
 
@@ -23,6 +24,8 @@ pub(crate) struct LiveReplica {
     pub summary: ReplicaSummary,
     /// Whether [`Self::services`] reads only the Services that needed help. The released [`Filter`] can't take this.
     pub only_needed_help: bool,
+    /// What [`Self::services`] tells the replica, if that takes it.
+    pub data_plane: DataPlane,
 }
 
 impl LiveReplica {
@@ -40,6 +43,7 @@ impl LiveReplica {
                     pod,
                     summary,
                     only_needed_help: false,
+                    data_plane: DataPlane::default(),
                 });
             }
             tokio::time::sleep(Duration::from_millis(500)).await;
@@ -47,16 +51,17 @@ impl LiveReplica {
     }
 
     /// Reads all pages, sorted by name. The caller must apply `filter.gains`: the replica would omit Services whose
-    /// gain it has not computed yet.
+    /// gain it has not computed yet. With a data plane, the same holds for `filter.problems`.
     pub(crate) async fn services<S: DeserializeOwned>(
         &self,
         filter: &Filter,
         detail: Detail,
     ) -> Result<Vec<S>, ReplicaError> {
         let selector = filter.selector.as_ref().map_or("", Selector::as_str);
+        let data_plane = self.data_plane_query(detail);
         let mut path = format!(
-            "/api/v1/services?sort=name&limit={MAX_LIMIT}&detail={detail}&problems={}&namespace={}&names={}&labelSelector={}",
-            filter.problems,
+            "/api/v1/services?sort=name&limit={MAX_LIMIT}&detail={detail}&problems={}&namespace={}&names={}&labelSelector={}{data_plane}",
+            filter.problems && data_plane.is_empty(),
             encode(filter.namespace.as_deref().unwrap_or_default()),
             encode(&filter.names.join(",")),
             encode(selector),
@@ -78,6 +83,22 @@ impl LiveReplica {
             next = page.next;
         }
         Ok(services)
+    }
+
+    /// Empty for an older replica, which would refuse these parameters, and for the indexed rows.
+    fn data_plane_query(&self, detail: Detail) -> String {
+        let is_taken = self.summary.takes_data_plane && detail != Detail::Rows;
+        if !is_taken || self.data_plane == DataPlane::default() {
+            return String::new();
+        }
+        let DataPlane {
+            ignoring,
+            requirement,
+            drops_lent_pods,
+        } = self.data_plane;
+        format!(
+            "&ignoringNodes={ignoring}&requirement={requirement}&dropsLentPods={drops_lent_pods}"
+        )
     }
 
     /// `None` if the replica does not measure the Service `namespace/name`, or is too old to have timelines.
@@ -107,6 +128,12 @@ impl LiveReplica {
             warnings.push((
                 format!("pod {pod} has not read the webhook's selectors, so it assumes that they exclude no Service"),
                 "check that its --webhook-configuration exists, and that it may get it",
+            ));
+        }
+        if !self.summary.takes_data_plane && self.data_plane != DataPlane::default() {
+            warnings.push((
+                format!("pod {pod} is too old to consider this data plane, so its figures and commands assume that all hints are followed"),
+                "remove --live, or upgrade zonewise",
             ));
         }
         if !failing.is_empty() {

@@ -15,7 +15,7 @@ use crate::binary::{kubeconfig, replace, run, stderr, stdout};
 
 const CONFIG: &str = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
 
-fn version() -> Value {
+pub fn version() -> Value {
     json!({"major": "1", "minor": "34", "gitVersion": "v1.34.1", "gitCommit": "", "gitTreeState": "",
         "buildDate": "", "goVersion": "", "compiler": "", "platform": ""})
 }

@@ -147,6 +147,54 @@ async fn the_gate_ignores_an_excluded_service_that_only_the_default_mode_opts_in
 }
 
 #[tokio::test]
+async fn drift_is_not_checked_without_the_settings_or_the_selectors() {
+    let forbidden = || FixedServer::new().with_fault(DEPLOYMENTS, Fault::status(403, "Forbidden"));
+    let failing_pods = FixedServer::new().with_fault(PODS, Fault::status(500, "InternalError"));
+    let mut unrecorded = deployment("zonewise", "z", &["--webhook-configuration=zonewise"]);
+    unrecorded["metadata"]["annotations"] = Value::Null;
+    for (server, pods, code) in [
+        (installed(&[deployment("zonewise", "z", &[])]), "a b c", 1),
+        (forbidden(), "a b c", 2),
+        (failing_pods, "a b c", 2),
+        (installed(&[unrecorded]), "a b c", 2),
+        (forbidden(), "aa bb cc", 0),
+    ] {
+        let [web, slice] = service("shop/web", Some("Auto"), pods);
+        let server = server
+            .with_list(SERVICES, &[web])
+            .with_list(SLICES, &[slice]);
+        let output = run(server, "explain -A --fail-on=drift").await;
+        assert_eq!(output.status.code(), Some(code), "{}", stderr(&output));
+        assert_eq!(stderr(&output).contains("not checked"), code == 2);
+    }
+}
+
+#[tokio::test]
+async fn the_helm_test_asks_for_no_binding_and_leaves_the_data_plane_to_its_measurement() {
+    let pod = " ZONEWISE_TEST_POD=t ZONEWISE_TEST_POD_UID=1 ZONEWISE_TEST_POD_IPS=127.0.0.1 ZONEWISE_TEST_NODE=n";
+    for variables in ["", pod] {
+        let server = FixedServer::new()
+            .with("/version", &crate::check::version())
+            .with_list("/apis/apps/v1/daemonsets", &[])
+            .with_fault(PODS, Fault::status(403, "Forbidden"));
+        let line = format!("check -ojson -nzonewise --own-service=zonewise/z{variables}");
+        let output = run(server, &line).await;
+        assert!(
+            stdout(&output).contains("data-plane"),
+            "{}",
+            stderr(&output)
+        );
+        for remark in ["ask for a binding", "unknown whether"] {
+            assert_eq!(
+                stdout(&output).contains(remark),
+                variables.is_empty(),
+                "{remark}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
 async fn an_installation_that_cannot_be_used_is_named_with_its_remedy() {
     let forbidden = FixedServer::new().with_fault(DEPLOYMENTS, Fault::status(403, "Forbidden"));
     let apart = ["a", "b"].map(|namespace| deployment(namespace, "z", &[]));

@@ -33,6 +33,7 @@ pub mod callers;
 pub mod changes;
 #[doc(hidden)]
 pub mod cpu_annotations;
+pub(crate) mod data_plane;
 #[doc(hidden)]
 pub mod freeze;
 #[doc(hidden)]
@@ -67,13 +68,13 @@ pub mod sampling;
 pub mod selector;
 #[doc(hidden)]
 pub mod service;
+pub(crate) mod service_facts;
 #[doc(hidden)]
 pub mod signs;
 pub mod slice;
 #[doc(hidden)]
 pub mod slices;
 pub mod store;
-pub(crate) mod topology;
 #[doc(hidden)]
 pub mod tuning;
 #[doc(hidden)]

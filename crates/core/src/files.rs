@@ -57,6 +57,7 @@ use crate::cluster::node;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::provider::HostedNode;
 use crate::cluster::sampling::{Sampling, SteadySlice};
+use crate::cluster::service_facts::FullService;
 use crate::cluster::store::{Resource, ServiceUpdate, SliceUpdate, StoreRules, Writer};
 use crate::cluster::wire::{EndpointSlice, Namespace};
 
@@ -125,7 +126,7 @@ impl Objects {
                 writer.apply_namespace(namespace);
             }
             for service in &self.services {
-                writer.apply_service(&typed(service));
+                typed::<FullService>(service).apply_to(writer);
             }
             for slice in &self.slices {
                 writer.apply_slice(&typed(slice));
@@ -166,7 +167,7 @@ impl LeanObjects {
     pub fn read<P: AsRef<Path>>(paths: &[P]) -> Result<Self, FileError> {
         // Slices arrive in requests, so the files need none.
         let needed = [Resource::Nodes, Resource::Services];
-        Reading::of(paths, FolderRules::default(), &needed).map(Self)
+        Reading::of(paths, FolderRules::default(), &needed, false).map(Self)
     }
 
     /// Takes out the samples of the PodMetrics; `None` if the files have none.
@@ -215,7 +216,10 @@ impl LeanObject {
         match resource {
             Resource::Nodes => Self::Node(node::trimmed(typed(object)).into()),
             Resource::Namespaces => Self::Namespace(typed(object)),
-            Resource::Services => Self::Service(ServiceUpdate::read(&typed(object))),
+            Resource::Services => {
+                let service: FullService = typed(object);
+                Self::Service(ServiceUpdate::read(&service.wire, service.facts))
+            }
             Resource::EndpointSlices => {
                 Self::Slice(SliceUpdate::read(&typed(object)), SteadySlice::read(object))
             }

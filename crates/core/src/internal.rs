@@ -3,11 +3,10 @@
 //! An item is defined in a private module beside its rule, and is public only through this module. `make record-release`
 //! leaves the module out. The released types can't get a field, so new facts belong in types of this module.
 
+pub use crate::cluster::data_plane::{DataPlane, IgnoringNodes, Requirement};
 pub use crate::cluster::rewrite_limit::{MAX_REWRITES, rewrite_delay, rewrite_warning};
+pub use crate::cluster::service_facts::FullService;
 pub use crate::cluster::signs::routes::route_kinds;
-pub use crate::cluster::topology::{
-    Distribution, Requirement, ServiceTopologies, TopologySettings,
-};
 pub use crate::decide::priority::Priority;
 pub use crate::files::data_plane::{CILIUM_CONFIG, DataPlaneObjects};
 pub use crate::files::input::DataPlaneEvidence;
@@ -16,8 +15,8 @@ pub use crate::load::driver::{Driven, Driver, Due, Glance};
 pub use crate::load::preview::NetPreview;
 pub use crate::planner::entries::rounded_weights;
 pub use crate::report::facts::{AddedRewrites, Flaw, RowFacts};
-pub use crate::report::full_row::{FullRow, has_doubted_gain};
-pub use crate::report::ignored::{
-    IgnoredHints, IgnoringNodes, ignored_hints_doubt, is_about_data_plane, lends_a_pod,
+pub use crate::report::full_row::{
+    FullRow, has_doubted_gain, has_unseen_opt_in, ignored_hints_doubt, is_about_data_plane,
+    lends_a_pod,
 };
 pub use crate::report::slow_samples::SlowSamples;

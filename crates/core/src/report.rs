@@ -16,7 +16,6 @@ mod from_text;
 mod full_record;
 pub(crate) mod full_row;
 mod gaps;
-pub(crate) mod ignored;
 mod isolation;
 mod list;
 mod measured;
@@ -195,11 +194,7 @@ impl<'a> Reporter<'a> {
     /// Like [`Self::rows`], with the annotations for a patch.
     pub fn patches(&self, service: &str) -> Vec<ServicePatch> {
         self.by_address_type(service, |run| {
-            let mut patch = self.analyze(run, Depth::Remedies).into_patch(run);
-            if let Some(ignored) = self.source.and_then(|source| source.ignored) {
-                ignored.complete_patch(&mut patch);
-            }
-            patch
+            self.analyze(run, Depth::Remedies).into_patch(run)
         })
     }
 
@@ -235,9 +230,6 @@ impl<'a> Reporter<'a> {
             }
             if let Some(source) = self.source {
                 source.complete(&mut record, run, self.cluster);
-                if let Some(ignored) = source.ignored {
-                    ignored.complete_record(&mut record);
-                }
             }
             FullRecord { record, spread }
         })
@@ -319,14 +311,7 @@ impl<'a> Reporter<'a> {
         }
         measurements.load = (self.loads)(run.service).map(|load| Measured::new(run, load, gap));
 
-        let mut analysis = ServiceAnalysis::new(run, measurements, depth);
-        if self.traffic.is_some() {
-            analysis.row = analysis.row.with_traffic(self.traffic);
-        }
-        if let Some(ignored) = self.source.and_then(|source| source.ignored) {
-            ignored.correct(&mut analysis.row);
-        }
-        analysis
+        ServiceAnalysis::new(run, measurements, self.traffic, depth)
     }
 
     /// Builds the entries of the matching Services with `build`, and adds the capacity and the totals. `row` gives an entry's

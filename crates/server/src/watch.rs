@@ -35,6 +35,7 @@ use zonewise_client::api::{
 };
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::cluster::wire::Wire;
+use zonewise_core::internal::FullService;
 
 /// The default `timeoutSeconds` of a watch, and the most that fits in [`MAX_SILENCE`].
 pub const TIMEOUT_SECONDS: u32 = 120;
@@ -319,7 +320,7 @@ pub(crate) async fn run(
         ) => {}
         () = watches.reflect(
             Resource::Services,
-            |writer, service, _| writer.apply_service(service),
+            |writer, service: &FullService, _| service.apply_to(writer),
             Writer::remove_service,
         ) => {}
         () = watches.reflect(

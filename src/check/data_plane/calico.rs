@@ -20,13 +20,20 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
     let finding = match (uses_ebpf(source, agent).await, is_recent) {
         (Ok(false), _) => return None,
         (Ok(true), _) => {
-            let mut guess = if is_recent { recent() } else { outdated(version) };
+            let mut guess = if is_recent {
+                recent()
+            } else {
+                outdated(version)
+            };
             guess.drops_lent_pods = guess.ignoring == IgnoringNodes::None;
             return Some(guess);
         }
         (Err(_), true) => ok("kube-proxy or Calico with eBPF; both follow zone hints"),
-        (Err(error), false) => not_checked(&error, "get the FelixConfiguration default")
-            .about("Calico may ignore zone hints, or break open connections when they change, if it uses eBPF"),
+        (Err(error), false) => {
+            let finding = not_checked(&error, "get the FelixConfiguration default")
+                .about("Calico may ignore zone hints, or break open connections when they change, if it uses eBPF");
+            return Some(Guess::new(finding).without(Some(error)));
+        }
     };
     Some(Guess::new(finding))
 }

@@ -8,7 +8,7 @@ use super::source::{Source, kind};
 use crate::check::report::{Finding, not_checked, ok, warning};
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{CILIUM_CONFIG, Distribution, IgnoringNodes, Requirement};
+use zonewise_core::internal::{CILIUM_CONFIG, IgnoringNodes, Requirement};
 use zonewise_core::words;
 
 pub(super) const SERVICE_TOPOLOGY: &str = "enable-service-topology";
@@ -37,14 +37,14 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent, has_kube_proxy: boo
     let is_old = version.is_some_and(|version| version < [1, 20, 0]);
     guess.drops_lent_pods = is_old && guess.ignoring != IgnoringNodes::All;
 
-    let accepted: &[Distribution] = match version {
-        Some([1, ..=15, _]) => &[],
+    let requirement = match version {
+        Some([1, ..=15, _]) => Requirement::Annotation,
         Some([1, 16 | 17, _]) => return guess,
-        Some([1, 18 | 19, _]) => &[Distribution::PreferClose],
+        Some([1, 18 | 19, _]) => Requirement::AnnotationOrPreferClose,
         // An unknown version counts as a new one.
-        _ => &[Distribution::PreferClose, Distribution::PreferSameZone],
+        _ => Requirement::AnnotationOrSameZone,
     };
-    guess.needing("Cilium", Requirement::AnnotationOr(accepted))
+    guess.needing("Cilium", requirement)
 }
 
 /// The value of [`SERVICE_TOPOLOGY`] in one object.
@@ -180,26 +180,28 @@ impl Cilium<'_> {
 
     async fn by_settings(&self, source: Source<'_>) -> Guess {
         let namespace = &self.agent.namespace;
-        let (overrides, is_complete) = match Overrides::read(source, namespace).await {
-            Ok(overrides) => (overrides, true),
-            Err(_) => (Overrides::default(), false),
+        let (overrides, unlisted) = match Overrides::read(source, namespace).await {
+            Ok(overrides) => (overrides, None),
+            Err(error) => (Overrides::default(), Some(error)),
         };
         let kind = kind("", "v1", "ConfigMap");
         let config = source.get(&kind, Some(namespace), CILIUM_CONFIG).await;
+        let unread = config.as_ref().err().cloned();
         let is_by_packet =
             matches!(&config, Ok(Some(config)) if balances_by_packet(&config["data"]));
         let setting = match overrides.for_all_nodes {
             Some(setting) => setting,
             None => match self.setting_in(config) {
                 Ok(setting) => setting,
-                Err(unknown) => return Guess::new(unknown),
+                Err(unknown) => return Guess::new(unknown).without(unread),
             },
         };
         let mut guess = self.judge(&setting, &overrides.for_some_nodes);
         if is_by_packet && guess.ignoring != IgnoringNodes::All {
             guess.finding = guess.finding.and(self.resets());
         }
-        if !is_complete {
+        if unlisted.is_some() {
+            guess.unread = unlisted;
             let remark = "CiliumNodeConfigs can override that, but can't be listed";
             guess.finding = guess.finding.noting(remark);
         }

@@ -2,7 +2,8 @@
 
 use crate::check::opt_ins::ANNOTATE;
 use crate::check::report::{Finding, count_and_list, warning};
-use zonewise_core::internal::{IgnoringNodes, Requirement};
+use zonewise_client::api::ApiError;
+use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement};
 
 pub(crate) struct Guess {
     /// It says nothing about single Services.
@@ -12,6 +13,8 @@ pub(crate) struct Guess {
     pub needs: Option<Needs>,
     /// Whether a node drops external traffic if its pods are hinted only for other zones.
     pub drops_lent_pods: bool,
+    /// A failed read that could have changed the guess.
+    pub unread: Option<ApiError>,
 }
 
 /// What a program needs on a Service to follow its hints.
@@ -28,6 +31,7 @@ impl Guess {
             ignoring: IgnoringNodes::None,
             needs: None,
             drops_lent_pods: false,
+            unread: None,
         }
     }
 
@@ -37,6 +41,20 @@ impl Guess {
             ignoring: IgnoringNodes::All,
             ..Self::new(finding)
         }
+    }
+
+    /// What a report needs of the guess.
+    pub(crate) fn data_plane(&self) -> DataPlane {
+        let requirement = self.needs.as_ref().map(|needs| needs.requirement);
+        DataPlane {
+            ignoring: self.ignoring,
+            requirement: requirement.unwrap_or_default(),
+            drops_lent_pods: self.drops_lent_pods,
+        }
+    }
+
+    pub(super) fn without(self, unread: Option<ApiError>) -> Self {
+        Self { unread, ..self }
     }
 
     pub(super) fn needing(self, program: impl Into<String>, requirement: Requirement) -> Self {
@@ -55,10 +73,10 @@ impl Needs {
     /// How to opt in, so that the program sees it.
     pub(super) fn advice(&self) -> &'static str {
         match self.requirement {
-            Requirement::AnnotationOr(_) => ANNOTATE,
             Requirement::Auto => {
                 "annotate each Service with service.kubernetes.io/topology-mode: Auto and zonewise.dev/heuristic: Overlap"
             }
+            _ => ANNOTATE,
         }
     }
 

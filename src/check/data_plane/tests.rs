@@ -63,7 +63,7 @@ async fn check_server<const N: usize>(
     let client = Client::new(service, "default");
     let groups = ApiGroups::read(&client).await;
     let opt_ins = OptIns::new(&client, []);
-    check(&client, &groups, &opt_ins, None, &managers).await
+    check(&client, &groups, &opt_ins, None, &managers, false).await
 }
 
 async fn with_config(names: &[&str], config: (u16, Value)) -> (Status, String) {

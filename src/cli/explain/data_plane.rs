@@ -1,5 +1,4 @@
-//! Warns if the data plane ignores hints, by the guess of `check`. If the user may not read its objects, there is no guess
-//! and no warning.
+//! Finds the data plane by the guess of `check`, and warns if it ignores hints or could not be read.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,7 +7,6 @@ use kube::Client;
 use tokio::time::timeout;
 
 use crate::check::data_plane::{self, Guess, Source};
-use crate::check::opt_ins::topologies;
 use crate::check::report::Finding;
 use crate::check::versions::{self, Version};
 use crate::cli::warn;
@@ -17,64 +15,76 @@ use zonewise_client::api::loader::{self, Listed};
 use zonewise_core::cluster::store::Resource;
 use zonewise_core::files::Input;
 use zonewise_core::internal::{
-    DataPlaneEvidence, IgnoredHints, IgnoringNodes, Requirement, ServiceTopologies,
+    DataPlane, DataPlaneEvidence, IgnoringNodes, Requirement, has_unseen_opt_in,
 };
 use zonewise_core::report::ServiceRow;
 
 /// The report works without the guess, so it waits no longer than this.
-const PATIENCE: Duration = Duration::from_secs(3);
+const PATIENCE: Duration = Duration::from_secs(10);
 
-#[derive(Default)]
-pub(super) struct DataPlane {
-    guess: Option<Guess>,
-    pub ignored: IgnoredHints,
-}
+pub(super) struct Detection(Result<Guess, ApiError>);
 
-impl DataPlane {
+impl Detection {
     pub(super) async fn of_files(input: &mut Input) -> Self {
         let evidence = DataPlaneEvidence::take(input);
         let kubelets = evidence.kubelet_versions.iter();
         let kubelet = kubelets.filter_map(|text| Version::read(text)).min();
-        let guess = data_plane::guess(Source::Files(&evidence.objects), async || kubelet).await;
-        Self::new(guess, Some(evidence.topologies))
+        Self(data_plane::guess(Source::Files(&evidence.objects), async || kubelet).await)
     }
 
     pub(super) async fn of_cluster(
         client: &Client,
-        services: ServiceTopologies,
-        kubelet: Option<Version>,
+        kubelet: impl AsyncFnOnce() -> Option<Version>,
     ) -> Self {
-        Self::new(guess(client, async || kubelet).await, Some(services))
+        let guess = data_plane::guess(Source::Cluster(client), kubelet);
+        let guess = timeout(PATIENCE, guess).await;
+        Self(guess.unwrap_or_else(|_| Err(ApiError::timeout(PATIENCE))))
     }
 
-    /// A replica does not report the settings of Services, so this lists those in `namespace` if the guess needs them.
-    pub(super) async fn beside_replica(client: &Client, namespace: Option<&str>) -> Self {
-        let guess = guess(client, async || oldest_kubelet(client).await).await;
-        let mut services = None;
-        if guess.as_ref().is_ok_and(|guess| guess.needs.is_some()) {
-            services = topologies(client, namespace).await.ok();
-        }
-        Self::new(guess, services)
-    }
-
-    fn new(guess: Result<Guess, ApiError>, services: Option<ServiceTopologies>) -> Self {
-        let Ok(guess) = guess else {
-            return Self::default();
+    /// A replica does not report the versions of the nodes, so this lists them if the guess needs them.
+    pub(super) async fn beside_replica(client: &Client) -> Self {
+        let mut listed = Ok(());
+        let oldest_kubelet = async || {
+            let mut kubelets = BTreeSet::new();
+            let add = |node: &Listed| kubelets.extend(versions::kubelet(node));
+            listed = loader::list(client, Resource::Nodes, None, add).await;
+            kubelets.pop_first()
         };
-        let requirement = guess.needs.as_ref().map(|needs| needs.requirement);
-        Self {
-            ignored: IgnoredHints {
-                nodes: guess.ignoring,
-                requirement: requirement.zip(services),
-                drops_lent_pods: guess.drops_lent_pods,
-            },
-            guess: Some(guess),
+        let Self(guess) = Self::of_cluster(client, oldest_kubelet).await;
+        Self(listed.and(guess))
+    }
+
+    fn unread(&self) -> Option<&ApiError> {
+        match &self.0 {
+            Ok(guess) => guess.unread.as_ref(),
+            Err(ApiError::NotFound(_)) => None,
+            Err(error) => Some(error),
         }
     }
 
-    /// Prints at most one warning. It reads the `rows` only if the data plane needs a setting on each Service.
-    pub(super) fn announce(&self, rows: impl Iterator<Item = ServiceRow>) {
-        let Some(guess) = &self.guess else {
+    /// The permissions are optional, so a refusal is no failure.
+    fn has_failed(&self) -> bool {
+        !matches!(self.unread(), None | Some(ApiError::Forbidden(_)))
+    }
+
+    pub(super) fn data_plane(&self) -> DataPlane {
+        let mut data_plane = self.0.as_ref().map(Guess::data_plane).unwrap_or_default();
+        if self.has_failed() && data_plane.ignoring == IgnoringNodes::None {
+            data_plane.ignoring = IgnoringNodes::Unknown;
+        }
+        data_plane
+    }
+
+    /// It reads the `rows` only if the data plane needs a setting on each Service. Only a user who `wants_steps` hears of a refusal.
+    pub(super) fn announce(&self, rows: impl Iterator<Item = ServiceRow>, wants_steps: bool) {
+        if let Some(error) = self.unread()
+            && (wants_steps || self.has_failed())
+        {
+            warn(&format!(
+                "the data plane is unknown, so it may ignore hints: {error}"
+            ));
+        }
+        let Ok(guess) = &self.0 else {
             return;
         };
         let mut findings = Vec::new();
@@ -82,7 +92,7 @@ impl DataPlane {
             findings.push(guess.finding.clone());
         }
         if let Some(needs) = &guess.needs {
-            let missed = rows.filter(|row| self.ignored.misses_opt_in(row));
+            let missed = rows.filter(has_unseen_opt_in);
             let names: BTreeSet<String> = missed.map(|row| row.key()).collect();
             if !names.is_empty() {
                 let mut finding = needs.unmet_by(names.into_iter().collect());
@@ -99,39 +109,10 @@ impl DataPlane {
         };
         let effect = match guess.ignoring {
             IgnoringNodes::None => "The hints of these Services save nothing",
-            IgnoringNodes::Some => "No share or gain below is firm",
+            IgnoringNodes::Some | IgnoringNodes::Unknown => "No share or gain below is firm",
             IgnoringNodes::All => "Hints save nothing, and no gain below is firm",
         };
         let advice = finding.advice.unwrap_or_default();
         warn(&format!("{}. {effect}. Fix: {advice}", finding.message));
-    }
-
-    /// Corrects the rows of a replica, and prints the warning.
-    pub(super) fn correct<'a>(&self, rows: impl Iterator<Item = &'a mut ServiceRow>) {
-        let mut rows: Vec<&mut ServiceRow> = rows.collect();
-        self.announce(rows.iter().map(|row| ServiceRow::clone(row)));
-        for row in &mut rows {
-            self.ignored.correct(row);
-        }
-    }
-}
-
-/// `None` if the user may not list the nodes.
-async fn oldest_kubelet(client: &Client) -> Option<Version> {
-    let mut kubelets = BTreeSet::new();
-    let add = |node: &Listed| kubelets.extend(versions::kubelet(node));
-    let listed = loader::list(client, Resource::Nodes, None, add).await;
-    listed.ok()?;
-    kubelets.pop_first()
-}
-
-async fn guess(
-    client: &Client,
-    kubelet: impl AsyncFnOnce() -> Option<Version>,
-) -> Result<Guess, ApiError> {
-    let guess = data_plane::guess(Source::Cluster(client), kubelet);
-    match timeout(PATIENCE, guess).await {
-        Ok(guess) => guess,
-        Err(_) => Err(ApiError::timeout(PATIENCE)),
     }
 }

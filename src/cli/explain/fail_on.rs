@@ -69,6 +69,8 @@ pub(super) struct Basis {
     pub mistakes: Vec<Mistake>,
     /// Without zones, every zone in an annotation is unknown.
     pub has_zones: bool,
+    /// Whether the installation may decide by other settings or selectors than the rows do.
+    pub lacks_settings: bool,
     pub rewrites: ClusterRewrites,
 }
 
@@ -120,16 +122,27 @@ pub(super) fn check<'a>(
         return Err(failure_of(&failures).unwrap_or(incomplete));
     }
 
+    let mut unchecked = BTreeSet::new();
     for row in rows.clone() {
-        for cause in conditions
-            .iter()
-            .filter_map(|condition| condition.cause(row))
-        {
-            failures.entry(row.key()).or_default().insert(cause);
+        for condition in conditions {
+            let Some(cause) = condition.cause(row) else {
+                continue;
+            };
+            if *condition == FailOn::Drift && basis.lacks_settings {
+                unchecked.insert(row.key());
+            } else {
+                failures.entry(row.key()).or_default().insert(cause);
+            }
         }
     }
     if let Some(failure) = failure_of(&failures) {
         return Err(failure);
+    }
+    if !unchecked.is_empty() {
+        let names = words::short_list(&Vec::from_iter(unchecked));
+        return Err(Failure::usage(format!(
+            "--fail-on drift is not checked for {names}: the hints may fit the installation's settings, which are unknown"
+        )));
     }
     if !conditions.contains(&FailOn::Overload) {
         return Ok(());

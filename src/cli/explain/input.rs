@@ -21,7 +21,7 @@ pub(super) struct InputReport {
     /// The listed Services for which the input allows no decision.
     #[serde(skip)]
     undecided: Vec<String>,
-    /// A broken file, or a Namespace that the user may not get. Either can hide an invalid annotation.
+    /// A broken file, a failed request, or a Namespace that the user may not get. Each can hide an invalid annotation.
     #[serde(skip)]
     pub has_unread_object: bool,
     /// If false, the input is what the user may read of a cluster.
@@ -45,7 +45,7 @@ impl InputReport {
             undecided: Vec::new(),
             has_unread_object: warnings
                 .iter()
-                .any(|warning| warning.problem == Problem::BrokenFile),
+                .any(|it| matches!(it.problem, Problem::BrokenFile | Problem::FailedRequest)),
             is_from_files: true,
         }
     }

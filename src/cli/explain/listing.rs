@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1 as core;
 use kube::api::ApiResource;
 use kube::{Api, Client};
-use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::invalid;
@@ -16,12 +15,10 @@ use crate::cli::connect::{ApiConnection, list_failure};
 use zonewise_client::api::loader::{Listed, load};
 use zonewise_client::api::{ApiError, call};
 use zonewise_core::cluster::sampling::SteadySlice;
-use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::cluster::wire::{Namespace, Wire as _};
 use zonewise_core::files::{Objects, Retention, is_read_by_lists};
-use zonewise_core::internal::ServiceTopologies;
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::report::Filter;
 
@@ -35,8 +32,6 @@ pub(super) struct Listing {
     /// [`Retention::Rows`], also the metadata of Services with topology annotations.
     pub objects: Objects,
     pub steady: Vec<SteadySlice>,
-    pub proxied: ProxiedServices,
-    pub topologies: ServiceTopologies,
     pub kubelets: BTreeSet<Version>,
     pub refusals: Refusals,
 }
@@ -121,7 +116,11 @@ impl Listing {
                 self.keep_node(&object.read());
             }
             Resource::Namespaces => self.objects.namespaces.push(object.read()),
-            Resource::Services => self.keep_service(&object.read(), retention),
+            Resource::Services if retention == Retention::Rows => {}
+            Resource::Services => self
+                .objects
+                .services
+                .extend(topology_metadata(&object.read())),
             Resource::EndpointSlices => self.keep_slice(object.read(), is_shown),
         }
     }
@@ -132,18 +131,6 @@ impl Listing {
         if is_read_by_lists(Resource::Nodes, &node) {
             self.objects.nodes.push(node);
         }
-    }
-
-    fn keep_service(&mut self, service: &Value, retention: Retention) {
-        self.proxied.add_service(service);
-        self.topologies.add(service);
-        if retention == Retention::Rows {
-            return;
-        }
-        let metadata_only = MetadataOnly::deserialize(service).unwrap_or_default();
-        self.objects
-            .services
-            .extend(topology_metadata(&metadata_only));
     }
 
     fn keep_slice(&mut self, mut slice: Value, is_shown: impl Fn(&str) -> bool) {

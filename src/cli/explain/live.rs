@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::bytes::ByteStatus;
-use super::data_plane::DataPlane;
+use super::data_plane::Detection;
 use super::fail_on::{Basis, FailOn};
 use super::rewrites::ClusterRewrites;
 use super::services::{self, ServiceArgs};
@@ -18,8 +18,7 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_core::internal::FullRow;
 use zonewise_core::report::{
-    Category, Filter, FullRecord, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow,
-    Sort, Totals,
+    Filter, FullRecord, Report, SCHEMA_VERSION, ServicePatch, ServiceRow, Sort, Totals,
 };
 use zonewise_core::words;
 
@@ -45,6 +44,8 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         if_empty = needed_help::empty_message(load, &replica.pod.name)?;
         replica.only_needed_help = true;
     }
+    let detection = Detection::beside_replica(&connection.client).await;
+    replica.data_plane = detection.data_plane();
     // `show` consumes the replica, but this note and the warnings come last.
     let note = needed_help::note(load, &replica.pod.name, args.needed_help);
     let warnings = replica.warnings();
@@ -57,13 +58,12 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
         mistakes: Vec::new(),
+        lacks_settings: false,
         timelines: BTreeMap::new(),
         rewrites: count_rewrites(&args.services, &filter, &replica).await?,
         has_zones: !replica.summary.capacity.zones.is_empty(),
     };
-    let namespace = filter.namespace.as_deref();
-    let data_plane = DataPlane::beside_replica(&connection.client, namespace).await;
-    let explained = show(args, replica, &data_plane, &filter, &if_empty, basis).await;
+    let explained = show(args, replica, &detection, &filter, &if_empty, basis).await;
     // Scripts take an empty standard output of `--problems` to mean that all is well.
     let is_text = matches!(args.output, ExplainOutput::Table | ExplainOutput::Wide);
     if let Some(note) = note
@@ -101,33 +101,29 @@ async fn count_rewrites(
 async fn show(
     args: &ExplainArgs,
     replica: LiveReplica,
-    data_plane: &DataPlane,
+    detection: &Detection,
     filter: &Filter,
     if_empty: &str,
     mut basis: Basis,
 ) -> Result<(), Failure> {
     let all = with_all_gains(filter);
+    let announce = |mut rows: Vec<&ServiceRow>| {
+        rows.retain(|row| all.keeps(row));
+        detection.announce(rows.iter().copied().cloned(), args.wants_steps());
+        warn_of_failing_load(&replica.summary, rows.iter().copied());
+    };
     if let ExplainOutput::Patch = args.output {
-        let mut patches: Vec<ServicePatch> = replica.services(&all, Detail::Patches).await?;
-        data_plane.correct(patches.iter_mut().map(|patch| &mut patch.row));
-        for patch in &mut patches {
-            data_plane.ignored.complete_patch(patch);
-        }
-        warn_of_failing_load(&replica.summary, patches.iter().map(|patch| &patch.row));
+        let patches: Vec<ServicePatch> = replica.services(&all, Detail::Patches).await?;
+        announce(patches.iter().map(|patch| &patch.row).collect());
         let report = report(replica.summary, patches, &all, args.sort(), |patch| {
             &patch.row
         });
         return args.show_patch(&report, filter, if_empty, basis);
     }
     if !args.is_list() {
-        let mut records = replica.services(filter, Detail::Full).await?;
+        let records = replica.services(filter, Detail::Full).await?;
         if !args.needs_causes(filter, &records) {
-            data_plane.correct(records.iter_mut().map(|it| &mut it.record.row));
-            for record in &mut records {
-                data_plane.ignored.complete_record(&mut record.record);
-                explain_unmeasured(&replica.summary.totals, &mut record.row);
-            }
-            warn_of_failing_load(&replica.summary, records.iter().map(|record| &record.row));
+            announce(records.iter().map(|record| &record.row).collect());
             // Each timeline takes a request, so only named Services get theirs.
             if args.services.has_names() {
                 basis.timelines = timelines(&replica, &records).await?;
@@ -136,9 +132,7 @@ async fn show(
             let mut selected: Vec<FullRow> = Vec::new();
             if filter.gains {
                 selected = replica.services(&all, Detail::Gains).await?;
-            }
-            for full in &mut selected {
-                data_plane.ignored.correct(&mut full.row);
+                selected.retain(|row| all.keeps(row));
             }
             let mut report = report(replica.summary, records, filter, args.sort(), |record| {
                 &record.row
@@ -150,12 +144,8 @@ async fn show(
             return args.show_full(report, &rest, &selected, if_empty, basis);
         }
     }
-    let mut rows: Vec<FullRow> = replica.services(&all, Detail::Gains).await?;
-    data_plane.correct(rows.iter_mut().map(|full| &mut full.row));
-    for full in &mut rows {
-        explain_unmeasured(&replica.summary.totals, &mut full.row);
-    }
-    warn_of_failing_load(&replica.summary, rows.iter().map(|full| &full.row));
+    let rows: Vec<FullRow> = replica.services(&all, Detail::Gains).await?;
+    announce(rows.iter().map(|full| &full.row).collect());
     let mode = replica.summary.mode;
     let report = report(replica.summary, rows, &all, args.sort(), |full| &full.row);
     args.show_list(report, filter, if_empty, mode, basis)
@@ -219,23 +209,6 @@ async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, 
     Ok(names)
 }
 
-/// Gives a reason to a Service with hints that the leader does not measure, although it measures others. `totals` are the leader's.
-fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
-    if totals.measured.is_none() || row.measured.is_some() {
-        return;
-    }
-    let why = match row.category {
-        Category::LeftToKubernetes => "the leader measures only opted-in Services",
-        Category::Hinted => "the leader has no sample",
-        _ => return,
-    };
-    row.measured = Some(Arc::new(MeasuredReport {
-        why: Some(format!("{why}, but explain without --live takes a sample").into()),
-        reason: Some("NotMeasured".into()),
-        ..MeasuredReport::default()
-    }));
-}
-
 /// Filters and sorts the replica's Services, and computes the totals of those that remain.
 fn report<S>(
     summary: ReplicaSummary,
@@ -252,50 +225,5 @@ fn report<S>(
         opted_in_services: summary.opted_in_services,
         totals: Totals::of(services.iter().map(row)),
         services,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use zonewise_core::cluster::store::StoreRules;
-    use zonewise_core::files::Objects;
-    use zonewise_core::report::{Depth, Reporter};
-    use zonewise_core::settings::Settings;
-
-    use super::*;
-    use crate::builders::{Build as _, service};
-    use crate::cli::render;
-
-    #[test]
-    fn a_dash_beside_measured_loads_has_a_reason() {
-        let mut objects = Objects::read(&["examples/cluster.yaml".into()]).unwrap();
-        let near = service("near").distribution("PreferSameZone");
-        objects
-            .add_text("near".as_ref(), &near.to_string())
-            .unwrap();
-        let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
-        let cluster = writer.cluster();
-        let settings = Settings::default();
-        let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
-        let mut rows = ["shop/near", "shop/web"].map(|name| reporter.rows(name).remove(0));
-        explain_unmeasured(&Totals::of(rows.iter()), &mut rows[0]);
-        assert_eq!(rows[0].measured, None, "the leader measures nothing");
-
-        rows[1].measured = Some(Arc::new(MeasuredReport {
-            worst_overload: Some(0.1),
-            ..MeasuredReport::default()
-        }));
-        let totals = Totals::of(rows.iter());
-        for row in &mut rows {
-            explain_unmeasured(&totals, row);
-        }
-        assert_eq!(rows[1].measured_overload(), Some(0.1));
-        let why = rows[0].measured.as_ref().and_then(|it| it.why.as_deref());
-        let mut out = Vec::new();
-        render::rows(&mut out, &rows, 200).unwrap();
-        let text = String::from_utf8(out).unwrap();
-        let text = anstream::adapter::strip_str(&text).to_string();
-        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains(why.unwrap()), "{text}");
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures::future::try_join_all;
 use jiff::Timestamp;
 
-use zonewise_client::samples::source::{SampleSource, SamplesByNamespace};
+use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace};
 use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
@@ -74,12 +74,11 @@ async fn add_resources(
         for service in services {
             wanted.add(cluster, service, samples, false);
         }
-        // Many users may not read pods. The report then only lacks the pods' share of their capacity.
-        if source
-            .add_resources(namespace, &wanted, samples)
-            .await
-            .is_err()
-        {
+        if let Err(error) = source.add_resources(namespace, &wanted, samples).await {
+            // Many users may not read pods.
+            if error.cause != Cause::Forbidden {
+                crate::cli::warn(&format!("busy pods may go unnoticed: {error}"));
+            }
             return;
         }
     }

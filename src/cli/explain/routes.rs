@@ -9,10 +9,12 @@ use zonewise_client::api::{ApiError, call};
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::internal::route_kinds;
 
-/// Adds the backends of the routes in all namespaces. If the user may not list those, adds those in `namespace`.
-pub(super) async fn read(client: &Client, namespace: &str, proxied: &mut ProxiedServices) {
-    let groups = call(client.list_api_groups()).await.ok();
-    let groups = groups.map(|list| list.groups);
+/// The backends of the routes in all namespaces. If the user may not list those, those in `namespace`.
+pub(super) async fn read(client: &Client, namespace: &str) -> ProxiedServices {
+    let mut proxied = ProxiedServices::default();
+    let groups = call(client.list_api_groups()).await;
+    let groups = groups.inspect_err(|error| warn("API groups", error));
+    let groups = groups.ok().map(|list| list.groups);
     for (kind, group, plural) in route_kinds() {
         let mut add = |route: &Listed| proxied.add_route(kind, &route.read());
         for version in versions(groups.as_deref(), group) {
@@ -25,13 +27,20 @@ pub(super) async fn read(client: &Client, namespace: &str, proxied: &mut Proxied
             match listed {
                 // Each kind of the Gateway API has its own versions, and need not be installed.
                 Err(ApiError::NotFound(_)) => continue,
-                Ok(()) | Err(ApiError::Forbidden(_)) => {}
-                Err(error) => crate::cli::warn(&format!(
-                    "the gains of their backends may be too high, because listing {plural} failed: {error}"
-                )),
+                Err(error) => warn(plural, &error),
+                Ok(()) => {}
             }
             break;
         }
+    }
+    proxied
+}
+
+fn warn(plural: &str, error: &ApiError) {
+    if !matches!(error, ApiError::Forbidden(_) | ApiError::NotFound(_)) {
+        crate::cli::warn(&format!(
+            "the gains of the routes' backends may be too high, because listing {plural} failed: {error}"
+        ));
     }
 }
 

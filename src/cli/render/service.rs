@@ -10,7 +10,7 @@ use super::{
     traffic, width,
 };
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{ignored_hints_doubt, lends_a_pod};
+use zonewise_core::internal::{has_unseen_opt_in, ignored_hints_doubt, lends_a_pod};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::planner::reason::ReasonName;
@@ -336,7 +336,14 @@ fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
             in_zone_share,
             worst_overload,
             ..
-        } => format!("use Overlap ({}):", effect(*in_zone_share, *worst_overload)),
+        } => {
+            let step = if has_unseen_opt_in(&service.row) {
+                "set topology-mode"
+            } else {
+                "use Overlap"
+            };
+            format!("{step} ({}):", effect(*in_zone_share, *worst_overload))
+        }
     }
 }
 

@@ -37,6 +37,8 @@ async fn assert_same(env: &TestEnv, viewer: &Path, arguments: &str, code: i32, p
             let [live_text, own_text] = [&live, &own].map(|it| {
                 let errors = it.err.split_inclusive('\n');
                 let errors = errors.filter(|line| !line.contains("metrics.k8s.io"));
+                // A viewer may not read the DaemonSets.
+                let errors = errors.filter(|line| !line.contains("data plane is unknown"));
                 // The command that writes the patch repeats the flags, which differ.
                 let lines = it.out.split_inclusive('\n');
                 let lines = lines.filter(|line| !line.contains("-o patch"));

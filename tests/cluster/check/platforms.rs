@@ -141,7 +141,7 @@ pub async fn check_finds_a_missing_permission_on_openshift(env: &TestEnv) {
     each_line_is_documented(&["openshift"]);
 }
 
-/// A replica knows no data plane, so `explain --live` corrects its rows.
+/// A replica knows no data plane, so `explain --live` names it in its requests.
 pub async fn explain_finds_an_opt_in_that_kube_proxy_does_not_see(env: &TestEnv) {
     let ns = TestNamespace::begin(env, "unseen").await;
     let opt_in = json!({"metadata": {"annotations": {"zonewise.dev/heuristic": "Overlap"}}});

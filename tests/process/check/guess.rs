@@ -7,13 +7,14 @@ use serde_json::{Value, json};
 use super::{CONFIG, finding_with, run_on, version};
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
-use crate::binary::{run_with_input, stderr, stdout};
+use crate::binary::{Setup, run_with_input, stderr, stdout};
 use crate::builders::{Build as _, TOPOLOGY_MODE, hints};
+use crate::wait::blocking::until;
 
 const DAEMON_SETS: &str = "/apis/apps/v1/daemonsets";
 const HEURISTIC: &str = "zonewise.dev/heuristic";
 
-/// The objects of a file in `cases`. The only Service is `media/thumbs`.
+/// The objects of a file in `cases`. In most, the only Service is `media/thumbs`.
 #[derive(Clone)]
 struct Case(Vec<Value>);
 
@@ -346,30 +347,104 @@ async fn a_node_config_overrides_the_config_map() {
 }
 
 #[tokio::test]
-async fn explain_is_silent_about_a_data_plane_that_it_can_not_read() {
-    let case = Case::read("cilium-managed");
-    let mut without_agents = case.clone();
-    without_agents.0.retain(|it| it["kind"] != "DaemonSet");
-    let arguments = ["explain", "-A", "--gains"];
-    let expected = run_on(without_agents.server(), &arguments).await;
-    assert!(stdout(&expected).contains("media/thumbs"));
-
+async fn explain_warns_of_a_data_plane_that_it_can_not_read_and_only_a_refusal_leaves_gains_firm() {
+    const OVERRIDES: &str = "/apis/cilium.io/v2/namespaces/kube-system/ciliumnodeconfigs";
+    let case = Case::read("cilium-gains");
     let forbidden = || Fault::status(403, "Forbidden");
-    for (path, fault) in [
-        (DAEMON_SETS, forbidden()),
-        (CONFIG, forbidden()),
-        (DAEMON_SETS, Fault::Silence),
+    let failing = || Fault::status(500, "InternalError");
+    for (path, fault, is_firm) in [
+        (DAEMON_SETS, forbidden(), true),
+        (CONFIG, forbidden(), true),
+        (DAEMON_SETS, Fault::Silence, false),
+        (DAEMON_SETS, Fault::Answer(200, "{".into()), false),
+        (CONFIG, failing(), false),
+        (OVERRIDES, failing(), false),
     ] {
         let server = case.added_to(FixedServer::new().with_fault(path, fault));
-        let output = run_on(server, &arguments).await;
+        let output = run_on(server, &["explain", "-A", "--gains", "-opatch"]).await;
         assert!(output.status.success());
-        // The last line names the kubeconfig, which differs.
-        let [found, wanted] =
-            [&output, &expected].map(|it| stdout(it).split("--kubeconfig").next());
-        assert_eq!(found, wanted);
-        assert_eq!(
-            stderr(&output).lines().count(),
-            stderr(&expected).lines().count()
-        );
+        assert!(stderr(&output).contains("data plane is unknown"), "{path}");
+        assert_eq!(stdout(&output).contains("Overlap"), is_firm, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn a_malformed_daemon_set_puts_gains_in_doubt_only_if_it_may_be_the_data_plane() {
+    for (name, expected) in [("cilium", &["DataPlane"][..]), ("logs", &[])] {
+        let mut case = Case::read("cilium-gains").running(name, "v1.20.0");
+        case.object("DaemonSet")["spec"]["template"] = 7.into();
+        assert_eq!(doubts(&case.explain(&[]).await.0), expected);
+    }
+}
+
+#[tokio::test]
+async fn the_annotation_that_cilium_needs_beside_the_field_is_a_gain() {
+    let mut case = Case::read("gain-denied-on-cilium");
+    let (record, _) = case.explain(&["--gains"]).await;
+    assert_eq!(record["now"], record["withoutHints"]);
+    assert_eq!(record["gain"]["inZoneShare"], 1.0);
+
+    let patch = case.explain_files(&["-A", "--gains", "-opatch"]);
+    let patch: Value = serde_saphyr::from_str(stdout(&patch)).unwrap();
+    json_patch::merge(case.object("Service"), &patch);
+    let (record, warnings) = case.explain(&[]).await;
+    assert_eq!((doubts(&record).len(), warnings.len()), (0, 0));
+    assert_eq!(record["after"]["inZoneShare"], 1.0);
+}
+
+#[tokio::test]
+async fn ignored_hints_overload_no_pod_and_moved_pods_need_the_annotation() {
+    let (record, _) = Case::read("overload-of-ignored-hints").explain(&[]).await;
+    assert_eq!(record["problem"], false);
+    assert_eq!(record["after"]["worstOverload"], 0.0);
+    assert_eq!(record["placement"]["needsOverlap"], true);
+}
+
+#[test]
+fn every_sentence_names_the_opt_in_that_an_old_antrea_sees() {
+    let output = Case::read("opt-in-for-old-antrea").explain_files(&["-ojson"]);
+    assert!(stdout(&output).contains(&format!("{TOPOLOGY_MODE} to Auto")));
+    assert!(!stdout(&output).contains("zonewise.dev/Overlap"));
+}
+
+#[test]
+fn a_replica_and_explain_agree_on_each_data_plane() {
+    let cilium = "requirement=AnnotationOrPreferClose&dropsLentPods=true";
+    for (name, query, expected) in [
+        (
+            "replica-and-explain-differ",
+            "",
+            &["OpenConnections", "", "PodTargets", "OpenConnections", ""][..],
+        ),
+        ("gain-denied-on-cilium", cilium, &["UnseenOptIn"]),
+        ("overload-of-ignored-hints", cilium, &["UnseenOptIn"]),
+        (
+            "opt-in-for-old-antrea",
+            "requirement=Auto",
+            &["OneZone UnseenOptIn"],
+        ),
+        ("cilium-managed", "ignoringNodes=All", &["DataPlane"]),
+    ] {
+        let case = Case::read(name);
+        let list = json!({"kind": "List", "items": case.0});
+        let serve = Setup::new().cluster(&list.to_string()).start();
+        let get = |path: &str| serve.status().get(&format!("/api/v1/{path}")).json();
+        until("the replica is synced", || get("summary")["synced"] == true);
+        let [full, rows] =
+            ["full", "gains"].map(|it| get(&format!("services?sort=name&detail={it}&{query}")));
+
+        let explained = case.explain_files(&["-ojson"]);
+        let mut explained: Value = serde_json::from_str(stdout(&explained)).unwrap();
+        for (index, expected) in expected.iter().enumerate() {
+            let record = &mut explained["services"][index];
+            assert_eq!(doubts(record).join(" "), *expected, "{name}");
+            // A replica keeps too little of a slice for its patch.
+            record["slices"][0]["patch"] = Value::Null;
+            assert_eq!(full["services"][index], *record, "{name}");
+            for key in ["doubts", "now", "gain", "why"] {
+                assert_eq!(rows["services"][index][key], record[key], "{name}");
+            }
+        }
+        assert!(get("services?requirement=Auto")["error"].is_string());
     }
 }

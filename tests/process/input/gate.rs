@@ -78,6 +78,47 @@ fn the_gate_checks_namespaces_and_with_nodes_the_names_of_zones() {
     }
 }
 
+#[test]
+fn the_gate_needs_no_service_but_refuses_empty_input() {
+    let object = |kind: &str| json!({"kind": kind, "metadata": {"name": "shop"}});
+    let namespace = |value| object("Namespace").annotated("zonewise.dev/heuristic", value);
+    for (input, code) in [
+        (namespace("Overlap"), 0),
+        (namespace("Overlp"), 1),
+        (object("Deployment"), 0),
+        (json!([object("Deployment"), object("Servce")]), 2),
+        (json!({"kind": "List", "items": []}), 2),
+        (Value::Null, 2),
+    ] {
+        for more in [&[][..], &["-nshop"]] {
+            assert_eq!(gate(&input, more).status.code(), Some(code), "{input}");
+        }
+    }
+}
+
+#[test]
+fn the_gate_has_no_answer_if_a_request_for_its_input_failed() {
+    let status = json!({"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": 403, "message": "forbidden"});
+    let output = gate(&json!([service(&json!({})), status]), &[]);
+    assert_eq!(output.status.code(), Some(2), "{}", stderr(&output));
+}
+
+#[test]
+fn a_patch_is_merged_into_its_service_in_any_order() {
+    let mut documents: Vec<_> = include_str!("cases/patch-hides-its-service.yaml")
+        .split("---\n")
+        .collect();
+    for _ in 0..2 {
+        documents.reverse();
+        let input = documents.join("---\n");
+        let list = run_with_input(&["explain", "-f", "-"], &input);
+        assert!(stdout(&list).contains("→ 75%"), "{}", stdout(&list));
+        let output = run_with_input(&["explain", "--fail-on=invalid", "-f", "-"], &input);
+        assert_eq!(output.status.code(), Some(1));
+        assert!(stderr(&output).contains("zonewise.dev/sprad"));
+    }
+}
+
 /// The `namespace/name` of each manifest, in their order.
 fn patched(output: &Output) -> Vec<String> {
     assert!(output.status.success(), "{}", stderr(output));

@@ -14,6 +14,7 @@ use serde_json::value::RawValue;
 use super::{ApiError, WireObject, for_each};
 use zonewise_core::cluster::store::{Resource, Writer};
 use zonewise_core::cluster::wire::Namespace;
+use zonewise_core::internal::FullService;
 
 /// Replaces the store's objects of one resource with those in `namespace`, or in the whole cluster. `each` sees the
 /// whole objects. After a failure, the store has the objects that were listed until then.
@@ -30,7 +31,7 @@ pub async fn load(
         match resource {
             Resource::Nodes => writer.apply_hosted_node(&object.read(), now),
             Resource::Namespaces => writer.apply_namespace(&object.read()),
-            Resource::Services => writer.apply_service(&object.read()),
+            Resource::Services => object.read::<FullService>().apply_to(writer),
             Resource::EndpointSlices => writer.apply_slice(&object.read()),
         }
         each(object);

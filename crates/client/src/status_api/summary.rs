@@ -21,6 +21,9 @@ pub struct ReplicaSummary {
     /// Whether the replica knows the Namespace whose annotation isolates a zone.
     #[serde(default)]
     pub can_isolate: bool,
+    /// Whether `services` takes the parameters that describe a data plane.
+    #[serde(default)]
+    pub takes_data_plane: bool,
     pub synced: bool,
     pub mode: Mode,
     pub settings: SettingsReport,

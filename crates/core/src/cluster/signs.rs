@@ -3,12 +3,15 @@
 pub(crate) mod routes;
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
+use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::open_connections::ServicePorts;
 use super::pod_id::PodId;
+use super::service_facts::{FullService, ServiceFacts};
 use super::store::Bypass;
+use super::wire::Wire as _;
 
 /// Kubernetes' own kinds of object that make a proxy send to a Service's pods: the kind, its API group, and its plural.
 pub const ROUTES: [(&str, &str, &str); 6] = [
@@ -25,7 +28,7 @@ pub const ROUTES: [(&str, &str, &str); 6] = [
 pub struct ProxiedServices {
     bypasses: HashMap<(String, String), Bypass>,
     /// By `namespace/name`.
-    ports: HashMap<String, ServicePorts>,
+    facts: HashMap<String, Arc<ServiceFacts>>,
 }
 
 impl ProxiedServices {
@@ -41,32 +44,26 @@ impl ProxiedServices {
         }
     }
 
-    /// Adds a Service if it has a load balancer of EKS Auto Mode, which targets pods by default, or a port whose
-    /// connections stay open.
+    /// Adds what the ports and the load balancer of a Service show. Only a cache that is filled with `Writer::apply_service`
+    /// lacks that.
     pub fn add_service(&mut self, service: &Value) {
-        let metadata = &service["metadata"];
-        let namespace = text(&metadata["namespace"]);
-        let name = text(&metadata["name"]);
-        if let Some(ports) = ServicePorts::of(service) {
-            self.add_ports(&format!("{namespace}/{name}"), ports);
-        }
-        if targets_pods_by_class(service) {
+        let service = FullService::deserialize(service).unwrap_or_default();
+        let name = service.full_name();
+        if service.facts.has_pod_targets {
+            let (namespace, name) = super::split(&name);
             let key = (namespace.to_owned(), name.to_owned());
             self.bypasses.insert(key, Bypass::PodTargets);
         }
-    }
-
-    pub(crate) fn add_ports(&mut self, service: &str, ports: ServicePorts) {
-        self.ports.insert(service.to_owned(), ports);
+        self.facts.insert(name, service.facts);
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.bypasses.is_empty() && self.ports.is_empty()
+        self.bypasses.is_empty() && self.facts.is_empty()
     }
 
     pub(crate) fn extend(&mut self, other: Self) {
         self.bypasses.extend(other.bypasses);
-        self.ports.extend(other.ports);
+        self.facts.extend(other.facts);
     }
 
     /// Puts the backends of routes without a namespace into `default`.
@@ -80,26 +77,19 @@ impl ProxiedServices {
         }
         Self {
             bypasses: all,
-            ports: self.ports,
+            facts: self.facts,
         }
     }
 
-    /// What the ports of the Service `namespace/name` show.
-    pub(crate) fn ports(&self, service: &str) -> Option<ServicePorts> {
-        self.ports.get(service).cloned()
+    /// The facts of the Service `namespace/name`, if it was added.
+    pub(crate) fn facts(&self, service: &str) -> Option<Arc<ServiceFacts>> {
+        self.facts.get(service).cloned()
     }
 
     pub(crate) fn bypass(&self, namespace: &str, name: &str) -> Option<Bypass> {
         let key = (namespace.to_owned(), name.to_owned());
         self.bypasses.get(&key).cloned()
     }
-}
-
-/// Whether a Service has a load balancer of EKS Auto Mode that targets pods.
-pub(crate) fn targets_pods_by_class(service: &Value) -> bool {
-    const TARGET_TYPE: &str = "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type";
-    service["spec"]["loadBalancerClass"] == "eks.amazonaws.com/nlb"
-        && service["metadata"]["annotations"][TARGET_TYPE] != "instance"
 }
 
 /// What the PodMetrics of a pod show about it.

@@ -44,6 +44,8 @@ pub(super) struct Contents<T> {
     pub proxied: ProxiedServices,
     pub data_plane: DataPlaneObjects,
     pub warnings: Vec<Warning>,
+    /// Whether it has an object of a kind that is not used.
+    pub has_other_kind: bool,
     /// The first data that has nothing of a Kubernetes object. In a folder, a file with only such data is no error.
     pub unrelated: Option<ContentError>,
 }
@@ -56,6 +58,7 @@ impl<T> Default for Contents<T> {
             proxied: ProxiedServices::default(),
             data_plane: DataPlaneObjects::default(),
             warnings: Vec::new(),
+            has_other_kind: false,
             unrelated: None,
         }
     }
@@ -87,8 +90,9 @@ pub(super) enum Entry<T> {
     Skipped(Box<Warning>),
     /// A List, or an array.
     List(Box<ItemType>, Vec<Spanned<Self>>),
-    /// Empty, or of a kind that is not used.
+    /// An object of a kind that is not used.
     Other,
+    Empty,
     /// An item that can inherit its kind from the enclosing list. In the API server's own lists, every item does.
     WithoutKind(Packed),
     Scalar,
@@ -147,7 +151,7 @@ impl<'de, T: FromObject> Visitor<'de> for EntryVisitor<T> {
     scalars!(visit_str: &str, visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64);
 
     fn visit_unit<E>(self) -> Result<Entry<T>, E> {
-        Ok(Entry::Other)
+        Ok(Entry::Empty)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<Entry<T>, A::Error> {
@@ -270,7 +274,7 @@ impl<T: FromObject> Entry<T> {
             Loose::Malformed if is_read(kind) => {
                 Self::Invalid(format!("a {kind}List without a list of items"))
             }
-            _ => Self::Other,
+            _ => Self::Empty,
         }
     }
 }
@@ -492,7 +496,8 @@ impl<T: FromObject> Contents<T> {
                     .get_or_insert_with(|| error(trail, NO_OBJECT));
             }
             Entry::Invalid(problem) => return Err(error(trail, &problem)),
-            Entry::Scalar | Entry::Other => {}
+            Entry::Other => self.has_other_kind = true,
+            Entry::Scalar | Entry::Empty => {}
         }
         Ok(())
     }

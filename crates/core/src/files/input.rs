@@ -17,7 +17,6 @@ use super::{LeanObject, Objects, metrics, names};
 use crate::cluster::sampling::{Sampling, SteadySlice};
 use crate::cluster::signs::ProxiedServices;
 use crate::cluster::store::{Resource, Writer};
-use crate::cluster::topology::ServiceTopologies;
 
 const NEEDED: [Resource; 3] = [
     Resource::Nodes,
@@ -29,7 +28,8 @@ const NEEDED: [Resource; 3] = [
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Input {
-    /// The objects. Of several with the same name, only the last is here. [`Self::load`] leaves out most of them.
+    /// The objects. Of several with the same name, only the last is here, with its patches.
+    /// [`Self::load`] leaves out most of them.
     pub objects: Objects,
     /// The samples of the PodMetrics; `None` if the files have none.
     pub sampling: Option<Sampling>,
@@ -53,8 +53,6 @@ pub struct Input {
 pub struct DataPlaneEvidence {
     /// The objects of the data plane itself.
     pub objects: DataPlaneObjects,
-    /// What a data plane sees of each Service's opt-in.
-    pub topologies: ServiceTopologies,
     /// The versions that the Nodes report.
     pub kubelet_versions: HashSet<Box<str>>,
 }
@@ -126,24 +124,33 @@ impl Input {
         retention: Retention,
     ) -> Result<(Self, Vec<LeanObject>), FileError> {
         let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
+        let takes_any_kind = retention == Retention::Manifests;
         Ok(match retention {
             Retention::Rows => {
-                let reading = Reading::of(paths, rules, &NEEDED)?;
-                Self::of(reading, namespace, Parsed::<false>::finish)
+                let reading = Reading::of(paths, rules, &NEEDED, takes_any_kind)?;
+                Self::of(reading, namespace, retention, Parsed::<false>::finish)
             }
-            Retention::Records => {
-                let reading = Reading::of(paths, rules, &NEEDED)?;
-                Self::of(reading, namespace, Parsed::<true>::finish)
+            Retention::Records | Retention::Manifests => {
+                let reading = Reading::of(paths, rules, &NEEDED, takes_any_kind)?;
+                Self::of(reading, namespace, retention, Parsed::<true>::finish)
             }
-            Retention::Whole => Self::whole(Reading::of(paths, rules, &NEEDED)?, namespace),
+            Retention::Whole => Self::whole(
+                Reading::of(paths, rules, &NEEDED, takes_any_kind)?,
+                namespace,
+            ),
         })
     }
 
     fn whole(reading: Reading<Value>, namespace: &str) -> (Self, Vec<LeanObject>) {
-        Self::of(reading, namespace, |mut object, resource, namespace| {
-            names::default_namespace(resource, &mut object, namespace);
-            Reduced::new(resource, object, Retention::Whole)
-        })
+        Self::of(
+            reading,
+            namespace,
+            Retention::Whole,
+            |mut object, resource, namespace| {
+                names::default_namespace(resource, &mut object, namespace);
+                Reduced::new(resource, object, Retention::Whole)
+            },
+        )
     }
 
     /// Keeps one copy of each object, and also returns its record for the cache. `reduce` puts an object that has no
@@ -151,6 +158,7 @@ impl Input {
     fn of<T>(
         reading: Reading<T>,
         namespace: &str,
+        retention: Retention,
         reduce: fn(T, Resource, &str) -> Reduced,
     ) -> (Self, Vec<LeanObject>) {
         let mut input = Self {
@@ -178,8 +186,11 @@ impl Input {
 
         let objects = reading.objects.into_iter().flatten();
         let objects = objects.map(|(resource, object)| reduce(object, resource, namespace));
-        let unique = last_copies(objects, &mut input.warnings);
-        let records: Vec<LeanObject> = unique.into_iter().map(|object| input.add(object)).collect();
+        let unique = last_copies(objects, retention, &mut input.warnings);
+        let records: Vec<LeanObject> = unique
+            .into_iter()
+            .map(|object| input.add(object, retention))
+            .collect();
 
         let steady = input.steady.iter().cloned();
         let pods = records.iter().flat_map(LeanObject::pods);
@@ -189,20 +200,11 @@ impl Input {
     }
 
     /// Takes what reports need of an object, and returns its record for the cache.
-    fn add(&mut self, mut object: Reduced) -> LeanObject {
+    fn add(&mut self, mut object: Reduced, retention: Retention) -> LeanObject {
         match &mut object.lean {
             LeanObject::Service(service) => {
-                self.data_plane
-                    .topologies
-                    .insert(&service.name, object.topology);
-                if let Some(ports) = object.ports.take() {
-                    self.proxied.add_ports(&service.name, *ports);
-                }
                 if object.has_selector {
                     self.selecting.insert(service.name.clone());
-                }
-                if let Original::Whole(whole) = &object.original {
-                    self.proxied.add_service(whole);
                 }
             }
             LeanObject::Slice(slice, steady) => {
@@ -224,7 +226,9 @@ impl Input {
 
         match (object.original, &object.lean) {
             (Original::Whole(whole), _) => self.objects.add(object.resource, whole),
-            (Original::Packed(packed), LeanObject::Service(service)) => {
+            (Original::Packed(packed), LeanObject::Service(service))
+                if retention != Retention::Rows =>
+            {
                 self.packed.services.insert(service.name.clone(), packed);
             }
             (Original::Packed(packed), LeanObject::Slice(slice, _)) => {
@@ -237,24 +241,40 @@ impl Input {
 }
 
 /// A later copy of an object replaces the earlier one, and takes its position. Updates the `warnings` about copies.
+///
+/// Patches apply last, because a folder can list one before its Service. A patch without a Service stands for it.
 fn last_copies(
     objects: impl Iterator<Item = Reduced>,
+    retention: Retention,
     warnings: &mut Vec<Warning>,
 ) -> Vec<Reduced> {
     let mut unique: Vec<Reduced> = Vec::new();
     let mut indexes: HashMap<ObjectName, usize> = HashMap::new();
-    for object in objects {
+    let mut add = |object: Reduced| {
         let Some(&index) = indexes.get(&object.subject.object) else {
             indexes.insert(object.subject.object.clone(), unique.len());
             unique.push(object);
-            continue;
+            return;
         };
+        if object.is_patch {
+            unique[index] = unique[index].patched(&object, retention);
+            return;
+        }
         if unique[index].fingerprint != object.fingerprint {
             let subject = object.subject.clone();
             warnings.push(subject.warning(Problem::Repeated, String::new()));
         }
         unique[index] = object;
+    };
+    let mut patches = Vec::new();
+    for object in objects {
+        if object.is_patch {
+            patches.push(object);
+        } else {
+            add(object);
+        }
     }
+    patches.into_iter().for_each(add);
 
     // Velero can store an object in each version that the API server offers. One usable version is enough.
     warnings.retain(|warning| match &warning.subject {

@@ -72,14 +72,18 @@ pub(super) struct Reading<T> {
     pub warnings: Vec<Warning>,
     pub skipped: Skipped,
     broken: Vec<FileError>,
+    /// Whether the files have a Kubernetes object of any kind.
+    has_any_kind: bool,
 }
 
 impl<T: FromObject> Reading<T> {
-    /// Also reads subfolders if a kind in `needed` is missing without them.
+    /// Also reads subfolders if a kind in `needed` is missing without them. Unless it `takes_any_kind`, it fails
+    /// without a Node, a Service or a slice.
     pub fn of(
         paths: &[impl AsRef<Path>],
         rules: FolderRules,
         needed: &[Resource],
+        takes_any_kind: bool,
     ) -> Result<Self, FileError> {
         let paths: Vec<&Path> = paths.iter().map(AsRef::as_ref).collect();
         let mut reading = Self::empty();
@@ -107,14 +111,14 @@ impl<T: FromObject> Reading<T> {
             // The subfolders have now been read, so none counts as skipped.
             reading.skipped.folders.clear();
         }
-        reading.finish(&paths)
+        reading.finish(&paths, takes_any_kind)
     }
 
     /// `path` only appears in errors.
     pub fn of_text(path: &Path, text: &str) -> Result<Self, FileError> {
         let mut reading = Self::empty();
         reading.add(only_objects(read_bytes(path, text.into())?, path)?);
-        reading.finish(&[path])
+        reading.finish(&[path], false)
     }
 
     fn empty() -> Self {
@@ -126,6 +130,7 @@ impl<T: FromObject> Reading<T> {
             warnings: Vec::new(),
             skipped: Skipped::default(),
             broken: Vec::new(),
+            has_any_kind: false,
         }
     }
 
@@ -137,6 +142,7 @@ impl<T: FromObject> Reading<T> {
     }
 
     fn add(&mut self, contents: Contents<T>) {
+        self.has_any_kind |= contents.has_other_kind || contents.is_used();
         self.objects.push(contents.objects);
         self.usages.extend(contents.usages);
         self.proxied.extend(contents.proxied);
@@ -156,7 +162,10 @@ impl<T: FromObject> Reading<T> {
         self.skipped.folders.extend(listing.subfolders);
         for file in listing.files {
             match read_file(&file) {
-                Ok(contents) if !contents.is_used() => self.skipped.files.push(file),
+                Ok(contents) if !contents.is_used() => {
+                    self.has_any_kind |= contents.has_other_kind;
+                    self.skipped.files.push(file);
+                }
                 Ok(contents) => match only_objects(contents, &file) {
                     Ok(contents) => self.add(contents),
                     Err(error) => listing.errors.push(error),
@@ -173,7 +182,7 @@ impl<T: FromObject> Reading<T> {
     }
 
     /// Adds the warnings about the whole input. Fails if there is nothing to show.
-    fn finish(mut self, paths: &[&Path]) -> Result<Self, FileError> {
+    fn finish(mut self, paths: &[&Path], takes_any_kind: bool) -> Result<Self, FileError> {
         const NEEDED: [(Resource, Problem); 3] = [
             (Resource::Nodes, Problem::NoNodes),
             (Resource::Services, Problem::NoServices),
@@ -189,7 +198,10 @@ impl<T: FromObject> Reading<T> {
         let broken = self.broken.drain(..);
         let broken = broken.map(|error| Warning::new(Problem::BrokenFile, error.to_string()));
         self.warnings.extend(broken);
-        if missing.len() == NEEDED.len() {
+        // What was skipped may be the only Service.
+        let has_gap = self.warnings.iter().any(|it| it.problem.is_gap());
+        let is_enough = takes_any_kind && self.has_any_kind && !has_gap;
+        if missing.len() == NEEDED.len() && !is_enough {
             return Err(self.why_empty(paths));
         }
         self.warnings.extend(missing);

@@ -9,11 +9,8 @@ use super::entry::FromObject;
 use super::packed::Packed;
 use super::warning::Subject;
 use super::{LeanObject, names};
-use crate::cluster::open_connections::ServicePorts;
-use crate::cluster::signs::targets_pods_by_class;
 use crate::cluster::slice::SERVICE_NAME_LABEL;
 use crate::cluster::store::Resource;
-use crate::cluster::topology::TopologySettings;
 use crate::planner::capacity::ZONE_LABEL;
 
 /// How much of the objects stays beside the cache.
@@ -26,6 +23,8 @@ pub enum Retention {
     Records,
     /// Every object, as a tree of values.
     Whole,
+    /// Like `Records`, for manifests that need not describe a cluster. One object of any kind is enough.
+    Manifests,
 }
 
 pub(super) struct Reduced {
@@ -34,10 +33,7 @@ pub(super) struct Reduced {
     /// A hash of the content. It tells whether two copies of an object differ.
     pub fingerprint: u64,
     pub has_selector: bool,
-    /// Only a Service has them.
-    pub topology: TopologySettings,
-    /// Only a Service has them.
-    pub ports: Option<Box<ServicePorts>>,
+    pub is_patch: bool,
     /// Only a Node has one.
     pub kubelet_version: Option<Box<str>>,
     pub lean: LeanObject,
@@ -61,20 +57,43 @@ impl Reduced {
             subject: Subject::of(resource, &object),
             fingerprint: FixedState::default().hash_one(&object),
             has_selector: selector.is_some_and(|labels| !labels.is_empty()),
-            topology: TopologySettings::of(&object),
-            ports: ServicePorts::of(&object).map(Box::new),
+            is_patch: resource == Resource::Services && is_patch(&object),
             kubelet_version: kubelet_version.map(Box::from),
             lean: LeanObject::read(resource, &object),
             original: match retention {
                 Retention::Whole => Original::Whole(object),
                 _ if is_read_by_lists(resource, &object) => Original::Whole(object),
-                Retention::Records if resource != Resource::Nodes => {
-                    Original::Packed(Packed::of(&object))
-                }
-                Retention::Rows | Retention::Records => Original::Dropped,
+                // A patch may follow, so even a list keeps a Service until all files are read.
+                Retention::Rows if resource != Resource::Services => Original::Dropped,
+                _ if resource == Resource::Nodes => Original::Dropped,
+                _ => Original::Packed(Packed::of(&object)),
             },
         }
     }
+
+    /// This Service after `patch`, which is merged as in RFC 7386.
+    pub fn patched(&self, patch: &Self, retention: Retention) -> Self {
+        let mut object = self.original.to_value();
+        json_patch::merge(&mut object, &patch.original.to_value());
+        Self::new(self.resource, object, retention)
+    }
+}
+
+impl Original {
+    fn to_value(&self) -> Value {
+        match self {
+            Self::Dropped => Value::Null,
+            Self::Packed(packed) => packed.unpack(),
+            Self::Whole(object) => object.clone(),
+        }
+    }
+}
+
+/// Whether a document can only be a patch of a Service, such as that of `explain -o patch`. The API server refuses a Service
+/// that has none of these fields.
+fn is_patch(service: &Value) -> bool {
+    let fields = ["ports", "clusterIP", "clusterIPs", "externalName"];
+    fields.iter().all(|field| service["spec"][field].is_null())
 }
 
 /// Whether even a list needs something of the object that the cache lacks. Such objects are few or small.
@@ -84,7 +103,7 @@ pub fn is_read_by_lists(resource: Resource, object: &Value) -> bool {
         // A note names the Nodes with an empty zone label.
         Resource::Nodes => has_empty_zone(object),
         Resource::Namespaces => true,
-        Resource::Services => targets_pods_by_class(object),
+        Resource::Services => false,
         // The cache has no slices without a Service.
         Resource::EndpointSlices => labels[SERVICE_NAME_LABEL]
             .as_str()

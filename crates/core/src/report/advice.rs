@@ -21,7 +21,7 @@
 //! | finding | `findings.rs`, `findings/` | a code, a severity, a short and a long wording, and the suggestions that it withholds |
 
 mod demand;
-mod findings;
+pub(super) mod findings;
 pub(super) mod judge;
 mod lending;
 pub(super) mod output;
@@ -35,7 +35,7 @@ mod suggestion;
 use std::sync::Arc;
 
 use self::demand::{Clients, Demand, MIN_COVERAGE};
-use self::findings::{Finding, RULES, Severity};
+use self::findings::{DATA_PLANE, Finding, RULES, Severity};
 use self::judge::{Source, Verdict};
 use self::overload::{Overload, overloaded_region};
 use self::propose::{Proposer, may_have_remedy};
@@ -48,21 +48,23 @@ use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::measured::Measured;
 use crate::cluster::byte_rates::ServiceRate;
-use crate::cluster::open_connections::ServicePorts;
+use crate::cluster::service_facts::ServiceFacts;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Bypass;
 use crate::cluster::utilization::Utilization;
 use crate::load::{Fit, is_overload, would_be_busy};
 use crate::planner::floor::EVEN;
+use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
 
-/// What routes, PodMetrics and the whole Service show about it. The cache has none of these.
+/// What routes and PodMetrics show about a Service. The cache has none of these.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ServiceSigns {
     pub bypass: Option<Bypass>,
-    pub ports: ServicePorts,
+    /// Only a user of the library passes these beside the cache.
+    pub facts: Option<Arc<ServiceFacts>>,
     pub has_sidecars: bool,
     pub is_daemon_set: bool,
 }
@@ -177,13 +179,19 @@ impl<'a> Advice<'a> {
 
     /// Tries the changes, and sorts them into accepted and rejected ones.
     fn collect_suggestions(&mut self, now: &ServiceFigures, after: &ServiceFigures) {
-        let Some(decided) = after.quality() else {
+        // Where nodes ignore all hints, the advice says what following them would give, and a finding doubts it.
+        let quality = if self.run.hides_hints() {
+            ServiceFigures::without_hints
+        } else {
+            ServiceFigures::quality
+        };
+        let Some(decided) = quality(after) else {
             return;
         };
         // Stored node hints have no figures, so the decided hints stand in for them.
-        let now = now.quality().unwrap_or(decided);
+        let now = quality(now).unwrap_or(decided);
         self.proposer = Proposer::new(self.run, now, decided, &self.demands);
-        self.overlap = self.proposer.as_ref().and_then(Proposer::overlap);
+        self.overlap = self.proposer.as_ref().and_then(Proposer::opt_in);
 
         for suggestion in self.propose() {
             // The load loop chooses a raised threshold, and a configured one would plan with another floor.
@@ -235,14 +243,15 @@ impl<'a> Advice<'a> {
             .run
             .record()
             .is_some_and(|it| it.policies.external_local);
-        // A route or the class of the load balancer can show pod targets too.
-        let targets_pods = state.has_pod_targets || self.signs.bypass.is_some();
-        state.has_node_port && !stays_on_node && !targets_pods
+        // A route can show pod targets too.
+        let targets_pods = state.facts.has_pod_targets || self.signs.bypass.is_some();
+        state.facts.has_node_port && !stays_on_node && !targets_pods
     }
 
     fn demand_of_load(&self, fit: Option<&Fit>) -> Option<Demand> {
         // The pods of a failing zone may do little work however much its clients send, so their load shows no demand.
-        if self.failing_zone.is_some() {
+        // Neither does a load that no hint has shaped.
+        if self.failing_zone.is_some() || self.run.has_ignored_hints() {
             return None;
         }
         Demand::of_load(self.run, fit?)
@@ -266,7 +275,7 @@ impl<'a> Advice<'a> {
     /// assumes. Own-zone hints show the demand well.
     pub fn takeover(&self) -> Option<(Quality, Quality)> {
         let load = self.load.as_ref()?;
-        if !load.differs || !self.run.takes_over() {
+        if !load.differs || !self.run.takes_over() || self.run.has_ignored_hints() {
             return None;
         }
         Some((load.now?, load.decided?))
@@ -321,9 +330,10 @@ impl<'a> Advice<'a> {
         tried
     }
 
-    /// Whether the Service is not opted in, and Overlap would give its present pods no hints.
+    /// Whether the Service lacks an opt-in that the data plane sees, and Overlap would give its present pods no hints.
     fn lacks_pods_for_opt_in(&self) -> bool {
-        self.run.overall.reason == Some(Reason::NotOptedIn) && self.overlap.is_none()
+        let is_plain = self.run.overall.reason == Some(Reason::NotOptedIn);
+        (is_plain || self.run.is_unseen()) && self.overlap.is_none()
     }
 
     /// Whether the Service has a reason to switch to Overlap.
@@ -331,7 +341,7 @@ impl<'a> Advice<'a> {
         if overlap.planned.beats_decision() || self.needs_ceiling() {
             return true;
         }
-        if lending::lends_a_pod(self.run) {
+        if self.lends_a_pod() {
             return true;
         }
         // An opt-in adds a ceiling, so it is useful if it costs no locality.
@@ -559,14 +569,20 @@ impl<'a> Advice<'a> {
         self.suggestion(Kind::Overlap).is_some()
     }
 
-    /// The slices after a switch to Overlap, if that was tried and gives hints.
-    pub fn slices_with_overlap(&self) -> Option<&[Arc<SliceRecord>]> {
-        Some(&self.overlap.as_ref()?.hints.slices)
+    /// The heuristic of the recommended opt-in and the slices after it, if that was tried and gives hints.
+    pub fn slices_with_overlap(&self) -> Option<(Heuristic, &[Arc<SliceRecord>])> {
+        let overlap = self.overlap.as_ref()?;
+        Some((overlap.change.opt_in?, &overlap.hints.slices))
+    }
+
+    pub fn lends_a_pod(&self) -> bool {
+        lending::lends_a_pod(self.run)
     }
 
     /// The most important finding in a few words.
     pub fn brief_finding(&self) -> Option<&'static str> {
-        let findings = self.findings.iter();
+        // A list names a finding about the whole data plane only once.
+        let findings = self.findings.iter().filter(|it| it.rule.code != DATA_PLANE);
         let shown = findings.filter(|finding| finding.rule.severity != Severity::Caveat);
         // This is the first finding that withholds all advice, or else the first of all.
         let most_important = shown.min_by_key(|finding| !finding.withholds_all)?;

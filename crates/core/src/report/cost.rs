@@ -81,7 +81,9 @@ impl ServiceBytes {
         let all = Price(self.report.price_per_gb).monthly(self.served);
         let mut crossing = Stages::crossing(row).unwrap_or_default();
         // Either can know of a bypass: the row is newer than the table, but has its doubts only once its gain is computed.
-        let bypasses = self.bypasses || (self.report.upper_bound && row.may_bypass_hints());
+        let bypasses = self.bypasses
+            || row.doubts.iter().any(DoubtReport::is_about_ignored_hints)
+            || (self.report.upper_bound && row.may_bypass_hints());
         if bypasses && let Some(without_hints) = crossing.without_hints {
             // Traffic that ignores hints costs the same under all of them.
             crossing = crossing.map(|_| without_hints);

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use super::Reporter;
+use super::opt_in::OptInChange;
 use super::replay::{Replay, Step};
-use super::trial::Trial;
+use super::trial::{Trial, without_hints};
+use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
@@ -25,6 +27,8 @@ pub(super) struct DryRun<'a> {
     pub cluster: &'a Cluster,
     pub snapshot: &'a Snapshot<'a>,
     pub settings: &'a Settings,
+    /// Its requirement is what remains for the annotations of this Service.
+    pub data_plane: DataPlane,
     /// `namespace/name`; empty for slices without a Service.
     pub service: &'a str,
     pub address_type: AddressType,
@@ -66,10 +70,15 @@ impl<'a> DryRun<'a> {
             action: Action::Leave,
             ..Decision::bare(Reason::NotSynced)
         };
+        let mut data_plane = reporter.source.map(|it| it.data_plane).unwrap_or_default();
+        if let Some(state) = snapshot.service() {
+            data_plane.requirement = data_plane.requirement.for_annotations(state);
+        }
         let mut run = Self {
             cluster: reporter.cluster,
             snapshot,
             settings: reporter.settings,
+            data_plane,
             service,
             address_type,
             applied: vec![Some(unchanged.clone()); before.len()],
@@ -167,7 +176,52 @@ impl<'a> DryRun<'a> {
     /// A copy of the Service and its stored slices, to try changes on. `None` if the Service does not exist.
     pub fn trial(&self) -> Option<Trial<'a>> {
         let slices: Vec<&SliceRecord> = self.before.iter().map(|slice| &**slice).collect();
-        Trial::new(self.snapshot, self.service, &slices, self.settings)
+        let mut trial = Trial::new(self.snapshot, self.service, &slices, self.settings)?;
+        trial.requirement = self.data_plane.requirement;
+        Some(trial)
+    }
+
+    pub fn opt_in(&self, heuristic: Heuristic) -> OptInChange {
+        OptInChange {
+            heuristic,
+            requirement: self.data_plane.requirement,
+        }
+    }
+
+    /// The annotations that select Overlap, as in `KEY to VALUE`. `None` if the Service does not exist.
+    pub fn overlap_in_words(&self) -> Option<String> {
+        Some(
+            self.opt_in(Heuristic::Overlap)
+                .in_words(self.record()?, " to "),
+        )
+    }
+
+    /// Whether the data plane misses a setting on the Service, so that even leftover hints have no effect. What it needs
+    /// for node hints is not known.
+    pub fn hides_hints(&self) -> bool {
+        let requirement = self.data_plane.requirement;
+        let is_met = self
+            .record()
+            .is_none_or(|it| requirement.accepts_annotations(it));
+        !is_met && self.overall.reason != Some(Reason::PreferSameNode)
+    }
+
+    /// Whether the Service asks for zone hints in a way that the data plane does not see.
+    pub fn is_unseen(&self) -> bool {
+        self.hides_hints() && (self.overall.params.is_some() || self.is_left_to_kubernetes())
+    }
+
+    /// Whether no node follows the hints of the Service.
+    pub fn has_ignored_hints(&self) -> bool {
+        self.hides_hints() || self.data_plane.ignoring == IgnoringNodes::All
+    }
+
+    /// The stored or the decided `slices`, without the hints that the data plane does not see.
+    pub fn as_seen(&self, slices: &[Arc<SliceRecord>]) -> Vec<Arc<SliceRecord>> {
+        if self.hides_hints() {
+            return without_hints(slices);
+        }
+        slices.to_vec()
     }
 
     /// Whether only an opt-in is missing.

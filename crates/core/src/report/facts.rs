@@ -9,13 +9,11 @@ use serde::{Deserialize, Serialize};
 use super::advice::Advice;
 use super::dry_run::DryRun;
 use super::gaps;
-use super::opt_in::OptInChange;
 use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::slices::Slices;
 use crate::cluster::utilization::Pressure;
-use crate::planner::heuristic::Heuristic;
 
 /// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,9 +70,9 @@ impl AddedRewrites {
             by_decision: decided - count(service, &run.before),
             by_overlap: 0,
         };
-        if let Some(slices) = with_overlap {
+        if let Some((heuristic, slices)) = with_overlap {
             let mut opted_in = service.clone();
-            OptInChange(Heuristic::Overlap).apply(&mut opted_in);
+            run.opt_in(heuristic).apply(&mut opted_in);
             added.by_overlap = count(&opted_in, slices) - decided;
         }
         Some(added)

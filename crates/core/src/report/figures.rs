@@ -180,6 +180,14 @@ impl ServiceFigures {
         report
     }
 
+    /// What the traffic does under these hints. If only some nodes ignore them, that is unknown, so the plan stands in.
+    pub fn effect(&self, run: &DryRun<'_>) -> QualityReport {
+        if run.has_ignored_hints() {
+            return self.report_without_hints();
+        }
+        self.report(self.quality())
+    }
+
     pub fn report_without_hints(&self) -> QualityReport {
         self.with_known_zones(self.without_hints())
     }
@@ -205,7 +213,7 @@ impl ServiceFigures {
     }
 
     /// The result if every zone used all endpoints.
-    fn without_hints(&self) -> Option<Quality> {
+    pub fn without_hints(&self) -> Option<Quality> {
         if !self.proxied {
             return None;
         }

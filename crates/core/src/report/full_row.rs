@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::advice::output::{DoubtReport, UNSEEN_OPT_IN};
+use super::advice::findings::{DATA_PLANE, LENT_POD, UNSEEN_OPT_IN};
+use super::advice::output::DoubtReport;
 use super::facts::RowFacts;
 use super::measured::MeasuredReport;
-use super::row::ServiceRow;
+use super::row::{Category, ServiceRow};
 use super::{Depth, Filter, Report, Reporter, Sort};
 use crate::decide::{Snapshot, params_for};
 use crate::settings::Mode;
@@ -96,9 +97,29 @@ impl FullRow {
 pub fn has_doubted_gain(row: &ServiceRow) -> bool {
     row.doubts.iter().any(|doubt| {
         // The owner has chosen hints, and the step is what makes the data plane see them.
-        if doubt.kind == UNSEEN_OPT_IN && row.opt_in.is_some() {
+        if doubt.kind == UNSEEN_OPT_IN && has_unseen_opt_in(row) {
             return false;
         }
         doubt.is_about_bypass() || doubt.is_about_open_connections()
     })
+}
+
+/// Whether the Service asks for hints in a way that the data plane does not see.
+pub fn has_unseen_opt_in(row: &ServiceRow) -> bool {
+    row.category != Category::NotOptedIn && row.doubts.iter().any(|it| it.kind == UNSEEN_OPT_IN)
+}
+
+/// The doubt that says that the data plane ignores the hints of this Service.
+pub fn ignored_hints_doubt(row: &ServiceRow) -> Option<&DoubtReport> {
+    row.doubts.iter().find(|it| it.is_about_ignored_hints())
+}
+
+/// Whether the doubt says that the data plane may ignore the hints of every Service.
+pub fn is_about_data_plane(doubt: &DoubtReport) -> bool {
+    doubt.kind == DATA_PLANE
+}
+
+/// Whether Auto hints a pod behind a node port only for other zones, so that some data planes drop external traffic.
+pub fn lends_a_pod(row: &ServiceRow) -> bool {
+    row.doubts.iter().any(|it| it.kind == LENT_POD)
 }

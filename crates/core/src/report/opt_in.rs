@@ -2,27 +2,37 @@
 //!
 //! The recommended opt-in is `topology-mode: zonewise.dev/Overlap` alone. Kubernetes' controller acts only on `Auto` there, so
 //! the Service has no hints while zonewise is down. But Cilium and kube-proxy 1.30 follow hints only if that annotation has
-//! a value, and accept any except `Disabled`.
+//! a value, and accept any except `Disabled`. If the data plane is known to need a value, the opt-in always has it.
 
 use crate::cluster::annotations::{
     AnnotationKey, HEURISTIC, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode,
 };
+use crate::cluster::data_plane::Requirement;
 use crate::cluster::service::ServiceRecord;
 use crate::planner::heuristic::Heuristic;
 
 /// The key of an annotation, and its new value. `None` removes it.
 pub(crate) type AnnotationChange = (&'static str, Option<String>);
 
-/// The change to the annotations of a Service that selects this heuristic.
+/// The change to the annotations of a Service that selects a heuristic, so that the data plane sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct OptInChange(pub Heuristic);
+pub(crate) struct OptInChange {
+    pub heuristic: Heuristic,
+    pub requirement: Requirement,
+}
 
 impl OptInChange {
+    /// For a data plane that follows the hints of any Service.
+    pub const OVERLAP: Self = Self {
+        heuristic: Heuristic::Overlap,
+        requirement: Requirement::None,
+    };
+
     /// Whether `topology-mode` can select the heuristic. Otherwise `zonewise.dev/heuristic` does.
     fn uses_topology_mode(self, service: &ServiceRecord) -> bool {
         let own = &service.annotations;
         // Kubernetes would take `Auto` for its own, and `zonewise.dev/heuristic` would override any value.
-        if self.0 == Heuristic::Auto || own.heuristic.is_some() {
+        if self.heuristic == Heuristic::Auto || own.heuristic.is_some() {
             return false;
         }
         // The annotation makes the hints name every zone. Kubernetes would keep rewriting those that the field does not ask for.
@@ -37,44 +47,52 @@ impl OptInChange {
         }
     }
 
-    /// The annotation that selects the heuristic on `service`, and its value.
-    pub fn annotation(self, service: &ServiceRecord) -> (&'static str, &'static str) {
-        if self.uses_topology_mode(service) {
-            (TOPOLOGY_MODE, self.0.annotation())
+    /// The new values of `topology-mode` and of `zonewise.dev/heuristic`. At least one is set.
+    fn choose(self, service: &ServiceRecord) -> (Option<Heuristic>, Option<Heuristic>) {
+        let is_seen = self.requirement.accepts_annotations(service);
+        if !is_seen && self.requirement == Requirement::Auto {
+            (Some(Heuristic::Auto), Some(self.heuristic))
+        } else if self.uses_topology_mode(service) {
+            (Some(self.heuristic), None)
+        } else if is_seen {
+            (None, Some(self.heuristic))
         } else {
-            (HEURISTIC, self.0.as_str())
+            (Some(Heuristic::Overlap), Some(self.heuristic))
         }
     }
 
     pub fn apply(self, service: &mut ServiceRecord) {
-        if self.uses_topology_mode(service) {
-            let mode = TopologyMode::Heuristic(self.0);
-            service.annotations.topology_mode = Some((AnnotationKey::TopologyMode, mode));
-            return;
-        }
+        let (mode, heuristic) = self.choose(service);
         let own = &mut service.annotations;
-        own.heuristic = Some(Ok(self.0));
+        own.heuristic = heuristic.map(Ok);
         // `Disabled` would override the heuristic.
-        if let Some((_, TopologyMode::Disabled)) = own.topology_mode {
-            own.topology_mode = None;
+        if mode.is_some() || matches!(own.topology_mode, Some((_, TopologyMode::Disabled))) {
+            own.topology_mode =
+                mode.map(|it| (AnnotationKey::TopologyMode, TopologyMode::Heuristic(it)));
         }
     }
 
-    /// All that must change on `service`.
+    /// All that must change on `service`. The first change sets a value.
     pub fn values(self, service: &ServiceRecord) -> Vec<AnnotationChange> {
-        let mode = &service.annotations.topology_mode;
-        let in_force = match mode {
-            Some((key, _)) => *key,
-            None => AnnotationKey::TopologyMode,
-        };
-        if self.uses_topology_mode(service) {
-            return set_mode(in_force, Some(self.0.annotation()));
+        let (mode, heuristic) = self.choose(service);
+        let present = service.annotations.topology_mode.as_ref();
+        let in_force = present.map_or(AnnotationKey::TopologyMode, |(key, _)| *key);
+        let mut values = Vec::new();
+        if let Some(mode) = mode {
+            values = set_mode(in_force, Some(mode.annotation()));
         }
-        let mut values = vec![(HEURISTIC, Some(self.0.as_str().to_owned()))];
-        if let Some((_, TopologyMode::Disabled)) = mode {
+        values.extend(heuristic.map(|it| (HEURISTIC, Some(it.as_str().to_owned()))));
+        if mode.is_none() && matches!(present, Some((_, TopologyMode::Disabled))) {
             values.extend(set_mode(in_force, None));
         }
         values
+    }
+
+    /// The annotations to set, for a sentence. `link` stands between a key and its value.
+    pub fn in_words(self, service: &ServiceRecord, link: &str) -> String {
+        let values = self.values(service).into_iter();
+        let set = values.filter_map(|(key, value)| Some(format!("{key}{link}{}", value?)));
+        set.collect::<Vec<_>>().join(" and ")
     }
 }
 

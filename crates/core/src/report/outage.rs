@@ -10,6 +10,7 @@ use super::dry_run::DryRun;
 use super::opt_in::set_mode;
 use super::{Keyword, command, regions};
 use crate::cluster::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
+use crate::cluster::data_plane::Requirement;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
@@ -129,6 +130,7 @@ impl OutageReport {
             && !has_other_manager
             && run.is_proxied()
             && run.gap.is_none()
+            && !run.has_ignored_hints()
         {
             report.add_load(fallback, run, measured);
         }
@@ -148,7 +150,8 @@ impl OutageReport {
             Some(Load::Busiest(load)) => {
                 self.worst_overload = Some(load);
                 let mut sentence = format!("Result: busiest {}.", busiest(Some(load)));
-                if is_overload(load, run.threshold()) && !is_own_choice(run) {
+                let needs_auto = run.data_plane.requirement == Requirement::Auto;
+                if is_overload(load, run.threshold()) && !is_own_choice(run) && !needs_auto {
                     sentence += " To get no hints instead, opt in with topology-mode: zonewise.dev/Overlap alone.";
                 }
                 sentence

@@ -227,17 +227,24 @@ impl ServiceRow {
         let is_harmless = category == Category::Stripped && advice.is_futile();
         // The categories are ordered by urgency, so these are `Stripped`, `Kept` and `Excluded`.
         let lacks_hints = category < Category::Hinted && !is_harmless;
-        let problem =
-            drifted || is_overloaded || advice.needs_ceiling() || !run.is_settled || lacks_hints;
+        let drops_traffic = run.data_plane.drops_lent_pods && advice.lends_a_pod();
+        let fails_on_data_plane =
+            category == Category::Hinted && (run.is_unseen() || drops_traffic);
+        let problem = drifted
+            || fails_on_data_plane
+            || is_overloaded
+            || advice.needs_ceiling()
+            || !run.is_settled
+            || lacks_hints;
         let gain = if depth >= Depth::Remedies {
             Some(advice.gain())
         } else {
             None
         };
 
-        let (now_quality, after_quality) = match advice.takeover() {
-            Some((now, after)) => (Some(now), Some(after)),
-            None => (now.quality(), after.quality()),
+        let (now_effect, after_effect) = match advice.takeover() {
+            Some((own, planned)) => (now.report(Some(own)), after.report(Some(planned))),
+            None => (now.effect(run), after.effect(run)),
         };
         let mut details = RowDetails {
             address_type: run.address_type.as_str().into(),
@@ -250,8 +257,8 @@ impl ServiceRow {
             category,
             ready_endpoints: after.ready,
             without_hints: now.report_without_hints(),
-            now: now.report(now_quality),
-            after: after.report(after_quality),
+            now: now_effect,
+            after: after_effect,
             changes: run.before != run.after,
             drifted,
             problem,

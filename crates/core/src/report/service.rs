@@ -22,6 +22,7 @@ use super::routing::{PortGroupReport, port_groups};
 use super::row::{Category, ServiceRow};
 use super::slices::SliceReport;
 use super::summary;
+use super::traffic::TrafficTable;
 use super::weights::WeightsReport;
 use super::{Depth, gaps, node_notes, unfit_nodes};
 use crate::load::Fit;
@@ -111,7 +112,12 @@ pub(super) struct ServiceAnalysis<'a> {
 }
 
 impl<'a> ServiceAnalysis<'a> {
-    pub fn new(run: &'a DryRun<'a>, measurements: Measurements<'_>, depth: Depth) -> Self {
+    pub fn new(
+        run: &'a DryRun<'a>,
+        measurements: Measurements<'_>,
+        traffic: Option<&TrafficTable>,
+        depth: Depth,
+    ) -> Self {
         let now = ServiceFigures::now(run);
         let after = ServiceFigures::after(run);
         let advice = Advice::new(run, (&now, &after), &measurements, depth);
@@ -124,8 +130,9 @@ impl<'a> ServiceAnalysis<'a> {
             Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
         );
         let facts = RowFacts::of(run, &advice, hides_flaws);
+        let row = ServiceRow::new(run, (&now, &after), facts, &advice, measured, depth);
         Self {
-            row: ServiceRow::new(run, (&now, &after), facts, &advice, measured, depth),
+            row: row.with_traffic(traffic),
             facts,
             now,
             after,
@@ -208,7 +215,7 @@ impl<'a> ServiceAnalysis<'a> {
             Vec::new()
         };
         let mut notes = advice.notes();
-        if after.hides_load() {
+        if after.hides_load() && !run.has_ignored_hints() {
             notes.push(UNPLANNED.to_owned());
         }
         let slices = run
@@ -249,6 +256,11 @@ impl<'a> ServiceAnalysis<'a> {
     fn describe(&self, run: &DryRun<'_>, reason: &Reason) -> (String, String) {
         let mut message = reason.message();
         let mut cause = reason.cause();
+        // A reason does not know the data plane, which may need other annotations than those in its message.
+        let opt_in = run.opt_in(Heuristic::Overlap);
+        let is_usual = run
+            .record()
+            .is_none_or(|it| opt_in.values(it) == OptInChange::OVERLAP.values(it));
         match reason {
             Reason::InsufficientNodeInfo { .. } => {
                 let capacity = &self.after.capacity;
@@ -266,7 +278,7 @@ impl<'a> ServiceAnalysis<'a> {
             | Reason::ZoneWithoutEndpoints { .. }
             | Reason::NotOptedIn
             | Reason::LeftToKubernetes => {
-                if !self.advice.offers_overlap() {
+                if !self.advice.offers_overlap() || !is_usual {
                     message.clone_from(&cause);
                 }
             }
@@ -278,12 +290,14 @@ impl<'a> ServiceAnalysis<'a> {
                     && let Some(service) = run.record()
                 {
                     // The reason does not know the Service's other settings, which decide the key.
-                    let (key, value) = OptInChange(Heuristic::Overlap).annotation(service);
+                    let annotations = opt_in.in_words(service, ": ");
                     message = format!("{cause} To use hints, remove it");
-                    if service.annotations.heuristic != Some(Ok(Heuristic::Overlap)) {
-                        message = format!("{message} and annotate the Service with {key}: {value}");
+                    if service.annotations.heuristic != Some(Ok(Heuristic::Overlap)) || !is_usual {
+                        message = format!("{message} and annotate the Service with {annotations}");
                     }
                     message.push('.');
+                } else if !is_usual {
+                    message.clone_from(&cause);
                 }
                 cause.clone_from(&message);
             }

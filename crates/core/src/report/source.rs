@@ -9,13 +9,13 @@ use serde_json::Value;
 use super::advice::ServiceSigns;
 use super::dry_run::DryRun;
 use super::gaps::Gaps;
-use super::ignored::IgnoredHints;
 use super::service::ServiceReport;
 use super::slices::{SliceReport, slice_name};
 use super::{notes, split};
 use crate::cluster::annotations::{
     ISOLATE, misplaced_on_namespace, misplaced_on_service, own_keys,
 };
+use crate::cluster::data_plane::DataPlane;
 use crate::cluster::sampling::Sampling;
 use crate::cluster::signs::{PodSign, ProxiedServices};
 use crate::cluster::slice::{SliceRecord, service_of};
@@ -39,13 +39,13 @@ pub struct SourceObjects<'a> {
     pub(super) gaps: Gaps<'a>,
     proxied: Option<&'a ProxiedServices>,
     sampling: Option<&'a Sampling>,
-    pub(super) ignored: Option<&'a IgnoredHints>,
+    pub(super) data_plane: DataPlane,
 }
 
-impl IgnoredHints {
-    /// Lets the reports from `source` know which hints are ignored.
-    pub fn add_to<'a>(&'a self, source: &mut SourceObjects<'a>) {
-        source.ignored = Some(self);
+impl DataPlane {
+    /// Makes this the data plane of the reports from `source`. The released `Reporter` can't get a field for it.
+    pub fn add_to(self, source: &mut SourceObjects<'_>) {
+        source.data_plane = self;
     }
 }
 
@@ -76,7 +76,7 @@ impl<'a> SourceObjects<'a> {
             gaps: Gaps::default(),
             proxied: None,
             sampling: None,
-            ignored: None,
+            data_plane: DataPlane::default(),
         }
     }
 
@@ -118,10 +118,9 @@ impl<'a> SourceObjects<'a> {
             let mut pods = endpoints.filter_map(|it| it.pod);
             samples.is_some_and(|samples| pods.any(|pod| samples.has_sign(pod, sign)))
         };
-        let ports = self.proxied.and_then(|it| it.ports(run.service));
         ServiceSigns {
             bypass: self.proxied.and_then(|it| it.bypass(namespace, name)),
-            ports: ports.unwrap_or_default(),
+            facts: self.proxied.and_then(|it| it.facts(run.service)),
             has_sidecars: has(PodSign::IstioSidecar),
             is_daemon_set: has(PodSign::DaemonSet),
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::opt_in::OptInChange;
 use super::replay::{Replay, Step};
 use crate::cluster::annotations::Annotations;
+use crate::cluster::data_plane::Requirement;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{Address, EndpointRecord, HintSet, SliceRecord};
 use crate::decide::endpoint_set::{EndpointZone, duplicate_rank};
@@ -37,6 +38,8 @@ pub struct Trial<'a> {
     port_sets: Vec<Vec<usize>>,
     /// The number of added endpoints.
     added: u32,
+    /// What the annotations must meet, or else the hints have no effect.
+    pub(super) requirement: Requirement,
 }
 
 impl<'a> Trial<'a> {
@@ -56,6 +59,7 @@ impl<'a> Trial<'a> {
             slices: Vec::new(),
             port_sets: Vec::new(),
             added: 0,
+            requirement: Requirement::None,
         };
 
         let mut port_set_of = HashMap::new();
@@ -163,7 +167,11 @@ impl<'a> Trial<'a> {
     #[must_use]
     pub fn with_heuristic(&self, heuristic: Heuristic) -> Self {
         let mut changed = self.clone();
-        OptInChange(heuristic).apply(&mut changed.service);
+        let opt_in = OptInChange {
+            heuristic,
+            requirement: self.requirement,
+        };
+        opt_in.apply(&mut changed.service);
         changed
     }
 
@@ -284,6 +292,9 @@ impl<'a> Trial<'a> {
     /// Writes the slices until they stop changing. `None` if they do not, or if a slice neither gets hints nor may be
     /// stripped.
     pub(crate) fn settle(&self, stripping: Stripping) -> Option<Settled> {
+        if stripping == Stripping::Fails && !self.requirement.accepts_annotations(&self.service) {
+            return None;
+        }
         let snapshot = self.snapshot.with_service(self.service.clone());
         let slices: Vec<Arc<SliceRecord>> = self.slices.iter().cloned().map(Arc::new).collect();
         let mut has_hints = true;
@@ -314,10 +325,14 @@ impl<'a> Trial<'a> {
 
     fn settled(
         &self,
-        slices: Vec<Arc<SliceRecord>>,
+        mut slices: Vec<Arc<SliceRecord>>,
         weights: &[u64],
-        has_hints: bool,
+        mut has_hints: bool,
     ) -> Option<Settled> {
+        if !self.requirement.accepts_annotations(&self.service) {
+            slices = without_hints(&slices);
+            has_hints = false;
+        }
         let records: Vec<&SliceRecord> = slices.iter().map(|slice| &**slice).collect();
         Some(Settled {
             quality: traffic::quality(&by_port(self.snapshot, &records, weights))?,
@@ -342,6 +357,14 @@ pub(crate) struct Settled {
     pub slices: Vec<Arc<SliceRecord>>,
     pub quality: Quality,
     pub has_hints: bool,
+}
+
+/// The slices as a data plane sees them that ignores their hints.
+pub(super) fn without_hints(slices: &[Arc<SliceRecord>]) -> Vec<Arc<SliceRecord>> {
+    let unhinted = slices
+        .iter()
+        .map(|it| it.with_zone_hints(|_, _| HintSet::Empty));
+    unhinted.map(Arc::new).collect()
 }
 
 /// Drops hints and duplicates. Like kube-proxy, it prefers a non-terminating duplicate.

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{FullRow, RowFacts};
+use zonewise_core::files::Objects;
+use zonewise_core::internal::{DataPlane, FullRow, RowFacts};
 use zonewise_core::report::{
-    Depth, FullRecord, Reporter, ServiceFallback, ServicePatch, ServiceRow, TrafficTable,
+    Depth, FullRecord, Reporter, ServiceFallback, ServicePatch, ServiceRow, SourceObjects,
+    TrafficTable,
 };
 use zonewise_core::settings::Settings;
 
@@ -19,6 +21,8 @@ pub struct ReportInputs<'a> {
     pub scopes: Arc<Vec<Scope>>,
     pub loads: Option<&'a LoadStore>,
     pub traffic: Option<Arc<TrafficTable>>,
+    /// A replica does not read it, so only a request can name another than the default.
+    pub data_plane: DataPlane,
 }
 
 impl ReportInputs<'_> {
@@ -105,9 +109,16 @@ impl ReportInputs<'_> {
         };
 
         let excluded = scope::excluded(&self.scopes, self.cluster, service, &state.slices);
+        let no_objects = Objects::default();
+        let mut source = None;
+        if self.data_plane != DataPlane::default() {
+            self.data_plane
+                .add_to(source.insert(SourceObjects::new(&no_objects)));
+        }
         let report = || {
             self.settings.inject_panic(service);
             build(Reporter {
+                source: source.as_ref(),
                 excludes: &|_, slice| excluded.contains(&*slice.name),
                 loads: &|service| self.loads?.get(service),
                 traffic: self.traffic.as_deref(),

@@ -12,7 +12,7 @@ use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
 use zonewise_core::cluster::selector::Selector;
-use zonewise_core::internal::FullRow;
+use zonewise_core::internal::{DataPlane, FullRow, IgnoringNodes, Requirement};
 use zonewise_core::report::{Depth, Filter, ServiceRow, Sort, Totals};
 
 const DEFAULT_LIMIT: usize = 100;
@@ -38,6 +38,9 @@ pub(super) struct ListQuery {
     offset: usize,
     after: String,
     detail: Detail,
+    ignoring_nodes: IgnoringNodes,
+    requirement: Requirement,
+    drops_lent_pods: bool,
 }
 
 impl ListQuery {
@@ -45,9 +48,26 @@ impl ListQuery {
         self.detail != Detail::Rows
     }
 
+    fn data_plane(&self) -> Result<DataPlane, HttpError> {
+        let data_plane = DataPlane {
+            ignoring: self.ignoring_nodes,
+            requirement: self.requirement,
+            drops_lent_pods: self.drops_lent_pods,
+        };
+        // The index knows no data plane, so its rows can neither answer nor select.
+        let needs_index = self.problems || self.gains || self.detail == Detail::Rows;
+        if needs_index && data_plane != DataPlane::default() {
+            return Err(HttpError::bad_request(
+                "a data plane needs a detail, without problems and gains",
+            ));
+        }
+        Ok(data_plane)
+    }
+
     pub(super) fn respond(&self, state: &StatusState) -> JsonResult {
         let filter = self.filter()?;
         let limit = self.limit()?;
+        let data_plane = self.data_plane()?;
         let index = state.synced_index()?;
 
         let mut selected: Vec<_> = index.services.iter().collect();
@@ -94,7 +114,7 @@ impl ListQuery {
         let mut bytes = 0;
         for (number, row) in rows.iter().enumerate().skip(self.start(&rows)?) {
             let need = needs.get(row.key().as_str()).copied();
-            if let Some(entry) = self.entry(state, row, need)? {
+            if let Some(entry) = self.entry(state, data_plane, row, need)? {
                 bytes += entry.get().len();
                 page.services.push(entry);
             }
@@ -161,30 +181,33 @@ impl ListQuery {
     fn entry(
         &self,
         state: &StatusState,
+        data_plane: DataPlane,
         row: &FullRow,
         need: Option<Timestamp>,
     ) -> Result<Option<Box<RawValue>>, HttpError> {
         let is_wanted = |fresh: &ServiceRow| fresh.address_type == row.address_type;
         let entry = match self.detail {
             Detail::Full => {
-                let records = state.records(&row.key())?;
+                let records = state.records(&row.key(), data_plane)?;
                 records
                     .iter()
                     .find(|it| is_wanted(&it.row))
                     .map(to_raw_value)
             }
             Detail::Patches => {
-                let patches = state.patches(&row.key())?;
+                let patches = state.patches(&row.key(), data_plane)?;
                 let patch = patches.iter().find(|it| is_wanted(&it.row));
                 patch.map(to_raw_value)
             }
             Detail::Fallbacks => state
-                .inputs()
+                .inputs_for(data_plane)
                 .fallback(&row.key())
                 .map(|it| to_raw_value(&it)),
-            // The indexer has not computed this gain yet, so the request does.
-            Detail::Gains if row.gain.is_none() => {
-                let rows = state.inputs().full_rows(&row.key(), Depth::Remedies);
+            // The indexer has not computed this gain, so the request does.
+            Detail::Gains if row.gain.is_none() || data_plane != DataPlane::default() => {
+                let rows = state
+                    .inputs_for(data_plane)
+                    .full_rows(&row.key(), Depth::Remedies);
                 let fresh = rows.iter().find(|it| is_wanted(it));
                 fresh.map(|it| row_entry(it, need))
             }

@@ -14,6 +14,7 @@ use crate::controller::load::replay::Replay;
 use crate::controller::state::ControllerState;
 use zonewise_client::status_api::traffic::TrafficState;
 use zonewise_core::cluster::store::Cluster;
+use zonewise_core::internal::DataPlane;
 use zonewise_core::report::{FullRecord, ServicePatch, TrafficTable};
 use zonewise_core::settings::Settings;
 
@@ -46,7 +47,12 @@ impl StatusState {
     }
 
     pub(super) fn inputs(&self) -> ReportInputs<'_> {
+        self.inputs_for(DataPlane::default())
+    }
+
+    pub(super) fn inputs_for(&self, data_plane: DataPlane) -> ReportInputs<'_> {
         ReportInputs {
+            data_plane,
             cluster: &self.cluster,
             settings: &self.settings,
             scopes: self.controller.scopes.load_full(),
@@ -89,13 +95,21 @@ impl StatusState {
         Ok(index)
     }
 
-    pub(super) fn records(&self, service: &str) -> Result<Vec<FullRecord>, HttpError> {
-        let records = self.inputs().records(service);
+    pub(super) fn records(
+        &self,
+        service: &str,
+        data_plane: DataPlane,
+    ) -> Result<Vec<FullRecord>, HttpError> {
+        let records = self.inputs_for(data_plane).records(service);
         records.ok_or_else(|| panicked(service))
     }
 
-    pub(super) fn patches(&self, service: &str) -> Result<Vec<ServicePatch>, HttpError> {
-        let patches = self.inputs().patches(service);
+    pub(super) fn patches(
+        &self,
+        service: &str,
+        data_plane: DataPlane,
+    ) -> Result<Vec<ServicePatch>, HttpError> {
+        let patches = self.inputs_for(data_plane).patches(service);
         patches.ok_or_else(|| panicked(service))
     }
 

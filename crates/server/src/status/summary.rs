@@ -45,6 +45,7 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         leader: leadership.and_then(Leadership::holder),
         controller: leadership.is_some(),
         can_isolate: state.settings.own_namespace().is_some(),
+        takes_data_plane: true,
         synced: index.is_synced(),
         mode: state.settings.mode,
         settings: settings_report(state),

@@ -8,7 +8,6 @@ use crate::cluster::pod_id::PodId;
 use crate::cluster::service::HintsUnused;
 use crate::cluster::slice::{Address, PortKey};
 use crate::cluster::split;
-use crate::cluster::wire::Metadata;
 
 /// Why clients may reach the pods of a Service without its hints.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,7 +33,7 @@ impl Cluster {
     pub(crate) fn bypass(&self, key: &str) -> Option<Bypass> {
         let state = self.service(key)?;
         let service = state.service.as_ref()?;
-        if state.has_pod_targets {
+        if state.facts.has_pod_targets {
             Some(Bypass::PodTargets)
         } else if self.is_private_to_knative(key) {
             Some(Bypass::Knative)
@@ -152,17 +151,4 @@ impl ServiceState {
         let mut ports = ports.peekable();
         ports.peek().is_some() && ports.all(is_for_metrics)
     }
-}
-
-/// Whether the annotations of a Service show a load balancer of AWS or GKE that targets its pods.
-///
-/// GKE sets `cloud.google.com/neg: {"ingress": true}` by default, so that alone shows nothing. `neg-status` lists the groups
-/// that exist. The one for port 0 belongs to a passthrough load balancer, and has nodes.
-pub(super) fn has_pod_targets(metadata: &Metadata<Box<str>>) -> bool {
-    let value = |key| metadata.annotation(key).map(str::trim);
-    value("service.beta.kubernetes.io/aws-load-balancer-nlb-target-type") == Some("ip")
-        || value("service.beta.kubernetes.io/aws-load-balancer-type") == Some("nlb-ip")
-        || value("alb.ingress.kubernetes.io/target-type") == Some("ip")
-        || value("cloud.google.com/neg").is_some_and(|json| json.contains("exposed_ports"))
-        || value("cloud.google.com/neg-status").is_some_and(|json| !json.contains(r#"{"0":"#))
 }

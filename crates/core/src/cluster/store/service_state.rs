@@ -8,6 +8,7 @@ use crate::cluster::annotations::ParseResult;
 use crate::cluster::callers::{self, CallerSpread, Callers};
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::service::ServiceRecord;
+use crate::cluster::service_facts::ServiceFacts;
 use crate::cluster::slices::Slices;
 use crate::cluster::weights::StoredWeights;
 
@@ -24,11 +25,9 @@ pub struct ServiceState {
     pub last_logged: Arc<[AtomicU64; 3]>,
     /// The ready endpoints by location, computed on first use. Needed only if this Service is a caller.
     pub(crate) spread: OnceLock<CallerSpread>,
-    /// Whether a load balancer sends to the pods' addresses.
-    pub(crate) has_pod_targets: bool,
+    pub(crate) facts: Arc<ServiceFacts>,
     /// Whether it has node ports, a load balancer or external IPs.
     pub(crate) is_exposed: bool,
-    pub(crate) has_node_port: bool,
     /// `None` for the many Services that have none of these annotations.
     pub(crate) cpu: Option<Arc<CpuAnnotations>>,
 }
@@ -45,9 +44,8 @@ impl ServiceState {
             last_logged: self.last_logged.clone(),
             // The counts depend on the slices, so they are computed again.
             spread: OnceLock::new(),
-            has_pod_targets: self.has_pod_targets,
+            facts: self.facts.clone(),
             is_exposed: self.is_exposed,
-            has_node_port: self.has_node_port,
             cpu: self.cpu.clone(),
         }
     }

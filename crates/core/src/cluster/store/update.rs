@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::bypass::has_pod_targets;
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::selector::HashedLabels;
-use crate::cluster::service::{ServiceRecord, has_node_port, is_exposed};
+use crate::cluster::service::{ServiceRecord, is_exposed};
+use crate::cluster::service_facts::ServiceFacts;
 use crate::cluster::slice::{self, SliceRecord};
 use crate::cluster::wire::{EndpointSlice, Service, Wire as _};
 
@@ -16,14 +16,13 @@ pub(crate) struct ServiceUpdate {
     pub uid: Arc<str>,
     pub labels: HashedLabels,
     pub record: Arc<ServiceRecord>,
-    pub has_pod_targets: bool,
+    pub facts: Arc<ServiceFacts>,
     pub is_exposed: bool,
-    pub has_node_port: bool,
     pub cpu: Option<Arc<CpuAnnotations>>,
 }
 
 impl ServiceUpdate {
-    pub fn read(wire: &Service<Box<str>>) -> Self {
+    pub fn read(wire: &Service<Box<str>>, facts: Arc<ServiceFacts>) -> Self {
         let uid = wire.metadata().and_then(|m| m.uid.text());
         let cpu = CpuAnnotations::read(wire.metadata());
         let has_cpu = cpu != CpuAnnotations::default();
@@ -33,9 +32,8 @@ impl ServiceUpdate {
             name: wire.full_name(),
             labels: HashedLabels::read(wire.metadata().and_then(|m| m.labels.get())),
             record: ServiceRecord::read(wire).into(),
-            has_pod_targets: wire.metadata().is_some_and(has_pod_targets),
+            facts,
             is_exposed: is_exposed(wire),
-            has_node_port: wire.spec.get().is_some_and(has_node_port),
         }
     }
 }

@@ -20,6 +20,7 @@ use crate::cluster::interner::Interner;
 use crate::cluster::isolation::Isolation;
 use crate::cluster::node::NodeRecord;
 use crate::cluster::service::ServiceRecord;
+use crate::cluster::service_facts::ServiceFacts;
 use crate::cluster::slice::PortKey;
 
 /// The only writer of a [`Cluster`].
@@ -35,6 +36,7 @@ pub struct Writer {
     /// The Service of each slice.
     slices: EpochMap<Option<Arc<str>>>,
     service_records: Interner<ServiceRecord>,
+    service_facts: Interner<ServiceFacts>,
     ports: Interner<[PortKey]>,
     port_numbers: Interner<[i64]>,
     zones: Interner<str>,

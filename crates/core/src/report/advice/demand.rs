@@ -58,9 +58,9 @@ impl Demand {
         demand.differs = shares_differ(planned, (capacity, &demand.millionths()));
 
         // As in `ServiceFigures::after`, the result of the decided hints leaves out ignored slices.
-        let mut decided = run.after.clone();
+        let mut decided = run.as_seen(&run.after);
         decided.retain(|slice| !is_ignored(slice, run.settings));
-        demand.now = demand.outcome(run, &run.before);
+        demand.now = demand.outcome(run, &run.as_seen(&run.before));
         demand.decided = demand.outcome(run, &decided);
         demand
     }
@@ -151,7 +151,7 @@ impl Demand {
 
     /// Whether the `changed` hints send more traffic to a zone whose pods do little work today. Those pods may be failing.
     pub fn burdens_idle_pods(&self, run: &DryRun<'_>, changed: &[Arc<SliceRecord>]) -> bool {
-        let stored = self.traffic(run, &run.before);
+        let stored = self.traffic(run, &run.as_seen(&run.before));
         let changed = self.traffic(run, changed);
         for (stored, changed) in stored.iter().zip(&changed) {
             for zone in 0..self.shares.len() {

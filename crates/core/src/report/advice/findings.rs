@@ -10,6 +10,8 @@
 //! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `LoadBalancerNodes`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
 //! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
 //! | `MostlyWindows` | half of the capacity or more is on Windows nodes, which ignore hints | the same, whatever the bytes |
+//! | `DataPlane` | nodes ignore all hints, or the data plane could not be read | the same |
+//! | `UnseenOptIn` | the data plane needs a `topology-mode` that the Service lacks | every step sets it, and its dollars are a separate total. A first opt-in that needs `Auto` is listed last |
 //! | `OpenConnections` | a port suggests gRPC, a database or a broker; `cluster/open_connections.rs` has the rules | the gain is listed last |
 //! | `OneMorePod` | Overlap gives a Service that is not opted in no hints, but would with one more pod | none |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
@@ -36,6 +38,7 @@
 
 mod bypass;
 mod cpu;
+mod data_plane;
 mod nodes;
 mod own_zone;
 mod spread;
@@ -46,6 +49,7 @@ use super::judge::{Source, Verdict};
 use super::steps::{LOOP_IS_OFF, LOOP_VALUES};
 use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::{CALLERS, HEURISTIC, TOPOLOGY_MODE, TopologyMode};
+use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::service::TrafficDistribution;
 use crate::decide::policy::OptInSource;
 use crate::load::is_overload;
@@ -54,7 +58,6 @@ use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::report::command::quoted;
 use crate::report::notes;
-use crate::report::opt_in::OptInChange;
 use crate::settings::WeightsFrom;
 use crate::words::{busiest, count, share};
 
@@ -121,7 +124,9 @@ pub(super) fn severity(code: &str) -> Option<Severity> {
 }
 
 pub(super) const FAILING_ZONE: &str = "FailingZone";
-pub(super) const LENT_POD: &str = "LentPod";
+pub(in crate::report) const DATA_PLANE: &str = "DataPlane";
+pub(in crate::report) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
+pub(in crate::report) const LENT_POD: &str = "LentPod";
 pub(super) const ONE_MORE_POD: &str = "OneMorePod";
 pub(super) const OPEN_CONNECTIONS: &str = "OpenConnections";
 pub(super) const METRICS_PORTS: &str = "MetricsPorts";
@@ -130,6 +135,8 @@ pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 const LOSES_TRAFFIC: &str =
     "Auto can lose external traffic on Calico with eBPF or Cilium before 1.20: use Overlap";
 
+const NEEDS_AUTO: &str = "the data plane sees an opt-in only with topology-mode: Auto";
+
 const CONTROL_PLANE: &str = "pods on left-out nodes: see --excluded-node-labels";
 
 /// In the order of the output. A rule sees only the suggestions that the earlier ones leave.
@@ -137,6 +144,11 @@ const CONTROL_PLANE: &str = "pods on left-out nodes: see --excluded-node-labels"
 pub(super) static RULES: &[Rule] = {
     use Severity::{Blocker, Bypass, Caveat, Doubt, Futile, Note, Objection, Risk};
     &[
+    rule(Bypass, DATA_PLANE, "the data plane ignores hints", |it| data_plane::ignoring(it, IgnoringNodes::All)),
+    rule(Bypass, DATA_PLANE, "the data plane may ignore hints on some nodes", |it| data_plane::ignoring(it, IgnoringNodes::Some)),
+    rule(Bypass, DATA_PLANE, "the data plane is unknown", |it| data_plane::ignoring(it, IgnoringNodes::Unknown)),
+    rule(Bypass, UNSEEN_OPT_IN, "the data plane sees this opt-in only with the annotation topology-mode", data_plane::needs_annotation),
+    rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::needs_auto),
     rule(Blocker, "NoZones", "the nodes are not in two zones", nodes::no_zones),
     rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
     rule(Blocker, "InvalidAnnotation", "an annotation is invalid", invalid_annotation),
@@ -179,6 +191,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Objection, "CordonedZone", "a zone is cordoned", nodes::cordoned_zone),
     rule(Doubt, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_without_demand),
     rule(Doubt, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
+    rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::would_need_auto),
     rule(Bypass, "PodTargets", "the load balancer targets pods", bypass::pod_targets),
     rule(Bypass, "RouteBackend", "a proxy or a load balancer may pick pods itself", bypass::route_backend),
     rule(Bypass, "KnativeRevision", "Knative picks pods itself", bypass::knative_revision),
@@ -271,7 +284,9 @@ fn open_connections(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     let mut slices = advice.run.before.iter();
-    let port = slices.find_map(|slice| advice.signs.ports.open_port(slice))?;
+    let cached = &advice.run.snapshot.service()?.facts;
+    let facts = advice.signs.facts.as_ref().unwrap_or(cached);
+    let port = slices.find_map(|slice| facts.open_port(slice))?;
     Some(format!(
         "Port {port} suggests connections that stay open, as those of gRPC, databases and brokers do. Hints route only new \
          connections, so they can't relieve an overloaded pod. First let the server close connections after about a minute."
@@ -285,9 +300,9 @@ fn one_more_pod(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     let found = advice.trusted_proposer()?.opt_in_with_one_more_pod()?;
-    let (key, value) = OptInChange(Heuristic::Overlap).annotation(advice.run.record()?);
+    let annotations = advice.run.overlap_in_words()?;
     Some(format!(
-        "With these pods, no hints keep the ceiling. Add {}, and set {key} to {value}. Planned result: {}.",
+        "With these pods, no hints keep the ceiling. Add {}, and set {annotations}. Planned result: {}.",
         found.added_pods(advice.run)?,
         figures(found.result())
     ))
@@ -330,6 +345,8 @@ fn overridden_heuristic(advice: &Advice<'_>) -> Option<String> {
 fn inherited_opt_in(advice: &Advice<'_>) -> Option<String> {
     let params = advice.run.overall.params.as_ref()?;
     let source = match params.source {
+        // Another finding names what this data plane needs.
+        _ if advice.run.is_unseen() => return None,
         OptInSource::Namespace => "its Namespace",
         OptInSource::DefaultMode => "the default mode",
         _ => return None,

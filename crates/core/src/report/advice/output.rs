@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::Advice;
 use super::demand::{Clients, MIN_COVERAGE};
 use super::findings::{self, Severity};
-use super::lending;
 use super::remedy::TradeOff;
 use super::steps::{LEARNING, Step, WEIGHTS_FROM_LOAD};
 use super::suggestion::{CONSTRAINT, Change, Kind, MAX_LISTED_ZONES, Pods, Suggestion};
@@ -251,19 +250,10 @@ pub struct DoubtReport {
     pub withholds_advice: bool,
 }
 
-/// The kinds of the doubts that `report/ignored.rs` adds to a finished row.
-pub(in crate::report) const DATA_PLANE: &str = "DataPlane";
-pub(in crate::report) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
-
 impl DoubtReport {
     /// Whether the data plane ignores the hints of this Service.
     pub(in crate::report) fn is_about_ignored_hints(&self) -> bool {
-        self.kind == DATA_PLANE || self.kind == UNSEEN_OPT_IN
-    }
-
-    /// Whether Auto hints a pod behind a node port only for other zones.
-    pub(in crate::report) fn is_about_lent_pod(&self) -> bool {
-        self.kind == findings::LENT_POD
+        self.kind == findings::DATA_PLANE || self.kind == findings::UNSEEN_OPT_IN
     }
 
     /// Whether Overlap would gain with one more pod.
@@ -284,7 +274,7 @@ impl DoubtReport {
     }
 
     pub(in crate::report) fn is_about_bypass(&self) -> bool {
-        findings::severity(&self.kind) == Some(Severity::Bypass) || self.is_about_ignored_hints()
+        findings::severity(&self.kind) == Some(Severity::Bypass)
     }
 
     /// Whether it only explains why the remedy with a higher threshold is not advised.
@@ -326,7 +316,7 @@ impl Advice<'_> {
 
     /// The gain. Without one, and if the Service `has_problem`, the change of annotations that answers it.
     pub fn patch_step(&self, has_problem: bool) -> Option<PatchStep> {
-        let has_problem = has_problem || lending::lends_a_pod(self.run);
+        let has_problem = has_problem || self.lends_a_pod();
         let (change, result) = match self.suggestion(Kind::Overlap) {
             Some(overlap) if has_problem || self.listed_gain().is_some() => {
                 (&overlap.change, Some(overlap.result()))
@@ -488,11 +478,9 @@ impl Advice<'_> {
                 let mut message = suggestion.instructions(self.run);
                 // No remedy has the opt-in, because it gives hints only once the pods have moved.
                 if self.lacks_pods_for_opt_in()
-                    && let Some(opt_in) = suggestion.change.opt_in
-                    && let Some(service) = self.run.record()
+                    && let Some(annotations) = self.run.overlap_in_words()
                 {
-                    let (key, value) = opt_in.annotation(service);
-                    message = format!("{message} To opt in, set {key} to {value}.");
+                    message = format!("{message} To opt in, set {annotations}.");
                 }
                 steps.push(PlacementStep {
                     kind: <&str>::from(kind).into(),
@@ -546,7 +534,7 @@ impl Advice<'_> {
 
         if let Some(demand) = demand {
             report.now = demand.now.into();
-            report.after = demand.outcome(run, &run.after).into();
+            report.after = demand.outcome(run, &run.as_seen(&run.after)).into();
             if let Some(overlap) = &self.overlap
                 && overlap.planned.beats_decision()
             {

@@ -31,7 +31,7 @@ impl Overload {
             if !load.report.overloaded {
                 return Self::None;
             }
-            if is_explained(run, fit, now) {
+            if !run.has_ignored_hints() && is_explained(run, fit, now) {
                 return Self::Planned;
             }
             return Self::Unexplained;
@@ -39,6 +39,7 @@ impl Overload {
 
         // Without a measurement, only the hints of Kubernetes can overload a pod. zonewise's own keep the ceiling.
         if run.is_left_to_kubernetes()
+            && !run.has_ignored_hints()
             && let Some(planned) = after.quality()
             && is_overload(planned.worst_overload, run.threshold())
         {
@@ -73,7 +74,7 @@ fn is_explained(run: &DryRun<'_>, fit: &Fit, now: &ServiceFigures) -> bool {
 /// region has its own average.
 pub(super) fn overloaded_region(run: &DryRun<'_>, after: &ServiceFigures) -> Option<RegionLoad> {
     // zonewise checks the regions of the Services that it hints when it plans them (`RegionOverloaded`).
-    if !run.is_left_to_kubernetes() {
+    if !run.is_left_to_kubernetes() || run.has_ignored_hints() {
         return None;
     }
     regions::overloaded(run, &after.weights, &after.ports).cloned()

@@ -22,7 +22,6 @@ use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::report::dry_run::DryRun;
-use crate::report::opt_in::OptInChange;
 use crate::report::trial::{Settled, Stripping, Trial};
 
 const PERFECT: Quality = Quality {
@@ -147,9 +146,10 @@ impl<'a> Proposer<'a> {
         self.run.may_opt_in() || self.run.overall.reason.as_ref().is_none_or(is_curable)
     }
 
+    /// Whether the Service has Overlap, and the data plane sees that.
     pub fn uses_overlap(&self) -> bool {
         let params = self.run.overall.params.as_ref();
-        params.is_some_and(|it| it.heuristic == Heuristic::Overlap)
+        params.is_some_and(|it| it.heuristic == Heuristic::Overlap) && !self.run.is_unseen()
     }
 
     /// More pods or a higher threshold, for hints or for better ones.
@@ -173,12 +173,29 @@ impl<'a> Proposer<'a> {
     pub fn with_overlap(&self, change: &Change) -> Option<Suggestion> {
         let mut change = change.clone();
         if !self.uses_overlap() {
-            change.opt_in = Some(OptInChange(Heuristic::Overlap));
+            change.opt_in = Some(Heuristic::Overlap);
         }
         self.try_out(Kind::Overlap, change)
     }
 
-    /// The recommended opt-in, if it gives hints.
+    /// The recommended opt-in, if it gives hints. An unseen one keeps its heuristic, unless Overlap does better.
+    pub fn opt_in(&self) -> Option<Suggestion> {
+        let overlap = self.overlap();
+        if self.run.is_unseen()
+            && let Some(params) = &self.run.overall.params
+            && let Some(own) = self.try_out(Kind::Overlap, Change::opt_in(params.heuristic))
+            && own.verdict == Verdict::Gain
+            && !would_lend(self.run, &own.hints)
+            && overlap
+                .as_ref()
+                .is_none_or(|it| it.result().in_zone - own.result().in_zone < MIN_CHANGE)
+        {
+            return Some(own);
+        }
+        overlap
+    }
+
+    /// The switch to Overlap, if it gives hints.
     pub fn overlap(&self) -> Option<Suggestion> {
         if self.uses_overlap() {
             return None;
@@ -284,7 +301,7 @@ impl<'a> Proposer<'a> {
         let mut targets = by_weights(&self.run.weights(), &pods);
         targets.retain(|target| *target != pods);
         let mut changes = if needs_opt_in {
-            vec![Change::overlap()]
+            vec![Change::opt_in(Heuristic::Overlap)]
         } else {
             vec![Change::default()]
         };

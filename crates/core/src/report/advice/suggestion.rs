@@ -8,13 +8,14 @@ use strum::IntoStaticStr;
 use super::demand::is_stateful;
 use super::judge::{Results, Verdict};
 use crate::cluster::annotations::{OVERLOAD_THRESHOLD, WEIGHTS_FROM, ZONE_WEIGHTS};
+use crate::cluster::data_plane::Requirement;
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
 use crate::report::command::{annotate, arguments};
 use crate::report::dry_run::DryRun;
-use crate::report::opt_in::{AnnotationChange, OptInChange};
+use crate::report::opt_in::AnnotationChange;
 use crate::report::trial::{Settled, Trial};
 use crate::settings::WeightsFrom;
 use crate::words::{self, share};
@@ -46,7 +47,7 @@ pub(super) enum Kind {
 
 #[derive(Clone, Default)]
 pub(super) struct Change {
-    pub opt_in: Option<OptInChange>,
+    pub opt_in: Option<Heuristic>,
     pub weights: Option<Weights>,
     pub threshold: Option<Threshold>,
     pub pods: Option<Pods>,
@@ -71,9 +72,9 @@ pub(super) enum Pods {
 }
 
 impl Change {
-    pub fn overlap() -> Self {
+    pub fn opt_in(heuristic: Heuristic) -> Self {
         Self {
-            opt_in: Some(OptInChange(Heuristic::Overlap)),
+            opt_in: Some(heuristic),
             ..Self::default()
         }
     }
@@ -102,7 +103,7 @@ impl Change {
 
     pub fn apply<'a>(&self, trial: &Trial<'a>) -> Trial<'a> {
         let trial = match self.opt_in {
-            Some(OptInChange(heuristic)) => &trial.with_heuristic(heuristic),
+            Some(heuristic) => &trial.with_heuristic(heuristic),
             None => trial,
         };
         let trial = trial.with_annotations(|annotations| {
@@ -133,8 +134,8 @@ impl Change {
         };
         let own = &record.annotations;
         let mut values = Vec::new();
-        if let Some(opt_in) = self.opt_in {
-            values = opt_in.values(record);
+        if let Some(heuristic) = self.opt_in {
+            values = run.opt_in(heuristic).values(record);
         }
         match &self.weights {
             Some(Weights::FromLoad) => {
@@ -209,13 +210,17 @@ impl Suggestion {
             }
             (Some(Pods::Move { from, to }), _) => {
                 let mut name = counts(from, to);
-                if self.change.opt_in.is_some() {
-                    name += " with Overlap";
+                if let Some(heuristic) = self.change.opt_in {
+                    name = format!("{name} with {}", heuristic.as_str());
                 }
                 name
             }
             (None, Some(it)) => format!("threshold {}%", words::in_percent(it.as_fraction())),
-            (None, None) => "Overlap".to_owned(),
+            (None, None) => self
+                .change
+                .opt_in
+                .map_or("Overlap", Heuristic::as_str)
+                .to_owned(),
         }
     }
 
@@ -266,8 +271,17 @@ impl Suggestion {
                 one.iter().zip(other).map(|(a, b)| a.saturating_sub(*b)),
             )
         };
+        let has_field = run
+            .record()
+            .is_some_and(|it| it.traffic_distribution.is_some());
+        let follows_field = matches!(
+            run.data_plane.requirement,
+            Requirement::None | Requirement::AnnotationOrSameZone
+        );
         let how = if is_stateful(run) {
             "The pods are numbered as in a StatefulSet, whose volumes can tie each to its zone. Such a pod moves only with a new volume."
+        } else if has_field || !follows_field {
+            "A deleted pod can return to its zone, so pin the counts, such as with one Deployment for each zone."
         } else {
             "A deleted pod can return to its zone, so pin the counts, such as with one Deployment for each zone. If each \
              has its own autoscaler, use trafficDistribution: PreferSameZone in place of an opt-in: Overlap lends the new pods \

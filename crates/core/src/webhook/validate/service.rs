@@ -15,7 +15,6 @@ use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::policy::Policy;
 use crate::decide::service::{ServiceDecision, decide_service};
 use crate::decide::{Decision, Snapshot, Verdict};
-use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::{Reason, ReasonName};
 use crate::report::opt_in::OptInChange;
 use crate::settings::Settings;
@@ -106,7 +105,8 @@ fn unused_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
     }
     let heuristic = policy.params()?.heuristic.as_str();
     let service = snapshot.service()?.service.as_deref()?;
-    let (key, value) = OptInChange(Heuristic::Overlap).annotation(service);
+    let (key, value) = OptInChange::OVERLAP.values(service).into_iter().next()?;
+    let value = value?;
     let key = short(key);
     Some(Fault {
         reason: "UnusedSpread",

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::json;
+use zonewise_core::internal::{IgnoringNodes, Requirement, has_doubted_gain};
 use zonewise_core::load::{MARGIN, TOLERANCE};
 use zonewise_core::report::{Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort};
 use zonewise_core::settings::WeightsFrom;
@@ -24,8 +25,21 @@ fn numbers<T: From<u8>>(dice: &mut Dice, count: usize, from: &[u8]) -> Vec<T> {
     (0..count).map(|_| dice.pick(from).into()).collect()
 }
 
+/// The data plane of each case: first kube-proxy, and then half as many cases for the others in turn.
+fn data_planes(count: u32) -> impl Iterator<Item = Requirement> {
+    let others = [
+        Requirement::Annotation,
+        Requirement::AnnotationOrPreferClose,
+        Requirement::AnnotationOrSameZone,
+        Requirement::Auto,
+    ];
+    let others = cases(count / 2).zip(others.into_iter().cycle());
+    let kube_proxy = cases(count).map(|_| Requirement::None);
+    kube_proxy.chain(others.map(|(_, needs)| needs))
+}
+
 /// Returns a scene that is `seen` in one of these ways, its weights, and its description.
-fn random(dice: &mut Dice, seen: &[Seen]) -> (Scene, Vec<u64>, String) {
+fn random(dice: &mut Dice, seen: &[Seen], needs: Requirement) -> (Scene, Vec<u64>, String) {
     let zones = 2 + dice.below(3);
     let cpus: Vec<u32> = numbers(dice, zones, &[4, 4, 4, 6, 8]);
     let mut pods: Vec<u32> = numbers(dice, zones, &[0, 1, 1, 2, 2, 3, 4]);
@@ -48,7 +62,12 @@ fn random(dice: &mut Dice, seen: &[Seen]) -> (Scene, Vec<u64>, String) {
     let source = dice.pick(&[WeightsFrom::Capacity, WeightsFrom::Load]);
     scene.settings.weights_from = source;
     let case = format!("{cpus:?} {pods:?} {setup:?} {demand:?} {seen:?} {stored:?} {source:?}");
-    (scene, weights, case)
+    scene.data_plane.requirement = needs;
+    let has_old_name = needs != Requirement::None && setup == "PreferSameZone" && dice.one_in(2);
+    if has_old_name {
+        scene.objects.services[0]["spec"]["trafficDistribution"] = "PreferClose".into();
+    }
+    (scene, weights, format!("{case} {needs} {has_old_name}"))
 }
 
 #[track_caller]
@@ -97,8 +116,8 @@ fn gains(scene: &Scene, record: &ServiceReport) -> Vec<(&'static str, Scene, Qua
 #[test]
 fn every_gain_keeps_the_printed_share_in_zone_and_no_less_than_today() {
     let (mut dice, tally) = (Dice(41), Tally::default());
-    for _ in cases(3000) {
-        let (mut scene, weights, case) = random(&mut dice, &Seen::ALL);
+    for needs in data_planes(3000) {
+        let (mut scene, weights, case) = random(&mut dice, &Seen::ALL, needs);
         if scene.seen == Seen::Bytes {
             scene.bytes = Some(scene.demand.clone());
         } else if dice.one_in(5) {
@@ -109,8 +128,12 @@ fn every_gain_keeps_the_printed_share_in_zone_and_no_less_than_today() {
         let today = scene.loads(&weights);
         assert_gives(&today, record.row.now, ROUNDING, &case);
         let has_no_setting = record.row.reason.as_deref() == Some("NotOptedIn");
-        for (key, _) in record.row.gain_annotations() {
-            assert_eq!(key, if has_no_setting { MODE } else { KEY }, "{case}");
+        if scene.follows_hints() {
+            for (key, _) in record.row.gain_annotations() {
+                assert_eq!(key, if has_no_setting { MODE } else { KEY }, "{case}");
+            }
+        } else if record.row.would_gain() && !has_no_setting {
+            tally.add(["unseen"]);
         }
         for (kind, mut changed, printed) in gains(&scene, &record) {
             let case = format!("{case}: {kind}");
@@ -135,7 +158,13 @@ fn every_gain_keeps_the_printed_share_in_zone_and_no_less_than_today() {
             }
         }
     }
-    let situations = ["Overlap", "Placement", "from other hints", "under bytes"];
+    let situations = [
+        "Overlap",
+        "Placement",
+        "from other hints",
+        "under bytes",
+        "unseen",
+    ];
     tally.assert_often(&situations, 60);
 }
 
@@ -162,8 +191,8 @@ fn check_remedy(scene: &Scene, weights: &[u64], remedy: &RemedyReport, case: &st
 #[test]
 fn every_planned_step_gives_its_figure_and_loses_locality_only_for_a_problem() {
     let (mut dice, tally) = (Dice(43), Tally::default());
-    for _ in cases(2000) {
-        let (scene, weights, case) = random(&mut dice, &Seen::ALL);
+    for needs in data_planes(2000) {
+        let (scene, weights, case) = random(&mut dice, &Seen::ALL, needs);
         let record = scene.record();
         let today = scene.loads(&weights).in_zone();
         let mut shares = Vec::new();
@@ -171,6 +200,12 @@ fn every_planned_step_gives_its_figure_and_loses_locality_only_for_a_problem() {
             let case = format!("{case}: {remedy:?}");
             tally.add([check_remedy(&scene, &weights, remedy, &case)]);
             shares.extend(json!(remedy)["inZoneShare"].as_f64());
+        }
+        for point in &record.trade_offs {
+            let mut changed = scene.clone();
+            changed.run(&point.command);
+            let printed = serde_json::from_value(json!(point)).unwrap();
+            assert_gives(&changed.decided().loads(&weights), printed, ROUNDING, &case);
         }
         if let Some(step) = record.placement_steps.first() {
             tally.add(["Move"]);
@@ -268,8 +303,8 @@ fn every_measured_step_gives_its_figure_and_one_sample_promises_nothing() {
     let (mut dice, tally) = (Dice(44), Tally::default());
     let seen = [Seen::OneSample, Seen::Window, Seen::Lasting, Seen::Bytes];
     let mut kinds = Vec::new();
-    for _ in cases(2000) {
-        let (scene, _, case) = random(&mut dice, &seen);
+    for needs in data_planes(2000) {
+        let (scene, _, case) = random(&mut dice, &seen, needs);
         let record = scene.record();
         let by_bytes = record.demand.iter().flat_map(|it| &it.remedy);
         for step in record.load_remedies.iter().chain(by_bytes) {
@@ -292,8 +327,8 @@ fn every_measured_step_gives_its_figure_and_one_sample_promises_nothing() {
 #[test]
 fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
     let (mut dice, tally) = (Dice(42), Tally::default());
-    for _ in cases(2000) {
-        let (scene, _, case) = random(&mut dice, &Seen::ALL);
+    for needs in data_planes(2000) {
+        let (scene, _, case) = random(&mut dice, &Seen::ALL, needs);
         let row = scene.with_reporter(|reporter| {
             let mut list = reporter.list(&Filter::default(), Sort::Name);
             let mut full = reporter.full(&Filter::default(), Sort::Name);
@@ -334,4 +369,18 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
         });
     }
     tally.assert_often(&["kept", "built again"], 100);
+}
+
+#[test]
+fn where_all_nodes_ignore_hints_no_gain_is_firm_and_no_overload_is_planned() {
+    let mut dice = Dice(45);
+    for needs in data_planes(300) {
+        let (mut scene, weights, case) = random(&mut dice, &Seen::ALL, needs);
+        scene.data_plane.ignoring = IgnoringNodes::All;
+        let row = scene.record().row;
+        for printed in [row.now, row.after] {
+            assert_gives(&scene.loads(&weights), printed, ROUNDING, &case);
+        }
+        assert!(has_doubted_gain(&row) && !row.lacks_ceiling(), "{case}");
+    }
 }

@@ -12,6 +12,7 @@ use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::files::Objects;
+use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement};
 use zonewise_core::load::{Hold, Moment, NamespaceLoad, Stance, Tracker};
 use zonewise_core::report::{
     Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, TrafficTable,
@@ -56,6 +57,7 @@ impl Seen {
 pub struct Scene {
     pub objects: Objects,
     pub settings: Settings,
+    pub data_plane: DataPlane,
     pub demand: Vec<u64>,
     pub seen: Seen,
     /// The bytes by client zone, if they are known beside the load.
@@ -72,6 +74,7 @@ impl Scene {
         let mut scene = Self {
             objects: cluster(cpus, &[], ""),
             settings: Settings::default(),
+            data_plane: DataPlane::default(),
             demand: cpus.iter().copied().map(u64::from).collect(),
             seen: Seen::Never,
             bytes: None,
@@ -146,12 +149,11 @@ impl Scene {
     /// Follows the words of a step, such as `To opt in, set KEY to VALUE.`
     pub fn set_annotation(&mut self, message: &str) {
         let (_, rest) = message.rsplit_once(" set ").unwrap();
-        let words: Vec<&str> = rest.split(' ').collect();
-        annotate(
-            &mut self.objects.services[0],
-            words[0],
-            words[2].trim_end_matches('.'),
-        );
+        let sentence = rest.split(". ").next().unwrap().trim_end_matches('.');
+        for setting in sentence.split(" and ") {
+            let (key, value) = setting.split_once(" to ").unwrap();
+            annotate(&mut self.objects.services[0], key, value);
+        }
     }
 
     /// Selects Overlap for a step that moves pods.
@@ -195,7 +197,22 @@ impl Scene {
         self
     }
 
-    /// The zone and the hints of each endpoint.
+    /// Whether the data plane follows the hints, by the Service's JSON.
+    pub fn follows_hints(&self) -> bool {
+        let service = &self.objects.services[0];
+        let mode = &service["metadata"]["annotations"][MODE];
+        let field = &service["spec"]["trafficDistribution"];
+        let is_seen = match self.data_plane.requirement {
+            Requirement::None => true,
+            Requirement::Annotation => mode.is_string(),
+            Requirement::AnnotationOrPreferClose => mode.is_string() || field == "PreferClose",
+            Requirement::AnnotationOrSameZone => mode.is_string() || field.is_string(),
+            Requirement::Auto => mode == "Auto",
+        };
+        is_seen && self.data_plane.ignoring != IgnoringNodes::All
+    }
+
+    /// The zone of each endpoint, and its hints if they are followed.
     fn hints(&self) -> Vec<(Option<usize>, u32)> {
         let number = |name: &Value| ZONES.iter().position(|zone| name == zone);
         let endpoints = self.objects.slices[0]["endpoints"]
@@ -207,6 +224,7 @@ impl Scene {
                 .as_array()
                 .into_iter()
                 .flatten();
+            let hints = hints.filter(|_| self.follows_hints());
             let hints = hints.map(|it| 1 << number(&it["name"]).unwrap()).sum();
             (number(&endpoint["zone"]), hints)
         };
@@ -301,7 +319,11 @@ impl Scene {
         };
         let rates = ByteRates::Services([(WEB.into(), rate)].into());
         let table = TrafficTable::new(&cluster, &rates, Price::default());
+        let no_objects = Objects::default();
+        let mut source = SourceObjects::new(&no_objects);
+        self.data_plane.add_to(&mut source);
         read(Reporter {
+            source: Some(&source),
             loads: &|service| load.clone().filter(|_| service == WEB),
             traffic: (self.seen == Seen::Bytes || self.bytes.is_some()).then_some(&table),
             ..Reporter::new(&cluster, &self.settings, Depth::TradeOffs)

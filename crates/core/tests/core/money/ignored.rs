@@ -1,6 +1,6 @@
 //! Hints that the data plane ignores save no money.
 
-use zonewise_core::internal::{IgnoredHints, IgnoringNodes, Requirement, ServiceTopologies};
+use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement};
 use zonewise_core::report::{Filter, Price, Reporter, Savings, Sort, SourceObjects};
 
 use super::{PODS, cluster, decided, of_web, with_reporter};
@@ -13,15 +13,13 @@ fn ignored_hints_save_nothing_and_their_gains_are_doubted() {
     annotate(&mut by_key.services[0], "zonewise.dev/heuristic", "Overlap");
     let by_key = decided(by_key);
 
-    let on = |nodes| IgnoredHints {
-        drops_lent_pods: false,
-        nodes,
-        requirement: None,
+    let on = |ignoring| DataPlane {
+        ignoring,
+        ..DataPlane::default()
     };
-    let needing = |requirement| IgnoredHints {
-        drops_lent_pods: false,
-        nodes: IgnoringNodes::None,
-        requirement: Some((requirement, ServiceTopologies::default())),
+    let needing = |requirement| DataPlane {
+        requirement,
+        ..DataPlane::default()
     };
     // Two thirds of 3 MB/s cross zones without hints, which costs $105. The figures are the saving of the present hints,
     // the firm gain and the doubted gain.
@@ -29,11 +27,7 @@ fn ignored_hints_save_nothing_and_their_gains_are_doubted() {
         (&by_key, on(IgnoringNodes::None), [105.0, 0.0, 0.0]),
         (&by_key, on(IgnoringNodes::All), [0.0; 3]),
         (&by_key, on(IgnoringNodes::Some), [0.0; 3]),
-        (
-            &by_key,
-            needing(Requirement::AnnotationOr(&[])),
-            [0.0, 0.0, 105.0],
-        ),
+        (&by_key, needing(Requirement::Annotation), [0.0, 0.0, 105.0]),
         (&plain, on(IgnoringNodes::None), [0.0, 105.0, 0.0]),
         (&plain, on(IgnoringNodes::All), [0.0, 0.0, 105.0]),
         (&plain, needing(Requirement::Auto), [0.0, 0.0, 105.0]),

@@ -4,14 +4,23 @@ use std::sync::Arc;
 
 use super::Writer;
 use crate::cluster::name_hash::NameHash;
+use crate::cluster::service_facts::{FullService, ServiceFacts};
 use crate::cluster::split;
 use crate::cluster::store::{Resource, ServiceState, ServiceUpdate, SliceUpdate};
 use crate::cluster::wire::{EndpointSlice, Service};
 
+impl FullService {
+    /// Adds the Service to the store, or updates it.
+    pub fn apply_to(&self, writer: &mut Writer) {
+        writer.store_service(ServiceUpdate::read(&self.wire, self.facts.clone()));
+    }
+}
+
 impl Writer {
     /// Adds or updates a Service.
     pub fn apply_service(&mut self, wire: &Service<Box<str>>) {
-        self.store_service(ServiceUpdate::read(wire));
+        let facts = ServiceFacts::read(wire, None);
+        self.store_service(ServiceUpdate::read(wire, facts.into()));
     }
 
     /// Caches a Service. Subscribers hear of it only if more than its labels changed.
@@ -19,6 +28,8 @@ impl Writer {
         let name = self.cluster.shared_name(&update.name);
         let mut record = update.record;
         self.service_records.share(&mut record);
+        let mut facts = update.facts;
+        self.service_facts.share(&mut facts);
         self.report_malformed(Resource::Services, &name, record.malformed_field);
         self.services.insert(name.clone(), ());
         let hash = NameHash::of(&name);
@@ -30,9 +41,8 @@ impl Writer {
         let changed = self.update(&name, |state| {
             if state.service.as_ref() == Some(&record)
                 && state.uid.as_ref() == Some(&update.uid)
-                && state.has_pod_targets == update.has_pod_targets
+                && state.facts == facts
                 && state.is_exposed == update.is_exposed
-                && state.has_node_port == update.has_node_port
                 && state.cpu == update.cpu
             {
                 return None;
@@ -40,9 +50,8 @@ impl Writer {
             Some(ServiceState {
                 service: Some(record),
                 uid: Some(update.uid),
-                has_pod_targets: update.has_pod_targets,
+                facts,
                 is_exposed: update.is_exposed,
-                has_node_port: update.has_node_port,
                 cpu: update.cpu,
                 ..state.clone()
             })

@@ -1,10 +1,8 @@
 //! The findings about a pod behind a node port that is hinted only for other zones. `decide/own_zone.rs` has the rule.
 
-use crate::planner::heuristic::Heuristic;
 use crate::report::advice::Advice;
 use crate::report::advice::lending::{lends_a_pod, lent, would_lend};
 use crate::report::advice::suggestion::Kind;
-use crate::report::opt_in::OptInChange;
 
 const RISK: &str = "With Calico's eBPF mode or Cilium before 1.20, its node can then drop the traffic of a node port, a load \
                     balancer or an external IP.";
@@ -12,9 +10,9 @@ const RISK: &str = "With Calico's eBPF mode or Cilium before 1.20, its node can 
 pub(super) fn lent_pod(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let address = lent(run, &run.after)?;
-    let (key, value) = OptInChange(Heuristic::Overlap).annotation(run.record()?);
+    let annotations = run.overlap_in_words()?;
     Some(format!(
-        "Auto hints pod {address} only for other zones. {RISK} Set {key} to {value}, which lets each pod serve its own zone \
+        "Auto hints pod {address} only for other zones. {RISK} Set {annotations}, which lets each pod serve its own zone \
          too."
     ))
 }
@@ -43,9 +41,9 @@ pub(super) fn lending_remedy(advice: &Advice<'_>) -> Option<String> {
         Kind::Endpoints => "the added pods",
         _ => "the moved pods",
     };
-    let (key, value) = OptInChange(Heuristic::Overlap).annotation(run.record()?);
+    let annotations = run.overlap_in_words()?;
     Some(format!(
-        "With {change}, Auto would hint a pod only for other zones. {RISK} First set {key} to {value}, which lets each pod \
+        "With {change}, Auto would hint a pod only for other zones. {RISK} First set {annotations}, which lets each pod \
          serve its own zone too."
     ))
 }

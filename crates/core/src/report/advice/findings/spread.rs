@@ -4,9 +4,7 @@ use super::super::Advice;
 use crate::cluster::annotations::SPREAD;
 use crate::decide::policy::Policy;
 use crate::planner::floor::EVEN;
-use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
-use crate::report::opt_in::OptInChange;
 
 /// No other change has an effect meanwhile, so there is no advice.
 pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
@@ -35,9 +33,9 @@ pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
     if spread == run.fixed_spread() {
         return None;
     }
-    let (key, value) = OptInChange(Heuristic::Overlap).annotation(run.record()?);
+    let annotations = run.overlap_in_words()?;
     Some(format!(
-        "{SPREAD} is {spread}%, which has no effect with the heuristic {heuristic}. Set {key} to {value}, or the \
+        "{SPREAD} is {spread}%, which has no effect with the heuristic {heuristic}. Set {annotations}, or the \
          spread to 100%."
     ))
 }

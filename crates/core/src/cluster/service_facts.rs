@@ -1,0 +1,245 @@
+//! Reads a Service for the cache. Watches, lists and files all use this reader, so a replica and a command know the same.
+//!
+//! The released wire types and `ServiceRecord` can't get a field. A new fact about a Service belongs in [`ServiceFacts`].
+
+use std::sync::Arc;
+
+use serde::Deserialize;
+
+use super::loose::{Field, Loose, Shape};
+use super::open_connections::Port;
+use super::service::has_node_port;
+use super::slice::SliceRecord;
+use super::wire::{Metadata, Service, ServicePort, ServiceSpec, ServiceStatus, Wire};
+
+/// What only advice needs to know about a Service. Services with the same facts share one copy.
+#[derive(Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct ServiceFacts {
+    /// Whether a load balancer sends to the pods' addresses.
+    pub has_pod_targets: bool,
+    pub has_node_port: bool,
+    /// Unlike zonewise, some data planes know only this older name of `PreferSameZone`.
+    pub says_prefer_close: bool,
+    /// The first port whose connections stay open.
+    open_port: Option<String>,
+    /// The names of the ports whose `appProtocol` shows HTTP/1.1. The cached slices lack that field.
+    http_ports: Vec<String>,
+}
+
+impl ServiceFacts {
+    /// The facts in the fields of the released type, and in the `class` of the load balancer.
+    pub fn read(wire: &Service<Box<str>>, class: Option<&str>) -> Self {
+        let spec = wire.spec.get();
+        let distribution = spec.and_then(|it| it.traffic_distribution.text());
+        Self {
+            has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
+            has_node_port: spec.is_some_and(has_node_port),
+            says_prefer_close: distribution == Some("PreferClose"),
+            ..Self::default()
+        }
+    }
+
+    fn add_port(&mut self, port: &PortFields) {
+        let port = Port {
+            name: port.name.text().unwrap_or_default(),
+            protocol: port.protocol.text().unwrap_or_default(),
+            app_protocol: port.app_protocol.text().unwrap_or_default(),
+            number: port.port.get().copied().unwrap_or_default(),
+        };
+        if port.stays_open() {
+            self.open_port.get_or_insert_with(|| port.label());
+        } else if port.declares_http() {
+            self.http_ports.push(port.name.to_owned());
+        }
+    }
+
+    /// The first port whose connections stay open: of the Service, or else of this slice, which has the pods' numbers.
+    pub fn open_port(&self, slice: &SliceRecord) -> Option<String> {
+        if self.open_port.is_some() {
+            return self.open_port.clone();
+        }
+        for (key, number) in slice.ports.iter().zip(slice.port_numbers.iter()) {
+            let is_http = self.http_ports.iter().any(|name| **name == *key.name);
+            let port = Port {
+                name: &key.name,
+                protocol: &key.protocol,
+                app_protocol: if is_http { "http" } else { "" },
+                number: *number,
+            };
+            if port.stays_open() {
+                return Some(port.label());
+            }
+        }
+        None
+    }
+}
+
+/// Whether a load balancer of AWS or GKE targets the pods. That of EKS Auto Mode, which has its own `class`, does by default.
+///
+/// GKE sets `cloud.google.com/neg: {"ingress": true}` by default, so that alone shows nothing. `neg-status` lists the groups
+/// that exist. The one for port 0 belongs to a passthrough load balancer, and has nodes.
+fn has_pod_targets(metadata: &Metadata<Box<str>>, class: Option<&str>) -> bool {
+    let value = |key| metadata.annotation(key).map(str::trim);
+    let target_type = value("service.beta.kubernetes.io/aws-load-balancer-nlb-target-type");
+    target_type == Some("ip")
+        || (class == Some("eks.amazonaws.com/nlb") && target_type != Some("instance"))
+        || value("service.beta.kubernetes.io/aws-load-balancer-type") == Some("nlb-ip")
+        || value("alb.ingress.kubernetes.io/target-type") == Some("ip")
+        || value("cloud.google.com/neg").is_some_and(|json| json.contains("exposed_ports"))
+        || value("cloud.google.com/neg-status").is_some_and(|json| !json.contains(r#"{"0":"#))
+}
+
+/// A [`Service`] with the facts that the released type has no fields for.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(from = "Fields")]
+pub struct FullService {
+    pub(crate) wire: Service<Box<str>>,
+    pub(crate) facts: Arc<ServiceFacts>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Fields {
+    metadata: Loose<Metadata<Box<str>>>,
+    spec: Loose<SpecFields>,
+    status: Loose<ServiceStatus<Box<str>>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct SpecFields {
+    load_balancer_class: Loose<Box<str>>,
+    ports: Loose<Vec<Loose<PortFields>>>,
+    #[serde(flatten)]
+    others: ServiceSpec<Box<str>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct PortFields {
+    name: Loose<Box<str>>,
+    protocol: Loose<Box<str>>,
+    app_protocol: Loose<Box<str>>,
+    port: Loose<i64>,
+    node_port: Loose<i64>,
+}
+
+impl Field for SpecFields {
+    const SHAPE: Shape = Shape::Map;
+}
+
+impl Field for PortFields {
+    const SHAPE: Shape = Shape::Map;
+}
+
+impl SpecFields {
+    fn released(&self) -> ServiceSpec<Box<str>> {
+        let port = |port: &PortFields| ServicePort {
+            node_port: port.node_port.clone(),
+        };
+        ServiceSpec {
+            ports: self
+                .ports
+                .map(|all| all.iter().map(|it| it.map(port)).collect()),
+            ..self.others.clone()
+        }
+    }
+}
+
+impl From<Fields> for FullService {
+    fn from(fields: Fields) -> Self {
+        let wire = Service {
+            metadata: fields.metadata,
+            spec: fields.spec.map(SpecFields::released),
+            status: fields.status,
+        };
+        let spec = fields.spec.get();
+        let class = spec.and_then(|it| it.load_balancer_class.text());
+        let mut facts = ServiceFacts::read(&wire, class);
+        let ports = spec.map(|it| it.ports.items()).unwrap_or_default();
+        for port in ports.iter().filter_map(Loose::get) {
+            facts.add_port(port);
+        }
+        let facts = facts.into();
+        Self { wire, facts }
+    }
+}
+
+impl Field for FullService {
+    const SHAPE: Shape = Shape::Map;
+
+    fn malformed(&self, path: &'static str) -> Option<&'static str> {
+        self.wire.malformed(path)
+    }
+}
+
+impl Wire for FullService {
+    type Text = Box<str>;
+    const GROUP: &'static str = Service::<Box<str>>::GROUP;
+    const KIND: &'static str = Service::<Box<str>>::KIND;
+    const PLURAL: &'static str = Service::<Box<str>>::PLURAL;
+
+    fn metadata(&self) -> Option<&Metadata<Box<str>>> {
+        self.wire.metadata()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn one_lasting_port_is_enough_unless_it_has_a_side_job() {
+        let http = json!({"name": "http", "port": 80});
+        for (port, expected) in [
+            (json!({"name": "grpc-xds", "port": 1}), Some("grpc-xds")),
+            (
+                json!({"name": "api", "appProtocol": "kubernetes.io/h2c"}),
+                Some("api"),
+            ),
+            (
+                json!({"name": "db", "appProtocol": "PostgreSQL"}),
+                Some("db"),
+            ),
+            (json!({"port": 9092}), Some("9092")),
+            (json!({"name": "http-alt", "port": 9092}), None),
+            (json!({"name": "metrics", "port": 9092}), None),
+            (json!({"name": "grpc-health", "port": 50051}), None),
+            (json!({"name": "grpc-web", "port": 1}), None),
+            (json!({"name": "news", "port": 9000}), None),
+            (json!({"port": 11211, "protocol": "UDP"}), None),
+            (
+                json!({"name": "gateway", "appProtocol": "kubernetes.io/h2c"}),
+                Some("gateway"),
+            ),
+            (json!({"name": "grpc", "appProtocol": "grpc-web"}), None),
+            (json!({"name": "grpc", "appProtocol": "http"}), None),
+            (
+                json!({"port": 15012, "appProtocol": "https"}),
+                Some("15012"),
+            ),
+            (json!(7), None),
+        ] {
+            let service = json!({"spec": {"ports": [http, port]}});
+            let facts = FullService::deserialize(&service).unwrap().facts;
+            assert_eq!(facts.open_port.as_deref(), expected, "{port}");
+        }
+    }
+
+    #[test]
+    fn the_facts_change_no_other_field_of_a_service() {
+        for spec in [
+            r#"{"type":"NodePort","clusterIP":null,"externalIPs":["a"],"ports":[{"name":7,"nodePort":30000}]}"#,
+            r#"{"loadBalancerClass":[],"trafficDistribution":{},"ports":[7,null,{"nodePort":"x"}]}"#,
+            r#"{"ports":{}}"#,
+            "7",
+            "null",
+        ] {
+            let json = format!(r#"{{"metadata":{{"name":"web"}},"spec":{spec},"status":{{}}}}"#);
+            let full: FullService = serde_json::from_str(&json).unwrap();
+            assert_eq!(full.wire, serde_json::from_str(&json).unwrap());
+        }
+    }
+}
