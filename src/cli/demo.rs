@@ -94,9 +94,6 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
 
     // 4. Print the results.
     let out = &mut anstream::stdout();
-    if !args.once {
-        show_links(out, &demo.page_url(), is_sample).or_else(super::ignore_closed_pipe)?;
-    }
     show_cluster(out, &before, is_sample).or_else(super::ignore_closed_pipe)?;
     if is_sample {
         let settings = Settings::default();
@@ -113,7 +110,8 @@ async fn run_demo(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
             Some(first) => Some(first.slice),
             None => objects.slices.first(),
         };
-        demo.wait_for_exit(example).await?;
+        let links = links(&demo.page_url(), is_sample);
+        demo.wait_for_exit(example, &links).await?;
     }
     Ok(())
 }
@@ -259,13 +257,14 @@ async fn settle<'a>(
     Ok(all)
 }
 
-fn show_links(out: &mut impl Write, page: &str, is_sample: bool) -> io::Result<()> {
-    writeln!(out, "Status page: {page}")?;
-    if is_sample {
-        let service = burst::SERVICE;
-        writeln!(out, "A burst and the return: {page}#/services/{service}")?;
+/// The last lines of the output.
+fn links(page: &str, is_sample: bool) -> String {
+    let status = format!("Status page: {page}");
+    if !is_sample {
+        return status;
     }
-    writeln!(out)
+    let service = burst::SERVICE;
+    format!("A burst and the return: {page}#/services/{service}\n{status}")
 }
 
 /// Prints the list of Services, and their gains.

@@ -137,14 +137,25 @@ pub(super) fn details(out: &mut impl Write, report: &Report) -> io::Result<()> {
     out.write_all(&findings)
 }
 
-/// Prints the long form of each Service, the zones and the totals.
+/// Prints the long form of each Service, the zones, the totals and the legend.
 pub(super) fn wide(out: &mut impl Write, report: &Report, savings: Savings) -> io::Result<()> {
     services(out, report)?;
     let rows = report.services.iter().map(|record| &record.row);
     omitted(out, &report.totals, rows)?;
     writeln!(out)?;
     capacity(out, &report.capacity)?;
-    totals(out, &report.totals, savings, width())
+    totals(out, &report.totals, savings, width())?;
+    let mut legend = vec![
+        "An arrow leads from the stored hints to a result. Busiest: the busiest pod's load above the average.",
+    ];
+    if report.totals.drifted > 0 {
+        legend.push("Drifted: only a running zonewise writes its decision.");
+    }
+    // With bytes, a last line says how the figures come about.
+    if report.totals.traffic.is_none() {
+        legend.push("The shares are planned, and weighted by ready endpoints.");
+    }
+    wrapped(out, DIM, &legend.join(" "))
 }
 
 fn services(out: &mut impl Write, report: &Report) -> io::Result<()> {

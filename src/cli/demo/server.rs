@@ -122,14 +122,18 @@ impl DemoServer {
         })
     }
 
-    /// Prints how to send `slice` with curl, then waits for Ctrl-C or SIGTERM.
-    pub(super) async fn wait_for_exit(&self, slice: Option<&Value>) -> Result<(), Failure> {
+    /// Prints how to send `slice` with curl and the `links`, then waits for Ctrl-C or SIGTERM.
+    pub(super) async fn wait_for_exit(
+        &self,
+        slice: Option<&Value>,
+        links: &str,
+    ) -> Result<(), Failure> {
         // Install the handlers first: an unhandled signal would leave the files behind.
         let mut signals = Signals::new()?;
         let dir = tempfile::tempdir()?;
         write_files(dir.path(), &self.ca, slice)?;
         let text = self.instructions(dir.path());
-        write!(std::io::stdout(), "{text}").or_else(ignore_closed_pipe)?;
+        writeln!(std::io::stdout(), "{text}\n{links}").or_else(ignore_closed_pipe)?;
         signals.next().await;
         Ok(())
     }

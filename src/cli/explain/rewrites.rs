@@ -192,6 +192,12 @@ impl Budget {
             fitting,
             ..
         } = *self;
+        // In a part of a cluster, the count is too low. But a patch that takes a tenth of the limit is no reason to count again.
+        let is_safe = self.complete || self.with_fitting <= limit / 10;
+        let services = words::count(steps, "Service");
+        if fitting == steps && is_safe {
+            return format!("To write the patch for {services}:");
+        }
         let count = words::count(self.with_fitting as usize, "slice");
         let rewrites = format!(
             "Kubernetes would rewrite about {count} after a restart, and `zonewise check` warns above {limit}."
@@ -203,23 +209,15 @@ impl Budget {
             );
         }
         if !self.complete {
-            let services = words::count(steps, "Service");
             return format!(
                 "The cluster may have more Services than these, so the patch may exceed the limit on rewrites. For these, {rewrites} \
                  To write the patch for {fitting} of {services}:"
             );
         }
-        let fit = if fitting == steps {
-            format!(
-                "The whole patch, for {}, fits under the limit on rewrites.",
-                words::count(steps, "Service")
-            )
-        } else {
-            let share = words::share(self.gain_share);
-            format!(
-                "A patch for the best {fitting} of {steps} Services fits under the limit on rewrites, and has {share} of the gain."
-            )
-        };
-        format!("{fit} With it, {rewrites} To write it:")
+        let share = words::share(self.gain_share);
+        format!(
+            "A patch for the best {fitting} of {steps} Services fits under the limit on rewrites, and has {share} of the gain. With \
+             it, {rewrites} To write it:"
+        )
     }
 }

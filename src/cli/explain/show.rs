@@ -166,7 +166,7 @@ impl ExplainArgs {
         fail_on::check(&self.fail_on, rows, &basis)
     }
 
-    /// Ends a text with where its bytes come from, or with how to get bytes.
+    /// Ends a text with where its bytes come from. Without bytes, `-o wide` says how to get them.
     pub(super) fn show_bytes(
         &self,
         totals: &Totals,
@@ -176,9 +176,10 @@ impl ExplainArgs {
             return Ok(());
         }
         let out = &mut anstream::stdout();
+        let is_wide = matches!(self.output, ExplainOutput::Wide);
         let printed = match bytes {
             Some(bytes) => bytes.print(out, totals),
-            None if totals.now.in_zone_share.is_some() => render::how_to_get_bytes(out),
+            None if is_wide && totals.now.in_zone_share.is_some() => render::how_to_get_bytes(out),
             None => Ok(()),
         };
         printed.or_else(ignore_closed_pipe)

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io::{self, Write};
 
+use super::measured::is_idle;
 use super::placement::sentence;
 use super::table::Overflow;
-use super::totals::sums;
+use super::totals::headline;
 use super::{
     BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, RED, Table, YELLOW, command, decision,
     decision_style, figures, heuristic, list_width, node_problems, omitted, paragraph,
@@ -112,17 +113,7 @@ pub(in crate::cli) fn rows(
         table = table.with(why_column(), |row| why(row, money(row)));
     }
     table.print(out, width)?;
-    let mut notes = Vec::new();
-    if rows.iter().any(|row| row.changes) {
-        notes.push("An arrow means: with the stored hints → as zonewise decides.".to_owned());
-    }
-    if rows.iter().any(|row| row.drifted) {
-        notes.push("drifted: only a running zonewise writes its decision.".to_owned());
-    }
-    notes.extend(load_legend(&table));
-    if table.has(MEASURED) {
-        notes.extend(unmeasured(rows));
-    }
+    let mut notes = unmeasured(rows, table.has(MEASURED));
     if !hidden.is_empty() {
         notes.push(format!(
             "A wider terminal also shows {}.",
@@ -132,34 +123,34 @@ pub(in crate::cli) fn rows(
     wrapped(out, DIM, &notes.join(" "))
 }
 
-/// A sentence for each reason why Services with hints have no measured load.
-fn unmeasured(rows: &[ServiceRow]) -> Vec<String> {
+/// A sentence for each reason why Services with hints have no measured load. Unless the table `has_loads`, it has no dashes
+/// to explain, so only idle pods are named.
+fn unmeasured(rows: &[ServiceRow], has_loads: bool) -> Vec<String> {
+    /// Only a replica measures some Services and says nothing about others.
+    const NO_SAMPLE: &str = "the leader has no sample, but explain without --live takes one";
+    let mut idle = BTreeSet::new();
     let mut by_reason: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for row in rows {
         let has_hints = matches!(row.category, Category::Hinted | Category::LeftToKubernetes);
-        if let Some(measured) = &row.measured
-            && let Some(why) = &measured.why
-            && has_hints
-            && row.measured_overload().is_none()
-        {
-            by_reason.entry(why).or_default().insert(service_name(row));
+        if is_idle(row) {
+            idle.insert(service_name(row));
+        } else if has_loads && has_hints && row.measured_overload().is_none() {
+            let why = row.measured.as_ref().and_then(|it| it.why.as_deref());
+            by_reason
+                .entry(why.unwrap_or(NO_SAMPLE))
+                .or_default()
+                .insert(service_name(row));
         }
     }
-    let sentence = |(why, names): (&str, BTreeSet<String>)| {
-        let names = words::short_list(&Vec::from_iter(names));
-        format!("No measured load for {names}: {why}.")
-    };
-    by_reason.into_iter().map(sentence).collect()
-}
-
-fn load_legend<T>(table: &Table<'_, T>) -> Option<String> {
-    let columns = match (table.has(MEASURED), table.has(BUSIEST)) {
-        (true, true) => "MEASURED, BUSIEST: the busiest pod's measured and planned",
-        (true, false) => "MEASURED: the busiest pod's",
-        (false, true) => "BUSIEST: the busiest pod's planned",
-        (false, false) => return None,
-    };
-    Some(format!("{columns} load above the average."))
+    let listed = |names: BTreeSet<String>| words::short_list(&Vec::from_iter(names));
+    let mut sentences = Vec::new();
+    if !idle.is_empty() {
+        sentences.push(format!("The pods of {} are nearly idle.", listed(idle)));
+    }
+    for (why, names) in by_reason {
+        sentences.push(format!("No measured load for {}: {why}.", listed(names)));
+    }
+    sentences
 }
 
 /// Every column that some row has a figure for.
@@ -266,13 +257,10 @@ pub(in crate::cli) fn gain_totals(
     report: &Report<ServiceRow>,
     savings: Savings,
 ) -> io::Result<()> {
-    sums(out, &report.totals, savings, list_width())?;
+    let services = words::count(report.totals.services, "Service");
+    wrapped(out, PLAIN, &format!("For the {services} that would gain:"))?;
+    headline(out, &report.totals, savings, list_width())?;
     ignored_hints(out, &report.services)?;
-    wrapped(
-        out,
-        DIM,
-        "The totals cover only the Services that would gain.",
-    )?;
     node_problems(out, &report.capacity, Indent::NONE)
 }
 
@@ -318,13 +306,7 @@ pub(in crate::cli) fn gain_rows(
             paragraph(out, BOLD, Indent::BLOCK, &text)?;
         }
         gain_steps(out, row, moves, width)
-    })?;
-    let loads = load_legend(&table).unwrap_or_default();
-    wrapped(
-        out,
-        DIM,
-        &format!("An arrow means: with the stored hints → after the first step. {loads}"),
-    )
+    })
 }
 
 /// The planned figures, from now to the result of the first step.
@@ -420,7 +402,8 @@ mod tests {
     use zonewise_core::cluster::pod_id::PodId;
     use zonewise_core::cluster::store::StoreRules;
     use zonewise_core::files::Objects;
-    use zonewise_core::report::{Depth, Price, Reporter, TrafficTable};
+    use zonewise_core::load::Silence;
+    use zonewise_core::report::{Depth, Price, Reporter, ServiceLoad, TrafficTable};
     use zonewise_core::settings::Settings;
 
     use super::*;
@@ -436,6 +419,32 @@ mod tests {
         let note = |service| lost_by_decision(&reporter.rows(service)[0]);
         assert!(note("shop/cart").is_some_and(|it| it.contains("38%")));
         assert_eq!([note("shop/blog"), note("shop/search")], [None, None]);
+    }
+
+    #[test]
+    fn a_dash_beside_measured_loads_has_a_reason_and_idle_pods_are_always_named() {
+        let objects = Objects::read(&["examples/cluster.yaml".into()]).unwrap();
+        let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
+        let cluster = writer.cluster();
+        let settings = Settings::default();
+        let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
+        let without_sample = reporter.rows("shop/api");
+        assert!(unmeasured(&without_sample, false).is_empty());
+        assert!(unmeasured(&without_sample, true)[0].contains("without --live"));
+
+        let load = ServiceLoad {
+            measurement: Err(Silence::Idle),
+            hold: None,
+            is_one_sample: true,
+        };
+        let reporter = Reporter {
+            loads: &|_| Some(load.clone()),
+            ..reporter
+        };
+        for has_loads in [false, true] {
+            let sentences = unmeasured(&reporter.rows("shop/api"), has_loads);
+            assert_eq!(sentences, ["The pods of shop/api are nearly idle."]);
+        }
     }
 
     #[test]

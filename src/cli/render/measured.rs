@@ -3,7 +3,10 @@
 use std::io::{self, Write};
 
 use super::{BOLD, Column, DIM, Indent, PLAIN, RED, Table, YELLOW, command, paragraph, width};
-use zonewise_core::report::{LoadRemedy, MeasuredDetails, MeasuredReport, ServiceReport};
+use zonewise_core::load::Silence;
+use zonewise_core::report::{
+    LoadRemedy, MeasuredDetails, MeasuredReport, ServiceReport, ServiceRow,
+};
 use zonewise_core::words::{busiest, in_percent, share};
 
 pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
@@ -12,7 +15,9 @@ pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Res
         if let Some(details) = &measured.details {
             figures(out, measured, details)?;
         }
-        if let Some(why) = &measured.why {
+        if is_idle(&service.row) {
+            paragraph(out, DIM, indent, "The pods are nearly idle.")?;
+        } else if let Some(why) = &measured.why {
             // If the load is known, only the demand that would explain it can be missing.
             let subject = match measured.worst_overload {
                 Some(_) => "demand",
@@ -33,6 +38,12 @@ pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Res
         step(out, remedy)?;
     }
     Ok(())
+}
+
+/// Whether the pods were measured, and do too little to compare them.
+pub(super) fn is_idle(row: &ServiceRow) -> bool {
+    let reason = row.measured.as_ref().and_then(|it| it.reason.as_deref());
+    reason == Some(Silence::Idle.as_str())
 }
 
 /// Prints one remedy for a measured load, with its result and its commands.

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use super::stages::stages;
-use super::{BOLD, DIM, PLAIN, RED, lines, measured, traffic};
+use super::{BOLD, PLAIN, RED, lines, measured, traffic};
 use zonewise_core::report::{Category, MeasuredTotals, Savings, Stages, Totals};
 use zonewise_core::words::{self, share};
 
@@ -18,31 +18,12 @@ pub(in crate::cli) fn totals(
         return Ok(());
     }
     writeln!(out)?;
-    sums(out, totals, savings, width)
-}
-
-/// Like [`totals`], without the empty line.
-pub(super) fn sums(
-    out: &mut impl Write,
-    totals: &Totals,
-    savings: Savings,
-    width: usize,
-) -> io::Result<()> {
     headline(out, totals, savings, width)?;
-    lines(out, PLAIN, &counts(totals), width)?;
-    // With bytes, a last line says how the figures come about.
-    if totals.traffic.is_some() || totals.now.in_zone_share.is_none() {
-        return Ok(());
-    }
-    let basis = match totals.measured {
-        None => "The shares are planned, and weighted by ready endpoints. No load is measured.",
-        Some(_) => "The shares are planned, and weighted by ready endpoints.",
-    };
-    lines(out, DIM, basis, width)
+    lines(out, PLAIN, &counts(totals), width)
 }
 
 /// Prints those of the three figures that are known.
-fn headline(
+pub(super) fn headline(
     out: &mut impl Write,
     totals: &Totals,
     savings: Savings,

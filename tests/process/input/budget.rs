@@ -92,7 +92,7 @@ fn the_last_command_writes_the_best_gains_that_fit_beside_the_present_opt_ins() 
     assert!((budget["gainShare"].as_f64().unwrap() - 200.0 / 240.0).abs() < 1e-6);
 
     let table = cluster.explain("--gains --sort name");
-    assert!(warns(&table) && stdout(&table).starts_with("Traffic in zone"));
+    assert!(warns(&table) && stdout(&table).starts_with("For the 75 Services"));
     assert_eq!(stdout(&table).matches("kubectl annotate").count(), 75);
     let patch = cluster.run(&last_command(&table).unwrap());
     assert!(!warns(&patch) && stderr(&patch).contains("shop/stream-0"));

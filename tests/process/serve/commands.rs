@@ -761,7 +761,7 @@ impl Demo {
         let demo = Self(child);
         let lines = out.lines().map(Result::unwrap);
         let lines: Vec<_> = lines
-            .take_while(|line| line != "Press Ctrl-C to exit.")
+            .take_while(|line| !line.starts_with("Status page: "))
             .collect();
         let printed = lines.join("\n");
         let (_, manual) = printed

@@ -332,3 +332,15 @@ fn control_characters_in_zone_and_port_names_are_escaped() {
         );
     }
 }
+
+#[test]
+fn only_the_wide_output_has_legends_and_no_remark_is_beside_the_point() {
+    let demo = std::fs::read_to_string(repository("examples/demo.yaml")).unwrap();
+    let text = |arguments| unwrapped(assert_success(&explain(&demo, arguments)));
+    let [list, gains, wide] = ["-A", "-A --gains", "-A -owide"].map(text);
+    for legend in ["An arrow", "weighted by", "--prometheus-url"] {
+        assert!(wide.contains(legend) && !list.contains(legend) && !gains.contains(legend));
+    }
+    assert!(!gains.contains("rewrite"), "{gains}");
+    assert!(!text("shop/payments").contains("use trafficDistribution"));
+}
