@@ -62,6 +62,7 @@ pub(super) fn run(command: &CertsCommand) -> Result<(), Failure> {
         .map_err(|_| Failure::usage("--lifetime is too long"))?;
     let bundle = certs::generate(&args.dns, lifetime)?;
     fs::create_dir_all(&args.dir).map_err(|error| failed(&args.dir, &error))?;
+    let mut paths = Vec::new();
     for (name, text, mode) in [
         ("ca.crt", &bundle.ca, 0o644),
         ("tls.crt", &bundle.certificate, 0o644),
@@ -69,9 +70,10 @@ pub(super) fn run(command: &CertsCommand) -> Result<(), Failure> {
     ] {
         let path = args.dir.join(name);
         write(&path, text, mode).map_err(|error| failed(&path, &error))?;
-        println!("{}", path.display());
+        paths.push(path.display().to_string());
     }
-    Ok(())
+    // Printing comes last, so that its failure can't leave a new CA beside an old certificate.
+    writeln!(std::io::stdout(), "{}", paths.join("\n")).or_else(super::ignore_closed_pipe)
 }
 
 /// Writes a temporary file and renames it, so a server never reads a partial file.

@@ -160,6 +160,21 @@ struct LimitArgs {
 
 impl LimitArgs {
     fn check(&self) -> Result<(), Failure> {
+        for (flag, is_zero) in [
+            ("--max-body-bytes", self.max_body_bytes == 0),
+            ("--max-connections", self.max_connections == 0),
+            (
+                "--first-request-timeout",
+                self.first_request_timeout.is_zero(),
+            ),
+            ("--request-timeout", self.request_timeout.is_zero()),
+        ] {
+            if is_zero {
+                return Err(Failure::usage(format!(
+                    "{flag} must be more than 0, or zonewise would drop reviews; omit it for the default"
+                )));
+            }
+        }
         if self.max_in_flight_bytes < self.max_body_bytes {
             return Err(Failure::usage(
                 "--max-in-flight-bytes is less than --max-body-bytes, so the largest bodies would never fit",

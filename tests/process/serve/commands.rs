@@ -967,6 +967,16 @@ fn a_closed_pipe_is_not_an_error() {
 }
 
 #[test]
+fn a_closed_pipe_does_not_stop_certs_generate() {
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path().to_str().unwrap();
+    assert_ok_with_closed_pipe(&["certs", "generate", "--dns=localhost", "--dir", dir]);
+    for name in ["ca.crt", "tls.crt", "tls.key"] {
+        assert!(folder.path().join(name).exists(), "{name}");
+    }
+}
+
+#[test]
 fn a_closed_pipe_is_not_an_error_for_the_demo() {
     assert_ok_with_closed_pipe(&["demo", "--once"]);
 }

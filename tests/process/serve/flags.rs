@@ -315,3 +315,16 @@ fn port_zero_picks_a_free_port_and_logs_it() {
         200
     );
 }
+
+#[test]
+fn a_limit_of_zero_is_refused() {
+    for (flag, zero) in [
+        ("--request-timeout", "0s"),
+        ("--first-request-timeout", "0s"),
+        ("--max-connections", "0"),
+        ("--max-body-bytes", "0Mi"),
+        ("--max-in-flight-bytes", "0"),
+    ] {
+        assert_refused(&Setup::new().flag(flag, zero).fail(), 2, &[flag]);
+    }
+}
