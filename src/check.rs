@@ -36,26 +36,32 @@ use self::configuration::OwnWebhook;
 use self::connections::TestPod;
 use self::opt_ins::OptIns;
 use self::probe::{Clues, ProbeOutcome};
-use self::report::{Finding, NamedFinding, Outage, Status, failures, not_checked, ok, warning};
+use self::report::{
+    Finding, NamedFinding, Outage, Status, failed_read, failures, inconclusive, inconclusive_lines,
+    not_checked, ok, warning,
+};
 use self::served::{Handshakes, TlsCheck};
 use self::target::Target;
 use self::trust::CaBundle;
 use self::versions::Version;
-use crate::replicas::installed::Search;
+use crate::replicas::installed::{Installed, Search};
 use crate::replicas::{Installation, ReplicaError};
 use zonewise_client::api::{ApiError, call};
 use zonewise_client::connect::{ApiConnection, VersionError};
+use zonewise_client::duration::HumanDuration;
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{Kind, WebhookConfiguration};
 use zonewise_core::cluster::store::ClusterOptions;
 use zonewise_core::settings::Settings;
-use zonewise_core::words;
 
 /// The pause between two attempts of `--wait`.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 /// The pause before `--wait` lists the whole cluster again.
 const LIST_PAUSE: Duration = Duration::from_secs(10);
+
+/// How long the last attempt of `--wait` may run past the deadline.
+const GRACE: Duration = Duration::from_secs(5);
 
 /// What to check.
 pub(crate) struct Options<'a> {
@@ -65,13 +71,13 @@ pub(crate) struct Options<'a> {
     pub wait: Duration,
     /// Finds the Deployment.
     pub search: &'a Search,
-    /// Its namespace also holds the Lease.
-    pub installation: Installation,
     /// The namespace of the dry run, and with `pre`, of the future installation.
     pub namespace: String,
     /// `None` selects the configuration with a webhook named `*.zonewise.dev`.
     pub webhook_configuration: Option<String>,
     pub lease_name: String,
+    /// Whether `lease_name` overrides the installation's.
+    pub is_lease_name_given: bool,
     /// Set in the pod of `helm test`, which also measures its node's data plane.
     pub test_pod: Option<TestPod>,
 }
@@ -86,6 +92,8 @@ pub(crate) struct Rules {
     pub origin: String,
     /// Whether they come from an installation.
     pub is_installed: bool,
+    /// Whether the installation may decide by other settings or selectors.
+    pub lacks_settings: bool,
 }
 
 /// Runs all checks. `rules` gets the webhook's selectors, if they were found. Calls `waiting` with each new problem that
@@ -96,30 +104,94 @@ pub(crate) async fn run(
     rules: impl AsyncFn(Option<&Scope>) -> Rules,
     waiting: impl Fn(&str),
 ) -> Result<Vec<NamedFinding>, VersionError> {
-    let client = &connected.client;
-    let installation = &options.installation;
+    let mut checks = Vec::new();
+    let attempts = Box::pin(repeat(connected, &options, rules, waiting, &mut checks));
+    if options.wait.is_zero() {
+        attempts.await?;
+        return Ok(checks);
+    }
+    if let Ok(result) = tokio::time::timeout(options.wait + GRACE, attempts).await {
+        result?;
+        return Ok(checks);
+    }
+
+    let wait = HumanDuration(options.wait);
+    let late = inconclusive(
+        format!(
+            "--wait {wait} ended before {} had answered every request",
+            connected.server
+        ),
+        "check the API server's health, or wait longer",
+    );
+    match checks.iter_mut().find(|(name, _)| *name == "api-server") {
+        Some((_, finding)) => *finding = finding.clone().and(late),
+        None => checks.push(("api-server", late)),
+    }
+    Ok(checks)
+}
+
+/// Repeats the checks until they pass or the wait ends. `checks` has the latest findings even if this is cancelled.
+async fn repeat(
+    connected: &ApiConnection,
+    options: &Options<'_>,
+    rules: impl AsyncFn(Option<&Scope>) -> Rules,
+    waiting: impl Fn(&str),
+    checks: &mut Vec<NamedFinding>,
+) -> Result<(), VersionError> {
     let deadline = Instant::now() + options.wait;
-    let essentials = Essentials::wait(connected, &options, deadline, &waiting).await?;
-    let mut checks = essentials.checks;
-    let has_webhook = essentials.scope.is_some();
-
-    // Of the remaining checks, only that of the nodes can fail, so only it is repeated.
+    let left = || deadline.saturating_duration_since(Instant::now());
     let mut reported = String::new();
-    let (cluster, replicas) = loop {
-        let rules = async || rules(essentials.scope.as_ref()).await;
-        let (cluster, replicas) = decisions(client, &options, has_webhook, rules).await;
-        let nodes = cluster.nodes(!options.pre);
-        let left = deadline.saturating_duration_since(Instant::now());
-        if nodes.status != Status::Failure || left.is_zero() {
-            break (cluster, replicas);
+    loop {
+        let (problem, pause) = match Essentials::check(connected, options).await {
+            Err(unreachable) if left().is_zero() => return Err(unreachable),
+            Err(unreachable) => (format!("api-server: {unreachable}"), RETRY_PAUSE),
+            Ok(essentials) => {
+                checks.clone_from(&essentials.checks);
+                if let Some(problem) = first_problem(checks)
+                    && !left().is_zero()
+                {
+                    (problem, RETRY_PAUSE)
+                } else {
+                    let rules = async || rules(essentials.scope.as_ref()).await;
+                    add_remaining(&connected.client, options, &essentials, rules, checks).await;
+                    match first_problem(checks) {
+                        Some(problem) if !left().is_zero() => (problem, LIST_PAUSE),
+                        _ => return Ok(()),
+                    }
+                }
+            }
+        };
+        if problem != reported {
+            waiting(&problem);
+            reported = problem;
         }
-        if nodes.message != reported {
-            waiting(&format!("nodes: {}", words::printable(&nodes.message)));
-            reported = nodes.message;
-        }
-        tokio::time::sleep(left.min(LIST_PAUSE)).await;
-    };
+        tokio::time::sleep(left().min(pause)).await;
+    }
+}
 
+fn first_problem(checks: &[NamedFinding]) -> Option<String> {
+    failures(checks).chain(inconclusive_lines(checks)).next()
+}
+
+/// Runs the checks that follow the `essentials`. They list the whole cluster.
+async fn add_remaining(
+    client: &Client,
+    options: &Options<'_>,
+    essentials: &Essentials,
+    rules: impl AsyncFn() -> Rules,
+    checks: &mut Vec<NamedFinding>,
+) {
+    let mut installation = options.search.installation.clone();
+    let mut lease_name = options.lease_name.as_str();
+    if let Some(installed) = &essentials.installed {
+        installation.namespace.clone_from(&installed.namespace);
+        if !options.is_lease_name_given {
+            lease_name = installed.flag("lease-name").unwrap_or(lease_name);
+        }
+    }
+
+    let has_webhook = essentials.scope.is_some();
+    let (cluster, replicas) = decisions(client, options, &installation, has_webhook, &rules).await;
     if !options.pre {
         checks.push(("replicas", replicas));
     }
@@ -156,37 +228,37 @@ pub(crate) async fn run(
         data_plane = data_plane::as_guess(data_plane);
     }
     let skew = versions::skew(essentials.version, &cluster.kubelets);
+    let skew = skew.lacking("the nodes", cluster.kubelets_error.as_ref());
     checks.extend([("versions", skew), ("data-plane", data_plane)]);
     if let Some(proxies) = proxies::check(client, &groups, &opt_ins, &cluster.capacity).await {
         checks.push(("proxies", proxies));
     }
 
     if !options.pre {
-        if let Some(openshift) = openshift::check(client, &groups, installation).await {
+        if let Some(openshift) = openshift::check(client, &groups, &installation).await {
             checks.push(("openshift", openshift));
         }
-        let lease = lease::check(client, &installation.namespace, &options.lease_name).await;
+        let lease = lease::check(client, &installation.namespace, lease_name).await;
         checks.push(("lease", lease));
         if let Some(pod) = &options.test_pod {
             checks.push(("connections", connections::check(client, pod).await));
         }
     }
-    let rules = async || rules(essentials.scope.as_ref()).await;
-    outage::explain(client, &cluster, rules, &mut checks).await;
-    Ok(checks)
+    outage::explain(client, &cluster, rules, checks).await;
 }
 
 /// The decisions of a replica, or else the command's own. The finding says which.
 async fn decisions(
     client: &Client,
     options: &Options<'_>,
+    installation: &Installation,
     has_webhook: bool,
     rules: impl AsyncFn() -> Rules,
 ) -> (ClusterState, Finding) {
     let unanswered = if options.pre {
         None
     } else {
-        match ClusterState::query(client, &options.installation).await {
+        match ClusterState::query(client, installation).await {
             Ok(answered) => return answered,
             Err(why) => Some(why),
         }
@@ -219,6 +291,10 @@ async fn decisions(
             ),
             // The chart gives the pod of `helm test` no port-forward, so its reader has nothing to ask for.
             Some(ReplicaError::Forbidden { .. }) if options.test_pod.is_some() => ok(source),
+            // Some proxies pass no port-forward, so only a failed list of the pods counts.
+            Some(why @ ReplicaError::Call { .. }) if installation.pods(client).await.is_err() => {
+                failed_read(why).noting(&source)
+            }
             Some(why) => ok(format!("{source}, without asking a replica: {why}")),
             None => ok(source),
         };
@@ -230,38 +306,10 @@ struct Essentials {
     checks: Vec<NamedFinding>,
     version: Option<Version>,
     scope: Option<Scope>,
+    installed: Option<Installed>,
 }
 
 impl Essentials {
-    /// Repeats the checks until none fails or the deadline passes, and returns the last result.
-    async fn wait(
-        connected: &ApiConnection,
-        options: &Options<'_>,
-        deadline: Instant,
-        waiting: impl Fn(&str),
-    ) -> Result<Self, VersionError> {
-        let mut reported = String::new();
-        loop {
-            let result = Self::check(connected, options).await;
-            let problem = match &result {
-                Ok(essentials) => failures(&essentials.checks).next(),
-                Err(unreachable) => Some(format!("api-server: {unreachable}")),
-            };
-            let left = deadline.saturating_duration_since(Instant::now());
-            if left.is_zero() {
-                return result;
-            }
-            let Some(problem) = problem else {
-                return result;
-            };
-            if problem != reported {
-                waiting(&problem);
-                reported = problem;
-            }
-            tokio::time::sleep(left.min(RETRY_PAUSE)).await;
-        }
-    }
-
     /// Runs these checks once. Fails only if the API server does not report its version.
     async fn check(connected: &ApiConnection, options: &Options<'_>) -> Result<Self, VersionError> {
         let namespace = &options.namespace;
@@ -272,26 +320,31 @@ impl Essentials {
             versions::api_server(&version, &connected.server),
         )];
         let mut scope = None;
+        let mut installed = None;
         if options.pre {
             checks.push(("permissions", pre::permissions(client, namespace).await));
             checks.push(("existing-webhooks", pre::webhooks(client).await));
         } else {
+            let mut has_url = false;
             match configuration::find(client, options.webhook_configuration.as_deref()).await {
                 (Ok(ours), all) => {
                     scope = Some(ours.webhook().scope.clone());
+                    has_url = ours.webhook().client_config.url.is_some();
                     checks.extend(webhook(client, namespace, &ours, all).await);
                 }
                 (Err(missing), _) => checks.push(("webhook-configuration", missing)),
             }
-            let is_awaited = !options.wait.is_zero();
-            if let Some(rollout) = rollout::check(client, options.search, is_awaited).await {
+            let found = options.search.run(client).await;
+            if let Some(rollout) = rollout::check(client, options, &found, has_url).await {
                 checks.push(("rollout", rollout));
             }
+            installed = found.ok().flatten();
         }
         Ok(Self {
             checks,
             version: Version::read(&version),
             scope,
+            installed,
         })
     }
 }
@@ -312,9 +365,10 @@ async fn webhook(
     let outcome = probe::send(client, namespace, webhook).await;
     let served = TlsCheck::check(&mut handshakes, &bundle, webhook, now).await;
 
+    let labels = labels_of(client, namespace).await;
     let clues = Clues {
         webhook,
-        namespace_labels: labels_of(client, namespace).await,
+        namespace_labels: labels.clone().ok().flatten(),
         has_endpoints,
         bundle_is_broken: bundle.is_broken(),
         served: &served,
@@ -324,7 +378,11 @@ async fn webhook(
             _ => None,
         },
     };
-    let probe = outcome.finding(namespace, &clues);
+    let mut probe = outcome.finding(namespace, &clues);
+    // Only the labels tell whether the selectors excuse a probe that bypassed zonewise.
+    if matches!(outcome, ProbeOutcome::Unanswered) && probe.status == Status::Warning {
+        probe = probe.lacking("the Namespace", labels.as_ref().err());
+    }
 
     let validating = configuration::list(client, Kind::Validating).await;
     let validating = configuration::validating(&validating, &mut handshakes, now).await;
@@ -346,8 +404,11 @@ async fn webhook(
     ]
 }
 
-async fn labels_of(client: &Client, namespace: &str) -> Option<BTreeMap<String, String>> {
+async fn labels_of(
+    client: &Client,
+    namespace: &str,
+) -> Result<Option<BTreeMap<String, String>>, ApiError> {
     let namespaces: Api<Namespace> = Api::all(client.clone());
-    let namespace = call(namespaces.get(namespace)).await.ok()?;
-    namespace.metadata.labels
+    let namespace = call(namespaces.get(namespace)).await?;
+    Ok(namespace.metadata.labels)
 }

@@ -8,7 +8,9 @@ use kube::Client;
 
 use super::Rules;
 use super::load;
-use super::report::{Finding, Outage, count_and_list, failure, not_checked, ok, warning};
+use super::report::{
+    Finding, Outage, count_and_list, failure, inconclusive, not_checked, ok, warning,
+};
 use super::versions::{Version, kubelet};
 use crate::replicas::live::LiveReplica;
 use crate::replicas::{Installation, ReplicaError};
@@ -42,6 +44,10 @@ pub(super) struct ClusterState {
     /// The result of listing namespaces, Services and slices.
     others: Result<(), ApiError>,
     pub kubelets: BTreeSet<Version>,
+    /// Set if a replica answered, but the nodes can't be listed for their versions.
+    pub kubelets_error: Option<ApiError>,
+    /// Whether the installation may decide by other settings or selectors than the rows do.
+    lacks_settings: bool,
 }
 
 impl ClusterState {
@@ -63,7 +69,7 @@ impl ClusterState {
         let mut kubelets = BTreeSet::new();
         let add = |node: &Listed| kubelets.extend(kubelet(node));
         // The user may lack the permission to list nodes. The check of versions then has no kubelets to compare.
-        let _ = loader::list(client, Resource::Nodes, None, add).await;
+        let listed = loader::list(client, Resource::Nodes, None, add).await;
 
         let all = Filter::default();
         let fallbacks = replica.services::<ServiceFallback>(&all, Detail::Fallbacks);
@@ -92,6 +98,8 @@ impl ClusterState {
             nodes: Ok(()),
             others: Ok(()),
             kubelets,
+            kubelets_error: listed.err(),
+            lacks_settings: false,
         };
         Ok((state, finding))
     }
@@ -118,6 +126,7 @@ impl ClusterState {
             nodes,
             others,
             kubelets,
+            lacks_settings: rules.lacks_settings,
             ..Self::decide(&writer.cluster(), rules.settings, rules.scopes)
         }
     }
@@ -163,6 +172,8 @@ impl ClusterState {
             nodes: Ok(()),
             others: Ok(()),
             kubelets: BTreeSet::new(),
+            kubelets_error: None,
+            lacks_settings: false,
         }
     }
 
@@ -422,6 +433,12 @@ impl ClusterState {
         let services = self.names(|row| row.drifted);
         if services.is_empty() {
             return ok("no slice has drifted");
+        }
+        if self.lacks_settings {
+            return inconclusive(
+                "the hints may fit the installation's settings, which are unknown",
+                "see replicas and webhook-configuration for what can't be read",
+            );
         }
         warning(
             format!("outdated hints in {}", count_and_list(&services)),

@@ -7,7 +7,7 @@ use kube::api::ListParams;
 use kube::core::Selector;
 use time::OffsetDateTime;
 
-use super::report::{Finding, Outage, failure, not_checked, ok, warning};
+use super::report::{Finding, Outage, failed_optional_read, failure, not_checked, ok, warning};
 use super::served::{Handshakes, TlsCheck};
 use super::trust::CaBundle;
 use zonewise_client::api::{ApiError, call, for_each};
@@ -89,9 +89,15 @@ pub(super) async fn find(
         // A user who can't list configurations may still have permission to get this one.
         let name = name.unwrap_or("zonewise");
         let one = call(webhook_configuration::api(client, kind).get(name)).await;
-        one.map_err(|error| match error {
-            ApiError::NotFound(_) => missing(name, &[]),
-            error => {
+        let unlisted = all
+            .as_ref()
+            .err()
+            .and_then(|error| failed_optional_read(error, "the webhook configurations"));
+        one.map_err(|error| match (error, unlisted) {
+            // The configuration may have another name, which only the list would have shown.
+            (_, Some(unlisted)) => unlisted,
+            (ApiError::NotFound(_), None) => missing(name, &[]),
+            (error, None) => {
                 let needs = format!("list {}, or to get the one named {name}", kind.plural());
                 not_checked(&error, &needs)
             }

@@ -95,7 +95,8 @@ pub(super) fn as_guess(finding: Finding) -> Finding {
 }
 
 fn unlisted(error: &ApiError, groups: &ApiGroups) -> Finding {
-    if !groups.has("cilium.io") {
+    if !groups.has("cilium.io") || !matches!(error, ApiError::Forbidden(_) | ApiError::NotFound(_))
+    {
         return not_checked(error, "list daemonsets.apps");
     }
     warning(
@@ -126,6 +127,7 @@ async fn for_services(guess: Guess, opt_ins: &OptIns) -> Finding {
     let Guess {
         mut finding, needs, ..
     } = guess;
+    finding = finding.lacking("the data plane's settings", guess.unread.as_ref());
     if guess.drops_lent_pods && !opt_ins.lending.is_empty() {
         finding = finding.and(lent_pods(&opt_ins.lending));
     }

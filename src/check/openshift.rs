@@ -28,7 +28,10 @@ pub(super) async fn check(
     }
     match check_replicas(client, installation).await {
         Ok(finding) => Some(finding),
-        Err(error) => Some(ok(format!("{NEEDS}; not checked: {error}"))),
+        Err(error) => {
+            let finding = ok(format!("{NEEDS}; not checked: {error}"));
+            Some(finding.lacking("the permissions of the replicas", Some(&error)))
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use kube::Client;
 
 use super::api_groups::ApiGroups;
 use super::opt_ins::OptIns;
-use super::report::{Finding, Status, count_and_list, ok, warning};
+use super::report::{Finding, Status, count_and_list, failed_optional_read, ok, warning};
 use zonewise_core::cluster::service::ServiceRecord;
 use zonewise_core::report::CapacityReport;
 
@@ -88,6 +88,9 @@ pub(super) async fn check(
     capacity: &CapacityReport,
 ) -> Option<Finding> {
     let mut findings = Vec::from_iter(ingress_nginx::check(client, capacity).await);
+    if let Some(error) = groups.error() {
+        findings.extend(failed_optional_read(error, "the API groups"));
+    }
     for proxy in &PROXIES {
         if proxy.groups.iter().any(|group| groups.has(group)) {
             findings.push(proxy.check(opt_ins).await);
@@ -123,7 +126,9 @@ impl Proxy {
                 format!("{local} if it routes to {}", count_and_list(&services)),
                 advice,
             ),
-            Err(_) => ok(format!("{local} for {settings}")),
+            Err(error) => {
+                ok(format!("{local} for {settings}")).lacking("the Services", Some(error))
+            }
         }
     }
 }

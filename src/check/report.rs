@@ -1,5 +1,7 @@
 //! The finding of one check, and the report of all checks.
 
+use std::fmt::Display;
+
 use serde::Serialize;
 
 use zonewise_client::api::ApiError;
@@ -29,6 +31,9 @@ pub(crate) struct Finding {
     pub services: Vec<String>,
     #[serde(skip)]
     pub outage: Option<Outage>,
+    /// Whether the check lacks a fact without which the command must not report success.
+    #[serde(skip)]
+    pub is_inconclusive: bool,
 }
 
 /// What a finding has to do with an installation that does not run.
@@ -51,6 +56,7 @@ pub(super) fn ok(message: impl Into<String>) -> Finding {
         advice: None,
         services: Vec::new(),
         outage: None,
+        is_inconclusive: false,
     }
 }
 
@@ -69,6 +75,29 @@ pub(super) fn failure(message: impl Into<String>, advice: impl Into<String>) -> 
     }
 }
 
+/// A warning that `--wait` retries, and with which the command exits with 2.
+pub(super) fn inconclusive(why: impl Display, advice: &str) -> Finding {
+    Finding {
+        is_inconclusive: true,
+        ..warning(format!("not checked: {why}"), advice)
+    }
+}
+
+pub(super) fn failed_read(why: impl Display) -> Finding {
+    inconclusive(
+        why,
+        "check the API server's health, and run the check again",
+    )
+}
+
+/// The finding for a failed read of `what`. `None` if it is only forbidden or absent, which the check can do without.
+pub(super) fn failed_optional_read(error: &ApiError, what: &str) -> Option<Finding> {
+    match error {
+        ApiError::Forbidden(_) | ApiError::NotFound(_) => None,
+        _ => Some(failed_read(format!("can't read {what}: {error}"))),
+    }
+}
+
 /// The warning for a check whose API call failed. `needs` describes the permission that the call requires.
 pub(super) fn not_checked(error: &ApiError, needs: &str) -> Finding {
     if let ApiError::Forbidden(_) = error {
@@ -80,11 +109,18 @@ pub(super) fn not_checked(error: &ApiError, needs: &str) -> Finding {
             ),
         );
     }
-    let advice = "check the API server's health, and run the check again";
-    warning(format!("not checked: {error}"), advice)
+    failed_read(error)
 }
 
 impl Finding {
+    /// Adds that the optional read of `what` failed, unless this finding is inconclusive already.
+    pub(super) fn lacking(self, what: &str, error: Option<&ApiError>) -> Self {
+        match error.and_then(|error| failed_optional_read(error, what)) {
+            Some(unread) if !self.is_inconclusive => self.and(unread),
+            _ => self,
+        }
+    }
+
     /// Prefixes the message with its subject.
     pub(super) fn about(self, subject: &str) -> Self {
         let message = format!("{subject}: {}", self.message);
@@ -114,6 +150,7 @@ impl Finding {
             advice: Some(advice.collect::<Vec<_>>().join("; ")),
             services: [self.services, other.services].concat(),
             outage: None,
+            is_inconclusive: self.is_inconclusive || other.is_inconclusive,
         }
     }
 }
@@ -128,7 +165,18 @@ fn failed(checks: &[NamedFinding]) -> impl Iterator<Item = &NamedFinding> {
 
 /// One line for each check that failed.
 pub(crate) fn failures(checks: &[NamedFinding]) -> impl Iterator<Item = String> {
-    failed(checks).map(|(name, finding)| format!("{name}: {}", words::printable(&finding.message)))
+    failed(checks).map(summary)
+}
+
+/// One line for each check that is inconclusive.
+pub(crate) fn inconclusive_lines(checks: &[NamedFinding]) -> impl Iterator<Item = String> {
+    let all = checks.iter();
+    all.filter(|(_, finding)| finding.is_inconclusive)
+        .map(summary)
+}
+
+fn summary((name, finding): &NamedFinding) -> String {
+    format!("{name}: {}", words::printable(&finding.message))
 }
 
 pub(crate) fn failed_names(checks: &[NamedFinding]) -> Vec<String> {

@@ -1,32 +1,73 @@
 //! Checks that the Deployment has rolled out. Until then the old replicas answer, so all other checks can pass.
 
 use k8s_openapi::api::apps::v1::Deployment;
-use kube::{Client, ResourceExt as _};
+use kube::{Api, Client, ResourceExt as _};
 
-use super::report::{Finding, Outage, failure, ok, warning};
-use crate::replicas::installed::{Installed, Search, SearchError};
+use super::Options;
+use super::report::{Finding, Outage, failed_read, failure, inconclusive, ok, warning};
+use crate::replicas::Installation;
+use crate::replicas::installed::{Installed, SearchError};
 
 const ASK_KUBECTL: &str =
     "run kubectl rollout status for zonewise, as a user who may read its Deployment";
 
-/// An unfinished rollout is a failure only if it `is_awaited`, because zonewise still works. `None` if no Deployment is read, and
-/// nobody waits for it.
-pub(super) async fn check(client: &Client, search: &Search, is_awaited: bool) -> Option<Finding> {
-    let unread = match search.run(client).await {
+/// An unfinished rollout is a failure only with `--wait`, because zonewise still works. `None` if the Deployment is absent or
+/// forbidden, and nobody waits for it. If the webhook `has_url`, zonewise may run outside the cluster.
+pub(super) async fn check(
+    client: &Client,
+    options: &Options<'_>,
+    found: &Result<Option<Installed>, SearchError>,
+    has_url: bool,
+) -> Option<Finding> {
+    let is_awaited = !options.wait.is_zero();
+    let Installation {
+        namespace,
+        selector,
+    } = &options.search.installation;
+    let finding = match found {
         Ok(Some(Installed {
             deployment: Some(deployment),
             ..
-        })) => return Some(judge(&deployment, is_awaited)),
-        Ok(_) => warning(
-            "not checked: found no Deployment of zonewise that you may read",
-            ASK_KUBECTL,
+        })) => judge(deployment, is_awaited),
+        Err(error) if error.is_failed_read() && is_awaited => {
+            failure(error.to_string(), ASK_KUBECTL)
+        }
+        Err(error) if error.is_failed_read() => failed_read(error),
+        _ if !is_awaited => return None,
+        Err(error) => inconclusive(error, ASK_KUBECTL),
+        Ok(Some(pod)) => {
+            let installation = Installation {
+                namespace: pod.namespace.clone(),
+                selector: selector.clone(),
+            };
+            of_pods(client, &installation).await
+        }
+        Ok(None) if has_url => without_deployment(),
+        Ok(None) => inconclusive(
+            format!("found no Deployment with {selector} in namespace {namespace}"),
+            "install zonewise, or pass its --namespace and --zonewise-selector",
         ),
-        Err(error) => failed_search(&error),
     };
-    if !is_awaited {
-        return None;
+    Some(finding)
+}
+
+/// The search found only pods. Either their Deployment is forbidden, or something else runs them.
+async fn of_pods(client: &Client, installation: &Installation) -> Finding {
+    let deployments = Api::<Deployment>::namespaced(client.clone(), &installation.namespace);
+    if let Err(error) = installation.list(deployments).await {
+        return inconclusive(error.with_remedy("list deployments.apps"), ASK_KUBECTL);
     }
-    Some(unread)
+    match installation.ready(client).await {
+        Ok(_) => without_deployment(),
+        Err(error) => inconclusive(error, "run the check again once a replica is ready"),
+    }
+}
+
+fn without_deployment() -> Finding {
+    warning(
+        "not checked: found no Deployment of zonewise",
+        "wait for the rollout with the tool that runs zonewise",
+    )
 }
 
 fn judge(deployment: &Deployment, is_awaited: bool) -> Finding {
@@ -61,19 +102,6 @@ fn judge(deployment: &Deployment, is_awaited: bool) -> Finding {
         return finding;
     }
     finding.in_outage(Outage::Symptom("the Deployment has not rolled out"))
-}
-
-/// An error that may pass is a failure, so that the wait goes on.
-fn failed_search(error: &SearchError) -> Finding {
-    match error {
-        SearchError::Elsewhere(error) => failed_search(error),
-        SearchError::ListAll(_) | SearchError::Instead(_) | SearchError::List { .. } => {
-            failure(error.to_string(), ASK_KUBECTL)
-        }
-        SearchError::Forbidden(_) | SearchError::Several { .. } => {
-            warning(format!("not checked: {error}"), ASK_KUBECTL)
-        }
-    }
 }
 
 fn progress_reason(deployment: &Deployment) -> Option<&str> {

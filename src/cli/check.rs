@@ -12,7 +12,7 @@ use super::render::{self, Cell, Column, Indent, Output, Table};
 use super::{Failure, values};
 use crate::check::connections::TestPod;
 use crate::check::report::{
-    CheckReport, Line, NamedFinding, Outage, Status, failed_names, failures,
+    CheckReport, Line, NamedFinding, Outage, Status, failed_names, failures, inconclusive_lines,
 };
 use crate::check::{self, Options, Rules};
 use crate::replicas::installed::Search;
@@ -39,7 +39,7 @@ use zonewise_core::words;
 Exit status:
   0  no failure; there may be warnings
   1  at least one failure
-  2  the arguments are wrong, or the API server does not answer
+  2  the arguments are wrong, a read fails, or --wait or the drift check can't see the installation
 
 The checks: ", doc_link!("troubleshooting.md#checks")))]
 pub(super) struct CheckArgs {
@@ -81,21 +81,26 @@ pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
         Output::Table => failed_names(&checks),
         Output::Json => failures(&checks).collect(),
     };
+    let inconclusive: Vec<String> = inconclusive_lines(&checks).collect();
     let report = CheckReport::new(checks);
     let printed = match args.output {
         Output::Table => table(&report, &mut anstream::stdout().lock()),
         Output::Json => render::json(&report),
     };
     printed.or_else(super::ignore_closed_pipe)?;
-    if failed.is_empty() {
-        return Ok(());
+    if !failed.is_empty() {
+        let count = words::count(failed.len(), "check");
+        let lines = failed.join("\n  ");
+        return Err(Failure::failed(format!("{count} failed\n  {lines}")));
     }
-    let count = words::count(failed.len(), "check");
-    let lines = failed.join("\n  ");
-    Err(Failure::failed(format!("{count} failed\n  {lines}")))
+    if !inconclusive.is_empty() {
+        let count = words::count(inconclusive.len(), "check");
+        let lines = inconclusive.join("\n  ");
+        return Err(Failure::usage(format!("{count} could not run\n  {lines}")));
+    }
+    Ok(())
 }
 
-/// Finds the installation for its namespace and the name of its Lease, and then runs the checks.
 async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     let connected = args.cluster.connect().await?;
     let namespace = args.namespace.as_ref().unwrap_or(&connected.namespace);
@@ -107,27 +112,14 @@ async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
         is_anywhere: args.namespace.is_none(),
         own_service: args.decisions.own_service().map(str::to_owned),
     };
-    let mut installation = search.installation.clone();
-    let mut lease_name = args.lease_name.clone();
-    // If the search fails, `rules` repeats it and says why.
-    if !args.pre
-        && let Ok(Some(found)) = search.run(&connected.client).await
-    {
-        if !is_given("lease_name")
-            && let Some(name) = found.flag("lease-name")
-        {
-            name.clone_into(&mut lease_name);
-        }
-        installation.namespace = found.namespace;
-    }
     let options = Options {
         pre: args.pre,
         wait: args.wait.unwrap_or_default(),
         search: &search,
-        installation,
         namespace: namespace.clone(),
         webhook_configuration: args.webhook_configuration.clone(),
-        lease_name,
+        lease_name: args.lease_name.clone(),
+        is_lease_name_given: is_given("lease_name"),
         test_pod: args
             .decisions
             .own_service()
@@ -165,6 +157,7 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     Rules {
         settings: decisions.settings(),
         is_installed: discovery.installed().is_some(),
+        lacks_settings: discovery.lacks_settings(&scopes),
         options,
         scopes,
         origin,

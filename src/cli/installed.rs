@@ -17,6 +17,8 @@ pub(super) struct Discovery<A> {
     pub problem: Option<String>,
     /// Whether even the installation's namespace is unknown.
     pub is_elsewhere: bool,
+    /// Whether the `problem` is that the API server failed to answer.
+    pub has_failed_read: bool,
 }
 
 impl<A: Args> Discovery<A> {
@@ -26,6 +28,7 @@ impl<A: Args> Discovery<A> {
             found: None,
             problem: None,
             is_elsewhere: false,
+            has_failed_read: false,
         }
     }
 
@@ -45,6 +48,7 @@ impl<A: Args> Discovery<A> {
             Err(error) => {
                 return Self {
                     is_elsewhere: matches!(error, SearchError::Elsewhere(_)),
+                    has_failed_read: error.is_failed_read(),
                     ..Self::unknown(&error.to_string())
                 };
             }
@@ -93,6 +97,7 @@ impl<A: Args> Discovery<A> {
             found: Some((installed, args)),
             problem,
             is_elsewhere: false,
+            has_failed_read: false,
         }
     }
 
@@ -161,6 +166,17 @@ impl<A: Args> Discovery<A> {
             .installed()
             .and_then(|it| it.flag("webhook-configuration"));
         self.problem.is_some() || (configuration.is_some() && scopes.is_empty())
+    }
+
+    /// Fails with the `consequence` if the API server failed to answer. `strip` and `isolate` are for emergencies, so they
+    /// first do what they can.
+    pub(super) fn check_read(&self, consequence: &str) -> Result<(), super::Failure> {
+        if !self.has_failed_read {
+            return Ok(());
+        }
+        Err(super::Failure::usage(format!(
+            "the installation can't be read, so {consequence}; run the command again"
+        )))
     }
 
     /// Whether the search has shown that nothing is installed.

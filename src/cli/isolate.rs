@@ -141,7 +141,11 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     discovery.announce();
     if args.only_shows() {
         let read = Annotation::read(client, namespace).await?;
-        return status::print(read.isolation, read.is_invalid, args.output);
+        status::print(read.isolation, read.is_invalid, args.output)?;
+        if search.is_anywhere {
+            discovery.check_read("its isolations may be in another namespace")?;
+        }
+        return Ok(());
     }
     if !args.dry_run && !args.end {
         check_installation(args, client, namespace, installed).await?;
@@ -169,7 +173,8 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     if args.dry_run {
         let current = copy.cluster().capacity().isolation.clone();
         let preview = copy.try_out(&args.change(), &current)?;
-        return args.print_dry_run(&preview, &current);
+        args.print_dry_run(&preview, &current)?;
+        return discovery.check_read("the preview may be wrong");
     }
 
     // 3. Write the annotation, and wait until the controller has updated the slices.
@@ -185,8 +190,9 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     }
     // Without waiting, the command knows that the slices follow only if none needs a write.
     let is_done = preview.writes == 0 || (waits && followed.is_ok());
-    args.print_result(&preview, &next, is_done)?;
-    followed
+    args.print_result(&preview, &next, is_done && !discovery.has_failed_read)?;
+    followed?;
+    discovery.check_read("it is unknown whether all slices follow the changed annotation")
 }
 
 /// Fails unless zonewise runs. Ending an isolation skips this check, so that it also works while zonewise is down.
@@ -201,7 +207,12 @@ async fn check_installation(
         ..args.replicas.installation()
     };
     installation::check_running(client, &installation, &installed.lease_name).await?;
-    Ok(installation::check_replicas(client, &installation).await?)
+    if let Some(why) = installation::check_replicas(client, &installation).await? {
+        warn(&format!(
+            "not checked whether the replicas can isolate a zone: {why}"
+        ));
+    }
+    Ok(())
 }
 
 /// Shows the preview, asks, and writes the annotation. Returns the preview and the annotation's new value.

@@ -16,6 +16,7 @@ use super::decisions::{DecisionArgs, OptInArgs};
 use super::installed::Discovery;
 use super::replicas::ReplicaArgs;
 use super::{Failure, Signals, interaction, values, warn};
+use crate::replicas::installed::ScopesError;
 use crate::strip::candidate::Candidate;
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptIns};
 use crate::strip::rehearsal::{Obstacle, rehearse};
@@ -126,10 +127,18 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     // 1. Find the slices to strip.
     let unreadable = |error: ApiError| unreadable(&error, &scope);
     let services = opt_ins(args, &client, &scope, reads_installation).await;
-    let (services, decisions) = services.map_err(unreadable)?;
+    let (services, decisions, discovery) = services.map_err(unreadable)?;
     refuse_unknown(&scope, &services)?;
     let plan = StripPlan::list(&client, &scope, &services);
     let plan = plan.await.map_err(unreadable)?;
+    // Only the leftovers can belong to an opt-in that strip could not read.
+    let mut completeness = Ok(());
+    if !plan.leftovers.is_empty() {
+        completeness = discovery.check_read("the hints that remain may be its own");
+        if services.lacks_namespaces {
+            warn("strip ignores the opt-ins of Namespaces, because you may not read them");
+        }
+    }
     let report = |slices: &[String]| {
         let ignored = &services.settings().ignored_slice_managers;
         leftovers::report(args, &scope, ignored, slices);
@@ -147,7 +156,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
         };
         print(&format!("{text}{}", kept_suffix(&plan)))?;
         report(&plan.leftovers);
-        return Ok(());
+        return completeness;
     }
     // 2. Test with dry runs that the hints would stay away, and ask the user.
     if let Err(failure) = refuse_if_restored(args, &client, &services, &plan).await {
@@ -163,7 +172,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     let result = run.run(&mut signals).await;
     if args.dry_run || result.is_err() {
         report(&plan.leftovers);
-        return result;
+        return result.and(completeness);
     }
     // 4. Name the hints that remain. This needs a new list, because slices may have got hints since the first one.
     tokio::select! {
@@ -174,7 +183,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
         },
         () = signals.next() => {}
     }
-    Ok(())
+    completeness
 }
 
 /// Lists the Services, and says where the settings for their opt-ins come from. Also returns the flags by which to predict
@@ -184,7 +193,7 @@ async fn opt_ins(
     client: &Client,
     scope: &Selection,
     reads_installation: bool,
-) -> Result<(OptIns, Option<DecisionArgs>), ApiError> {
+) -> Result<(OptIns, Option<DecisionArgs>, Discovery<OptInArgs>), ApiError> {
     let mut claim = Claim {
         settings: args.opt_in.settings(),
         installed: None,
@@ -192,7 +201,8 @@ async fn opt_ins(
     };
     let namespace = scope.namespace.as_deref();
     if !reads_installation {
-        return Ok((OptIns::list(client, namespace, claim).await?, None));
+        let services = OptIns::list(client, namespace, claim).await?;
+        return Ok((services, None, Discovery::absent()));
     }
 
     let search = args.replicas.search(args.opt_in.own_service());
@@ -202,7 +212,7 @@ async fn opt_ins(
     let services = OptIns::list(client, namespace, claim).await?;
     discovery.announce();
     discovery.warn_if_absent(&args.replicas.zonewise_namespace);
-    Ok((services, decisions))
+    Ok((services, decisions, discovery))
 }
 
 /// The settings and selectors by which the installation opts Services in.
@@ -222,6 +232,7 @@ async fn installed_claim(
             discovery.problem = Some(format!(
                 "strip uses only its own flags, because the selectors of {origin} are unknown: {why}"
             ));
+            discovery.has_failed_read = matches!(why, ScopesError::Get { .. });
             discovery.found = None;
             return None;
         }

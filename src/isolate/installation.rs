@@ -40,8 +40,12 @@ pub(crate) async fn check_running(
     }
 }
 
-/// Fails if a replica says that it can't isolate. A replica that does not answer is no obstacle.
-pub(crate) async fn check_replicas(client: &Client, installation: &Installation) -> Result<()> {
+/// Fails if a replica says that it can't isolate. A replica that does not answer is no obstacle. If none
+/// answers, returns why.
+pub(crate) async fn check_replicas(
+    client: &Client,
+    installation: &Installation,
+) -> Result<Option<String>> {
     #[derive(Deserialize)]
     #[serde(rename_all = "camelCase")]
     struct Summary {
@@ -52,10 +56,10 @@ pub(crate) async fn check_replicas(client: &Client, installation: &Installation)
             tokio::time::timeout(ANSWER_TIMEOUT, pod.json::<Summary>("/api/v1/summary")).await;
         let name = &pod.name;
         let Ok(Ok(summary)) = answer else {
-            return Ok(());
+            return Ok(false);
         };
         match summary.can_isolate {
-            Some(true) => Ok(()),
+            Some(true) => Ok(true),
             Some(false) => bail!(
                 "pod {name} does not know its own Namespace, so it ignores an isolation; pass --own-service to \
                  zonewise serve, as the chart does"
@@ -66,7 +70,16 @@ pub(crate) async fn check_replicas(client: &Client, installation: &Installation)
             ),
         }
     };
-    let pods = installation.ready(client).await.unwrap_or_default();
-    let answers = join_all(pods.into_iter().map(check)).await;
-    answers.into_iter().collect()
+    let pods = match installation.ready(client).await {
+        Ok(pods) => pods,
+        Err(error) => return Ok(Some(error.to_string())),
+    };
+    let mut has_answer = false;
+    for answered in join_all(pods.into_iter().map(check)).await {
+        has_answer |= answered?;
+    }
+    if has_answer {
+        return Ok(None);
+    }
+    Ok(Some("none answers".to_owned()))
 }

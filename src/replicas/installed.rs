@@ -61,6 +61,17 @@ pub(crate) enum SearchError {
     Several { names: Vec<String>, flag: String },
 }
 
+impl SearchError {
+    /// Whether the API server failed to answer, so that another search may succeed.
+    pub(crate) fn is_failed_read(&self) -> bool {
+        match self {
+            Self::Elsewhere(error) => error.is_failed_read(),
+            Self::ListAll(_) | Self::Instead(_) | Self::List { .. } => true,
+            Self::Forbidden(_) | Self::Several { .. } => false,
+        }
+    }
+}
+
 /// Why a webhook's selectors are unknown.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ScopesError {

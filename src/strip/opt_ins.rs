@@ -54,6 +54,8 @@ pub(crate) struct OptIns {
     pub(super) claim: Claim,
     /// Holds only Namespaces and Services.
     pub(super) cluster: Arc<Cluster>,
+    /// Whether the user may not read Namespaces, so that their settings are ignored.
+    pub lacks_namespaces: bool,
 }
 
 impl OptIns {
@@ -64,11 +66,16 @@ impl OptIns {
         claim: Claim,
     ) -> Result<Self, ApiError> {
         let mut writer = Writer::new(StoreRules::default());
-        read_namespaces(client, namespace, &mut writer).await?;
+        let lacks_namespaces = match read_namespaces(client, namespace, &mut writer).await {
+            Ok(()) | Err(ApiError::NotFound(_)) => false,
+            Err(ApiError::Forbidden(_)) => true,
+            Err(error) => return Err(error),
+        };
         load(client, &mut writer, Resource::Services, namespace, |_| {}).await?;
         Ok(Self {
             claim,
             cluster: writer.cluster(),
+            lacks_namespaces,
         })
     }
 
@@ -206,25 +213,16 @@ pub(super) async fn fetch(
     }
 }
 
-/// Without permission to read Namespaces, `zonewise strip` ignores their settings.
 async fn read_namespaces(
     client: &Client,
     only: Option<&str>,
     writer: &mut Writer,
 ) -> Result<(), ApiError> {
     let namespaces = objects::<Namespace<Box<str>>>(client, None);
-    let read = match only {
-        Some(name) => match call(namespaces.get(name)).await {
-            Ok(namespace) => {
-                writer.apply_namespace(&namespace.wire);
-                Ok(())
-            }
-            Err(error) => Err(error),
-        },
-        None => load(client, writer, Resource::Namespaces, None, |_| {}).await,
+    let Some(name) = only else {
+        return load(client, writer, Resource::Namespaces, None, |_| {}).await;
     };
-    match read {
-        Err(ApiError::Forbidden(_) | ApiError::NotFound(_)) => Ok(()),
-        read => read,
-    }
+    let namespace = call(namespaces.get(name)).await?;
+    writer.apply_namespace(&namespace.wire);
+    Ok(())
 }

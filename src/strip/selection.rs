@@ -176,7 +176,11 @@ mod tests {
         let mut writer = Writer::new(StoreRules::default());
         writer.apply_service(&serde_json::from_value(service).unwrap());
         let cluster = writer.cluster();
-        OptIns { claim, cluster }
+        OptIns {
+            claim,
+            cluster,
+            lacks_namespaces: false,
+        }
     }
 
     fn rule_by(claim: Claim, service: Value, slice: &StoredSlice) -> Rule {

@@ -3,6 +3,7 @@
 mod guess;
 mod outage;
 mod platforms;
+mod unread;
 
 use std::process::Output;
 

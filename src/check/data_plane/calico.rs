@@ -28,7 +28,8 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
             guess.drops_lent_pods = guess.ignoring == IgnoringNodes::None;
             return Some(guess);
         }
-        (Err(_), true) => ok("kube-proxy or Calico with eBPF; both follow zone hints"),
+        (Err(error), true) => ok("kube-proxy or Calico with eBPF; both follow zone hints")
+            .lacking("the FelixConfiguration", Some(&error)),
         (Err(error), false) => {
             let finding = not_checked(&error, "get the FelixConfiguration default")
                 .about("Calico may ignore zone hints, or break open connections when they change, if it uses eBPF");

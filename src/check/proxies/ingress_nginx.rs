@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::{Container, Pod};
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 
-use crate::check::report::{Finding, ok, warning};
+use crate::check::report::{Finding, failed_optional_read, ok, warning};
 use zonewise_client::api::{ApiError, for_each, objects};
 use zonewise_core::cluster::wire::{EndpointSlice, Node, Wire as _};
 use zonewise_core::planner::capacity::ZONE_LABEL;
@@ -39,7 +39,10 @@ struct Placement {
 pub(super) async fn check(client: &Client, capacity: &CapacityReport) -> Option<Finding> {
     let placement = match Placement::from_pods(client).await {
         Ok(placement) => placement,
-        Err(_) => Placement::from_slices(client).await.ok()?,
+        Err(_) => match Placement::from_slices(client).await {
+            Ok(placement) => placement,
+            Err(error) => return failed_optional_read(&error, "the slices of ingress-nginx"),
+        },
     };
     if placement.following.is_empty() {
         if !placement.exists {
@@ -62,8 +65,12 @@ pub(super) async fn check(client: &Client, capacity: &CapacityReport) -> Option<
         return Some(follows);
     }
 
-    let Ok(unnamed) = nodes_in_zones_without_capacity(client, capacity).await else {
-        return Some(follows.noting("nodes can't be listed, so its zones are unknown"));
+    let unnamed = match nodes_in_zones_without_capacity(client, capacity).await {
+        Ok(unnamed) => unnamed,
+        Err(error) => {
+            let finding = follows.noting("nodes can't be listed, so its zones are unknown");
+            return Some(finding.lacking("the nodes of ingress-nginx", Some(&error)));
+        }
     };
     let places = placement.following.iter().filter_map(|(namespace, node)| {
         let zone = unnamed.get(node)?;
