@@ -356,9 +356,9 @@ async fn explain(
     } else {
         None
     };
+    let selected = || known.iter().filter(|name| filter.selects(&cluster, name));
     if is_preview {
-        let selected = known.iter().filter(|name| filter.selects(&cluster, name));
-        let net = NetPreview::assume(&cluster, &settings, selected, sampling.as_ref());
+        let net = NetPreview::assume(&cluster, &settings, selected(), sampling.as_ref());
         if args.is_text() {
             preview::print(&mut anstream::stdout(), &net).or_else(super::ignore_closed_pipe)?;
         }
@@ -378,8 +378,7 @@ async fn explain(
         source: Some(&source),
         ..plain
     };
-    let selected = known.iter().filter(|name| filter.selects(&cluster, name));
-    let rows = selected.flat_map(|name| decider.rows(name));
+    let rows = selected().flat_map(|name| decider.rows(name));
     view.detection.announce(rows, args.wants_steps());
     let loads = measure_once(&cluster, &settings, sampling.as_ref());
     let (traffic, status) = bytes::read(sources, &cluster, &settings, args.price.price()).await;

@@ -133,7 +133,7 @@ impl<'a> PatchFile<'a> {
             ),
             (
                 &self.lasting,
-                "Connections may stay open, and hints route only new ones; to get a patch, name the Service",
+                "Connections may stay open, and hints can't move them; to get a patch, name the Service",
             ),
             (
                 &self.losing,

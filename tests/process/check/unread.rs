@@ -54,7 +54,8 @@ async fn assert_exit(server: FixedServer, line: &str, code: i32) -> Output {
         .with_list(DAEMON_SETS, &[])
         .with_list(PODS, &[])
         .with_list(SLICES, &[]);
-    let output = run_on(with_sample(server), &Vec::from_iter(line.split(' '))).await;
+    let args: Vec<&str> = line.split(' ').collect();
+    let output = run_on(with_sample(server), &args).await;
     assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
     output
 }

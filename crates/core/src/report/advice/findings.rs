@@ -200,7 +200,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, METRICS_PORTS, "only metrics ports", bypass::metrics_ports),
     rule(Bypass, "HeadlessTwin", "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
-    rule(Doubt, OPEN_CONNECTIONS, "connections may stay open, and hints route only new ones", open_connections),
+    rule(Doubt, OPEN_CONNECTIONS, "connections may stay open, and hints can't move them", open_connections),
     rule(Doubt, ONE_MORE_POD, "Overlap needs one more pod", one_more_pod),
     rule(Doubt, "StickyClients", "changed hints move sticky clients", sticky_clients),
     rule(Caveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),
@@ -288,7 +288,7 @@ fn open_connections(advice: &Advice<'_>) -> Option<String> {
     let facts = advice.signs.facts.as_ref().unwrap_or(cached);
     let port = slices.find_map(|slice| facts.open_port(slice))?;
     Some(format!(
-        "Port {port} suggests connections that stay open, as those of gRPC, databases and brokers do. Hints route only new \
+        "Port {port} suggests connections that stay open, as those of gRPC, databases and brokers do. Hints move no open \
          connections, so they can't relieve an overloaded pod. First let the server close connections after about a minute."
     ))
 }

@@ -101,7 +101,7 @@ impl Plays {
                     kind,
                     cause: cause.to_owned(),
                     second: now.second,
-                })
+                });
             };
 
             if now.loses_requests() && same_zone.is_harmless() {

@@ -68,10 +68,6 @@ pub struct Usage {
 }
 
 #[derive(Debug, Clone, Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "any of them can occur together"
-)]
 pub struct Pod {
     pub name: String,
     /// Gives the address.
