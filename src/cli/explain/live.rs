@@ -18,7 +18,8 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_core::internal::FullRow;
 use zonewise_core::report::{
-    Filter, FullRecord, Report, SCHEMA_VERSION, ServicePatch, ServiceRow, Sort, Totals,
+    Category, Filter, FullRecord, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow,
+    Sort, Totals,
 };
 use zonewise_core::words;
 
@@ -121,8 +122,11 @@ async fn show(
         return args.show_patch(&report, filter, if_empty, basis);
     }
     if !args.is_list() {
-        let records = replica.services(filter, Detail::Full).await?;
+        let mut records = replica.services(filter, Detail::Full).await?;
         if !args.needs_causes(filter, &records) {
+            for record in &mut records {
+                explain_unmeasured(&replica.summary.totals, &mut record.row);
+            }
             announce(records.iter().map(|record| &record.row).collect());
             // Each timeline takes a request, so only named Services get theirs.
             if args.services.has_names() {
@@ -144,7 +148,10 @@ async fn show(
             return args.show_full(report, &rest, &selected, if_empty, basis);
         }
     }
-    let rows: Vec<FullRow> = replica.services(&all, Detail::Gains).await?;
+    let mut rows: Vec<FullRow> = replica.services(&all, Detail::Gains).await?;
+    for full in &mut rows {
+        explain_unmeasured(&replica.summary.totals, &mut full.row);
+    }
     announce(rows.iter().map(|full| &full.row).collect());
     let mode = replica.summary.mode;
     let report = report(replica.summary, rows, &all, args.sort(), |full| &full.row);
@@ -209,6 +216,24 @@ async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, 
     Ok(names)
 }
 
+/// Gives a reason to a Service with hints that the leader does not measure, although it measures others. `totals` are the leader's.
+/// Scripts read it as `measured.reason`, which no replica sends for such a Service.
+fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
+    if totals.measured.is_none() || row.measured.is_some() {
+        return;
+    }
+    let why = match row.category {
+        Category::LeftToKubernetes => "the leader measures only opted-in Services",
+        Category::Hinted => "the leader has no sample",
+        _ => return,
+    };
+    row.measured = Some(Arc::new(MeasuredReport {
+        why: Some(format!("{why}, but explain without --live takes a sample").into()),
+        reason: Some("NotMeasured".into()),
+        ..MeasuredReport::default()
+    }));
+}
+
 /// Filters and sorts the replica's Services, and computes the totals of those that remain.
 fn report<S>(
     summary: ReplicaSummary,
@@ -225,5 +250,50 @@ fn report<S>(
         opted_in_services: summary.opted_in_services,
         totals: Totals::of(services.iter().map(row)),
         services,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::files::Objects;
+    use zonewise_core::report::{Depth, Reporter};
+    use zonewise_core::settings::Settings;
+
+    use super::*;
+    use crate::builders::{Build as _, service};
+    use crate::cli::render;
+
+    #[test]
+    fn a_dash_beside_measured_loads_has_a_reason() {
+        let mut objects = Objects::read(&["examples/cluster.yaml".into()]).unwrap();
+        let near = service("near").distribution("PreferSameZone");
+        objects
+            .add_text("near".as_ref(), &near.to_string())
+            .unwrap();
+        let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
+        let cluster = writer.cluster();
+        let settings = Settings::default();
+        let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
+        let mut rows = ["shop/near", "shop/web"].map(|name| reporter.rows(name).remove(0));
+        explain_unmeasured(&Totals::of(rows.iter()), &mut rows[0]);
+        assert_eq!(rows[0].measured, None, "the leader measures nothing");
+
+        rows[1].measured = Some(Arc::new(MeasuredReport {
+            worst_overload: Some(0.1),
+            ..MeasuredReport::default()
+        }));
+        let totals = Totals::of(rows.iter());
+        for row in &mut rows {
+            explain_unmeasured(&totals, row);
+        }
+        assert_eq!(rows[1].measured_overload(), Some(0.1));
+        let why = rows[0].measured.as_ref().and_then(|it| it.why.as_deref());
+        let mut out = Vec::new();
+        render::rows(&mut out, &rows, 200).unwrap();
+        let text = String::from_utf8(out).unwrap();
+        let text = anstream::adapter::strip_str(&text).to_string();
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains(why.unwrap()), "{text}");
     }
 }

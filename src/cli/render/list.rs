@@ -126,20 +126,19 @@ pub(in crate::cli) fn rows(
 /// A sentence for each reason why Services with hints have no measured load. Unless the table `has_loads`, it has no dashes
 /// to explain, so only idle pods are named.
 fn unmeasured(rows: &[ServiceRow], has_loads: bool) -> Vec<String> {
-    /// Only a replica measures some Services and says nothing about others.
-    const NO_SAMPLE: &str = "the leader has no sample, but explain without --live takes one";
     let mut idle = BTreeSet::new();
     let mut by_reason: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for row in rows {
         let has_hints = matches!(row.category, Category::Hinted | Category::LeftToKubernetes);
         if is_idle(row) {
             idle.insert(service_name(row));
-        } else if has_loads && has_hints && row.measured_overload().is_none() {
-            let why = row.measured.as_ref().and_then(|it| it.why.as_deref());
-            by_reason
-                .entry(why.unwrap_or(NO_SAMPLE))
-                .or_default()
-                .insert(service_name(row));
+        } else if has_loads
+            && has_hints
+            && row.measured_overload().is_none()
+            && let Some(measured) = &row.measured
+            && let Some(why) = &measured.why
+        {
+            by_reason.entry(why).or_default().insert(service_name(row));
         }
     }
     let listed = |names: BTreeSet<String>| words::short_list(&Vec::from_iter(names));
@@ -422,16 +421,12 @@ mod tests {
     }
 
     #[test]
-    fn a_dash_beside_measured_loads_has_a_reason_and_idle_pods_are_always_named() {
+    fn idle_pods_are_always_named() {
         let objects = Objects::read(&["examples/cluster.yaml".into()]).unwrap();
         let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
         let cluster = writer.cluster();
         let settings = Settings::default();
         let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
-        let without_sample = reporter.rows("shop/api");
-        assert!(unmeasured(&without_sample, false).is_empty());
-        assert!(unmeasured(&without_sample, true)[0].contains("without --live"));
-
         let load = ServiceLoad {
             measurement: Err(Silence::Idle),
             hold: None,
