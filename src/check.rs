@@ -23,6 +23,7 @@ mod target;
 mod trust;
 pub(crate) mod versions;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -62,6 +63,9 @@ const LIST_PAUSE: Duration = Duration::from_secs(10);
 
 /// How long the last attempt of `--wait` may run past the deadline.
 const GRACE: Duration = Duration::from_secs(5);
+
+/// A healthy installation gets this much more, because a large cluster takes a while to list.
+const LIST_GRACE: Duration = Duration::from_secs(15);
 
 /// What to check.
 pub(crate) struct Options<'a> {
@@ -105,12 +109,25 @@ pub(crate) async fn run(
     waiting: impl Fn(&str),
 ) -> Result<Vec<NamedFinding>, VersionError> {
     let mut checks = Vec::new();
-    let attempts = Box::pin(repeat(connected, &options, rules, waiting, &mut checks));
+    let is_listing = Cell::new(false);
+    let mut attempts = Box::pin(repeat(
+        connected,
+        &options,
+        rules,
+        waiting,
+        &mut checks,
+        &is_listing,
+    ));
     if options.wait.is_zero() {
         attempts.await?;
         return Ok(checks);
     }
-    if let Ok(result) = tokio::time::timeout(options.wait + GRACE, attempts).await {
+    let mut outcome = tokio::time::timeout(options.wait + GRACE, &mut attempts).await;
+    if outcome.is_err() && is_listing.get() {
+        outcome = tokio::time::timeout(LIST_GRACE, &mut attempts).await;
+    }
+    drop(attempts);
+    if let Ok(result) = outcome {
         result?;
         return Ok(checks);
     }
@@ -131,12 +148,14 @@ pub(crate) async fn run(
 }
 
 /// Repeats the checks until they pass or the wait ends. `checks` has the latest findings even if this is cancelled.
+/// `is_listing` is set once the essentials have passed.
 async fn repeat(
     connected: &ApiConnection,
     options: &Options<'_>,
     rules: impl AsyncFn(Option<&Scope>) -> Rules,
     waiting: impl Fn(&str),
     checks: &mut Vec<NamedFinding>,
+    is_listing: &Cell<bool>,
 ) -> Result<(), VersionError> {
     let deadline = Instant::now() + options.wait;
     let left = || deadline.saturating_duration_since(Instant::now());
@@ -147,6 +166,7 @@ async fn repeat(
             Err(unreachable) => (format!("api-server: {unreachable}"), RETRY_PAUSE),
             Ok(essentials) => {
                 checks.clone_from(&essentials.checks);
+                is_listing.set(first_problem(checks).is_none());
                 if let Some(problem) = first_problem(checks)
                     && !left().is_zero()
                 {

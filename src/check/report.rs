@@ -93,7 +93,8 @@ pub(super) fn failed_read(why: impl Display) -> Finding {
 /// The finding for a failed read of `what`. `None` if it is only forbidden or absent, which the check can do without.
 pub(super) fn failed_optional_read(error: &ApiError, what: &str) -> Option<Finding> {
     match error {
-        ApiError::Forbidden(_) | ApiError::NotFound(_) => None,
+        ApiError::NotFound(_) => None,
+        _ if error.is_refusal() => None,
         _ => Some(failed_read(format!("can't read {what}: {error}"))),
     }
 }
@@ -107,6 +108,12 @@ pub(super) fn not_checked(error: &ApiError, needs: &str) -> Finding {
                 "grant it, or run the check as a user who has it: ",
                 doc_url!("security.md#check-and-the-helm-test")
             ),
+        );
+    }
+    if error.is_refusal() {
+        return warning(
+            format!("not checked: {error}"),
+            "ask for access at the proxy before the API server",
         );
     }
     failed_read(error)

@@ -210,7 +210,8 @@ impl Search {
 /// For a list whose permission is optional. Any other failure does not show that nothing is installed.
 fn or_none_if_refused<K>(listed: Result<Vec<K>, ApiError>) -> Result<Vec<K>, ApiError> {
     match listed {
-        Err(ApiError::Forbidden(_) | ApiError::NotFound(_)) => Ok(Vec::new()),
+        Err(ApiError::NotFound(_)) => Ok(Vec::new()),
+        Err(error) if error.is_refusal() => Ok(Vec::new()),
         other => other,
     }
 }

@@ -151,6 +151,11 @@ impl ApiError {
         }
     }
 
+    /// Whether RBAC or a proxy before the API server refuses the call. Another attempt would not help.
+    pub fn is_refusal(&self) -> bool {
+        matches!(self, Self::Forbidden(_) | Self::Status(403, _))
+    }
+
     pub(crate) fn setup(cause: impl Into<BoxError>) -> Self {
         Self::Setup(cause.into().into())
     }

@@ -17,9 +17,9 @@ const PARTIAL_HINTS: &str = "without topology-mode: Auto, it follows hints even 
 pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
     let version = agent.version();
     let is_recent = version.is_some_and(|version| version >= [3, 32, 0]);
-    let finding = match (uses_ebpf(source, agent).await, is_recent) {
-        (Ok(false), _) => return None,
-        (Ok(true), _) => {
+    let error = match uses_ebpf(source, agent).await {
+        Ok(false) => return None,
+        Ok(true) => {
             let mut guess = if is_recent {
                 recent()
             } else {
@@ -28,15 +28,15 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
             guess.drops_lent_pods = guess.ignoring == IgnoringNodes::None;
             return Some(guess);
         }
-        (Err(error), true) => ok("kube-proxy or Calico with eBPF; both follow zone hints")
-            .lacking("the FelixConfiguration", Some(&error)),
-        (Err(error), false) => {
-            let finding = not_checked(&error, "get the FelixConfiguration default")
-                .about("Calico may ignore zone hints, or break open connections when they change, if it uses eBPF");
-            return Some(Guess::new(finding).without(Some(error)));
-        }
+        Err(error) => error,
     };
-    Some(Guess::new(finding))
+    let finding = if is_recent {
+        ok("kube-proxy or Calico with eBPF; both follow zone hints")
+    } else {
+        not_checked(&error, "get the FelixConfiguration default")
+            .about("Calico may ignore zone hints, or break open connections when they change, if it uses eBPF")
+    };
+    Some(Guess::new(finding).with_unread(Some(error)))
 }
 
 fn recent() -> Guess {

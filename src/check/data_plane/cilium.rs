@@ -193,7 +193,7 @@ impl Cilium<'_> {
             Some(setting) => setting,
             None => match self.setting_in(config) {
                 Ok(setting) => setting,
-                Err(unknown) => return Guess::new(unknown).without(unread),
+                Err(unknown) => return Guess::new(unknown).with_unread(unread),
             },
         };
         let mut guess = self.judge(&setting, &overrides.for_some_nodes);

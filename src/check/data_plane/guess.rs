@@ -53,7 +53,7 @@ impl Guess {
         }
     }
 
-    pub(super) fn without(self, unread: Option<ApiError>) -> Self {
+    pub(super) fn with_unread(self, unread: Option<ApiError>) -> Self {
         Self { unread, ..self }
     }
 

@@ -64,7 +64,7 @@ impl Detection {
 
     /// The permissions are optional, so a refusal is no failure.
     fn has_failed(&self) -> bool {
-        !matches!(self.unread(), None | Some(ApiError::Forbidden(_)))
+        self.unread().is_some_and(|error| !error.is_refusal())
     }
 
     pub(super) fn data_plane(&self) -> DataPlane {

@@ -38,7 +38,7 @@ impl ExplainArgs {
     /// Whether a list replaces the long form. If `--gains` finds nothing, the output says why, and that needs the rows of
     /// the Services that do not gain.
     pub(super) fn needs_causes(&self, filter: &Filter, records: &[FullRecord]) -> bool {
-        filter.gains && self.is_text() && !records.iter().any(|record| record.row.would_gain())
+        filter.gains && self.is_text() && !records.iter().any(|record| filter.keeps(&record.row))
     }
 
     /// Builds and prints the report that the output needs: patches, full records or rows.

@@ -82,6 +82,14 @@ async fn a_failed_read_exits_with_2_and_a_missing_permission_with_0() {
 }
 
 #[tokio::test]
+async fn the_refusal_of_a_proxy_counts_as_a_missing_permission() {
+    for path in [DAEMON_SETS, LEASE] {
+        let server = FixedServer::new().with_fault(path, Fault::Answer(403, "denied".into()));
+        assert_exit(server, "check -nzonewise", 0).await;
+    }
+}
+
+#[tokio::test]
 async fn a_wait_succeeds_only_if_it_saw_the_rollout() {
     let line = "check -nzonewise --wait=1s";
     let pods = [json!({"metadata": {"namespace": "zonewise", "name": "z"}})];
