@@ -238,6 +238,10 @@ fn in_a_random_closed_loop_the_hints_stay_and_every_hold_ends() {
                     Some(Hold::ZoneNotReady(_)) => {
                         assert!(dead_for.is_some_and(|it| it <= NOT_READY_WINDOWS));
                     }
+                    // Only pods with a limit are known to have room beside an idle zone. `failing.rs` tests the end of that hold.
+                    Some(Hold::ZoneCollapsed { remaining, .. }) => {
+                        assert!(world.limit.is_some() && *remaining < 0.5);
+                    }
                     Some(other) => panic!("nothing causes {other:?}"),
                 }
             }
