@@ -29,7 +29,7 @@ use super::overloaded;
 use super::own_zone;
 use super::plan::{Start, plan};
 use super::safety::{self, Write};
-use super::target::target;
+use super::target::lasting_target;
 use crate::cluster::slice::SliceRecord;
 use crate::planner::auto::Origin;
 use crate::planner::reason::Reason;
@@ -64,7 +64,7 @@ pub(super) fn one(merged: &Merged<'_>, changes_endpoints: bool) -> Result<Vec<Zo
         return Ok(hints);
     }
 
-    let target = target(merged).map_err(|reason| refusal(merged, reason, Some(SENT)))?;
+    let target = lasting_target(merged).map_err(|reason| refusal(merged, reason, Some(SENT)))?;
     // The only slice gets the whole target in one write, and planning has already checked that.
     if !has_siblings {
         return Ok(Projection::new(merged, &target).onto(SENT));
@@ -123,7 +123,7 @@ pub(super) fn all(merged: &Merged<'_>) -> Result<Vec<Vec<ZoneSet>>, Reason> {
         isolated.target
     } else {
         check_capacity(merged)?;
-        target(merged).map_err(|reason| refusal(merged, reason, None))?
+        lasting_target(merged).map_err(|reason| refusal(merged, reason, None))?
     };
     let projection = Projection::new(merged, &target);
     Ok((0..merged.slices.len())

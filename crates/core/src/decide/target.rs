@@ -30,6 +30,30 @@ pub(super) fn target(merged: &Merged<'_>) -> Result<Vec<ZoneSet>, Reason> {
     plan(merged, Start::Stored)
 }
 
+/// Like [`target`], for all members of the slices. Overlap can complete half-written hints to a plan that it then replaces, and
+/// the slices would strip each other in turns. The fresh plan takes the place of such a target.
+///
+/// # Errors
+/// The reason why the slices get no hints.
+pub(super) fn lasting_target(merged: &Merged<'_>) -> Result<Vec<ZoneSet>, Reason> {
+    let planned = target(merged)?;
+    if merged.has_several_views() || !is_half_written(merged) {
+        return Ok(planned);
+    }
+    let capacity = merged.snapshot.capacity();
+    let mut written = Vec::new();
+    for (number, slice) in merged.slices.iter().enumerate() {
+        let hints = merged.set.project_onto(number, &planned);
+        written.push(slice.with_zone_hints(|index, _| capacity.hint_set(&hints[index])));
+    }
+    let written = Vec::from_iter(&written);
+    let after = Merged::new(merged.snapshot, merged.zones, merged.rules, &written)?;
+    if target(&after).is_ok_and(|next| next != planned) {
+        return Ok(plan(merged, Start::Fresh).unwrap_or(planned));
+    }
+    Ok(planned)
+}
+
 /// Whether Overlap plans several slices, and a zone with traffic has no endpoint. Its tie-break has no keep margin, so
 /// half-written hints could move it back and forth.
 fn may_break_a_tie(merged: &Merged<'_>) -> bool {
@@ -101,15 +125,20 @@ fn stored_or_fresh(merged: &Merged<'_>) -> Result<Vec<ZoneSet>, Reason> {
 /// them 12, 6 and 6. New pods serve their own zone while the overload is within `--keep-overload`, so the second of two
 /// slices would stop at 11, 7 and 6.
 fn unfinished_fresh_plan(merged: &Merged<'_>) -> Option<Vec<ZoneSet>> {
-    let is_waiting = |slice: &&SliceRecord| {
-        !slice.has_zone_hints() && slice.endpoints.iter().any(|endpoint| endpoint.ready)
-    };
-    let slices = || merged.slices.iter();
-    if !slices().any(is_waiting) || !slices().any(|slice| slice.has_zone_hints()) {
+    if !is_half_written(merged) {
         return None;
     }
     let fresh = plan(merged, Start::Fresh).ok();
     fresh.filter(|fresh| keeps_stored(merged, fresh))
+}
+
+/// Whether some slices have hints, and others that need them have none.
+fn is_half_written(merged: &Merged<'_>) -> bool {
+    let is_waiting = |slice: &&SliceRecord| {
+        !slice.has_zone_hints() && slice.endpoints.iter().any(|endpoint| endpoint.ready)
+    };
+    let slices = || merged.slices.iter();
+    slices().any(is_waiting) && slices().any(|slice| slice.has_zone_hints())
 }
 
 /// Whether `plan` has each member's stored hint, if it has one. Zones without traffic do not count.
