@@ -12,6 +12,11 @@ pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
     if run.fixed_spread() != EVEN {
         return None;
     }
+    if run.snapshot.fixed_spread(run.service) != EVEN {
+        let sentence = "The spread, the CPU target or the CPU capacity is invalid, so the load is even while a zone is isolated. \
+                        explain --fail-on invalid names the annotation.";
+        return Some(sentence.to_owned());
+    }
     let mut sentence = format!(
         "{SPREAD} is 100% on the Service or its Namespace, so Overlap spreads new connections evenly, whatever the heuristic \
          and the weights. To keep traffic in its zone again, lower or remove it."
@@ -30,7 +35,7 @@ pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let heuristic = run.overall.params.as_ref()?.heuristic.as_str();
     let spread = run.snapshot.fixed_spread(run.service);
-    if spread == run.fixed_spread() {
+    if spread <= run.fixed_spread() {
         return None;
     }
     let annotations = run.overlap_in_words()?;
