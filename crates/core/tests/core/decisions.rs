@@ -214,6 +214,22 @@ fn no_write_leaves_a_zone_with_only_unready_endpoints() {
 }
 
 #[test]
+fn a_stripped_slice_does_not_get_back_the_hints_that_stripped_it() {
+    let service = annotated("Auto")
+        .annotated("zonewise.dev/heuristic", "Overlap")
+        .annotated("zonewise.dev/zone-weights", "a=1,b=2,c=1");
+    let write = |first: &Value| {
+        let mut env = Fixture::new(service.clone());
+        env.add(hinted(slice_from("web-2", "cacxa", 31), "b b b b b"));
+        env.add(first.clone()).stored_hints(first, Some(first))
+    };
+    let stripped = slice("bacbaababbcacaabxaabac");
+    let stored = "b c c b a a b a b b c a c a a b c a a b a c";
+    assert!(write(&hinted(stripped.clone(), stored)).starts_with('-'));
+    assert_ne!(write(&stripped), stored);
+}
+
+#[test]
 fn too_few_endpoints_get_no_hints() {
     let env = Fixture::auto();
     assert_eq!(
