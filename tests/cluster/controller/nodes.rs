@@ -117,9 +117,12 @@ pub async fn new_nodes_and_a_freeze() {
     ready(&env, &gone, "False").await;
     metric_is(&replica, "zonewise_frozen", &[], 1.0).await;
     // During a freeze, the leader repairs no witness, so this waits for longer than the debounce for capacity changes.
-    tokio::time::sleep(Duration::from_secs(30)).await;
-    // KWOK can miss that it has lost a node, and make it Ready with one more heartbeat within 25 s. This undoes that.
-    ready(&env, &gone, "False").await;
+    // KWOK can miss that it has lost a node, and make it Ready with one more heartbeat. On a busy machine, that can come after
+    // more than 30 s, so this undoes it twice.
+    for _ in 0..2 {
+        tokio::time::sleep(Duration::from_secs(30)).await;
+        ready(&env, &gone, "False").await;
+    }
     metric_is(&replica, "zonewise_frozen", &[], 1.0).await;
     let back: Vec<String> = gone.into_iter().rev().collect();
     ready(&env, &back, "True").await;
