@@ -86,7 +86,7 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     } else if let Some(message) = describe(&held, "held") {
         finding = finding.and(warning(
             message,
-            format!("a hold ends with its cause, and that of a NotReady zone also after {NOT_READY_WINDOWS} windows"),
+            format!("the weights can change again once the cause ends, or after {NOT_READY_WINDOWS} windows for a NotReady zone"),
         ));
     }
     if let Some(problem) = overloads(load) {

@@ -257,7 +257,7 @@ test("twelve zones, differing ports and an overloaded endpoint", async (t) => {
   const options = { zones: [..."abcdefghijkl"].map((letter) => `eu-central-1${letter}`), sameZone: true, mode: OVERLAP };
   const web = [...service("web", [1, ...Array(11).fill(2)], options), slice("web", Array(12).fill(1), { ...options, port: 90 })];
   await open(await serve(t, [...nodes(options.zones), ...web]), "services/shop/web");
-  const titles = ["now, port p80", "as decided, port p80", "now, port p90", "as decided, port p90"];
+  const titles = ["now, port p80", "with pending hints, port p80", "now, port p90", "with pending hints, port p90"];
   await shows(".card:has(.matrix) h2", titles.map((title) => `Planned traffic ${title}`));
   await shows(".over", ["192%, over the ceiling: 1 endpoint in eu-central-1a hinted for eu-central-1a"]);
   await fits(1280);
@@ -267,7 +267,7 @@ test("twelve zones, differing ports and an overloaded endpoint", async (t) => {
 test("uneven pods are a gain, with steps to move them", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [4, 1, 1], { mode: OVERLAP })]));
   await shows(".totals .value", ["33%", "Not measured", "Not measured"]);
-  await shows(".totals p", ["100% possible; 67% as decided"]);
+  await shows(".totals p", ["100% possible; 67% with pending hints"]);
   await shows(".gains li", /33% → 100%.*4\/1\/1 to 2\/2\/2/);
   await click("shop/web");
   await shows(".placement tbody tr", ["zone-a 4 2", "zone-b 1 2", "zone-c 1 2"]);
@@ -277,7 +277,7 @@ test("uneven pods are a gain, with steps to move them", async (t) => {
 
 test("equal figures and zeros are left out, and the page says why nothing would gain", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [1, 0, 0])]));
-  await shows(".card", /No Service would gain: neither step keeps/);
+  await shows(".card", /No Service would gain: neither change keeps/);
   await shows(".totals > :first-child dd", ["33%", ""]);
   await shows(".tabs a", ["All", "Problems", "Would gain"]);
   await audit();
@@ -287,7 +287,7 @@ test("equal figures and zeros are left out, and the page says why nothing would 
   const traffic = { ...totals.traffic, inZoneShare: stages(1), monthlyCost: stages(0), monthlySavingFromNow: 0, placementSaving: 0 };
   await answerWith({ totals: { ...totals, traffic, measured: { ...totals.measured, overloaded: 0 } }, traffic: { state: "Ok" } });
   await shows(".totals .value", ["100%", "None", "1 Service", "$0"]);
-  assert.doesNotMatch((await texts(".totals, .basis")).join(), /\$0\.00|as decided|[Pp]ossible|without hints/);
+  assert.doesNotMatch((await texts(".totals, .basis")).join(), /\$0\.00|with pending hints|[Pp]ossible|without hints/);
 });
 
 test("a cordoned zone and a NotReady zone stay in the list", async (t) => {
@@ -475,7 +475,7 @@ test("a Service shows its bytes, what limits them, and the demand of each zone",
   await open(sample);
   await answerWith({ services: [{ ...record, traffic, demand }] });
   await click("shop/payments");
-  await shows(".figures > :nth-child(3)", /Estimate \$1,500 \$266 after all steps Present hints save \$500 against no hints\.$/);
+  await shows(".figures > :nth-child(3)", /Estimate \$1,500 \$266 with all advice Present hints save \$500 against no hints\.$/);
   await shows(".basis", /\$1,234 a month, \$0\.42 of it.*6 of 8.*<i>.*12\.3 MB\/s/);
   await shows(".clients tbody tr", ["zone-a 50% 70%"]);
   await shows(".clients code", remedy.commands);

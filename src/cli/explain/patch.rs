@@ -146,12 +146,12 @@ impl<'a> PatchFile<'a> {
             ),
             (
                 &self.moving,
-                "Pods must move first, which no annotation does; `zonewise explain NAMESPACE/NAME` shows all steps",
+                "Pods must move first, which no annotation does; `zonewise explain NAMESPACE/NAME` shows all advice",
             ),
         ] {
             if !names.is_empty() {
                 let names = printable(&words::short_list(&Vec::from_iter(names)));
-                writeln!(out, "No step for {names}. {why}.")?;
+                writeln!(out, "No advice for {names}. {why}.")?;
             }
         }
 

@@ -87,7 +87,7 @@ impl Forecast {
         let best_fits = best.is_some_and(|row| fits(self.decided, self.cost(&row.key())));
         if added > 0 && !best_fits {
             warn(&format!(
-                "{cause}. {delay}. The present opt-ins leave no room for the best step; see {DOCS}"
+                "{cause}. {delay}. The present opt-ins leave no room for the best change; see {DOCS}"
             ));
         } else if added > 0 {
             warn(&format!(
@@ -204,7 +204,7 @@ impl Budget {
         );
         if fitting == 0 {
             return format!(
-                "The best step does not fit under the limit on rewrites. With the present opt-ins, {rewrites} To make room, \
+                "The best change does not fit under the limit on rewrites. With the present opt-ins, {rewrites} To make room, \
                  see {DOCS}"
             );
         }

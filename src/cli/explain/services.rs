@@ -31,7 +31,7 @@ pub(super) struct ServiceArgs {
     /// Show only Services that are left without hints, kept, drifted or overloaded
     #[arg(long)]
     problems: bool,
-    /// Show only Services that would gain from Overlap or from moving pods, best first, each with its steps
+    /// Show only Services that would gain from Overlap or from moving pods, best first, each with its advice
     #[arg(long, conflicts_with = "problems")]
     gains: bool,
     /// Order of the Services; defaults to problems in tables, and to name otherwise. busiest sorts by the planned load, and

@@ -329,7 +329,7 @@ fn gain_steps(
                 out,
                 DIM,
                 Indent::BLOCK,
-                "A small gain. To see its step, name the Service.",
+                "A small gain. To see the advice, name the Service.",
             )?;
         }
     } else if let Some(placement) = &row.placement {
@@ -338,7 +338,7 @@ fn gain_steps(
             None => String::new(),
         };
         let text = match row.overlap_command() {
-            Some(_) => format!("A further step: {}{saves}.", placement.summary),
+            Some(_) => format!("A further change: {}{saves}.", placement.summary),
             None => format!("{}.", sentence(placement)),
         };
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
@@ -384,7 +384,7 @@ fn lost_by_decision(row: &ServiceRow) -> Option<String> {
     }
     let decided = words::share(row.after.in_zone_share);
     Some(format!(
-        "without this step, zonewise would keep only {decided} in zone"
+        "without this change, zonewise would keep only {decided} in zone"
     ))
 }
 

@@ -102,6 +102,6 @@ fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
         // It names what would give the Service hints, such as one more pod.
         &row.why
     } else {
-        "no step keeps more traffic in zone under the ceiling"
+        "no change keeps more traffic in zone under the ceiling"
     }
 }

@@ -371,7 +371,7 @@ fn trade_offs(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
             busiest(Some(point.worst_overload))
         })
         .with(Column::left("(planned, for each threshold)"), |point| {
-            if point.current { "as decided" } else { "" }
+            if point.current { "current" } else { "" }
         })
         .print(out, width())
 }

@@ -1,8 +1,8 @@
-//! Writes one figure at each stage: now, with the advice, and as decided.
+//! Writes one figure at each stage: now, with the advice, and with pending hints.
 
 use zonewise_core::report::Stages;
 
-/// As in `44% now, 82% possible; 71% as decided; 35% without hints`. Leaves out a stage that reads like an earlier one.
+/// As in `44% now, 82% possible; 71% with pending hints; 35% without hints`. Leaves out a stage that reads like an earlier one.
 /// `possible_label` names the stage with every gain. `None` if the present figure is unknown.
 pub(super) fn stages(
     figures: Stages,
@@ -21,7 +21,7 @@ pub(super) fn stages(
 
     for (figure, separator, when) in [
         (possible, ",", possible_label),
-        (decided, ";", "as decided"),
+        (decided, ";", "with pending hints"),
         (figures.without_hints.map(format), ";", "without hints"),
     ] {
         if let Some(figure) = figure
@@ -56,11 +56,11 @@ mod tests {
             ([0.331, 0.332, 0.333, 0.334], "33% now"),
             ([0.33, 0.33, 0.33, 0.9], "33% now, 90% possible"),
             ([0.33, 0.9, 0.9, 0.9], "90% now; 33% without hints"),
-            ([0.33, 0.9, 0.33, 0.33], "90% now; 33% as decided"),
-            ([0.3, 0.9, 0.3, 0.9], "90% now; 30% as decided"),
+            ([0.33, 0.9, 0.33, 0.33], "90% now; 33% with pending hints"),
+            ([0.3, 0.9, 0.3, 0.9], "90% now; 30% with pending hints"),
             (
                 [0.4, 0.4, 0.7, 0.8],
-                "40% now, 80% possible; 70% as decided",
+                "40% now, 80% possible; 70% with pending hints",
             ),
         ] {
             assert_eq!(

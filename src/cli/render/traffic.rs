@@ -156,7 +156,7 @@ pub(super) fn amount(figure: Option<f64>) -> Option<String> {
 fn cost_line(costs: Stages) -> Option<String> {
     let format = |cost| amount(Some(cost)).unwrap_or_else(|| "$0".to_owned());
     // A cost that is called possible would read as a saving.
-    let costs = stages(costs, "after all steps", format)?;
+    let costs = stages(costs, "with all advice", format)?;
     Some(format!("Cost a month: {costs}"))
 }
 
@@ -341,7 +341,7 @@ pub(super) fn demand(out: &mut impl Write, demand: &DemandReport) -> io::Result<
     }
     for (effect, when) in [
         (now, "now"),
-        (after, "as decided"),
+        (after, "with pending hints"),
         (effect(demand.with_overlap), "with Overlap alone"),
     ] {
         if let Some(effect) = effect {

@@ -257,7 +257,7 @@ fn the_list_marks_doubted_savings_and_warns_of_a_loss() {
     assert_eq!(text.matches("maybe $350").count(), 2, "{text}");
     assert_eq!(text.matches("maybe").count(), 2, "{text}");
     assert!(
-        text.contains("$701 now") && !text.contains("as decided"),
+        text.contains("$701 now") && !text.contains("with pending hints"),
         "{text}"
     );
 

@@ -79,7 +79,7 @@ impl SpreadReport {
         if let Some(safe) = &self.safe {
             sentences.push(format!(
                 "At today's load, no move of the clients can make a pod busy with {SPREAD}={}% or more. That keeps {} in \
-                 zone, against {} as decided and {} without hints.",
+                 zone, against {} with the present settings and {} without hints.",
                 safe.percent,
                 share(safe.result.in_zone_share),
                 share(record.row.after.in_zone_share),

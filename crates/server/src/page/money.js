@@ -104,7 +104,7 @@ function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...st
       upperBound && h("span.badge.quiet", "Estimate")));
   return figure(label, cost(stages.now),
     // A cost that is called possible would read as a saving.
-    h("p", otherStages(stages, cost, "after all steps")),
+    h("p", otherStages(stages, cost, "with all advice")),
     isSomething(saved) && h("p", `Present hints ${saved < 0 ? "add" : "save"} ${dollars(Math.abs(saved))} against no hints${isAllOwn ? ", all of it due to zonewise" : ""}.`),
     isSomething(byZonewise) && !isAllOwn && h("p", againstKubernetes(byZonewise ?? 0)));
 }

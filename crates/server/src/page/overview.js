@@ -176,7 +176,7 @@ function whyNoGain({ mode, capacity, totals: { services, withheld } }) {
   if (mode === "Off") return "the mode is Off";
   if (!capacity.usable) return "the nodes allow no hints";
   if (capacity.isolatedZones?.length > 0) return "a zone is isolated";
-  return `neither step ${withheld > 0 ? "surely " : ""}keeps more traffic in zone under the ceiling`;
+  return `neither change ${withheld > 0 ? "surely " : ""}keeps more traffic in zone under the ceiling`;
 }
 
 /**
@@ -185,7 +185,7 @@ function whyNoGain({ mode, capacity, totals: { services, withheld } }) {
  */
 function lostByDecision({ now, after }) {
   return now.inZoneShare - after.inZoneShare >= 0.01 &&
-    h("p.hint", `Without this step, zonewise would keep only ${share(after.inZoneShare)} in zone.`);
+    h("p.hint", `Without this change, zonewise would keep only ${share(after.inZoneShare)} in zone.`);
 }
 
 function gains({ answers, summary }) {
@@ -201,7 +201,7 @@ function gains({ answers, summary }) {
       effect(service.now, service.gain?.command ? service.gain : service.placement),
       lostByDecision(service),
       service.gain?.command && h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap: the Service's view has the command.`),
-      service.placement && h("p.hint", sentence(`${service.gain?.command ? "a further step: " : ""}${service.placement.summary}`)),
+      service.placement && h("p.hint", sentence(`${service.gain?.command ? "a further change: " : ""}${service.placement.summary}`)),
       service.doubts?.map((doubt) => !isAboutThreshold(doubt) && h("p.hint", `Note: ${doubt.summary}.`)));
   // Only the totals by bytes leave them out.
   const doubted = traffic && services.some((it) => it.doubts?.some((doubt) => !isAboutThreshold(doubt)))
@@ -210,6 +210,6 @@ function gains({ answers, summary }) {
   return card("Would gain most", `From Overlap, or from moving pods${traffic?.pricePerGb ? ", by dollars" : ""}.${doubted}`,
     services.length > 0 && h("ol.items.gains", services.map(item)),
     pendingGains > 0 ? h("p.muted", pending(pendingGains)) : total === 0 && h("p", `No Service would gain: ${whyNoGain(summary)}.`),
-    withheld > 0 && h("p.hint.withheld", `No advice for ${count(withheld, "Service")}, because the figures are in doubt. The list says why.`),
+    withheld > 0 && h("p.hint.withheld", `No advice for ${count(withheld, "Service")}, because the figures are uncertain. The list says why.`),
     total > services.length && h("a", { href: "#/?gains=true&sort=gain" }, `Show all ${count(gaining ?? total, "Service")}`));
 }

@@ -90,7 +90,7 @@ function details(service, answer, app) {
 function figures(service, cost) {
   const [inZone, load] = decidedChanges(service);
   const [without, ...planned] = [service.withoutHints, service.now, service.after].map((it) => share(it?.inZoneShare));
-  const when = service.changes ? "now → as decided" : "now and as decided";
+  const when = service.changes ? "now → with pending hints" : "now";
   const measured = service.measured?.worstOverload;
   const limit = h("p", `The threshold is ${setting(service.threshold)}.`);
   return h("dl.figures",

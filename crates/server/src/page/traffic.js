@@ -9,7 +9,7 @@ const FEW_ZONES = 5;
 /** Shows each port group's current traffic, and its decided traffic if that differs. */
 export function traffic(service) {
   return service.portGroups.map(({ ports, now, after }, index) => {
-    const states = service.changes ? [["now", now], ["as decided", after]] : [["now and as decided", now]];
+    const states = service.changes ? [["now", now], ["with pending hints", after]] : [["now", now]];
     const suffix = service.portsDiffer ? `, port ${portList(ports)}` : "";
     const limit = 1 + service.threshold;
     // The samples are those of whole pods, so they belong to no single group of ports.
@@ -95,7 +95,7 @@ function regions({ regions: all, inRegionShare }, suffix) {
     h("tr",
       h("th", { scope: "row" }, region.name),
       [share(region.share), region.endpoints, share(region.averageLoad)].map((text) => h("td", text)));
-  const subtitle = `As decided, ${share(inRegionShare)} of the planned traffic stays in its region.`;
+  const subtitle = `${share(inRegionShare)} of the planned traffic stays in its region.`;
   return card(`Regions${suffix}`, `${subtitle} With hints, the ceiling applies to each region's own average.`,
     h("table.rows",
       h("thead", h("tr", ["Region", "Sends", "Ready", "Load with hints"].map((name) => h("th", { scope: "col" }, name)))),

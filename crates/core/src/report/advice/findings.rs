@@ -267,7 +267,7 @@ fn outdated_hints(advice: &Advice<'_>) -> Option<String> {
     if !advice.needs_ceiling() || stays_overloaded {
         return None;
     }
-    Some("Other steps are not advised until the outdated hints are replaced.".into())
+    Some("Other changes are not advised until the outdated hints are replaced.".into())
 }
 
 fn daemon_set(advice: &Advice<'_>) -> Option<String> {
@@ -494,7 +494,7 @@ fn measured_demand(advice: &Advice<'_>) -> Option<String> {
                 figures(result)
             ),
             Source::Load => format!(
-                "The pods' load differs from the weights, so the planned result of {change} is in doubt."
+                "The pods' load differs from the weights, so the planned result of {change} is uncertain."
             ),
             // The demands from the nodes have findings of their own.
             _ => continue,

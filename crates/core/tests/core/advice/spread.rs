@@ -60,7 +60,7 @@ fn one_pod_less_than_the_safe_spread_is_too_few() {
     let price = [
         "spread=66%",
         "50% in zone",
-        "100% as decided",
+        "100% with the present settings",
         "33% without",
     ];
     assert_names(&found.notes.join(" "), &price);

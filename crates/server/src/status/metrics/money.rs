@@ -61,8 +61,8 @@ pub(super) fn encode_totals(
 
     let cost = Descriptor {
         name: "zonewise_monthly_cost_dollars",
-        help: "Bytes, each counted once, times the planned cross-zone share and the price: withoutHints, now (stored hints), after (as \
-         decided), withOverlap (with all gains from Overlap) and possible (also with moved pods)",
+        help: "Bytes, each counted once, times the planned cross-zone share and the price: withoutHints, now (stored hints), after (pending \
+         hints), withOverlap (with all gains from Overlap) and possible (also with moved pods)",
     };
     gauges(encoder, cost, "stage", stages(&totals.monthly_cost))?;
 

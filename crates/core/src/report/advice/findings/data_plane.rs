@@ -10,7 +10,7 @@ pub(super) fn ignoring(advice: &Advice<'_>, nodes: IgnoringNodes) -> Option<Stri
     if advice.run.data_plane.ignoring != nodes {
         return None;
     }
-    Some("A step gives its result only on nodes that follow hints. To see what they need, run zonewise check.".into())
+    Some("A change gives its result only on nodes that follow hints. To see what they need, run zonewise check.".into())
 }
 
 pub(super) fn needs_annotation(advice: &Advice<'_>) -> Option<String> {
