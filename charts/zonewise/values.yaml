@@ -561,7 +561,8 @@ networkPolicy:
   # @section -- Network
   enabled: false
   # -- Peers that may reach both ports; empty allows any source. Include Prometheus and every API server, usually as an
-  # `ipBlock`. An API server that is blocked waits for the timeout and stores slices without hints.
+  # `ipBlock`. On GKE and AKS, also select the `konnectivity-agent` pods in `kube-system`, which relay its calls.
+  # An API server that is blocked waits for the timeout and stores slices without hints.
   # @section -- Network
   ingressFrom: []
   # -- Egress rules, which must allow the API server, and DNS and the server of `prometheus.url` if that is set. Empty allows all egress.
