@@ -158,6 +158,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "PodsOnNotReadyNodes", "pods on NotReady nodes are still marked ready", nodes::pods_on_not_ready_nodes),
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
+    rule(Blocker, "InvalidAnnotation", "an annotation is invalid", spread::even_by_mistake),
     rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
     rule(Blocker, "SamePods", "the load can't tell two zones apart", cpu::same_pods),
     rule(Futile, "OnePod", "hints can't help one pod", one_pod),

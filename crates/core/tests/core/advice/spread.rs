@@ -4,6 +4,7 @@ use zonewise_core::report::FullRecord;
 
 use super::scene::{Scene, Seen, WEB};
 use super::{KEY, MODE, assert_names, doubts};
+use crate::builders::{Build as _, namespace};
 use crate::decisions::annotate;
 
 const SPREAD: &str = "zonewise.dev/spread";
@@ -112,6 +113,21 @@ fn a_spread_that_the_heuristic_ignores_is_reported_with_a_remedy() {
     let found = record(&with(scene, KEY, "Overlap"));
     assert!(doubts(&found).is_empty());
     assert_names(&found.notes.join(" "), &["66% of the pods", "1.52 times"]);
+}
+
+#[test]
+fn a_mistyped_spread_is_not_called_the_widest_during_an_isolation() {
+    let mut scene = Scene::new(&[8; 3], &[2; 3], "Overlap");
+    scene.settings.own_service = Some("zonewise/zonewise".into());
+    let isolation = "c until 2026-01-01T01:00:00Z";
+    let own = namespace("zonewise").annotated("zonewise.dev/isolate", isolation);
+    scene
+        .objects
+        .namespaces
+        .push(serde_json::from_value(own).unwrap());
+    let found = record(&with(scene, SPREAD, "100"));
+    assert!(doubts(&found).contains(&"InvalidAnnotation"));
+    assert!(!doubts(&found).contains(&"EvenSpread"));
 }
 
 #[test]

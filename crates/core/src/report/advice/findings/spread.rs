@@ -9,13 +9,8 @@ use crate::planner::reason::Reason;
 /// No other change has an effect meanwhile, so there is no advice.
 pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    if run.fixed_spread() != EVEN {
+    if run.fixed_spread() != EVEN || run.snapshot.fixed_spread(run.service) != EVEN {
         return None;
-    }
-    if run.snapshot.fixed_spread(run.service) != EVEN {
-        let sentence = "The spread, the CPU target or the CPU capacity is invalid, so the load is even while a zone is isolated. \
-                        explain --fail-on invalid names the annotation.";
-        return Some(sentence.to_owned());
     }
     let mut sentence = format!(
         "{SPREAD} is 100% on the Service or its Namespace, so Overlap spreads new connections evenly, whatever the heuristic \
@@ -29,6 +24,16 @@ pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
         sentence = format!("{sentence} {} Correct that first.", reason.cause());
     }
     Some(sentence)
+}
+
+pub(super) fn even_by_mistake(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    if run.fixed_spread() != EVEN || run.snapshot.fixed_spread(run.service) == EVEN {
+        return None;
+    }
+    let sentence = "The spread, the CPU target or the CPU capacity is invalid. While a zone is isolated, the other zones' pods \
+                    then share the load evenly. explain --fail-on invalid names the annotation.";
+    Some(sentence.to_owned())
 }
 
 pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
