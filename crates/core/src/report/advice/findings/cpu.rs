@@ -121,8 +121,8 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     let threshold = share(Some(run.threshold().as_fraction()));
     if run.net() == Some(Net::Unmeasured) {
         return Some(format!(
-            "The safety net keeps Kubernetes' hints, whatever the threshold, until samples show a pod beyond the CPU target of \
-             {target}."
+            "The safety net keeps Kubernetes' hints until samples show a pod beyond the CPU target of {target}. The \
+             threshold and the zones' shares have no effect until the traffic is measured."
         ));
     }
     if let Some(need) = tuning(advice).and_then(|it| it.need) {
