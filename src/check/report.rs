@@ -86,7 +86,7 @@ pub(super) fn inconclusive(why: impl Display, advice: &str) -> Finding {
 pub(super) fn failed_read(why: impl Display) -> Finding {
     inconclusive(
         why,
-        "check the API server's health, and run the check again",
+        "check your credentials and the API server's health, and run the check again",
     )
 }
 

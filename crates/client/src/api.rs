@@ -137,6 +137,10 @@ impl ApiError {
     pub fn of_status(code: u16, reason: &str, message: &str) -> Self {
         let message = for_log(message);
         match code {
+            // kube reads any JSON object as a `Status`, and then drops the code of the response.
+            0 => Self::Transport(format!(
+                "a proxy answered for the API server with the error {message:?}"
+            )),
             // A proxy's 403 lacks this reason, and RBAC can't fix it.
             403 if reason == "Forbidden" => Self::Forbidden(message),
             404 => Self::NotFound(message),
@@ -270,6 +274,15 @@ mod tests {
         );
         // kube sets this reason if the response is not a Status.
         assert_eq!(message("Failed to parse error data"), "access denied (403)");
+    }
+
+    #[test]
+    fn an_error_in_other_json_names_a_proxy_instead_of_code_0() {
+        let status = serde_json::from_str(r#"{"message": "denied"}"#).unwrap();
+        assert_eq!(
+            ApiError::from(kube::Error::Api(status)).to_string(),
+            r#"a proxy answered for the API server with the error "denied""#
+        );
     }
 
     #[test]
