@@ -35,6 +35,7 @@ func TestOnRealNodes(t *testing.T) {
 		{"restart", aRollingRestartLosesNoHint},
 		{"failed-rollout", checkWaitsInVainUntilTheRollback},
 		{"upgrade", anUpgradeAndARollbackKeepWeightsAndCertificates},
+		{"upgrade-net", theSafetyNetSurvivesAnUpgradeAndARollback},
 		{"emergency", theEmergencyStopTakesTheHintsOutOfEffect},
 		{"uninstall", anUninstallLeavesNoHintsAndNoObjects},
 		// This test is the last, because its node stays dead.
