@@ -61,3 +61,16 @@ fn the_readme_shows_rows_that_its_command_prints() {
     let rows = block(&page, "text\n");
     assert!(printed.starts_with(rows), "{rows}\nis not in\n{printed}");
 }
+
+/// `make test-nodes` runs those of the quickstart.
+#[test]
+fn the_readme_installs_with_commands_of_the_quickstart() {
+    let page = read("README.md");
+    let (_, section) = page.split_once("## Install\n").unwrap();
+    let commands = block(section, "sh\n");
+    assert!(commands.contains("helm install"), "{commands}");
+    let quickstart = read("docs/quickstart.md");
+    for command in commands.lines() {
+        assert!(quickstart.lines().any(|it| it == command), "{command}");
+    }
+}
