@@ -14,7 +14,7 @@ use zonewise_core::words::{self, printable};
 const HEADING: &str = "\
 # Each Service below must be in the kustomization, or its build fails. Narrow the selection with -n, -l or names.
 # Kustomize finds no match for a Service whose own manifest has no namespace: delete that line from its patch.
-# To opt a Service out, delete its patch, and set service.kubernetes.io/topology-mode: Disabled in its manifest.
+# To opt a Service out, delete its patch and any topology-aware-hints, and set service.kubernetes.io/topology-mode: Disabled in its manifest.
 ";
 
 /// Whether the file has a step for this row, even if its Service is not named.

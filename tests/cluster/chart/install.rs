@@ -31,6 +31,7 @@ use permissions::Account;
 tests![
     emergency::the_emergency_stop_takes_the_hints_out_of_effect(),
     ways_out::the_undo_of_the_safety_net_restores_the_hints_of_kubernetes(),
+    ways_out::strip_removes_the_hints_that_a_default_mode_has_left(),
     ways_out::no_documented_way_out_overloads_a_pod(),
     rendered::applying_the_manifest_twice_leaves_zonewise_hinting(),
     rendered::the_job_does_nothing_after_a_move_from_helm_to_manifests(),

@@ -9,6 +9,7 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::ResourceExt as _;
 use kube::api::{ListParams, Patch, PatchParams, WatchEvent, WatchParams};
 use serde_json::{Value, json};
+use zonewise_core::cluster::annotations::TOPOLOGY_AWARE_HINTS;
 use zonewise_core::cluster::weights::WEIGHTS;
 
 use super::emergency::{commands, install, run};
@@ -169,6 +170,8 @@ pub async fn no_documented_way_out_overloads_a_pod() {
             "{output}"
         );
     }
+    let deprecated = json!({}).annotated(TOPOLOGY_AWARE_HINTS, "zonewise.dev/Overlap");
+    env.patch::<Service>("web", &deprecated).await;
     run(&env, &opt_out).await;
     end_without_harm(&env, &mut proxy, &["web"], &version).await;
 
@@ -219,7 +222,7 @@ pub async fn the_undo_of_the_safety_net_restores_the_hints_of_kubernetes() {
     let own = traffic("PreferClose").annotated("zonewise.dev/zone-weights", SHARES);
     env.create(&service("web", &[own])).await;
 
-    let [_, way_in, undo] = commands("../README.md", "Two ways in");
+    let [way_in, undo, _] = commands("../README.md", "Two ways in");
     for (lines, borrows) in [(way_in, true), (undo, false)] {
         run(&env, &lines).await;
         roll_out(&mut env).await;
@@ -234,4 +237,32 @@ pub async fn the_undo_of_the_safety_net_restores_the_hints_of_kubernetes() {
         })
         .await;
     }
+}
+
+pub async fn strip_removes_the_hints_that_a_default_mode_has_left() {
+    let mut env = InstallEnv::start().await;
+    install(
+        &env,
+        &json!({"defaultMode": "Overlap", "shutdownDelaySeconds": 0, "webhook": {"timeoutSeconds": 20}}),
+    );
+    roll_out(&mut env).await;
+    for node in ["node-a", "node-b", "node-c"] {
+        add_pods(&env, "web", node, 2).await;
+    }
+    env.create(&service("web", &[])).await;
+    let is_hinted = slices::exactly([2, 2, 2]);
+    eventually("web has hints", async || {
+        is_hinted(&env.slices("web").await)
+    })
+    .await;
+
+    let undo =
+        "helm -n zonewise upgrade zonewise charts/zonewise --reuse-values --set defaultMode=None";
+    run(&env, &[undo]).await;
+    roll_out(&mut env).await;
+    is_hinted(&env.slices("web").await).expect("the new leader leaves the hints");
+
+    let [_, strip] = commands("opt-in.md", "Opt out");
+    run(&env, &[format!("{} --yes", strip[0])]).await;
+    slices::unhinted(&env.slices("web").await).expect("the hints are gone");
 }

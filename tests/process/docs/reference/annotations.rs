@@ -119,7 +119,7 @@ const KEYS: &[[&str; 4]] = &[
         TOPOLOGY_AWARE_HINTS,
         "Service, Namespace",
         "as `topology-mode`",
-        "The deprecated name of `topology-mode`",
+        "The deprecated name of `topology-mode`. On a Service, the two must not differ",
     ],
     [
         TRIGGER_TIME,
