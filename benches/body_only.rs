@@ -24,7 +24,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
         println!("body_only ADDRESS CERTIFICATE KEY serves; benches/run.sh measures it");
         return Ok(());
     };
-    rustls::crypto::ring::default_provider()
+    zonewise_client::certs::provider()
+        .as_ref()
+        .clone()
         .install_default()
         .map_err(|_| "there is a crypto provider already")?;
     let tls = RustlsConfig::from_pem_file(certificate, key).await?;

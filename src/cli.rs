@@ -194,7 +194,8 @@ pub fn main() -> ExitCode {
 
     // kube's connections also use the default provider.
     // This fails only if a provider is installed already.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let provider = zonewise_client::certs::provider();
+    let _ = provider.as_ref().clone().install_default();
 
     let result = match cli.command {
         Command::Serve(args) => serve::run(*args),

@@ -78,6 +78,7 @@ impl Tls {
     pub fn with_versions(ca: &Path, versions: &[&'static SupportedProtocolVersion]) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add(certificate_in(ca)).expect("a CA certificate");
+        #[expect(deprecated, reason = "only for its lack of post-quantum key exchange")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let config = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(versions)

@@ -36,6 +36,7 @@ pub enum CertificateError {
 }
 
 /// The crypto provider for all TLS connections.
+#[expect(deprecated, reason = "only for its lack of post-quantum key exchange")]
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }

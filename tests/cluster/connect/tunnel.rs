@@ -35,7 +35,10 @@ impl Tunnel {
     pub async fn start(folder: &Path) -> Self {
         let certificate = CertificateDer::from_pem_file(folder.join("server.crt")).unwrap();
         let key = PrivateKeyDer::from_pem_file(folder.join("server.key")).unwrap();
-        let tls = rustls::ServerConfig::builder().with_no_client_auth();
+        let tls = rustls::ServerConfig::builder_with_provider(zonewise_client::certs::provider())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_no_client_auth();
         let tls = TlsAcceptor::from(Arc::new(
             tls.with_single_cert(vec![certificate], key).unwrap(),
         ));

@@ -69,7 +69,7 @@ fn tls(ns: &TestNamespace<'_>) -> RustlsConfig {
     let (certificate, key) = (read("tls.crt"), read("tls.key"));
     let certificate = certificate.expect("there is a certificate");
     let key = key.expect("there is a key");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = zonewise_client::certs::provider();
     let chain = rustls_pki_types::pem::PemObject::pem_slice_iter(&certificate);
     let chain: Result<Vec<_>, _> = chain.collect();
     let key = rustls_pki_types::pem::PemObject::from_pem_slice(&key).expect("the key is PEM");
