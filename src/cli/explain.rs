@@ -59,7 +59,7 @@ use zonewise_core::settings::Settings;
 /// are the defaults of the decision flags, except for --mode.
 ///
 /// -o patch writes the wanted annotations for Kustomize. The file has each gain, and repeats the opt-ins that the selected
-/// Services have already, so it can replace an earlier file. A doubted gain, or a step that keeps less traffic in its zone,
+/// Services have already, so it can replace an earlier file. An uncertain gain, or a change that keeps less traffic in its zone,
 /// is included only if you name the Service. If the file removes an annotation, remove it from your manifest too.
 ///
 /// Kustomize refuses an empty file. So if there is nothing to write, the file has one patch that names a Service and
@@ -361,6 +361,8 @@ async fn explain(
         let net = NetPreview::assume(&cluster, &settings, selected(), sampling.as_ref());
         if args.is_text() {
             preview::print(&mut anstream::stdout(), &net).or_else(super::ignore_closed_pipe)?;
+        } else if let Some(warning) = preview::unjudged(&net) {
+            super::warn(&warning);
         }
     }
     let mut source = match origin {

@@ -40,13 +40,19 @@ pub(super) fn print(out: &mut impl Write, preview: &NetPreview) -> io::Result<()
         }
         writeln!(out, "{}.", words::printable(&answer))?;
     }
-    if !preview.unmeasured.is_empty() {
-        writeln!(
-            out,
-            "Not judged: {}. That takes the pods' metrics, and either their resources from the cluster or \
-             zonewise.dev/cpu-capacity.",
-            words::printable(&words::short_list(&preview.unmeasured))
-        )?;
+    if let Some(warning) = unjudged(preview) {
+        writeln!(out, "{warning}")?;
     }
     writeln!(out)
+}
+
+pub(super) fn unjudged(preview: &NetPreview) -> Option<String> {
+    if preview.unmeasured.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Not judged: {}. Those pods may be overloaded, whatever the report says. The safety net needs the pods' metrics, and \
+         either the permission to get pods or zonewise.dev/cpu-capacity. Files need the annotation.",
+        words::printable(&words::short_list(&preview.unmeasured))
+    ))
 }

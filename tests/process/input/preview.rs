@@ -1,6 +1,6 @@
 //! The preview of `--traffic-distribution`, with and without a CPU target.
 
-use crate::binary::stdout;
+use crate::binary::{stderr, stdout};
 use crate::dumps::Folder;
 
 const EVEN_LOAD: &str = include_str!("cases/even-load-on-uneven-nodes.yaml");
@@ -36,4 +36,14 @@ fn with_a_target_it_starts_with_the_services_that_would_borrow() {
         let text = answer(&sized.replacen("\"350m", &format!("\"{cpu}"), 3));
         assert!(text.starts_with(start), "{text}");
     }
+}
+
+#[test]
+fn a_pipeline_also_learns_what_was_not_judged() {
+    let command = format!("explain {NET} --fail-on overload -o json");
+    let output = Folder::with("a", EVEN_LOAD).run(&command);
+    assert!(
+        stderr(&output).contains("Not judged: shop/cart"),
+        "{output:?}"
+    );
 }
