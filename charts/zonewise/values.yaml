@@ -125,7 +125,7 @@ loadWindowSeconds: 60
 readPodResources: true
 
 # -- The default of `zonewise.dev/target-cpu-utilization`, such as `80%`. The load loop then raises a Service's threshold while its busiest
-# pod would stay below this share of its CPU request.
+# pod would stay below this share of its CPU request. Together with `trafficDistribution=Overlap`, this is the safety net.
 # @section -- Behavior
 targetCpuUtilization: none
 
