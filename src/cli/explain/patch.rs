@@ -151,7 +151,7 @@ impl<'a> PatchFile<'a> {
         ] {
             if !names.is_empty() {
                 let names = printable(&words::short_list(&Vec::from_iter(names)));
-                writeln!(out, "No advice for {names}. {why}.")?;
+                writeln!(out, "The patch does not change {names}. {why}.")?;
             }
         }
 

@@ -61,7 +61,7 @@ const hasLearned = ({ learns, source }) => Boolean(learns) && source === "Stored
 
 function details(service, answer, app) {
   const failing = ({ name, tries, parked }) =>
-    notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries have stopped" : ""}. Run zonewise check.`);
+    notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries are paused" : ""}. Run zonewise check.`);
   const costs = serviceCosts(service, app.summary);
   const lacksCeiling = service.problem && !service.drifted && service.category === "LeftToKubernetes";
   const changes = past(service.addressType, answer);

@@ -95,7 +95,7 @@ function regions({ regions: all, inRegionShare }, suffix) {
     h("tr",
       h("th", { scope: "row" }, region.name),
       [share(region.share), region.endpoints, share(region.averageLoad)].map((text) => h("td", text)));
-  const subtitle = `${share(inRegionShare)} of the planned traffic stays in its region.`;
+  const subtitle = `With any pending hints, ${share(inRegionShare)} of the planned traffic stays in its region.`;
   return card(`Regions${suffix}`, `${subtitle} With hints, the ceiling applies to each region's own average.`,
     h("table.rows",
       h("thead", h("tr", ["Region", "Sends", "Ready", "Load with hints"].map((name) => h("th", { scope: "col" }, name)))),

@@ -65,7 +65,7 @@ impl Step {
 
     /// For stored hints that overload a pod by the weights, while the decided ones do not.
     pub fn decision() -> Self {
-        let message = "The stored hints are outdated. The decided ones keep the ceiling, once they are written.";
+        let message = "The stored hints are outdated. The pending ones keep the ceiling, once they are written.";
         Self::new("Decision", message)
     }
 }

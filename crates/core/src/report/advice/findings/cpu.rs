@@ -122,7 +122,7 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     if run.net() == Some(Net::Unmeasured) {
         return Some(format!(
             "The safety net keeps Kubernetes' hints until samples show a pod beyond the CPU target of {target}. The \
-             threshold and the zones' shares have no effect until the traffic is measured."
+             threshold and the zones' shares have no effect until the load loop stores a need."
         ));
     }
     if let Some(need) = tuning(advice).and_then(|it| it.need) {

@@ -24,7 +24,7 @@ pub(super) fn stored_lent_pod(advice: &Advice<'_>) -> Option<String> {
     }
     let address = lent(run, &run.before)?;
     Some(format!(
-        "Under the stored hints, pod {address} serves only other zones. {RISK} The decided hints end that."
+        "Under the stored hints, pod {address} serves only other zones. {RISK} The pending hints end that."
     ))
 }
 
