@@ -250,8 +250,12 @@ pub async fn strip_removes_the_hints_that_a_default_mode_has_left() {
         add_pods(&env, "web", node, 2).await;
     }
     env.create(&service("web", &[])).await;
+    let same_pods = json!({"spec": {"selector": {"app": "web"}}});
+    env.create(&service("own", &[same_pods, mode("zonewise.dev/Overlap")]))
+        .await;
     let is_hinted = slices::exactly([2, 2, 2]);
-    eventually("web has hints", async || {
+    eventually("both have hints", async || {
+        is_hinted(&env.slices("own").await)?;
         is_hinted(&env.slices("web").await)
     })
     .await;
@@ -265,4 +269,5 @@ pub async fn strip_removes_the_hints_that_a_default_mode_has_left() {
     let [_, strip] = commands("opt-in.md", "Opt out");
     run(&env, &[format!("{} --yes", strip[0])]).await;
     slices::unhinted(&env.slices("web").await).expect("the hints are gone");
+    is_hinted(&env.slices("own").await).expect("an opted-in Service keeps its hints");
 }
