@@ -177,9 +177,11 @@ impl Scene {
     }
 
     pub fn cluster(&self) -> Arc<Cluster> {
-        self.objects
-            .load(StoreRules::default(), crate::now())
-            .cluster()
+        let rules = StoreRules {
+            own_namespace: self.settings.own_namespace().map(str::to_owned),
+            ..StoreRules::default()
+        };
+        self.objects.load(rules, crate::now()).cluster()
     }
 
     /// The scene once zonewise or Kubernetes has written the hints.

@@ -4,7 +4,7 @@ use zonewise_core::report::FullRecord;
 
 use super::scene::{Scene, Seen, WEB};
 use super::{KEY, MODE, assert_names, doubts};
-use crate::builders::{Build as _, namespace};
+use crate::builders::Build as _;
 use crate::decisions::annotate;
 
 const SPREAD: &str = "zonewise.dev/spread";
@@ -120,7 +120,8 @@ fn a_mistyped_spread_is_not_called_the_widest_during_an_isolation() {
     let mut scene = Scene::new(&[8; 3], &[2; 3], "Overlap");
     scene.settings.own_service = Some("zonewise/zonewise".into());
     let isolation = "c until 2026-01-01T01:00:00Z";
-    let own = namespace("zonewise").annotated("zonewise.dev/isolate", isolation);
+    let own = serde_json::json!({"metadata": {"name": "zonewise"}})
+        .annotated("zonewise.dev/isolate", isolation);
     scene
         .objects
         .namespaces
