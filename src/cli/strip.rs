@@ -57,7 +57,7 @@ use zonewise_core::words;
   zonewise strip -A --yes --qps 10
 
 Set mode: Off first, or uninstall zonewise: a webhook that is still Active would restore the hints, so strip refuses to run.
---dry-run also works before that.
+--dry-run also works before that, and so does --leftovers for Services that are not opted in.
 
 Exit status:
   0  all such hints were removed, or would be with --dry-run; leftovers may remain

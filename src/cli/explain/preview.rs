@@ -52,7 +52,7 @@ pub(super) fn unjudged(preview: &NetPreview) -> Option<String> {
     }
     Some(format!(
         "Not judged: {}. Those pods may be overloaded, whatever the report says. The safety net needs the pods' metrics, and \
-         either the permission to get pods or zonewise.dev/cpu-capacity. Files need the annotation.",
+         either the permission to get pods or zonewise.dev/cpu-capacity. With -f, only the annotation works.",
         words::printable(&words::short_list(&preview.unmeasured))
     ))
 }
