@@ -359,11 +359,7 @@ async fn explain(
     let selected = || known.iter().filter(|name| filter.selects(&cluster, name));
     if is_preview {
         let net = NetPreview::assume(&cluster, &settings, selected(), sampling.as_ref());
-        if args.is_text() {
-            preview::print(&mut anstream::stdout(), &net).or_else(super::ignore_closed_pipe)?;
-        } else if let Some(warning) = preview::unjudged(&net) {
-            super::warn(&warning);
-        }
+        preview::announce(&net, args.is_text()).or_else(super::ignore_closed_pipe)?;
     }
     let mut source = match origin {
         Origin::Cluster { refusals, .. } => {

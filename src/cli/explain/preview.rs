@@ -23,8 +23,18 @@ pub(super) fn with_load_loop(mut settings: Settings, cluster: &Cluster) -> Setti
     settings
 }
 
-/// Prints the answer, which precedes the report.
-pub(super) fn print(out: &mut impl Write, preview: &NetPreview) -> io::Result<()> {
+/// Prints the answer, which precedes a report in text. Other formats have no place for it, and get only the warning.
+pub(super) fn announce(preview: &NetPreview, is_text: bool) -> io::Result<()> {
+    if is_text {
+        return print(&mut anstream::stdout(), preview);
+    }
+    if let Some(warning) = unjudged(preview) {
+        crate::cli::warn(&warning);
+    }
+    Ok(())
+}
+
+fn print(out: &mut impl Write, preview: &NetPreview) -> io::Result<()> {
     if preview.services == 0 {
         return Ok(());
     }
@@ -46,7 +56,7 @@ pub(super) fn print(out: &mut impl Write, preview: &NetPreview) -> io::Result<()
     writeln!(out)
 }
 
-pub(super) fn unjudged(preview: &NetPreview) -> Option<String> {
+fn unjudged(preview: &NetPreview) -> Option<String> {
     if preview.unmeasured.is_empty() {
         return None;
     }
