@@ -5,8 +5,8 @@
 //!
 //! The target is a share of `zonewise.dev/cpu-capacity`, or else of the request. There are two exceptions:
 //!
-//! - A request that is absent or tiny, or that the average pod exceeds, says nothing. The limit takes its place, or else one
-//!   core.
+//! - A request that is absent or tiny, or that the average pod exceeds, says nothing. The limit takes its place. Without
+//!   one, the pod counts as one core, or as its request if that is more.
 //! - A program with one thread is full at one core, whatever it requests. So no container counts as having more, unless one has
 //!   been seen to use more.
 //!
@@ -217,7 +217,7 @@ impl PodSize {
             Size::Read(resources) => match (resources.request(), resources.limit()) {
                 (Some(request), _) if !self.is_request_too_small() => request,
                 (_, Some(limit)) => limit,
-                (_, None) => 1.0,
+                (request, None) => request.unwrap_or(0.0).max(1.0),
             },
         };
         (cpu.sample.load / cores).max(self.share_of_thread(cpu))

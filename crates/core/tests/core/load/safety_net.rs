@@ -161,6 +161,16 @@ fn a_pod_counts_as_one_core_until_it_shows_more() {
 }
 
 #[test]
+fn a_pod_that_has_exceeded_a_large_request_counts_as_no_less() {
+    let mut world = net("a b b c c c");
+    world.request = Some(4.0);
+    world.limit = None;
+    world.send(2, [4.1, 8.2, 12.3]);
+    world.send(20, [2.0; 3]);
+    assert_eq!(world.send(10, [2.0; 3]), 0);
+}
+
+#[test]
 fn what_the_owner_asks_for_applies_without_samples() {
     let settings = [
         ("spread", "66%"),
