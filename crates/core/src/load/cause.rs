@@ -49,7 +49,7 @@ pub enum ChangeCause {
     Confirmed,
     /// No weights end an overload, so the traffic is spread.
     TooFewPods,
-    /// The safety net stores the demand and the need, and no hint changes.
+    /// The need is stored, under the safety net with the demand, and no hint changes.
     Measured,
 }
 
@@ -110,7 +110,7 @@ impl fmt::Display for ChangeCause {
             Self::LendAgain => "the pods that were not lent may work again",
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",
-            Self::Measured => "the safety net has measured the traffic",
+            Self::Measured => "the traffic was measured against the CPU target",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })
     }

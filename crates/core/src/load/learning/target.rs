@@ -320,7 +320,7 @@ fn lower_threshold(
     cause: ChangeCause,
 ) -> Option<WeightsUpdate> {
     let comparison = Comparison::new(service, demand).with_need(need);
-    let same_weights = comparison.update_to(service.learned_shares(), cause)?;
+    let mut same_weights = comparison.update_to(service.learned_shares(), cause)?;
 
     let raised = same_weights.stored.tuning().raised_threshold();
     let limit = raised.max(service.configured_threshold()).as_fraction() + tolerance(service);
@@ -333,6 +333,9 @@ fn lower_threshold(
     }
     if comparison.burdens_failing_zone(&prediction) {
         return None;
+    }
+    if need.is_some() && comparison.has_same_hints(&prediction) {
+        same_weights.cause = ChangeCause::Measured;
     }
     Some(same_weights)
 }

@@ -1,6 +1,7 @@
 //! Tests the threshold that follows the pods' spare CPU. Their CPU capacity is 5, so an even load is at 20 %.
 
 use zonewise_core::decide::{Snapshot, params_for};
+use zonewise_core::load::ChangeCause;
 use zonewise_core::settings::Settings;
 
 use super::world::{NINE, SIX, World, annotations};
@@ -69,6 +70,15 @@ fn a_mean_that_wavers_changes_it_once() {
     assert_eq!(threshold(&world), 102);
     let mut waver = || world.play(5, &[2.05; 3]) + world.play(5, &[1.95; 3]);
     assert_eq!([waver(), waver(), waver()], [1, 0, 0]);
+}
+
+#[test]
+fn a_higher_need_that_changes_no_hint_is_bookkeeping() {
+    let mut world = raised();
+    let writes = world.writes;
+    world.play(1, &at(25.0));
+    assert_eq!(world.writes, writes + 1);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Measured));
 }
 
 #[test]
