@@ -83,6 +83,8 @@ impl FileSync {
             });
             match task.await {
                 Ok(back) => (last, writer) = back,
+                // Only the end of the process cancels the task.
+                Err(error) if error.is_cancelled() => return,
                 Err(error) => return log::error!(%error, "reading the files failed"),
             }
 

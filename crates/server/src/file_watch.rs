@@ -6,6 +6,7 @@ use std::time::Duration;
 use notify::event::{AccessKind, AccessMode};
 use notify::{EventKind, RecommendedWatcher, RecursiveMode, Watcher as _};
 use tokio::sync::mpsc;
+use tokio::task::JoinError;
 use tower::BoxError;
 
 use crate::log;
@@ -100,6 +101,10 @@ pub(crate) async fn reload<T: Send + 'static, E: Into<BoxError>>(
         // A slow volume must not delay requests.
         let read = read.clone();
         let read = tokio::task::spawn_blocking(move || read().map_err(E::into)).await;
+        // Only the end of the process cancels the task.
+        if read.as_ref().is_err_and(JoinError::is_cancelled) {
+            return;
+        }
         let (bytes, next) = match read.unwrap_or_else(|error| Err(error.into())) {
             Ok((bytes, next)) => (Ok(bytes), Ok(next)),
             Err(error) => (Err(error.to_string()), Err(error)),
