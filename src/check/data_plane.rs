@@ -43,7 +43,10 @@ pub(crate) async fn guess(
 ) -> Result<Guess, ApiError> {
     let agents = Agents::read(source).await?;
     match agents.replacement(source).await {
-        Some(guess) => Ok(guess),
+        Some(guess) => Ok(Guess {
+            is_replacement: true,
+            ..guess
+        }),
         None => Ok(agents.kube_proxy(kubelet).await),
     }
 }

@@ -75,7 +75,8 @@ impl Detection {
         data_plane
     }
 
-    /// It reads the `rows` only if the data plane needs a setting on each Service. Only a user who `wants_steps` hears of a refusal.
+    /// It reads the `rows` only if the data plane needs a setting on each Service. Only a user who `wants_steps` hears of a
+    /// refusal, or of the risks of a data plane that follows hints.
     pub(super) fn announce(&self, rows: impl Iterator<Item = ServiceRow>, wants_steps: bool) {
         if let Some(error) = self.unread()
             && (wants_steps || self.has_failed())
@@ -90,6 +91,12 @@ impl Detection {
         let mut findings = Vec::new();
         if guess.ignoring != IgnoringNodes::None {
             findings.push(guess.finding.clone());
+        } else if wants_steps
+            && guess.is_replacement
+            && guess.unread.is_none()
+            && let Some(advice) = &guess.finding.advice
+        {
+            warn(&format!("{}. Fix: {advice}", guess.finding.message));
         }
         if let Some(needs) = &guess.needs {
             let missed = rows.filter(has_unseen_opt_in);

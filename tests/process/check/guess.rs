@@ -368,6 +368,21 @@ async fn explain_warns_of_a_data_plane_that_it_can_not_read_and_only_a_refusal_l
     }
 }
 
+#[test]
+fn advice_comes_with_the_risks_of_the_data_plane() {
+    let mut without_settings = Case::read("cilium-gains");
+    without_settings.0.retain(|it| it["kind"] != "ConfigMap");
+    let without_fallback = Case::read("cilium-gains").running("cilium", "v1.18.0");
+    for (case, risk) in [
+        (without_settings, "may ignore"),
+        (without_fallback, "1.18.0"),
+    ] {
+        let advice = case.explain_files(&["-A", "--gains"]);
+        assert!(stderr(&advice).contains(risk), "{advice:?}");
+        assert!(!stderr(&case.explain_files(&["-A"])).contains(risk));
+    }
+}
+
 #[tokio::test]
 async fn a_malformed_daemon_set_puts_gains_in_doubt_only_if_it_may_be_the_data_plane() {
     for (name, expected) in [("cilium", &["DataPlane"][..]), ("logs", &[])] {
