@@ -71,8 +71,8 @@ const LIST_GRACE: Duration = Duration::from_secs(15);
 pub(crate) struct Options<'a> {
     /// Checks whether zonewise can be installed, rather than an installation.
     pub pre: bool,
-    /// How long to repeat the checks that fail.
-    pub wait: Duration,
+    /// How long to repeat the checks that fail. Even a wait of zero requires a complete rollout.
+    pub wait: Option<Duration>,
     /// Finds the Deployment.
     pub search: &'a Search,
     /// The namespace of the dry run, and with `pre`, of the future installation.
@@ -118,11 +118,12 @@ pub(crate) async fn run(
         &mut checks,
         &is_listing,
     ));
-    if options.wait.is_zero() {
+    let wait = options.wait.unwrap_or_default();
+    if wait.is_zero() {
         attempts.await?;
         return Ok(checks);
     }
-    let mut outcome = tokio::time::timeout(options.wait + GRACE, &mut attempts).await;
+    let mut outcome = tokio::time::timeout(wait + GRACE, &mut attempts).await;
     if outcome.is_err() && is_listing.get() {
         outcome = tokio::time::timeout(LIST_GRACE, &mut attempts).await;
     }
@@ -132,7 +133,7 @@ pub(crate) async fn run(
         return Ok(checks);
     }
 
-    let wait = HumanDuration(options.wait);
+    let wait = HumanDuration(wait);
     let late = inconclusive(
         format!(
             "--wait {wait} ended before {} had answered every request",
@@ -157,7 +158,7 @@ async fn repeat(
     checks: &mut Vec<NamedFinding>,
     is_listing: &Cell<bool>,
 ) -> Result<(), VersionError> {
-    let deadline = Instant::now() + options.wait;
+    let deadline = Instant::now() + options.wait.unwrap_or_default();
     let left = || deadline.saturating_duration_since(Instant::now());
     let mut reported = String::new();
     loop {

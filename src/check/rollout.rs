@@ -19,7 +19,7 @@ pub(super) async fn check(
     found: &Result<Option<Installed>, SearchError>,
     has_url: bool,
 ) -> Option<Finding> {
-    let is_awaited = !options.wait.is_zero();
+    let is_awaited = options.wait.is_some();
     let Installation {
         namespace,
         selector,

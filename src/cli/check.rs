@@ -114,7 +114,7 @@ async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
     };
     let options = Options {
         pre: args.pre,
-        wait: args.wait.unwrap_or_default(),
+        wait: args.wait,
         search: &search,
         namespace: namespace.clone(),
         webhook_configuration: args.webhook_configuration.clone(),

@@ -120,7 +120,7 @@ impl Search {
             Ok(all) if !all.is_empty() => self.only_deployment(&all).map(Some),
             Ok(_) | Err(ApiError::NotFound(_)) => Ok(None),
             // A user of `explain` may list all Services, and zonewise's own shows where it is installed.
-            Err(ApiError::Forbidden(_)) => {
+            Err(error) if error.is_refusal() => {
                 let services = self
                     .installation
                     .list(Api::<Service>::all(client.clone()))
@@ -148,7 +148,7 @@ impl Search {
         let refusal = match self.installation.list(deployments).await {
             Ok(all) if !all.is_empty() => return self.only_deployment(&all).map(Some),
             Ok(_) | Err(ApiError::NotFound(_)) => None,
-            Err(ApiError::Forbidden(_)) => Some(SearchError::Forbidden(namespace.to_owned())),
+            Err(error) if error.is_refusal() => Some(SearchError::Forbidden(namespace.to_owned())),
             Err(source) => {
                 let namespace = namespace.to_owned();
                 return Err(SearchError::List { namespace, source });
@@ -297,7 +297,7 @@ pub(crate) async fn scopes_of(client: &Client, name: &str) -> Result<Vec<Scope>,
     match read {
         Ok(configuration) => Ok(configuration.scopes()),
         Err(ApiError::NotFound(_)) => Err(ScopesError::NotFound(name)),
-        Err(ApiError::Forbidden(_)) => Err(ScopesError::Forbidden(name)),
+        Err(error) if error.is_refusal() => Err(ScopesError::Forbidden(name)),
         Err(source) => Err(ScopesError::Get { name, source }),
     }
 }

@@ -68,7 +68,7 @@ impl OptIns {
         let mut writer = Writer::new(StoreRules::default());
         let lacks_namespaces = match read_namespaces(client, namespace, &mut writer).await {
             Ok(()) | Err(ApiError::NotFound(_)) => false,
-            Err(ApiError::Forbidden(_)) => true,
+            Err(error) if error.is_refusal() => true,
             Err(error) => return Err(error),
         };
         load(client, &mut writer, Resource::Services, namespace, |_| {}).await?;

@@ -21,7 +21,7 @@ pub(super) async fn read(client: &Client, namespace: &str) -> ProxiedServices {
             let version = GroupVersionKind::gvk(group, version, kind);
             let resource = ApiResource::from_gvk_with_plural(&version, plural);
             let mut listed = list_kind(client, &resource, None, &mut add).await;
-            if matches!(listed, Err(ApiError::Forbidden(_))) {
+            if listed.as_ref().is_err_and(ApiError::is_refusal) {
                 listed = list_kind(client, &resource, Some(namespace), &mut add).await;
             }
             match listed {
@@ -37,7 +37,7 @@ pub(super) async fn read(client: &Client, namespace: &str) -> ProxiedServices {
 }
 
 fn warn(plural: &str, error: &ApiError) {
-    if !matches!(error, ApiError::Forbidden(_) | ApiError::NotFound(_)) {
+    if !error.is_refusal() && !matches!(error, ApiError::NotFound(_)) {
         crate::cli::warn(&format!(
             "the gains of the routes' backends may be too high, because listing {plural} failed: {error}"
         ));

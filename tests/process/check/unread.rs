@@ -83,7 +83,7 @@ async fn a_failed_read_exits_with_2_and_a_missing_permission_with_0() {
 
 #[tokio::test]
 async fn the_refusal_of_a_proxy_counts_as_a_missing_permission() {
-    for path in [DAEMON_SETS, LEASE] {
+    for path in [DAEMON_SETS, DEPLOYMENTS, LEASE] {
         let server = FixedServer::new().with_fault(path, Fault::Answer(403, "denied".into()));
         assert_exit(server, "check -nzonewise", 0).await;
     }
@@ -104,6 +104,8 @@ async fn a_wait_succeeds_only_if_it_saw_the_rollout() {
         let output = assert_exit(server, line, 2).await;
         assert!(stderr(&output).contains("  rollout: not checked"));
     }
+    assert_exit(failing(DEPLOYMENTS), line, 1).await;
+    assert_exit(absent(), "check -nzonewise --wait=0s", 2).await;
 }
 
 #[tokio::test]
