@@ -87,6 +87,7 @@ fn the_gate_needs_no_service_but_refuses_empty_input() {
         (namespace("Overlp"), 1),
         (object("Deployment"), 0),
         (object("Kustomization"), 2),
+        (object("Component"), 2),
         (json!([object("Deployment"), object("Servce")]), 2),
         (json!({"kind": "List", "items": []}), 2),
         (Value::Null, 2),

@@ -230,8 +230,8 @@ impl<T: FromObject> Entry<T> {
         let Some(&(resource, known_kind, known_version)) = known else {
             return match unread(written_kind, api_version, &others) {
                 Some(warning) => Self::Skipped(warning.into()),
-                // It only names the manifests, so it must not pass for one.
-                None if kind == "Kustomization" => Self::Empty,
+                // The files of Kustomize only name the manifests, so they must not pass for one.
+                None if matches!(kind, "Kustomization" | "Component") => Self::Empty,
                 None => Self::Other,
             };
         };
