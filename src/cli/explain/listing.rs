@@ -65,7 +65,7 @@ impl Listing {
             // No figure is possible without the Nodes.
             if let Some(namespace) = namespace
                 && resource != Resource::Nodes
-                && matches!(listed, Err(ApiError::Forbidden(_)))
+                && listed.as_ref().is_err_and(ApiError::is_refusal)
             {
                 listed = if resource == Resource::Namespaces {
                     listing.get_namespace(client, writer, namespace).await
@@ -95,7 +95,7 @@ impl Listing {
                 writer.apply_namespace(&namespace);
                 self.objects.namespaces.push(namespace);
             }
-            Err(ApiError::Forbidden(_)) => self.refusals.lacks_namespace = true,
+            Err(error) if error.is_refusal() => self.refusals.lacks_namespace = true,
             // The report says that it has no Services.
             Err(ApiError::NotFound(_)) => {}
             Err(error) => return Err(error),

@@ -87,6 +87,10 @@ async fn the_refusal_of_a_proxy_counts_as_a_missing_permission() {
         let server = FixedServer::new().with_fault(path, Fault::Answer(403, "denied".into()));
         assert_exit(server, "check -nzonewise", 0).await;
     }
+    let server = FixedServer::new()
+        .with_fault(SERVICES, Fault::Answer(403, "denied".into()))
+        .with_list("/api/v1/namespaces/shop/services", &[service("web")]);
+    assert_exit(server, "explain -nshop", 0).await;
 }
 
 #[tokio::test]
