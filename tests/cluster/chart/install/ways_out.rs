@@ -222,7 +222,7 @@ pub async fn the_undo_of_the_safety_net_restores_the_hints_of_kubernetes() {
     let own = traffic("PreferClose").annotated("zonewise.dev/zone-weights", SHARES);
     env.create(&service("web", &[own])).await;
 
-    let [way_in, undo, _] = commands("../README.md", "Two ways in");
+    let [way_in, undo] = commands("../README.md", "Two ways in");
     for (lines, borrows) in [(way_in, true), (undo, false)] {
         run(&env, &lines).await;
         roll_out(&mut env).await;
