@@ -24,7 +24,7 @@ const CONCURRENT_DRY_RUNS: usize = 16;
 #[derive(Default)]
 pub struct HintCounts {
     pub hinted: u32,
-    /// These have stored weights, and no callers that could explain them.
+    /// These have stored weights that neither callers nor a confirmation of the capacity could explain.
     pub learned: u32,
     /// Includes Services with incomplete hints.
     pub above_ceiling: u32,
@@ -86,7 +86,9 @@ pub async fn inspect(env: &CertEnv) -> HintCounts {
             of_caller
         };
         let weights = own.unwrap_or(capacity);
-        counts.learned += u32::from(own.is_some() && !annotations.contains_key(CALLERS));
+        if own.is_some() && !annotations.contains_key(CALLERS) && !are_confirmed(weights) {
+            counts.learned += 1;
+        }
         let is_hinted = slices::unhinted(stored).is_err();
         let is_above = is_hinted && !meets_ceiling(stored, weights);
         let is_leftover = is_hinted && mode.is_none();
@@ -104,17 +106,22 @@ pub async fn inspect(env: &CertEnv) -> HintCounts {
     counts
 }
 
-/// The newest value on the slices, in hundredths. `None` if it has only a time.
+/// The newest value on the slices, in millionths. `None` if it has only a time.
 fn stored_weights(stored: &[EndpointSlice]) -> Option<[u64; 3]> {
     let values = stored.iter().filter_map(|it| it.annotations().get(WEIGHTS));
     let mut weights = [0; 3];
     for item in values.max()?.split_once(' ')?.1.split(',') {
         let (zone, weight) = item.split_once('=').expect("a zone and its weight");
         let (whole, fraction) = weight.split_once('.').unwrap_or((weight, ""));
-        assert!(fraction.len() <= 2, "{item} has more than two decimals");
-        weights[index(zone)] = format!("{whole}{fraction:0<2}").parse().expect("a number");
+        assert!(fraction.len() <= 6, "{item} has more than six decimals");
+        weights[index(zone)] = format!("{whole}{fraction:0<6}").parse().expect("a number");
     }
     Some(weights)
+}
+
+/// Weights by capacity that the load has confirmed add up to less than 1.
+fn are_confirmed(millionths: [u64; 3]) -> bool {
+    millionths.iter().sum::<u64>() < 1_000_000
 }
 
 /// Resubmits the slices in a dry run. The load loop goes on at rest, so a slice may be newer than the list.
@@ -175,8 +182,12 @@ fn the_newest_stored_weights_count() {
     };
     let old = "2026-01-01T00:00:00Z zone-b=3";
     let new = "2026-01-01T00:00:01Z zone-a=70.5,zone-c=29.05";
-    assert_eq!(read([old, old]), Some([0, 300, 0]));
-    assert_eq!(read([new, old]), Some([7050, 0, 2905]));
+    let confirmed = "2026-01-01T00:00:02Z zone-a=0.2664,zone-b=0.5";
+    assert_eq!(read([old, old]), Some([0, 3_000_000, 0]));
+    assert_eq!(read([new, old]), Some([70_500_000, 0, 29_050_000]));
+    assert_eq!(read([new, confirmed]), Some([266_400, 500_000, 0]));
+    assert!(are_confirmed([266_400, 500_000, 0]));
+    assert!(!are_confirmed([0, 3_000_000, 0]));
     assert_eq!(read([old, "2026-01-01T00:00:01Z"]), None);
 }
 
