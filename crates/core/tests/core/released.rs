@@ -101,7 +101,7 @@ const _: fn() = || {
     variants!(Problem: BrokenFile, OtherVersion, NoNodes, NoServices, NoSlices, NoCallerSlices, Masked, Unquoted, Repeated, BadMetrics,
         Malformed, MisspeltKind, FailedRequest, FutureMetrics, ForbiddenCaller; _);
     items!(Problem: is_gap sentence);
-    variants!(Retention: Rows, Records, Whole; _);
+    variants!(Retention: Rows, Records, Whole, Manifests; _);
     let Skipped { files, folders } = any::<Skipped>();
     items!(Skipped: sentence);
     let Warning { problem, .. } = any::<Warning>();
@@ -265,7 +265,7 @@ const _: fn() = || {
     use zonewise_core::cluster::store::{Cluster, ClusterOptions, MeasuredCapacity, Resource, ServiceState, StoreRules, Writer};
     items!(Cluster: options shared_name capacity invalid_isolation kubernetes_capacity rewrites service service_matches namespace
         utilizations namespace_labels has_zone service_names zone_of_node changes has_synced all_synced unreadable_objects);
-    let ClusterOptions { store, cpu_target, .. } = any::<ClusterOptions>();
+    let ClusterOptions { store, cpu_target, lacks_cpu_samples, .. } = any::<ClusterOptions>();
     items!(ClusterOptions: new);
     let MeasuredCapacity { capacity, weights, frozen, isolation, .. } = any::<MeasuredCapacity>();
     items!(MeasuredCapacity: with_isolation regions region_of zone_hash zone_number);
@@ -300,7 +300,7 @@ const _: fn() = || {
 const _: fn() = || {
     use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
     <StoredWeights>::read::<Box<str>>(any());
-    items!(StoredWeights: parse annotations tuning spared_zone as_str time zones);
+    items!(StoredWeights: parse annotations tuning spared_zone as_str time zones is_confirmed);
 };
 
 const _: fn() = || {
@@ -354,14 +354,16 @@ const _: fn() = || {
     let Overloaded { port, worst_overload, threshold, short } = any::<Overloaded>();
     items!(Overloaded: message);
     let ShortZone { zone, hinted, minimum, endpoints } = any::<ShortZone>();
-    items!(Snapshot<'static>: take with_weights with_slices with_service with_capacity is_synced namespace service capacity zone_of);
+    items!(Snapshot<'static>: take with_weights with_slices with_service with_capacity is_synced namespace service cpu_target fixed_spread
+        capacity zone_of);
     variants!(Verdict: Hints, Strip, Kept, Untouched);
     items!(Verdict: as_str);
 };
 
 const _: fn() = || {
     use zonewise_core::decide::breach::{Breach};
-    variants!(Breach: Overloaded { 0: _ }, ZoneNotNamed { zone, port }, EntersIsolatedZone { zone, port }, LosesOwnZone { address, .. }; _);
+    variants!(Breach: Overloaded { 0: _ }, ZoneNotNamed { zone, port }, EntersIsolatedZone { zone, port }, LosesOwnZone { address, .. },
+        UsesNotReadyNode { address, .. }; _);
     items!(Breach: find message);
 };
 
@@ -491,8 +493,8 @@ const _: fn() = || {
         respect_holds, windows_per_sample};
     let Change { weights, before, overload } = any::<Change>();
     variants!(ChangeCause: Overload, Move, Locality, NearStart, Pause, FailingZone, NewStart, NoPlan, Busy, Calm, SpareCpu, NoSpareCpu,
-        Unmeasured, Unready, IdlePods, LendAgain, FixedSpread, Confirmed; _);
-    items!(ChangeCause: as_str is_help);
+        Unmeasured, Unready, IdlePods, LendAgain, FixedSpread, Confirmed, TooFewPods, Measured; _);
+    items!(ChangeCause: as_str is_bookkeeping is_help relieves_a_pod);
     let FailingZone { zone, until, services, remaining, .. } = any::<FailingZone>();
     items!(FailingZone: hold);
     let Fit { worst_overload, reveals_demand, zones, hottest, outliers, sampled_at } = any::<Fit>();
@@ -759,7 +761,8 @@ const _: fn() = || {
     let SafeSpread { percent, result, command, .. } = any::<SafeSpread>();
     let Savings { monthly_saved_by_zonewise, doubted_saving, .. } = any::<Savings>();
     <Savings>::of(std::iter::empty());
-    let ServiceFallback { service, worst_overload, overloads, is_unknown, avoidable_rewrites, .. } = any::<ServiceFallback>();
+    let ServiceFallback { service, worst_overload, overloads, is_unknown, avoidable_rewrites, is_own_choice, makes_pods_busy, .. } =
+        any::<ServiceFallback>();
     let ServiceLoad { measurement, hold, is_one_sample } = any::<ServiceLoad>();
     let ServicePatch { row, own_opt_in, step, .. } = any::<ServicePatch>();
     let ServiceReport { row, threshold, weights, message, cause, ports_differ, worst_overload, in_zone_share, least_threshold, remedies,
