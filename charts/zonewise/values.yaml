@@ -707,7 +707,7 @@ helmTest:
 
 cleanup:
   # -- Remove the stored hints in a Job before `helm uninstall`. An error in the Job does not stop the uninstall. A pod
-  # that can't start does; then pass `--no-hooks`. Leave it off with Argo CD or rendered manifests (docs/upgrading.md#remove).
+  # that can't start does; then pass `--no-hooks`. Leave it off with Flux, Argo CD or rendered manifests (docs/upgrading.md#remove).
   # @section -- Uninstall
   enabled: false
   # -- Deadline of the Job, at least `20s`. zonewise stops after three quarters of it. From `5m` on, raise Helm's

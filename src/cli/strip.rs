@@ -340,7 +340,7 @@ async fn refuse_if_restored(
 fn restored(slice: &str) -> String {
     format!(
         "the hints of {slice} come back on each write: the API server probably still calls a zonewise in mode Active; set \
-         mode: Off first (helm upgrade … --reuse-values --set mode=Off), or delete the webhook configuration. If you just \
+         mode: Off first (in Git, or with helm upgrade … --reuse-values --set mode=Off), or delete the webhook configuration. If you just \
          did, run strip again in a few seconds"
     )
 }

@@ -162,7 +162,7 @@ fn notes_and_manual_recommend_the_opt_in_that_explain_does() {
         .expect("shop/blog would gain");
     let (annotations, _) = rest.split_once('"').expect("the command ends");
     for text in [text_of("docs/opt-in.md"), notes(&Helm::four(), &json!({}))] {
-        let command = text.lines().find(|it| it.contains(" annotate service "));
+        let command = text.lines().find(|it| it.contains(" annotate "));
         assert!(
             command.is_some_and(|it| it.ends_with(annotations)),
             "{command:?}"

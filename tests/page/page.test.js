@@ -135,7 +135,7 @@ test("the keyboard reaches a Service, tries a threshold, copies its command and 
   await press(Key.TAB, Key.ENTER);
   await shows(".toast", ["Copied the command."]);
   await browser.setPermission("clipboard-read", "granted");
-  const command = "kubectl annotate --overwrite -n shop svc/checkout zonewise.dev/overload-threshold=25%";
+  const command = "kubectl annotate --overwrite --field-manager=zonewise -n shop svc/checkout zonewise.dev/overload-threshold=25%";
   assert.equal(await inPage(() => navigator.clipboard.readText()), command);
   await audit();
   await browser.navigate().back();

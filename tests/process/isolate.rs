@@ -164,8 +164,8 @@ fn the_printed_weights_free_the_pods_that_are_reserved_for_a_shifted_zone() {
         parsed(&on_files("isolate zone-c --dry-run -ojson", &objects))["reservations"],
         json!([{"service": "shop/web", "addressType": "IPv4", "readyEndpoints": 12, "reservedEndpoints": 4,
             "zoneWeights": "zone-a=1,zone-b=1",
-            "command": "kubectl annotate --overwrite -n shop svc/web zonewise.dev/zone-weights=zone-a=1,zone-b=1",
-            "undoCommand": "kubectl annotate --overwrite -n shop svc/web zonewise.dev/zone-weights-"}])
+            "command": "kubectl annotate --overwrite --field-manager=zonewise -n shop svc/web zonewise.dev/zone-weights=zone-a=1,zone-b=1",
+            "undoCommand": "kubectl annotate --overwrite --field-manager=zonewise -n shop svc/web zonewise.dev/zone-weights-"}])
     );
     let mut weighted = web.clone();
     weighted[0]["metadata"]["annotations"]["zonewise.dev/zone-weights"] =
@@ -174,7 +174,7 @@ fn the_printed_weights_free_the_pods_that_are_reserved_for_a_shifted_zone() {
         "isolate zone-c --dry-run",
         &[&nodes[..], &weighted].concat(),
     );
-    let undo = "undo that:\n  kubectl annotate --overwrite -n shop svc/web zonewise.dev/zone-weights=zone-a=2,zone-b=2,zone-c=2\n";
+    let undo = "undo that:\n  kubectl annotate --overwrite --field-manager=zonewise -n shop svc/web zonewise.dev/zone-weights=zone-a=2,zone-b=2,zone-c=2\n";
     assert!(stdout(&output).contains(undo), "{}", stdout(&output));
     let output = on_files("isolate zone-c --dry-run", &objects);
     let line = stdout(&output)

@@ -1,7 +1,8 @@
 {{- include "zonewise.normalizeValues" . -}}
 {{- if .Values.cleanup.enabled }}
 {{- $hook := dict "context" . "command" "cleanup" "event" "pre-delete" "account" .Values.cleanup.serviceAccountName }}
-{{- $annotations := dict "helm.sh/hook" "pre-delete" "helm.sh/hook-delete-policy" "before-hook-creation" "helm.sh/hook-output-log-policy" "hook-succeeded,hook-failed" }}
+{{- /* Do not add helm.sh/hook-output-log-policy: it makes Flux's helm-controller panic (fluxcd/helm-controller#1562). */}}
+{{- $annotations := dict "helm.sh/hook" "pre-delete" "helm.sh/hook-delete-policy" "before-hook-creation" }}
 {{- $_ := set $hook "name" (include "zonewise.hookName" $hook) }}
 {{- include "zonewise.hookAccount" $hook }}
 apiVersion: batch/v1

@@ -5,7 +5,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
-  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.clusterScopedName" .) "labels" .Values.webhook.labels "annotations" (include "zonewise.webhookAnnotations" . | fromYaml)) | nindent 2 }}
+  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.clusterScopedName" .) "labels" (merge (dict "zonewise.dev/part" "webhook") .Values.webhook.labels) "annotations" (include "zonewise.webhookAnnotations" . | fromYaml)) | nindent 2 }}
 webhooks:
   # Never rename this webhook. zonewise's field manager owns its caBundle, so the old entry would remain, incomplete,
   # and the API server would reject the upgrade.

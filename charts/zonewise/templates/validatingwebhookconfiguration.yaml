@@ -10,7 +10,7 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
-  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.clusterScopedName" .) "labels" .Values.webhook.labels "annotations" (include "zonewise.webhookAnnotations" . | fromYaml)) | nindent 2 }}
+  {{- include "zonewise.metadata" (dict "context" . "name" (include "zonewise.clusterScopedName" .) "labels" (merge (dict "zonewise.dev/part" "webhook") .Values.webhook.labels) "annotations" (include "zonewise.webhookAnnotations" . | fromYaml)) | nindent 2 }}
 webhooks:
   {{- range list $services $namespaces $slices }}
   - name: {{ .name }}

@@ -122,7 +122,7 @@ fn flags_select_and_order_services() {
     ] {
         assert_eq!(listed(&input, arguments), expected, "{arguments}");
     }
-    let command = "  kubectl annotate --overwrite -n shop svc/blog service.kubernetes.io/topology-mode=zonewise.dev/Overlap\n";
+    let command = "  kubectl annotate --overwrite --field-manager=zonewise -n shop svc/blog service.kubernetes.io/topology-mode=zonewise.dev/Overlap\n";
     assert!(stdout(&explain(&input, "--gains")).contains(command));
     assert_eq!(
         stderr(&explain(&input, "-l a=b")),

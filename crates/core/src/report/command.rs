@@ -11,7 +11,10 @@ pub(super) fn annotate(service: &str, arguments: &str) -> String {
     let (namespace, name) = split(service);
     let namespace = quoted(namespace);
     let name = quoted(name);
-    format!("kubectl annotate --overwrite -n {namespace} svc/{name} {arguments}")
+    // At each sync, Flux removes the fields that kubectl's own managers hold.
+    format!(
+        "kubectl annotate --overwrite --field-manager=zonewise -n {namespace} svc/{name} {arguments}"
+    )
 }
 
 /// The arguments of [`annotate`] that make these changes.

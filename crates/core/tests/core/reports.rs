@@ -225,9 +225,18 @@ pub fn pasted(command: &str, mut objects: Objects) -> Objects {
     let output = Command::new("sh").args(["-c", &script]).output().unwrap();
     let output = String::from_utf8(output.stdout).unwrap();
     let arguments: Vec<&str> = output.lines().collect();
-    assert_eq!(arguments[..4], ["annotate", "--overwrite", "-n", "shop"]);
-    let service = service(&mut objects, arguments[4].strip_prefix("svc/").unwrap());
-    apply_arguments(service, arguments[5..].iter().copied());
+    assert_eq!(
+        arguments[..5],
+        [
+            "annotate",
+            "--overwrite",
+            "--field-manager=zonewise",
+            "-n",
+            "shop"
+        ]
+    );
+    let service = service(&mut objects, arguments[5].strip_prefix("svc/").unwrap());
+    apply_arguments(service, arguments[6..].iter().copied());
     objects
 }
 

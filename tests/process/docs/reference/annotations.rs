@@ -99,8 +99,8 @@ const KEYS: &[[&str; 4]] = &[
     ],
     [
         "zonewise.dev/part",
-        "zonewise's Deployment, pods and Service (label)",
-        "`server`, or `test` on the pod of `helm test`",
+        "zonewise's Deployment, pods, Service and webhook configurations (label)",
+        "`server`, `webhook` on the configurations, or `test` on the pod of `helm test`",
         "Commands find the installation by it, whatever the chart is called",
     ],
     [

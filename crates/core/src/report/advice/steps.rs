@@ -165,7 +165,7 @@ impl Proposer<'_> {
         // command.
         let namespace = self.run.settings.own_namespace();
         if namespace.is_some() {
-            step.message += " The loop of this installation is off. Turn it on, with your release's name and chart.";
+            step.message += " The loop of this installation is off. Turn it on, with your release's name and the chart version that you installed.";
         } else if step.change.command(self.run).is_none() {
             step.message += " A new installation runs the loop, and zonewise explain --live shows what it measures. If it is \
                              off, as after --reuse-values, turn it on.";
@@ -174,7 +174,7 @@ impl Proposer<'_> {
         }
         let namespace = quoted(namespace.unwrap_or("zonewise"));
         step.upgrade = Some(format!(
-            "helm upgrade zonewise charts/zonewise --namespace {namespace} --reuse-values --set {LOOP_VALUES}"
+            "helm upgrade zonewise charts/zonewise --namespace {namespace} --wait --reuse-values --set {LOOP_VALUES}"
         ));
     }
 

@@ -142,7 +142,7 @@ impl Scene {
         if command.starts_with("helm upgrade") {
             self.settings.weights_from = WeightsFrom::Load;
         } else {
-            apply_arguments(&mut self.objects.services[0], command.split(' ').skip(6));
+            apply_arguments(&mut self.objects.services[0], command.split(' ').skip(7));
         }
     }
 

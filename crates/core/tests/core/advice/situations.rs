@@ -370,7 +370,7 @@ fn a_placement_that_concentrates_pods_names_the_loss_and_is_no_gain() {
 #[test]
 fn a_placement_that_empties_a_zone_is_no_gain() {
     let mut scene = Scene::new(&EVEN, &[4, 4, 4], "Overlap");
-    scene.run("kubectl annotate --overwrite -n shop svc/web zonewise.dev/zone-weights=a=1,b=1");
+    scene.run("kubectl annotate --overwrite --field-manager=zonewise -n shop svc/web zonewise.dev/zone-weights=a=1,b=1");
     let service = scene.decided().record();
     assert!(!service.row.would_gain());
     assert_names(&service.placement_steps[0].message, &["6 of 12 pods"]);

@@ -205,7 +205,7 @@ fn applied(remedy: &RemedyReport, service: &ServiceReport, mut objects: Objects)
             annotate(&mut objects.services[0], THRESHOLD, &threshold.to_string());
         }
         RemedyReport::Overlap { command, .. } => {
-            apply_arguments(&mut objects.services[0], command.split(' ').skip(6));
+            apply_arguments(&mut objects.services[0], command.split(' ').skip(7));
         }
     }
     objects
