@@ -37,6 +37,13 @@ validation:
   # @section -- Behavior
   mode: warn
 
+safetyNet:
+  # -- Let a zone of a `PreferSameZone` (or `PreferClose`) Service borrow pods when its own would be full (docs/safety-net.md). The
+  # annotation `zonewise.dev/safety-net` overrides this, and both override `trafficDistribution`. It needs metrics-server and the
+  # controller, and does not work with `prometheus.loadQuery`. The leader gets the permission of `measureLoad`.
+  # @section -- Behavior
+  enabled: false
+
 # -- How hints are planned for Services that only have `trafficDistribution: PreferSameZone` (or `PreferClose`): zonewise's `Auto`, `Overlap` or
 # `PreferZone`. With `None` Kubernetes hints them, unless an annotation on the Service or its Namespace opts them in.
 # @section -- Behavior
@@ -125,7 +132,7 @@ loadWindowSeconds: 60
 readPodResources: true
 
 # -- The default of `zonewise.dev/target-cpu-utilization`, such as `80%`. The load loop then raises a Service's threshold while its busiest
-# pod would stay below this share of its CPU request. Together with `trafficDistribution=Overlap`, this is the safety net.
+# pod would stay below this share of its CPU request. The safety net needs no target.
 # @section -- Behavior
 targetCpuUtilization: none
 

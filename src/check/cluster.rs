@@ -65,6 +65,9 @@ impl ClusterState {
         for (problem, advice) in replica.warnings() {
             finding = finding.and(warning(problem, advice));
         }
+        if let Some(advice) = load::switch_advice(&replica.summary.settings) {
+            finding = finding.noting(advice);
+        }
 
         let mut kubelets = BTreeSet::new();
         let add = |node: &Listed| kubelets.extend(kubelet(node));

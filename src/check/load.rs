@@ -4,10 +4,12 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use super::report::{Finding, ok, warning};
+use zonewise_client::docs::doc_link;
 use zonewise_client::duration::HumanDuration;
 use zonewise_client::samples::source::Cause;
 use zonewise_client::status_api::load::{BusyService, Held, LoadState, LoadSummary, Overloaded};
-use zonewise_core::cluster::annotations::{CPU_CAPACITY, SPREAD, TARGET_CPU, WEIGHTS_FROM};
+use zonewise_client::status_api::summary::SettingsReport;
+use zonewise_core::cluster::annotations::{CPU_CAPACITY, SPREAD, WEIGHTS_FROM};
 use zonewise_core::load::{NOT_READY_WINDOWS, WINDOWS, windows_per_sample};
 use zonewise_core::report::LOOP_VALUES;
 use zonewise_core::words;
@@ -29,12 +31,22 @@ pub(super) fn of_replica(
         format!(
             "the CPU target of {services} has no metrics, so it protects no pod that becomes busy"
         ),
-        format!(
-            "run metrics-server and the controller, with the chart values {LOOP_VALUES}; or set targetCpuUtilization=none, and \
-             remove {TARGET_CPU}"
-        ),
+        format!("run metrics-server and the controller, with the chart values {LOOP_VALUES}"),
     );
     Some(unused_target.noting(&finding.message))
+}
+
+/// Recommends the switch to an installation that selects the safety net by two other settings.
+pub(super) fn switch_advice(settings: &SettingsReport) -> Option<&'static str> {
+    settings.target_cpu_utilization?;
+    if settings.traffic_distribution.as_deref() != Some("Overlap") {
+        return None;
+    }
+    Some(concat!(
+        "for a safety net that never plans from the nodes, replace the chart values trafficDistribution and \
+         targetCpuUtilization with safetyNet.enabled: ",
+        doc_link!("upgrading.md#from-015")
+    ))
 }
 
 fn of_loop(load: Option<&LoadSummary>, opted_in: usize) -> Option<Finding> {
@@ -181,7 +193,7 @@ fn slow_cpu_targets(load: &LoadSummary) -> Option<Finding> {
             words::short_list(&load.slow_cpu_targets)
         ),
         format!(
-            "set {TARGET_CPU}=none, or bound the overload with {SPREAD}; if you run metrics-server yourself, give it --metric-resolution=15s"
+            "bound the overload with {SPREAD}; if you run metrics-server yourself, give it --metric-resolution=15s"
         ),
     ))
 }
@@ -408,6 +420,22 @@ mod tests {
         assert_eq!(finding.status, Status::Warning);
         assert!(finding.message.contains("shop/web"), "{}", finding.message);
         assert!(finding.advice.unwrap().contains(SPREAD));
+    }
+
+    #[test]
+    fn only_the_two_settings_of_the_safety_net_get_the_advice_to_use_its_switch() {
+        for (distribution, target, is_advised) in [
+            (Some("Overlap"), Some(0.8), true),
+            (Some("Overlap"), None, false),
+            (Some("Auto"), Some(0.8), false),
+            (None, Some(0.8), false),
+        ] {
+            let settings = json!({"trafficDistribution": distribution, "targetCpuUtilization": target,
+                "overloadThreshold": 0.2, "regionOverload": 1, "keepOverload": 0.1, "keepInZone": 0.05,
+                "ignoredSliceManagers": [], "callersAcrossNamespaces": true});
+            let advice = switch_advice(&serde_json::from_value(settings).unwrap());
+            assert_eq!(advice.is_some(), is_advised, "{distribution:?} {target:?}");
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::cluster::ClusterState;
 use super::report::{
     Finding, NamedFinding, Outage, Status, count_and_list, not_checked, ok, warning,
 };
-use crate::strip::opt_ins::{Claim, InstalledClaim, OptIns};
+use crate::strip::opt_ins::{Claim, InstalledClaim, OptInFlags, OptIns};
 use crate::strip::selection::{Selection, StripPlan};
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
@@ -74,16 +74,20 @@ async fn strip_plan(client: &Client, rules: Rules) -> Result<StripPlan, ApiError
         mode: Mode::Active,
         ..rules.settings
     };
+    let flags = OptInFlags {
+        settings,
+        safety_net: rules.options.safety_net,
+    };
     let mut claim = Claim::default();
     if rules.is_installed && !rules.scopes.is_empty() {
         claim.installed = Some(InstalledClaim {
-            settings,
+            flags,
             scopes: rules.scopes,
             has_selector: false,
             has_namespace_selector: false,
         });
     } else {
-        claim.settings = settings;
+        claim.flags = flags;
     }
     let services = OptIns::list(client, None, claim).await?;
     StripPlan::list(client, &Selection::default(), &services).await

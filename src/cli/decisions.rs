@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::traffic_distribution::TrafficDistribution;
 use super::values;
+use crate::strip::opt_ins::OptInFlags;
 use zonewise_core::cluster::cpu_annotations::CpuTarget;
 use zonewise_core::cluster::node::{CONTROL_PLANE_LABELS, NodeRules};
 use zonewise_core::cluster::selector::Selector;
@@ -63,6 +64,10 @@ pub(super) struct DecisionArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
 pub(super) struct OptInArgs {
+    /// Let a zone of a PreferSameZone or PreferClose Service borrow pods when its own would be full.
+    /// zonewise.dev/safety-net overrides this flag, and both override --traffic-distribution
+    #[arg(long, default_value_t = false, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set, value_name = "BOOL")]
+    safety_net: bool,
     #[command(flatten)]
     traffic_distribution: TrafficDistribution,
     /// zonewise's heuristic for Services with neither an opt-in nor a trafficDistribution: None, Auto, Overlap or PreferZone
@@ -123,8 +128,11 @@ impl OptInArgs {
         self.own_service.as_deref()
     }
 
-    pub(super) fn settings(&self) -> Settings {
-        self.apply_to(Settings::default())
+    pub(super) fn flags(&self) -> OptInFlags {
+        OptInFlags {
+            settings: self.apply_to(Settings::default()),
+            safety_net: self.safety_net,
+        }
     }
 
     fn apply_to(&self, settings: Settings) -> Settings {
@@ -166,6 +174,7 @@ impl DecisionArgs {
         let mut options = self.plans.cluster_options();
         options.store.own_namespace = self.settings().own_namespace().map(str::to_owned);
         options.cpu_target = self.target_cpu_utilization;
+        options.safety_net = self.opt_in.safety_net;
         options.store.nodes = NodeRules {
             excluded_labels: without_empty(&self.excluded_node_labels),
             selector: self.capacity_node_selector.clone(),

@@ -17,6 +17,7 @@ const YES: Brief = ("yes", "Skip the confirmation prompt");
 // The flags that most users of a command need. `-h` shows no other.
 const SERVE: &[Brief] = &[
     ("mode", "Active, Observe or Off"),
+    ("safety-net", "Protect PreferSameZone Services"),
     ("overload-threshold", "Allowed overload of a pod"),
     ("tls-cert-file", "Certificate chain of the webhook, PEM"),
     ("tls-private-key-file", "Its private key, PEM"),
@@ -36,6 +37,7 @@ const DEMO: &[Brief] = &[
 const EXPLAIN: &[Brief] = &[
     ("namespace", "Show only this namespace"),
     ("all-namespaces", "Show all namespaces"),
+    ("safety-net", "Preview the safety net"),
     ("gains", "Show the Services that would gain, and how"),
     ("problems", "Show only the Services with a problem"),
     (

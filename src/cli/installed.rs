@@ -227,6 +227,10 @@ fn with_default(arg: Arg, defaults: &Flags) -> Arg {
     if let Some(flag) = arg.get_long()
         && let Some(Some(value)) = defaults.get(flag)
     {
+        // A switch such as `--safety-net` may stand without its value.
+        if value.is_empty() && arg.is_require_equals_set() {
+            return arg.default_value("true");
+        }
         return arg.default_value(value);
     }
     arg

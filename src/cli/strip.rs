@@ -31,7 +31,7 @@ use zonewise_core::words;
 ///
 /// A slice does not record who set its hints. strip removes all hints of a slice if its Service is opted in at the time
 /// of the write, by an annotation, --traffic-distribution or --default-mode. It skips Services that name another
-/// implementation, opt out, or never opted in.
+/// implementation, opt out, or never opted in. A Service under the safety net counts as opted in by its trafficDistribution.
 ///
 /// It also keeps hints that Kubernetes would write again: the Service opts in only by trafficDistribution, the
 /// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone.
@@ -195,7 +195,7 @@ async fn opt_ins(
     reads_installation: bool,
 ) -> Result<(OptIns, Option<DecisionArgs>, Discovery<OptInArgs>), ApiError> {
     let mut claim = Claim {
-        settings: args.opt_in.settings(),
+        flags: args.opt_in.flags(),
         installed: None,
         leftovers: args.leftovers,
     };
@@ -238,11 +238,11 @@ async fn installed_claim(
         }
     };
 
-    let mut settings = opt_in.settings();
-    let own_default_mode = args.opt_in.settings().default_mode;
+    let mut flags = opt_in.flags();
+    let own_default_mode = args.opt_in.flags().settings.default_mode;
     // A match condition may have kept slices from the webhook, and their hints may be another controller's.
-    if installed.has_conditions() && settings.default_mode != own_default_mode {
-        settings.default_mode = own_default_mode;
+    if installed.has_conditions() && flags.settings.default_mode != own_default_mode {
+        flags.settings.default_mode = own_default_mode;
         let problem = format!(
             "strip ignores the default mode of {origin}, because it can't evaluate webhook.matchConditions"
         );
@@ -252,7 +252,7 @@ async fn installed_claim(
         });
     }
     Some(InstalledClaim {
-        settings,
+        flags,
         scopes,
         has_selector: args.selector.is_some(),
         has_namespace_selector: args.namespace_selector.is_some(),

@@ -15,14 +15,22 @@ use zonewise_core::cluster::store::{Cluster, Resource, StoreRules, Writer};
 use zonewise_core::cluster::wire::{Namespace, Service};
 use zonewise_core::decide::policy::{OptInSource, Policy};
 use zonewise_core::decide::removal::Strip;
+use zonewise_core::internal::NetSwitch;
 use zonewise_core::report::fallback_removal;
 use zonewise_core::settings::{Mode, Settings};
+
+/// The flags that say which Services zonewise hints.
+#[derive(Default)]
+pub(crate) struct OptInFlags {
+    pub settings: Settings,
+    pub safety_net: bool,
+}
 
 /// Whose hints to remove.
 #[derive(Default)]
 pub(crate) struct Claim {
-    /// By the command's own flags.
-    pub settings: Settings,
+    /// The command's own flags.
+    pub flags: OptInFlags,
     pub installed: Option<InstalledClaim>,
     /// Whether to remove all hints that Kubernetes did not ask for.
     pub leftovers: bool,
@@ -30,7 +38,7 @@ pub(crate) struct Claim {
 
 /// The installation's settings apply only to the slices that its webhook got.
 pub(crate) struct InstalledClaim {
-    pub settings: Settings,
+    pub flags: OptInFlags,
     pub scopes: Vec<Scope>,
     /// Whether `-l` is set. It then reaches slices that the objectSelector excludes.
     pub has_selector: bool,
@@ -80,10 +88,30 @@ impl OptIns {
     }
 
     pub(crate) fn settings(&self) -> &Settings {
+        &self.flags().settings
+    }
+
+    fn flags(&self) -> &OptInFlags {
         match &self.claim.installed {
-            Some(installed) => &installed.settings,
-            None => &self.claim.settings,
+            Some(installed) => &installed.flags,
+            None => &self.claim.flags,
         }
+    }
+
+    /// The policy of the slice's `service` under these `flags`.
+    fn policy(&self, slice: &Candidate, service: &ServiceRecord, flags: &OptInFlags) -> Policy {
+        let namespace = self.cluster.namespace(&slice.namespace);
+        // The safety net writes only the slices of Kubernetes' controller.
+        let mut switch = NetSwitch::Unset;
+        if slice.is_of_controller {
+            switch = NetSwitch::cached(&self.cluster, &slice.service, flags.safety_net);
+        }
+        switch.policy(
+            &slice.service,
+            service,
+            namespace.as_deref(),
+            &flags.settings,
+        )
     }
 
     /// Those of `names` that no listed Service has, in any namespace.
@@ -100,17 +128,14 @@ impl OptIns {
 
     /// `service` is `None` if the slice's Service does not exist.
     pub(super) fn rule(&self, slice: &Candidate, service: Option<&ServiceRecord>) -> Rule {
-        let namespace = self.cluster.namespace(&slice.namespace);
         let source = if let Some(record) = service
-            && let Some(settings) = self.settings_for(slice)
+            && let Some(flags) = self.flags_for(slice)
         {
-            let resolve =
-                |settings| Policy::resolve(&slice.service, record, namespace.as_deref(), settings);
-            let policy = resolve(settings);
+            let policy = self.policy(slice, record, flags);
             match policy.mode {
                 Mode::Active => policy.source,
                 // The installation writes no hints in this Namespace, so only the command's own flags count.
-                _ => resolve(&self.claim.settings).source,
+                _ => self.policy(slice, record, &self.claim.flags).source,
             }
         } else {
             None
@@ -126,13 +151,7 @@ impl OptIns {
 
     /// Whether only its `trafficDistribution` opts the slice's `service` in, so that its owner has chosen Kubernetes' hints.
     pub(super) fn chose_fallback(&self, slice: &Candidate, service: &ServiceRecord) -> bool {
-        let namespace = self.cluster.namespace(&slice.namespace);
-        let policy = Policy::resolve(
-            &slice.service,
-            service,
-            namespace.as_deref(),
-            self.settings(),
-        );
+        let policy = self.policy(slice, service, self.flags());
         policy.source == Some(OptInSource::TrafficDistribution)
     }
 
@@ -155,7 +174,7 @@ impl OptIns {
     pub(super) fn removal(&self, slice: &Candidate, rule: Rule) -> Option<Removal> {
         // Only zonewise writes weights, so they are removed whatever the opt-in is. But outside the webhook's selectors,
         // they may belong to another installation.
-        let is_claimed = self.claim.leftovers || self.settings_for(slice).is_some();
+        let is_claimed = self.claim.leftovers || self.flags_for(slice).is_some();
         let loses_weights = is_claimed && slice.weights.is_some();
         match &slice.hints {
             Some(hints) if rule == Rule::Remove => {
@@ -168,34 +187,34 @@ impl OptIns {
         }
     }
 
-    /// The settings that decide whether the slice's Service counts as opted in.
+    /// The flags that decide whether the slice's Service counts as opted in.
     ///
     /// They are the installation's if its webhook certainly got the slice. They are the command's own if that is unknown,
     /// or if a flag overrides the selector that excludes the slice. Otherwise there are none.
-    fn settings_for(&self, slice: &Candidate) -> Option<&Settings> {
+    fn flags_for(&self, slice: &Candidate) -> Option<&OptInFlags> {
         let Some(installed) = &self.claim.installed else {
-            return Some(&self.claim.settings);
+            return Some(&self.claim.flags);
         };
         let labels = self.cluster.namespace_labels(&slice.namespace);
         let namespace = NamespaceLabels {
             name: &slice.namespace,
             all: labels.as_ref(),
         };
-        let mut settings = None;
+        let mut flags = None;
         for scope in &installed.scopes {
             let by_object = selects(scope.object_selector.as_ref(), &slice.labels);
             let by_namespace = selects(scope.namespace_selector.as_ref(), &namespace);
             if by_object == Some(true) && by_namespace == Some(true) {
-                return Some(&installed.settings);
+                return Some(&installed.flags);
             }
             let object_may_match = by_object != Some(false) || installed.has_selector;
             let namespace_may_match =
                 by_namespace != Some(false) || installed.has_namespace_selector;
             if object_may_match && namespace_may_match {
-                settings = Some(&self.claim.settings);
+                flags = Some(&self.claim.flags);
             }
         }
-        settings
+        flags
     }
 }
 

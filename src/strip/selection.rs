@@ -140,7 +140,7 @@ mod tests {
 
     use super::*;
     use crate::builders::{self, Build as _};
-    use crate::strip::opt_ins::{Claim, InstalledClaim};
+    use crate::strip::opt_ins::{Claim, InstalledClaim, OptInFlags};
     use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, Manager};
     use zonewise_core::cluster::store::{StoreRules, Writer};
     use zonewise_core::planner::heuristic::Heuristic;
@@ -191,7 +191,7 @@ mod tests {
 
     fn rule(service: Value, slice: &StoredSlice) -> Rule {
         let mut claim = Claim::default();
-        claim.settings.traffic_distribution = Some(Heuristic::Overlap);
+        claim.flags.settings.traffic_distribution = Some(Heuristic::Overlap);
         rule_by(claim, service, slice)
     }
 
@@ -308,11 +308,10 @@ mod tests {
             (unknown, false, [Rule::Leftover, Rule::Remove]),
         ] {
             let rules = [service(&json!({})), auto()].map(|service| {
+                let mut flags = OptInFlags::default();
+                flags.settings.default_mode = Some(Heuristic::Overlap);
                 let installed = InstalledClaim {
-                    settings: Settings {
-                        default_mode: Some(Heuristic::Overlap),
-                        ..Settings::default()
-                    },
+                    flags,
                     scopes: vec![serde_json::from_value(scope.clone()).unwrap()],
                     has_selector,
                     has_namespace_selector: false,

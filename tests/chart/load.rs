@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::helm::{Helm, Objects, Release};
 use super::notes::notes;
+use super::refusals::refused;
 use super::values::{certificates, merged};
 
 /// `--measure-load`, `--weights-from`, and whether the leader may read the metrics API.
@@ -11,6 +12,10 @@ pub fn load_settings(objects: &Objects) -> (Option<&str>, Option<&str>, bool) {
     let rules = objects.the("ClusterRole")["rules"].to_string();
     let [measures, weights] = ["--measure-load", "--weights-from"].map(|it| objects.flag(it));
     (measures, weights, rules.contains("metrics.k8s.io"))
+}
+
+fn with_net(values: &Value) -> Value {
+    merged(values, &json!({"safetyNet": {"enabled": true}}))
 }
 
 fn without_controller() -> Value {
@@ -40,6 +45,12 @@ fn the_weights_follow_the_load_wherever_the_leader_measures_it() {
             "load",
             true,
         ),
+        (
+            with_net(&json!({"measureLoad": false})),
+            Some("false"),
+            "capacity",
+            true,
+        ),
         (without_controller(), None, "capacity", false),
     ] {
         let helm = Helm::four();
@@ -48,5 +59,27 @@ fn the_weights_follow_the_load_wherever_the_leader_measures_it() {
         assert_eq!(load_settings(&objects), expected, "{values}");
         let is_announced = notes(&helm, &values).contains("follow their pods' load");
         assert_eq!(is_announced, weights == "load", "{values}");
+    }
+}
+
+#[test]
+fn the_safety_net_is_refused_without_samples_of_the_cpu() {
+    let query = json!({"prometheus": {"url": "http://prometheus:9090", "loadQuery": "up"}});
+    for (values, names) in [
+        (without_controller(), "safetyNet.enabled controller.enabled"),
+        (query, "safetyNet.enabled prometheus.loadQuery"),
+    ] {
+        refused(&Helm::four(), &with_net(&values), names);
+    }
+}
+
+#[test]
+fn the_notes_name_the_values_that_weaken_the_safety_net() {
+    let helm = Helm::four();
+    let usual = notes(&helm, &with_net(&json!({})));
+    let values = json!({"readPodResources": false, "trafficDistribution": "Overlap"});
+    let weakened = notes(&helm, &with_net(&values));
+    for name in ["readPodResources", "trafficDistribution=Overlap"] {
+        assert!(weakened.contains(name) && !usual.contains(name), "{name}");
     }
 }

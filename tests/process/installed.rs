@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
 use crate::binary::{stderr, stdout};
+use crate::builders::Build as _;
 use crate::isolate::{service, with_sample};
 use crate::program::zonewise;
 
@@ -366,5 +367,42 @@ async fn isolate_previews_with_the_settings_of_the_installation() {
         let mut services = preview["services"].as_array().unwrap().iter();
         let plain = services.find(|it| it["service"] == "shop/plain").unwrap();
         assert_eq!(plain["obstacle"]["reason"], obstacle);
+    }
+}
+
+#[tokio::test]
+async fn commands_take_the_switch_of_the_safety_net_from_the_installation() {
+    for (flag, annotation, own_flag, is_covered) in [
+        ("--safety-net", None, "", true),
+        ("--safety-net=true", None, "", true),
+        ("--safety-net=true", None, " --safety-net=false", false),
+        ("--safety-net=false", None, "", false),
+        ("--safety-net=false", Some("true"), "", true),
+    ] {
+        let server = || {
+            let [mut web, slice] = service("shop/web", None, "aa ab bb");
+            if let Some(value) = annotation {
+                web = web.annotated("zonewise.dev/safety-net", value);
+            }
+            installed(&[deployment("zonewise", "z", &[flag])])
+                .with_list(SERVICES, &[web.distribution("PreferSameZone")])
+                .with_list(SLICES, &[slice.by_controller()])
+        };
+        let output = run(server(), &format!("explain -A -ojson{own_flag}")).await;
+        let web = record(&output, "web");
+        assert_eq!(
+            web["optIn"] == "trafficDistribution",
+            is_covered,
+            "{flag}: {web:#}"
+        );
+
+        let output = run(server(), &format!("strip -A --dry-run{own_flag}")).await;
+        let text = stderr(&output);
+        assert_eq!(
+            text.contains("pods in shop/web"),
+            is_covered,
+            "{flag}: {text}"
+        );
+        assert!(!text.contains("kubectl patch"), "{flag}: {text}");
     }
 }

@@ -147,6 +147,8 @@ replicaCount: 2
 resources: {}
 revisionHistoryLimit: 3
 runtimeClassName: ""
+safetyNet:
+  enabled: false
 securityContext: {}
 service:
   annotations: {}

@@ -63,6 +63,7 @@
 - --replica-name
 - --request-timeout
 - --resync-period
+- --safety-net
 - --server
 - --service-metrics
 - --shutdown-delay-duration

@@ -20,6 +20,7 @@ always:
   - --owner-deployment
   - --panic-on-service
   - --replica-name
+  - --safety-net
   - --tls-cert-file
   - --tls-private-key-file
   - --validating-webhook-configuration
@@ -54,6 +55,7 @@ values:
   --prometheus-url: prometheus.url
   --prometheus-username: prometheus.basicAuth
   --prometheus-window: prometheus.window
+  --safety-net: safetyNet.enabled
   --shutdown-delay-duration: shutdownDelaySeconds
   --status-api: statusApi.enabled
   --status-bind-address: ports.status

@@ -255,6 +255,9 @@ Flags that affect decisions. --excluded-node-labels is passed even if empty, bec
 */}}
 {{- define "zonewise.decisionArgs" -}}
 - --mode={{ include "zonewise.mode" . }}
+{{- if .Values.safetyNet.enabled }}
+- --safety-net=true
+{{- end }}
 - --traffic-distribution={{ .Values.trafficDistribution }}
 - --default-mode={{ .Values.defaultMode }}
 - --overload-threshold={{ include "zonewise.decimal" .Values.overloadThreshold }}
@@ -340,7 +343,7 @@ Whether to render the helm test. It needs permissions, from the chart or from an
 {{- end -}}
 
 {{- define "zonewise.readsMetricsApi" -}}
-{{- if and (or .Values.measureLoad (eq .Values.weightsFrom "load")) (not .Values.prometheus.loadQuery) }}true{{ end -}}
+{{- if and (or .Values.measureLoad .Values.safetyNet.enabled (eq .Values.weightsFrom "load")) (not .Values.prometheus.loadQuery) }}true{{ end -}}
 {{- end -}}
 
 {{- define "zonewise.servesStatus" -}}

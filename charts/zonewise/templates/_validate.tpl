@@ -124,6 +124,12 @@ certificates.provided is set, but certificates.mode is {{ $mode }}: set certific
 {{- if and (eq $mode "self-managed") (not .Values.controller.enabled) }}
 controller.enabled is false, but certificates.mode is self-managed: the controller issues the certificates. Set controller.enabled=true, or certificates.mode to cert-manager or provided.
 {{- end }}
+{{- if and .Values.safetyNet.enabled (not .Values.controller.enabled) }}
+safetyNet.enabled is true, but controller.enabled is false: only the controller's leader measures. Set controller.enabled=true, or safetyNet.enabled=false.
+{{- end }}
+{{- if and .Values.safetyNet.enabled .Values.prometheus.loadQuery }}
+safetyNet.enabled is true, but prometheus.loadQuery is set: the safety net needs the pods' CPU, which the query replaces. Leave prometheus.loadQuery empty, or set safetyNet.enabled=false.
+{{- end }}
 {{- if and (eq .Values.weightsFrom "load") (not .Values.controller.enabled) }}
 weightsFrom is load, but controller.enabled is false: only the controller's leader measures. Set controller.enabled=true, or weightsFrom=capacity.
 {{- end }}

@@ -32,10 +32,18 @@ It ignores the variable, so it can still uninstall. It fails on the flag, so it 
 An existing account may lack the permission to read the Job, which 0.1.1 did not need, so it gets no variable.
 */ -}}
 {{- $isOffline := include "zonewise.isOffline" .context -}}
-{{- if not (or $isOffline .account) -}}
+{{- $namesHook := not (or $isOffline .account) -}}
+{{- if or $namesHook .context.Values.safetyNet.enabled -}}
 env:
+  {{- if $namesHook }}
   - name: ZONEWISE_HELM_HOOK
     value: {{ .name | quote }}
+  {{- end }}
+  {{- /* An image before 0.1.6 would refuse the flag, and so block the uninstall. */}}
+  {{- if .context.Values.safetyNet.enabled }}
+  - name: ZONEWISE_SAFETY_NET
+    value: "true"
+  {{- end }}
 {{ end -}}
 args:
   - cleanup

@@ -53,7 +53,7 @@ pub mod removal;
 #[doc(hidden)]
 pub mod rounds;
 mod safety;
-mod safety_net;
+pub(crate) mod safety_net;
 #[doc(hidden)]
 pub mod service;
 #[doc(hidden)]

@@ -7,6 +7,7 @@ pub use crate::cluster::data_plane::{DataPlane, IgnoringNodes, Requirement};
 pub use crate::cluster::rewrite_limit::{MAX_REWRITES, rewrite_delay, rewrite_warning};
 pub use crate::cluster::service_facts::FullService;
 pub use crate::cluster::signs::routes::route_kinds;
+pub use crate::decide::policy::net::{Cover, Gap, NetSwitch};
 pub use crate::decide::priority::Priority;
 pub use crate::files::data_plane::{CILIUM_CONFIG, DataPlaneObjects};
 pub use crate::files::input::DataPlaneEvidence;
@@ -20,3 +21,6 @@ pub use crate::report::full_row::{
     lends_a_pod,
 };
 pub use crate::report::slow_samples::SlowSamples;
+
+/// The annotation that turns the safety net on or off for a Service or a Namespace.
+pub const SAFETY_NET: &str = crate::cluster::annotations::SAFETY_NET;

@@ -150,6 +150,7 @@ fn decisions() -> Vec<Switch> {
             switch("readPodResources", json!(false)),
             &json!({"measureLoad": true}),
         ),
+        switch("safetyNet.enabled", json!(true)),
         switch("targetCpuUtilization", json!("80%")),
         switch("overloadThreshold", json!(0.35)),
         switch("regionLabel", json!("example.com/site")),

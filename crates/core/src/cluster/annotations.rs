@@ -32,6 +32,8 @@ pub const CPU_CAPACITY: &str = "zonewise.dev/cpu-capacity";
 pub const TARGET_CPU: &str = "zonewise.dev/target-cpu-utilization";
 /// The least share of its region's pods that serves each zone.
 pub const SPREAD: &str = "zonewise.dev/spread";
+/// `true` or `false`: whether the safety net covers a Service with `PreferSameZone`.
+pub(crate) const SAFETY_NET: &str = "zonewise.dev/safety-net";
 /// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.
 pub const MODE: &str = "zonewise.dev/mode";
 /// The isolated zones and their expiries. It counts only on zonewise's own Namespace.
@@ -56,12 +58,16 @@ pub const ON_NAMESPACES: [&str; 5] = [
 
 /// The zonewise annotations that are valid on a Service.
 pub fn on_services() -> Vec<&'static str> {
-    [&ON_SERVICES[..], &[CPU_CAPACITY, TARGET_CPU, SPREAD]].concat()
+    [
+        &ON_SERVICES[..],
+        &[CPU_CAPACITY, TARGET_CPU, SPREAD, SAFETY_NET],
+    ]
+    .concat()
 }
 
 /// The zonewise annotations that are valid on a Namespace.
 pub fn on_namespaces() -> Vec<&'static str> {
-    [&ON_NAMESPACES[..], &[TARGET_CPU, SPREAD]].concat()
+    [&ON_NAMESPACES[..], &[TARGET_CPU, SPREAD, SAFETY_NET]].concat()
 }
 
 /// The prefix of zonewise's annotation keys and topology modes.

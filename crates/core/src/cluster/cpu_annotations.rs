@@ -1,10 +1,10 @@
-//! The annotations that say how much CPU a Service's pods can take, how much of it they may use, and how far their load
-//! must be spread.
+//! The annotations that say how much CPU a Service's pods can take, how much of it they may use, how far their load
+//! must be spread, and whether the safety net watches them.
 //!
 //! The released [`Annotations`](super::annotations::Annotations) can't grow, so these are read and cached beside it.
 
 use super::annotations::{
-    CPU_CAPACITY, InvalidValue, ParseResult, SPREAD, TARGET_CPU, error, invalid,
+    CPU_CAPACITY, InvalidValue, ParseResult, SAFETY_NET, SPREAD, TARGET_CPU, error, invalid,
 };
 use super::loose::WireText;
 use super::wire::Metadata;
@@ -47,6 +47,8 @@ pub struct CpuAnnotations {
     pub target: Option<ParseResult<CpuTarget>>,
     /// [`SPREAD`], in percent.
     pub(crate) spread: Option<ParseResult<u8>>,
+    /// [`SAFETY_NET`].
+    pub(crate) safety_net: Option<ParseResult<bool>>,
 }
 
 impl CpuAnnotations {
@@ -57,6 +59,7 @@ impl CpuAnnotations {
             capacity: annotation(CPU_CAPACITY).map(read_capacity),
             target: annotation(TARGET_CPU).map(read_target),
             spread: annotation(SPREAD).map(read_spread),
+            safety_net: annotation(SAFETY_NET).map(read_safety_net),
         }
     }
 
@@ -68,7 +71,11 @@ impl CpuAnnotations {
 
     /// The invalid annotations of a Namespace.
     pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> + use<> {
-        let errors = [error(self.target.as_ref()), error(self.spread.as_ref())];
+        let errors = [
+            error(self.target.as_ref()),
+            error(self.spread.as_ref()),
+            error(self.safety_net.as_ref()),
+        ];
         errors.into_iter().flatten()
     }
 
@@ -111,6 +118,12 @@ fn read_spread(value: &str) -> ParseResult<u8> {
     let percent = millionths.and_then(|it| u8::try_from(it.div_ceil(10_000)).ok());
     let problem = "not a percentage from 0% to 100%, such as 60%, or none";
     percent.ok_or_else(|| invalid(SPREAD, value, problem).into())
+}
+
+fn read_safety_net(value: &str) -> ParseResult<bool> {
+    let problem = "expected true or false; any other value counts as false";
+    let parsed = value.trim().to_ascii_lowercase().parse();
+    parsed.map_err(|_| invalid(SAFETY_NET, value, problem).into())
 }
 
 #[cfg(test)]

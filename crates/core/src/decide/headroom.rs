@@ -16,6 +16,8 @@ pub(crate) struct Headroom {
     pub configured: Threshold,
     /// Whether the Service is under [the safety net](super::safety_net), which promises no ceiling.
     pub is_net: bool,
+    /// The share of its CPU that a pod may use: the Service's CPU target, or else the net's mark.
+    pub mark: f64,
 }
 
 impl Headroom {

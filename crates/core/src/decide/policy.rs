@@ -8,17 +8,18 @@
 //!
 //! A `trafficDistribution` alone does not opt in, because the field asks for local traffic, not for a ceiling.
 
-mod net;
+pub(crate) mod net;
 
 use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::sync::Arc;
 
-pub(crate) use self::net::Net;
+pub(crate) use self::net::{Cover, Gap, Net, NetSwitch};
 use super::callers::CallerCounts;
 use super::headroom::{Headroom, cached_ready_pods, ready_pods};
 use super::heuristics::strategy;
 use super::plan_rules::{Naming, PlanRules};
+use super::safety_net::MARK;
 use super::snapshot::Snapshot;
 use super::verdict::NoPlan;
 use super::zones::Zones;
@@ -56,24 +57,40 @@ pub struct Policy {
     pub(super) params: Result<PlanParams, NoPlan>,
     /// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
     pub(crate) spread: u8,
-    /// Set if the Service has a CPU target, and its weights follow its load.
+    /// Set if the Service is under the safety net, or has a CPU target and weights from its load.
     pub(crate) headroom: Option<Headroom>,
-    /// Set if the Service is under the safety net.
+    /// Set if the safety net protects the Service.
     pub(crate) net: Option<Net>,
+    /// Set if the safety net covers the Service.
+    pub(crate) cover: Option<Cover>,
+    /// Whether the switch of the safety net covers the Service, which then has no opt-in.
+    pub(crate) is_covered_by_switch: bool,
 }
 
 impl Policy {
-    /// Resolves the policy of the Service `name` (`namespace/name`).
+    /// Resolves the policy of the Service `name` (`namespace/name`). The records lack the switch of
+    /// the safety net, so this ignores it.
     pub fn resolve(
         name: &str,
         service: &ServiceRecord,
         namespace: Option<&NamespaceRecord>,
         settings: &Settings,
     ) -> Self {
-        let opt_in = read(service, namespace, settings);
+        Self::resolve_under(NetSwitch::Unset, name, service, namespace, settings)
+    }
+
+    fn resolve_under(
+        switch: NetSwitch,
+        name: &str,
+        service: &ServiceRecord,
+        namespace: Option<&NamespaceRecord>,
+        settings: &Settings,
+    ) -> Self {
+        let opt_in = read_under(switch, service, namespace, settings);
         let is_reserved = settings.is_reserved(name);
         let mut source = match &opt_in {
             Ok(OptIn::Heuristic(source, _)) => Some(*source),
+            Ok(OptIn::SafetyNet) => Some(OptInSource::TrafficDistribution),
             Ok(_) => None,
             Err(error) => Some(match error.owner {
                 Owner::Service if error.invalid.key == HEURISTIC => OptInSource::Heuristic,
@@ -85,6 +102,7 @@ impl Policy {
         if service.hints_unused.is_some() || is_reserved {
             source = None;
         }
+        let is_covered_by_switch = source.is_some() && opt_in == Ok(OptIn::SafetyNet);
 
         let params = check_eligible(name, service, namespace)
             .and_then(|()| plan_params(name, service, namespace, settings, opt_in));
@@ -104,11 +122,14 @@ impl Policy {
             spread: 0,
             headroom: None,
             net: None,
+            cover: None,
+            is_covered_by_switch,
         }
     }
 
-    /// Like [`Self::resolve`], but also applies the spread and what is stored or the weights of the callers, and checks that
-    /// the zones in `zone-weights` exist. An unknown Service is treated as one without annotations.
+    /// Like [`Self::resolve`], but also applies the safety net, the spread, and what is stored or
+    /// the weights of the callers. It checks that the zones in `zone-weights` exist.
+    /// An unknown Service is treated as one without annotations.
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let unknown = ServiceRecord::default();
         let known = snapshot
@@ -116,8 +137,10 @@ impl Policy {
             .as_deref()
             .and_then(|state| state.service.as_deref());
         let service = known.unwrap_or(&unknown);
-        let policy = Self::resolve(name, service, snapshot.namespace(), settings)
-            .with_cpu_target(snapshot, name, settings);
+        let policy = NetSwitch::of(snapshot, name)
+            .policy(name, service, snapshot.namespace(), settings)
+            .with_net(snapshot, name, settings)
+            .with_headroom(snapshot, name, settings);
         let params = policy
             .params
             .and_then(|params| with_current_weights(params, snapshot, name, settings));
@@ -126,7 +149,9 @@ impl Policy {
         if spread == EVEN {
             return policy.evened(snapshot, settings);
         }
+        // Kept hints would end the protection of the safety net, so it ignores a mistyped value.
         if let Ok(params) = &policy.params
+            && policy.net.is_none()
             && let Err(error) = check_cpu_annotations(params, snapshot, name)
         {
             // Kept hints would defeat an isolation. An even load is safe whatever the annotation was meant to say.
@@ -138,18 +163,46 @@ impl Policy {
         policy.with_spread(spread)
     }
 
+    /// Finds out whether the safety net covers the Service, and whether it can protect it.
+    fn with_net(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+        let Ok(params) = &self.params else {
+            if self.is_covered_by_switch {
+                self.cover = Some(Cover::Unprotected(Gap::NoDecision));
+            }
+            return self;
+        };
+        if self.is_covered_by_switch {
+            if let Some(gap) = Gap::of(snapshot, settings) {
+                self.cover = Some(Cover::Unprotected(gap));
+                self.source = None;
+                self.params = Err(NoPlan::untouched(Reason::LeftToKubernetes));
+                return self;
+            }
+        } else if self.is_reserved || !net::is_selected_by_target(snapshot, name, params, settings)
+        {
+            return self;
+        }
+        self.cover = Some(Cover::Protected);
+        self.net = Some(Net::of(snapshot, params));
+        self
+    }
+
     /// Raises the threshold as far as what the load loop has stored allows for the cached pods.
-    fn with_cpu_target(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+    fn with_headroom(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let Ok(params) = &mut self.params else {
             return self;
         };
-        if !params.learns() || snapshot.cpu_target(name).is_none() {
+        if !params.learns() {
             return self;
         }
-        self.net = Net::of(snapshot, params, settings);
+        let target = snapshot.cpu_target(name);
+        if target.is_none() && self.net.is_none() {
+            return self;
+        }
         let headroom = Headroom {
             configured: params.threshold,
             is_net: self.net.is_some(),
+            mark: target.unwrap_or(MARK),
         };
         self.headroom = Some(headroom);
 
@@ -468,6 +521,8 @@ enum OptIn {
     /// The Service has `trafficDistribution: PreferSameZone` (or `PreferClose`), but no annotation or flag opts it in.
     /// Kubernetes writes its own hints.
     LeftToKubernetes,
+    /// The same, but the switch of the safety net is on.
+    SafetyNet,
     /// `trafficDistribution: PreferSameNode`, which only Kubernetes handles.
     SameNode,
     Unset,
@@ -497,9 +552,12 @@ pub enum Owner {
 /// annotation. Without the flag, Kubernetes writes the hints unless the Namespace selects a heuristic. `--default-mode`
 /// never applies to a Service with a known `trafficDistribution`.
 ///
+/// A `switch` that is set overrides `--traffic-distribution`.
+///
 /// # Errors
 /// The effective annotation names an unknown `zonewise.dev/` heuristic.
-fn read(
+fn read_under(
+    switch: NetSwitch,
     service: &ServiceRecord,
     namespace: Option<&NamespaceRecord>,
     settings: &Settings,
@@ -523,7 +581,10 @@ fn read(
         Some(TrafficDistribution::SameZone) => true,
         None => false,
     };
-    if prefers_same_zone && let Some(heuristic) = settings.traffic_distribution {
+    if prefers_same_zone
+        && switch == NetSwitch::Unset
+        && let Some(heuristic) = settings.traffic_distribution
+    {
         return Ok(OptIn::Heuristic(
             OptInSource::TrafficDistribution,
             heuristic,
@@ -536,7 +597,10 @@ fn read(
     };
     match inherited {
         // The Service itself asks for Kubernetes' hints, which an opt-out of its Namespace does not undo.
-        None | Some(OptIn::Disabled { .. }) if prefers_same_zone => Ok(OptIn::LeftToKubernetes),
+        None | Some(OptIn::Disabled { .. }) if prefers_same_zone => match switch {
+            NetSwitch::On => Ok(OptIn::SafetyNet),
+            NetSwitch::Unset | NetSwitch::Excluded => Ok(OptIn::LeftToKubernetes),
+        },
         Some(opt_in) => Ok(opt_in),
         None => match settings.default_mode {
             Some(heuristic) => Ok(OptIn::Heuristic(OptInSource::DefaultMode, heuristic)),
@@ -551,7 +615,7 @@ pub(crate) fn opted_in_heuristic(
     namespace: Option<&NamespaceRecord>,
     settings: &Settings,
 ) -> Option<Heuristic> {
-    match read(service, namespace, settings) {
+    match read_under(NetSwitch::Unset, service, namespace, settings) {
         Ok(OptIn::Heuristic(_, heuristic)) => Some(heuristic),
         _ => None,
     }
@@ -643,6 +707,7 @@ fn plan_params(
         OptIn::Heuristic(source, heuristic) => {
             return merge_params(service, namespace, settings, source, heuristic).map_err(invalid);
         }
+        OptIn::SafetyNet => return Ok(net::params(service, namespace, settings)),
         OptIn::Disabled {
             kubernetes_hints: true,
         } => NoPlan::untouched(Reason::OptedOut),
@@ -766,7 +831,7 @@ mod tests {
     use super::*;
 
     fn read(service: &ServiceRecord) -> OptIn {
-        super::read(service, None, &Settings::default()).unwrap()
+        read_under(NetSwitch::Unset, service, None, &Settings::default()).unwrap()
     }
 
     fn annotations(mode: Option<TopologyMode>) -> Annotations {
@@ -859,7 +924,7 @@ mod tests {
             ..Settings::default()
         };
         let alone = service(None, SAME_ZONE);
-        let opt_in = super::read(&alone, None, &settings);
+        let opt_in = read_under(NetSwitch::Unset, &alone, None, &settings);
         assert_eq!(opt_in, Ok(OptIn::LeftToKubernetes));
     }
 
@@ -871,7 +936,13 @@ mod tests {
         };
         let read = |distribution, mode| {
             let namespace = namespace(mode);
-            super::read(&service(None, distribution), Some(&namespace), &settings).unwrap()
+            read_under(
+                NetSwitch::Unset,
+                &service(None, distribution),
+                Some(&namespace),
+                &settings,
+            )
+            .unwrap()
         };
         let overlap = OptIn::Heuristic(OptInSource::TrafficDistribution, Heuristic::Overlap);
         assert_eq!(read(SAME_ZONE, AUTO), overlap);
@@ -887,7 +958,13 @@ mod tests {
         let read = |mode| {
             let namespace = namespace(mode);
             let service = service(None, SAME_ZONE);
-            super::read(&service, Some(&namespace), &Settings::default()).unwrap()
+            read_under(
+                NetSwitch::Unset,
+                &service,
+                Some(&namespace),
+                &Settings::default(),
+            )
+            .unwrap()
         };
         let by_namespace = OptIn::Heuristic(OptInSource::Namespace, Heuristic::Auto);
         assert_eq!(read(AUTO), by_namespace);
@@ -903,13 +980,17 @@ mod tests {
             ..Settings::default()
         };
         let overlap = namespace(TopologyMode::Heuristic(Heuristic::Overlap));
-        let read =
-            |service: &ServiceRecord, namespace| match super::read(service, namespace, &settings)
-                .unwrap()
-            {
-                OptIn::Heuristic(source, heuristic) => (source, heuristic),
-                other => panic!("{other:?}"),
-            };
+        let read = |service: &ServiceRecord, namespace| match read_under(
+            NetSwitch::Unset,
+            service,
+            namespace,
+            &settings,
+        )
+        .unwrap()
+        {
+            OptIn::Heuristic(source, heuristic) => (source, heuristic),
+            other => panic!("{other:?}"),
+        };
         let plain = service(None, None);
         assert_eq!(
             read(&plain, Some(&overlap)),
@@ -925,7 +1006,7 @@ mod tests {
         );
         let disabled = namespace(TopologyMode::Disabled);
         assert_eq!(
-            super::read(&plain, Some(&disabled), &settings),
+            read_under(NetSwitch::Unset, &plain, Some(&disabled), &settings),
             Ok(OptIn::Disabled {
                 kubernetes_hints: false
             })
@@ -936,7 +1017,8 @@ mod tests {
     fn an_unknown_heuristic_is_reported_on_the_annotated_object() {
         let unknown = || TopologyMode::Other("zonewise.dev/Nothing".into());
         let owner = |service: &ServiceRecord, namespace: Option<&NamespaceRecord>| {
-            super::read(service, namespace, &Settings::default()).map_err(|m| m.owner)
+            read_under(NetSwitch::Unset, service, namespace, &Settings::default())
+                .map_err(|m| m.owner)
         };
         assert_eq!(
             owner(&service(Some(unknown()), None), None),

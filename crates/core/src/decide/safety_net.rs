@@ -19,6 +19,10 @@ use crate::planner::counts::ROUNDING;
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 
+/// The share of its CPU capacity under which the net keeps the fullest container, unless the
+/// Service has a CPU target.
+pub(crate) const MARK: f64 = 0.8;
+
 /// Whether Kubernetes' hints are the plan for `slices`, which have one address type. `params` are those for these slices.
 pub(super) fn keeps_kubernetes_hints(
     snapshot: &Snapshot<'_>,

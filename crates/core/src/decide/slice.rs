@@ -14,7 +14,7 @@ use super::stored::StoredHints;
 use super::verdict::{NoPlan, Planned, Verdict};
 use super::zones::Zones;
 use super::{ports, project};
-use crate::cluster::slice::{AddressType, EndpointRecord, SliceRecord};
+use crate::cluster::slice::{AddressType, EndpointRecord, Manager, SliceRecord};
 use crate::cluster::store::ServiceState;
 use crate::planner::capacity::MAX_ZONES;
 use crate::planner::reason::Reason;
@@ -186,6 +186,10 @@ fn may_hint<'a>(
     let state = snapshot.service.as_deref();
     let known = state.filter(|state| state.service.is_some());
     let state = known.ok_or_else(|| unknown(true))?;
+    // The policy knows only the cached slices. Nothing would remove the hints from a new foreign one.
+    if policy.is_covered_by_switch && slice.manager != Manager::EndpointSliceController {
+        return Err(NoPlan::untouched(Reason::LeftToKubernetes));
+    }
     policy.params.clone().map(|params| (state, params))
 }
 

@@ -24,7 +24,7 @@ use crate::cluster::weights::StoredWeights;
 use crate::decide::headroom::{Headroom, cached_ready_pods};
 use crate::decide::policy::{Net, PlanParams, Policy, configured_threshold, uses_confirmed};
 use crate::decide::removal::is_hinted_elsewhere;
-
+use crate::decide::safety_net::MARK;
 use crate::decide::{Snapshot, Verdict, decide_all, params_for};
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
@@ -271,6 +271,7 @@ impl<'a> CachedService<'a> {
         let headroom = Headroom {
             configured: self.configured_threshold(),
             is_net: self.net.is_some(),
+            mark: self.cpu_target().unwrap_or(MARK),
         };
         headroom.threshold(need, self.ready_pods())
     }
@@ -293,8 +294,13 @@ impl<'a> CachedService<'a> {
         tuning
     }
 
+    /// The Service's CPU target, or else the mark if it is under the safety net.
     pub(super) fn cpu_target(&self) -> Option<f64> {
-        self.snapshot.cpu_target(self.name)
+        let target = self.snapshot.cpu_target(self.name);
+        if target.is_none() && self.net.is_some() {
+            return Some(MARK);
+        }
+        target
     }
 
     /// `zonewise.dev/spread` in percent, or 0.

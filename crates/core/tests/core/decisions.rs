@@ -7,6 +7,7 @@ mod empty_zones;
 mod heuristics;
 mod isolation;
 mod many_zones;
+mod net_switch;
 mod own_zone;
 mod resting;
 mod spread;
@@ -15,7 +16,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use zonewise_core::cluster::slice::{SliceRecord, service_of};
-use zonewise_core::cluster::store::{StoreRules, Writer};
+use zonewise_core::cluster::store::{ClusterOptions, StoreRules, Writer};
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Decision, Snapshot, Verdict, decide};
 use zonewise_core::files::{Objects, typed_slice};
@@ -29,6 +30,7 @@ use crate::builders::{self, Build as _, endpoint, node, service, zoneless_node};
 struct Fixture {
     objects: Objects,
     settings: Settings,
+    options: ClusterOptions,
 }
 
 impl Fixture {
@@ -38,6 +40,7 @@ impl Fixture {
         let mut env = Self {
             objects: Objects::default(),
             settings: Settings::default(),
+            options: ClusterOptions::default(),
         };
         for zone in ["a", "b", "c"] {
             env.add(node(format!("node-{zone}"), zone, 4));
@@ -59,11 +62,11 @@ impl Fixture {
     }
 
     fn writer(&self) -> Writer {
-        let rules = StoreRules {
-            own_namespace: self.settings.own_namespace().map(str::to_owned),
-            ..StoreRules::default()
-        };
-        self.objects.load(rules, crate::now())
+        let mut options = self.options.clone();
+        options.store.own_namespace = self.settings.own_namespace().map(str::to_owned);
+        let mut writer = Writer::with_options(options);
+        self.objects.apply(&mut writer, crate::now());
+        writer
     }
 
     /// Decides on `slice` as an update of `old`.

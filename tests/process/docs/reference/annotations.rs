@@ -8,6 +8,7 @@ use zonewise_core::cluster::annotations::{
 use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, SERVICE_NAME_LABEL, TRIGGER_TIME};
 use zonewise_core::cluster::tuning::TUNING;
 use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_core::internal::SAFETY_NET;
 use zonewise_core::planner::capacity::ZONE_LABEL;
 use zonewise_core::planner::regions::REGION_LABEL;
 use zonewise_core::webhook::probe;
@@ -19,6 +20,12 @@ const VALIDATED: &str = "";
 
 /// Each key with its objects, values and meaning.
 const KEYS: &[[&str; 4]] = &[
+    [
+        SAFETY_NET,
+        VALIDATED,
+        "`true`, `false`",
+        "Replaces `--safety-net`, to [try the safety net or exclude a Service](safety-net.md). An invalid value excludes",
+    ],
     [
         HEURISTIC,
         VALIDATED,

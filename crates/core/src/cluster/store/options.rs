@@ -14,8 +14,11 @@ pub struct ClusterOptions {
     pub store: StoreRules,
     /// The default of `zonewise.dev/target-cpu-utilization`.
     pub cpu_target: CpuTarget,
-    /// Whether the load loop reads a query instead of CPU, or does not run. A CPU target then makes no safety net.
+    /// Whether the load loop reads a query instead of CPU, or does not run. The safety net then protects nothing.
     pub lacks_cpu_samples: bool,
+    /// Whether the safety net covers the Services with `PreferSameZone`. The annotation
+    /// `zonewise.dev/safety-net` overrides it.
+    pub safety_net: bool,
 }
 
 impl ClusterOptions {

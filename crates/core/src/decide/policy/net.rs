@@ -1,12 +1,220 @@
 //! Which Services are under the safety net. `decide/safety_net.rs` has their hints.
+//!
+//! The *switch* is `zonewise.dev/safety-net`, or else `--safety-net`. It *covers* the Services that
+//! would otherwise be left to Kubernetes' `PreferSameZone`. Their owners have not asked for a plan,
+//! so a covered Service that the net can't protect keeps Kubernetes' hints.
+//!
+//! Without the switch, `--traffic-distribution` and a CPU target select the net too. But that flag
+//! is an opt-in, so there a Service that the net can't protect is planned from the nodes.
 
-use super::{OptIn, OptInSource, Owner, PlanParams, by_annotation};
+use super::{OptIn, OptInSource, Owner, PlanParams, Policy, by_annotation, read_threshold};
+use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
+use crate::cluster::slice::Manager;
+use crate::cluster::store::Cluster;
 use crate::cluster::tuning::Tuning;
 use crate::decide::siblings::is_ignored;
 use crate::decide::snapshot::Snapshot;
-use crate::settings::Settings;
+use crate::planner::heuristic::Heuristic;
+use crate::settings::{Settings, WeightsFrom};
+
+/// What the annotation and the flag of the safety net say for a Service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NetSwitch {
+    /// Neither is set, so `--traffic-distribution` applies.
+    Unset,
+    /// The Service is covered, if it has `PreferSameZone` and neither opts in nor out.
+    On,
+    /// The annotation is `false` or invalid.
+    Excluded,
+}
+
+impl NetSwitch {
+    /// For the cached Service `namespace/name`. `flag` is `--safety-net`.
+    pub fn cached(cluster: &Cluster, name: &str, flag: bool) -> Self {
+        let own = cluster.service(name).and_then(|state| state.cpu.clone());
+        Self::read(own.as_deref(), cluster.inherited_cpu(name).as_deref(), flag)
+    }
+
+    /// For the Service of a snapshot, which may differ from the cached one.
+    pub(crate) fn of(snapshot: &Snapshot<'_>, name: &str) -> Self {
+        let own = snapshot.service().and_then(|state| state.cpu.as_deref());
+        let inherited = snapshot.cluster.inherited_cpu(name);
+        let flag = snapshot.cluster.options().safety_net;
+        Self::read(own, inherited.as_deref(), flag)
+    }
+
+    /// The annotation of the Service comes first, then that of its Namespace, and then the flag.
+    pub(crate) fn read(
+        own: Option<&CpuAnnotations>,
+        inherited: Option<&CpuAnnotations>,
+        flag: bool,
+    ) -> Self {
+        let mut annotations = own.into_iter().chain(inherited);
+        match annotations.find_map(|it| it.safety_net.as_ref()) {
+            Some(Ok(true)) => Self::On,
+            Some(Ok(false) | Err(_)) => Self::Excluded,
+            None if flag => Self::On,
+            None => Self::Unset,
+        }
+    }
+
+    /// Like [`Policy::resolve`], under this switch. A covered Service counts as opted in by its
+    /// `trafficDistribution`, even if it has a [`Gap`].
+    pub fn policy(
+        self,
+        name: &str,
+        service: &ServiceRecord,
+        namespace: Option<&NamespaceRecord>,
+        settings: &Settings,
+    ) -> Policy {
+        Policy::resolve_under(self, name, service, namespace, settings)
+    }
+}
+
+/// Whether the settings let the safety net protect a Service that it covers. The mode, the
+/// webhook's selectors and the samples are not considered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cover {
+    /// The load loop watches the Service, and its zones can borrow pods.
+    Protected,
+    /// The Service gets no help.
+    Unprotected(Gap),
+}
+
+impl Cover {
+    /// `None` if the safety net does not cover the Service `namespace/name`.
+    pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
+        Policy::of(snapshot, name, settings).cover
+    }
+}
+
+/// The setting that keeps the safety net from protecting a Service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Gap {
+    /// The Service's own `zonewise.dev/zone-weights`.
+    ZoneWeights,
+    /// `zonewise.dev/callers`.
+    Callers,
+    /// `zonewise.dev/weights-from=capacity`, on the Service or its Namespace.
+    WeightsFromCapacity,
+    /// Kubernetes hints only its own slices, so the others have no hints to keep.
+    ForeignSlices,
+    /// The load loop reads a query, or does not run.
+    NoCpuSamples,
+    /// The mode of the Namespace is invalid, or an object is malformed. The stored hints stay.
+    NoDecision,
+}
+
+impl Gap {
+    /// For a Service that the switch covers. A slice without a manager is written by hand.
+    pub(super) fn of(snapshot: &Snapshot<'_>, settings: &Settings) -> Option<Self> {
+        Self::find(snapshot, settings, |it| {
+            *it != Manager::EndpointSliceController
+        })
+    }
+
+    fn find(
+        snapshot: &Snapshot<'_>,
+        settings: &Settings,
+        is_foreign: fn(&Manager) -> bool,
+    ) -> Option<Self> {
+        let state = snapshot.service()?;
+        let own = &state.service.as_deref()?.annotations;
+        if own.zone_weights.is_some() {
+            return Some(Self::ZoneWeights);
+        }
+        if own.callers.is_some() {
+            return Some(Self::Callers);
+        }
+        let namespace = snapshot.namespace();
+        let inherited = namespace.and_then(|it| it.annotations.weights_from.as_ref());
+        let mut valid = own.weights_from.iter().chain(inherited).flatten();
+        if valid.next() == Some(&WeightsFrom::Capacity) {
+            return Some(Self::WeightsFromCapacity);
+        }
+        let mut slices = state.slices.iter();
+        if slices.any(|slice| is_foreign(&slice.manager) && !is_ignored(slice, settings)) {
+            return Some(Self::ForeignSlices);
+        }
+        if snapshot.cluster.options().lacks_cpu_samples {
+            return Some(Self::NoCpuSamples);
+        }
+        None
+    }
+
+    /// Why the Service is unprotected, as a lowercase clause.
+    pub fn cause(self) -> &'static str {
+        match self {
+            Self::ZoneWeights => "it has zonewise.dev/zone-weights",
+            Self::Callers => "it has zonewise.dev/callers",
+            Self::WeightsFromCapacity => "zonewise.dev/weights-from is capacity",
+            Self::ForeignSlices => "Kubernetes does not write all of its slices",
+            Self::NoCpuSamples => "the load loop does not read the pods' CPU",
+            Self::NoDecision => "zonewise.dev/mode is invalid, or an object is malformed",
+        }
+    }
+
+    /// What to do, as a lowercase clause that follows the cause.
+    pub fn remedy(self) -> &'static str {
+        match self {
+            Self::ZoneWeights | Self::Callers => "remove that annotation, or opt the Service in",
+            Self::WeightsFromCapacity => "set it to load on the Service",
+            Self::ForeignSlices => "opt the Service in, or exclude it",
+            Self::NoCpuSamples => "run the controller, without a load query",
+            Self::NoDecision => "correct that",
+        }
+    }
+}
+
+/// The parameters of a Service that the switch covers. A mistyped threshold must not end its
+/// protection, so the default replaces it.
+pub(super) fn params(
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> PlanParams {
+    PlanParams {
+        source: OptInSource::TrafficDistribution,
+        heuristic: Heuristic::Overlap,
+        threshold: read_threshold(service, namespace, settings).unwrap_or(settings.threshold),
+        zone_weights: None,
+        callers: None,
+        names_every_zone: false,
+        weights_from: WeightsFrom::Load,
+    }
+}
+
+/// Whether `--traffic-distribution` and a CPU target select the safety net for the Service.
+/// `params` come from the annotations and the settings alone.
+pub(super) fn is_selected_by_target(
+    snapshot: &Snapshot<'_>,
+    name: &str,
+    params: &PlanParams,
+    settings: &Settings,
+) -> bool {
+    let Some(service) = snapshot.service().and_then(|it| it.service.as_deref()) else {
+        return false;
+    };
+    // Whoever sets one of these asks for a plan.
+    let asks_for_plan = service.annotations.threshold.is_some() || params.zone_weights.is_some();
+    params.source == OptInSource::TrafficDistribution
+        && params.learns()
+        && !asks_for_plan
+        && !is_opted_in_by_namespace(service, snapshot.namespace())
+        && snapshot.cpu_target(name).is_some()
+        && Gap::find(snapshot, settings, Manager::is_foreign).is_none()
+}
+
+/// Whether the Namespace would opt the Service in without `--traffic-distribution`.
+fn is_opted_in_by_namespace(service: &ServiceRecord, namespace: Option<&NamespaceRecord>) -> bool {
+    let Some(namespace) = namespace else {
+        return false;
+    };
+    let opt_in = by_annotation(&namespace.annotations, Owner::Namespace, service);
+    matches!(opt_in, Ok(Some(OptIn::Heuristic(..))))
+}
 
 /// What the slices of a Service under the safety net store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,52 +228,17 @@ pub(crate) enum Net {
 }
 
 impl Net {
-    /// `None` unless the Service, which has a CPU target and learns, is under the safety net. `params` come from the
-    /// annotations and the settings alone.
-    pub(super) fn of(
-        snapshot: &Snapshot<'_>,
-        params: &PlanParams,
-        settings: &Settings,
-    ) -> Option<Self> {
-        let state = snapshot.service()?;
-        let service = state.service.as_deref()?;
-        if params.source != OptInSource::TrafficDistribution
-            || is_opted_in_by_namespace(service, snapshot.namespace())
-            || snapshot.cluster.options().lacks_cpu_samples
-        {
-            return None;
-        }
-        // Whoever sets one of these asks for a plan.
-        if service.annotations.threshold.is_some()
-            || params.zone_weights.is_some()
-            || params.callers.is_some()
-        {
-            return None;
-        }
-        // Kubernetes hints only its own slices, so the others have no hints to keep.
-        let mut slices = state.slices.iter();
-        if slices.any(|slice| slice.manager.is_foreign() && !is_ignored(slice, settings)) {
-            return None;
-        }
-
+    /// For a protected Service. `params` come from the annotations and the settings alone.
+    pub(super) fn of(snapshot: &Snapshot<'_>, params: &PlanParams) -> Self {
         let Some(stored) = &snapshot.weights else {
-            return Some(Self::Unmeasured);
+            return Self::Unmeasured;
         };
         if stored.tuning().need.is_some() && params.has_learned(stored) {
-            return Some(Self::Measured);
+            return Self::Measured;
         }
         if stored.tuning() == Tuning::default() && stored.zones().next().is_none() {
-            return Some(Self::Unmeasured);
+            return Self::Unmeasured;
         }
-        Some(Self::Inherited)
+        Self::Inherited
     }
-}
-
-/// Whether the Namespace would opt the Service in without `--traffic-distribution`.
-fn is_opted_in_by_namespace(service: &ServiceRecord, namespace: Option<&NamespaceRecord>) -> bool {
-    let Some(namespace) = namespace else {
-        return false;
-    };
-    let opt_in = by_annotation(&namespace.annotations, Owner::Namespace, service);
-    matches!(opt_in, Ok(Some(OptIn::Heuristic(..))))
 }

@@ -27,6 +27,7 @@ pub(super) fn faults(
     let object = read(object).ok_or(SkipReason(ReasonName::UnreadableObject.as_str()))?;
     let stored = read(stored);
     let record = NamespaceRecord::read(&object);
+    let cpu = CpuAnnotations::read(object.metadata());
 
     // The policy of a Service without annotations shows the Namespace's mode.
     let policy = Policy::resolve("", &ServiceRecord::default(), Some(&record), settings);
@@ -38,7 +39,7 @@ pub(super) fn faults(
     if let Some(stored) = &stored {
         let name = object.full_name();
         let old = NamespaceRecord::read(stored);
-        handover = handover::of_namespace(&name, [&record, &old], cluster, settings);
+        handover = handover::of_namespace(&name, [&record, &old], &cpu, cluster, settings);
         rewrites = too_many_rewrites(&name, [&record, &old], cluster, settings);
     }
     if mode == Mode::Off {
@@ -51,7 +52,7 @@ pub(super) fn faults(
 
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors_on_namespace();
-    let errors = errors.chain(CpuAnnotations::read(object.metadata()).errors_on_namespace());
+    let errors = errors.chain(cpu.errors_on_namespace());
     let written = [object.metadata(), stored];
     let mut faults = if is_own {
         // Only zonewise's own Namespace can request an isolation.

@@ -5,14 +5,14 @@ use super::annotations::{
 };
 use super::{Fault, SkipReason, handover, snapshot};
 use crate::cluster::annotations::{
-    HEURISTIC, OWN_PREFIX, misplaced_on_service, on_services, own_keys,
+    HEURISTIC, OWN_PREFIX, SAFETY_NET, WEIGHTS_FROM, misplaced_on_service, on_services, own_keys,
 };
 use crate::cluster::cpu_annotations::CpuAnnotations;
-use crate::cluster::service::{ServiceRecord, is_exposed};
+use crate::cluster::service::{ServiceRecord, TrafficDistribution, is_exposed};
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Metadata, Service, Wire as _};
 use crate::decide::callers::{CallerCounts, CallerProblem};
-use crate::decide::policy::Policy;
+use crate::decide::policy::{Cover, Gap, NetSwitch, Policy};
 use crate::decide::service::{ServiceDecision, decide_service};
 use crate::decide::{Decision, Snapshot, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
@@ -42,12 +42,14 @@ pub(super) fn faults(
     let written = [object.metadata(), stored];
     let mut faults = annotation_faults(errors, misplaced_on_service, written);
     faults.extend(padded_mode(&record.annotations));
+    let snapshot = snapshot.with_cpu(cpu);
     if let Some(old) = &old {
         let namespace = snapshot.namespace();
         faults.extend(handover::of_service(
             &name,
             [&record, old],
             namespace,
+            NetSwitch::of(&snapshot, &name),
             settings,
         ));
     }
@@ -59,12 +61,14 @@ pub(super) fn faults(
 
     // The cache still has the old Service, so the decision uses the one from the request.
     let opts_in = has_own_annotations(&record, object.metadata());
-    let snapshot = snapshot.with_service(record).with_cpu(cpu);
+    let snapshot = snapshot.with_service(record);
     let snapshot = snapshot.with_exposure(is_exposed(&object));
     faults.extend(unused_spread(&snapshot, &name, settings));
+    let cover = Cover::of(&snapshot, &name, settings);
+    faults.extend(without_safety_net(&snapshot, cover));
     let all = decide_service(&snapshot, &name, settings);
     if let Some(first) = all.first() {
-        faults.extend(unused_parameters(&first.decision, object.metadata()));
+        faults.extend(unused_parameters(&first.decision, cover, object.metadata()));
     }
     // Skip duplicates: both address types may have the same fault, and invalid annotations are already reported.
     for fault in all
@@ -117,8 +121,35 @@ fn unused_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
     })
 }
 
+/// Warns if the safety net can't protect a Service that it covers, or does not cover one that asks
+/// for it. It never denies a write, because the remedy may be the next change.
+fn without_safety_net(snapshot: &Snapshot<'_>, cover: Option<Cover>) -> Option<Fault> {
+    let service = snapshot.service()?.service.as_deref()?;
+    let sentence = if let Some(Cover::Unprotected(gap)) = cover {
+        format!("no safety net: {}; {}", gap.cause(), gap.remedy())
+    } else if cover.is_some() || snapshot.cpu().safety_net != Some(Ok(true)) {
+        return None;
+    } else if service.hints_unused.is_some() {
+        "safety-net has no effect, because kube-proxy uses no hints for this Service".to_owned()
+    } else if service.traffic_distribution != Some(TrafficDistribution::SameZone) {
+        "safety-net has no effect unless spec.trafficDistribution is PreferSameZone or PreferClose"
+            .to_owned()
+    } else {
+        "safety-net has no effect beside the heuristic or topology-mode of the Service or its Namespace".to_owned()
+    };
+    Some(Fault {
+        reason: "NoSafetyNet",
+        sentence,
+        is_new: false,
+    })
+}
+
 /// Warns about each of zonewise's parameters on a Service that keeps the hints of its `trafficDistribution`.
-fn unused_parameters(decision: &Decision, metadata: Option<&Metadata<Box<str>>>) -> Vec<Fault> {
+fn unused_parameters(
+    decision: &Decision,
+    cover: Option<Cover>,
+    metadata: Option<&Metadata<Box<str>>>,
+) -> Vec<Fault> {
     let Some(reason) = &decision.reason else {
         return Vec::new();
     };
@@ -132,7 +163,12 @@ fn unused_parameters(decision: &Decision, metadata: Option<&Metadata<Box<str>>>)
 
     let mut faults = Vec::new();
     for key in on_services() {
-        if key != HEURISTIC && value(metadata, key).is_some() {
+        let has_effect = match key {
+            HEURISTIC | SAFETY_NET => true,
+            WEIGHTS_FROM => cover == Some(Cover::Unprotected(Gap::WeightsFromCapacity)),
+            _ => false,
+        };
+        if !has_effect && value(metadata, key).is_some() {
             let key = short(key);
             faults.push(Fault {
                 reason: reason.as_str(),
@@ -146,11 +182,12 @@ fn unused_parameters(decision: &Decision, metadata: Option<&Metadata<Box<str>>>)
     faults
 }
 
+/// The annotation of the safety net does not count, because it asks for no plan.
 fn has_own_annotations(record: &ServiceRecord, metadata: Option<&Metadata<Box<str>>>) -> bool {
     let mode = record.annotations.topology_mode.as_ref();
     let topology_mode = mode.and_then(|(key, _)| value(metadata, key.key()));
     topology_mode.is_some_and(|mode| mode.trim_start().starts_with(OWN_PREFIX))
-        || own_keys(metadata).next().is_some()
+        || own_keys(metadata).any(|key| key != SAFETY_NET)
 }
 
 /// Reports why the Service would get no new hints. An `Untouched` Service is reported only if it has zonewise

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::policy::Policy;
+use zonewise_core::decide::Snapshot;
+use zonewise_core::internal::{Cover, NetSwitch};
 use zonewise_core::settings::{Mode, Settings, WeightsFrom};
 
 /// A namespace with Services to measure.
@@ -13,12 +14,13 @@ pub(super) struct NamespaceTargets {
     pub namespace: Arc<str>,
     /// Sorted, as `namespace/name`.
     pub wanted: Vec<Arc<str>>,
-    /// Whether a Service here depends on a source of load, beyond the default settings: an annotation asks for load, or
-    /// its slices store learned weights.
+    /// Whether a Service here depends on a source of load, beyond the default settings: an annotation asks for load,
+    /// its slices store learned weights, or the switch of the safety net covers it.
     pub is_requested: bool,
 }
 
-/// The opted-in Services outside mode `Off` that say `weights-from: load`, or all of them. Sorted by namespace.
+/// The opted-in Services outside mode `Off` that say `weights-from: load`, or all of them, and those
+/// that the safety net protects. Sorted by namespace.
 pub(super) fn find(
     cluster: &Cluster,
     settings: &Settings,
@@ -57,7 +59,8 @@ fn find_in_namespace(
         let Some(service) = &state.service else {
             continue;
         };
-        let policy = Policy::resolve(name, service, record.as_deref(), settings);
+        let switch = NetSwitch::cached(cluster, name, cluster.options().safety_net);
+        let policy = switch.policy(name, service, record.as_deref(), settings);
         // zonewise sets no hints for these Services, so it has no weights to correct.
         if policy.mode == Mode::Off || policy.is_reserved {
             continue;
@@ -65,6 +68,14 @@ fn find_in_namespace(
         let Some(params) = policy.params() else {
             continue;
         };
+
+        if switch == NetSwitch::On {
+            match Cover::of(&Snapshot::take(cluster, Some(name)), name, settings) {
+                Some(Cover::Protected) => is_requested = true,
+                Some(Cover::Unprotected(_)) => continue,
+                None => {}
+            }
+        }
 
         let follows_load = params.weights_from == WeightsFrom::Load;
         if measure_all || follows_load {

@@ -1,0 +1,268 @@
+//! Which Services the switch of the safety net covers. The nodes are 3:2:1, so a plan from the
+//! nodes shows in the hints of even pods.
+
+use serde_json::{Value, json};
+use zonewise_core::cluster::annotations::{
+    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, SPREAD, TARGET_CPU,
+    TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS,
+};
+use zonewise_core::cluster::slice::MANAGED_BY_LABEL;
+use zonewise_core::cluster::tuning::TUNING;
+use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_core::decide::Snapshot;
+use zonewise_core::internal::{Cover, Gap, SAFETY_NET};
+use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_core::settings::Validation;
+use zonewise_core::webhook::validate::validate;
+
+use super::{Fixture, hinted, slice, slice_from};
+use crate::builders::{Build as _, node, service};
+
+const EVEN: &str = "a a b b c c";
+const LOST_POD: &str = "a a a b b c";
+const LEFT: &str = "Untouched LeftToKubernetes";
+
+fn web(annotations: &Value) -> Value {
+    service("web")
+        .distribution("PreferSameZone")
+        .annotations(annotations)
+}
+
+fn shop(annotations: &Value) -> Value {
+    json!({"kind": "Namespace", "metadata": {"name": "shop", "annotations": annotations}})
+}
+
+/// The flag is on, and the Service and its Namespace have these annotations.
+fn net(own: &Value, inherited: &Value) -> Fixture {
+    let mut env = Fixture::new(web(own));
+    env.add(node("more-a", "a", 8)).add(node("more-b", "b", 4));
+    env.add(shop(inherited));
+    env.options.safety_net = true;
+    env
+}
+
+/// The slice that Kubernetes sends for pods in these zones.
+fn sent(zones: &str) -> Value {
+    hinted(slice(&zones.replace(' ', "")), zones).by_controller()
+}
+
+impl Fixture {
+    fn cover(&self) -> Option<Cover> {
+        let cluster = self.writer().cluster();
+        let snapshot = Snapshot::take(&cluster, Some("shop/web"));
+        Cover::of(&snapshot, "shop/web", &self.settings)
+    }
+
+    /// Stores even clients that use 60 % of six pods.
+    fn measure(&mut self) {
+        let time = format!("{:.0}", crate::now());
+        let slice = sent(EVEN).annotated(WEIGHTS, format!("{time} a=33.4,b=33.3,c=33.3"));
+        self.add(slice.annotated(TUNING, format!("{time} spread=0,need=4.5")));
+    }
+
+    fn changes_hints(&self, zones: &str) -> bool {
+        self.stored_hints(&sent(zones), None) != zones
+    }
+
+    /// Whether a person's write is allowed under `enforce`, and its warnings.
+    fn write(&mut self, object: &Value, old: &Value) -> (bool, Value) {
+        self.settings.validation = Validation::Enforce;
+        let review = json!({"request": {
+            "uid": "1", "operation": "UPDATE", "userInfo": {"username": "jane"},
+            "kind": {"group": "", "version": "v1", "kind": object["kind"]},
+            "namespace": "shop", "object": object, "oldObject": old,
+        }});
+        let cluster = self.writer().cluster();
+        let answer = validate(review.to_string().as_bytes(), &cluster, &self.settings);
+        let body: Value = serde_json::from_slice(&answer.unwrap().body).unwrap();
+        let response = &body["response"];
+        (response["allowed"] == true, response["warnings"].clone())
+    }
+}
+
+#[test]
+fn the_service_overrides_its_namespace_and_that_overrides_the_flag() {
+    let annotation = |value: &str| match value {
+        "-" => json!({}),
+        _ => json!({SAFETY_NET: value}),
+    };
+    for (own, inherited, flag, is_covered) in [
+        ("-", "-", false, false),
+        ("-", "-", true, true),
+        ("-", "true", false, true),
+        ("-", "false", true, false),
+        ("-", "on", true, false),
+        (" True ", "false", false, true),
+        ("true", "on", false, true),
+        ("false", "true", true, false),
+        ("", "true", true, false),
+    ] {
+        let mut env = net(&annotation(own), &annotation(inherited));
+        env.options.safety_net = flag;
+        env.measure();
+        let case = format!("{own} {inherited} {flag}");
+        assert_eq!(env.cover().is_some(), is_covered, "{case}");
+        assert_eq!(env.changes_hints(LOST_POD), is_covered, "{case}");
+    }
+}
+
+#[test]
+fn the_switch_and_an_exclusion_override_the_flag_for_traffic_distributions() {
+    for (own, flag, is_planned) in [
+        (json!({}), false, true),
+        (json!({}), true, false),
+        (json!({SAFETY_NET: "true"}), false, false),
+        (json!({SAFETY_NET: "false"}), false, false),
+    ] {
+        let mut env = net(&own, &json!({}));
+        env.options.safety_net = flag;
+        env.settings.traffic_distribution = Some(Heuristic::Overlap);
+        assert_eq!(env.changes_hints(EVEN), is_planned, "{own} {flag}");
+    }
+}
+
+#[test]
+fn the_switch_changes_no_other_service() {
+    let none = json!({});
+    for mut env in [
+        net(&json!({HEURISTIC: "Overlap"}), &none),
+        net(&json!({HEURISTIC: "Overlapp"}), &none),
+        net(&json!({TOPOLOGY_MODE: "Disabled"}), &none),
+        net(&none, &json!({HEURISTIC: "Auto"})),
+        Fixture::new(json!({})),
+        Fixture::new(json!({}).distribution("PreferSameNode")),
+        Fixture::new(web(&none).with("/spec/clusterIP", "None")),
+    ] {
+        let [off, on] = [false, true].map(|flag| {
+            env.options.safety_net = flag;
+            (
+                env.verdict(&sent(EVEN)),
+                env.stored_hints(&sent(EVEN), None),
+            )
+        });
+        assert_eq!(off, on);
+        assert_eq!(env.cover(), None, "{on:?}");
+    }
+}
+
+#[test]
+fn a_service_that_the_net_cannot_protect_keeps_the_hints_of_kubernetes() {
+    let none = json!({});
+    let by_capacity = json!({WEIGHTS_FROM: "capacity"});
+    let mut by_query = net(&none, &none);
+    by_query.options.lacks_cpu_samples = true;
+    for (mut env, gap) in [
+        (
+            net(&json!({ZONE_WEIGHTS: "a=9,b=1"}), &none),
+            Gap::ZoneWeights,
+        ),
+        (net(&json!({CALLERS: "front"}), &none), Gap::Callers),
+        (net(&by_capacity, &none), Gap::WeightsFromCapacity),
+        (net(&none, &by_capacity), Gap::WeightsFromCapacity),
+        (by_query, Gap::NoCpuSamples),
+    ] {
+        env.measure();
+        assert_eq!(env.cover(), Some(Cover::Unprotected(gap)));
+        assert_eq!(env.verdict(&sent(LOST_POD)), LEFT, "{gap:?}");
+    }
+    let remedied = net(&json!({WEIGHTS_FROM: "load"}), &by_capacity);
+    assert_eq!(remedied.cover(), Some(Cover::Protected));
+    let maybe_off = net(&none, &json!({MODE: "Of"}));
+    assert_eq!(maybe_off.cover(), Some(Cover::Unprotected(Gap::NoDecision)));
+}
+
+#[test]
+fn a_foreign_slice_gets_no_hints_even_in_its_first_write() {
+    let by_hand = slice_from("web-2", "ab", 100);
+    for foreign in [by_hand.clone().labelled(MANAGED_BY_LABEL, "mesh"), by_hand] {
+        let mut env = net(&json!({}), &json!({}));
+        env.measure();
+        assert_eq!(env.verdict(&foreign), LEFT);
+        env.add(foreign);
+        assert_eq!(env.cover(), Some(Cover::Unprotected(Gap::ForeignSlices)));
+        assert_eq!(env.verdict(&sent(LOST_POD)), LEFT);
+    }
+}
+
+#[test]
+fn no_other_setting_and_no_typo_ends_the_protection_or_plans_from_the_nodes() {
+    let none = json!({});
+    let mut cases = vec![
+        (none.clone(), json!({ZONE_WEIGHTS: "a=9,b=1"})),
+        (none.clone(), json!({TOPOLOGY_MODE: "Disabled"})),
+    ];
+    for (key, value) in [
+        (TARGET_CPU, "none"),
+        (TARGET_CPU, "80"),
+        (CPU_CAPACITY, "1 core"),
+        (OVERLOAD_THRESHOLD, "10%"),
+        (OVERLOAD_THRESHOLD, "much"),
+        (SPREAD, "60"),
+        (WEIGHTS_FROM, "lod"),
+    ] {
+        cases.push((json!({key: value}), none.clone()));
+        cases.push((none.clone(), json!({key: value})));
+    }
+    for (own, inherited) in cases {
+        let mut env = net(&own, &inherited);
+        assert!(!env.changes_hints(EVEN), "{own} {inherited}");
+        env.measure();
+        assert!(!env.changes_hints(EVEN), "{own} {inherited}");
+        assert!(env.changes_hints(LOST_POD), "{own} {inherited}");
+    }
+}
+
+#[test]
+fn a_spread_and_an_isolation_apply_without_samples() {
+    assert!(net(&json!({SPREAD: "60%"}), &json!({})).changes_hints(EVEN));
+    let mut isolated = net(&json!({}), &json!({ISOLATE: "c"}));
+    isolated.settings.own_service = Some("shop/zonewise".into());
+    assert!(isolated.changes_hints(EVEN));
+}
+
+#[test]
+fn a_write_warns_once_if_the_net_is_asked_for_in_vain() {
+    let asking = || web(&json!({SAFETY_NET: "true"}));
+    let mut env = net(&json!({}), &json!({}));
+    for (object, cause) in [
+        (
+            service("web").annotated(SAFETY_NET, "true"),
+            "PreferSameZone",
+        ),
+        (asking().distribution("PreferSameNode"), "PreferSameZone"),
+        (asking().with("/spec/clusterIP", "None"), "no hints"),
+        (asking().annotated(HEURISTIC, "Overlap"), "heuristic"),
+        (asking().mode("Disabled"), "topology-mode"),
+        (web(&json!({WEIGHTS_FROM: "capacity"})), "no safety net"),
+        (web(&json!({SAFETY_NET: "yes"})), "counts as false"),
+    ] {
+        let (is_allowed, warnings) = env.write(&object, &object);
+        assert!(is_allowed && warnings[1].is_null(), "{warnings}");
+        assert!(
+            warnings[0].to_string().contains(cause),
+            "{cause}: {warnings}"
+        );
+    }
+}
+
+#[test]
+fn a_pilot_an_exclusion_and_a_move_from_an_opt_in_get_no_warning() {
+    let mut env = net(&json!({}), &json!({}));
+    env.options.safety_net = false;
+    let [on, off, typo] = ["true", "false", "yes"].map(|value| json!({SAFETY_NET: value}));
+    for object in [web, shop] {
+        for (new, old) in [
+            (&on, &json!({})),
+            (&off, &on),
+            (&on, &json!({HEURISTIC: "Overlap"})),
+        ] {
+            assert_eq!(
+                env.write(&object(new), &object(old)),
+                (true, Value::Null),
+                "{new} {old}"
+            );
+        }
+        let (is_allowed, _) = env.write(&object(&typo), &object(&on));
+        assert!(!is_allowed);
+    }
+}
