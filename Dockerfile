@@ -55,7 +55,8 @@ RUN set -eu; \
         cat "/usr/share/$file"; \
     done >> /image/usr/share/doc/zonewise/THIRD-PARTY-LICENSES
 
-FROM ${BASE_IMAGE}
+# Without the flag, buildah keeps the platform of the stage before.
+FROM --platform=$TARGETPLATFORM ${BASE_IMAGE}
 COPY --from=build /image/ /
 USER 65532:65532
 WORKDIR /

@@ -92,9 +92,27 @@ jobs:
           version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
           rustup run --install "$version.0" cargo build --locked
 
+  # One file serves all archives, because the script needs a newer bash than macOS has.
+  licenses:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: .ci/crates target --target={x86_64,aarch64}-{unknown-linux-gnu,apple-darwin} --target=x86_64-pc-windows-msvc
+      - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: licenses
+          path: target/THIRD-PARTY-LICENSES
+          if-no-files-found: error
+          retention-days: 7
+
   # A release publishes these archives, so they are built without a cache.
   cli:
     name: cli (${{ matrix.platform }})
+    needs: licenses
     strategy:
       fail-fast: false
       matrix:
@@ -127,7 +145,10 @@ jobs:
           needed=$(objdump -T target/dist/zonewise | grep -oE 'GLIBC_[0-9.]+' | sort -V | tail -n 1)
           echo "The binary needs $needed"
           printf '%s\n' "$needed" GLIBC_2.35 | sort -CV
-      - run: tar -czf "$ARCHIVE" LICENSE -C target/dist "$BINARY"
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: licenses
+      - run: tar -czf "$ARCHIVE" LICENSE THIRD-PARTY-LICENSES -C target/dist "$BINARY"
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
           name: cli-${{ matrix.platform }}
