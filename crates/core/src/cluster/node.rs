@@ -135,6 +135,8 @@ pub struct NodeRecord {
     /// The input for measuring capacity. Call [`Self::expire_grace`] to update it when a grace period ends.
     pub node: capacity::CapacityNode,
     pub(super) traits: NodeTraits,
+    /// Whether its Ready condition is `Unknown` or missing: the kubelet does not report.
+    pub(super) is_unreachable: bool,
     /// Whether it has one of [`CONTROL_PLANE_LABELS`], regardless of the rules.
     pub(super) is_control_plane: bool,
     /// Its IP addresses, which its pods on the host network share.
@@ -193,6 +195,7 @@ impl NodeRecord {
                 settling: false,
             },
             traits: NodeTraits::read(wire),
+            is_unreachable: ready.is_none_or(|it| it.status.text() == Some("Unknown")),
             addresses: addresses(wire),
             // `Node` lacks the provider's ID, so the writer sets this from a `HostedNode`.
             provider: None,

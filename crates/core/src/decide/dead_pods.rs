@@ -3,11 +3,12 @@
 //! A node's CPU leaves the capacity as soon as it is NotReady. But Kubernetes marks only about ten pods a second as unready,
 //! so those of a dark zone can look like spare capacity for a minute.
 //!
-//! A ready endpoint on a NotReady node is called *dead* here. It is planned as if it were unready, and is hinted only for its
-//! own zone. The other endpoints name every zone that has a Ready node. Otherwise, a zone's clients would use all endpoints,
-//! or only the dead ones.
+//! A ready endpoint is called *dead* here if its node's Ready condition is `Unknown`, or if its
+//! node is NotReady in a zone that has no counted node left. It is planned as if it were unready,
+//! and is hinted only for its own zone. The other endpoints name every zone that has a Ready node.
+//! Otherwise, a zone's clients would use all endpoints, or only the dead ones.
 //!
-//! Example: three zones have two pods each. If all nodes of zone c are NotReady, the hints stay `a a b b c c`. If a node
+//! Example: three zones have two pods each. If all nodes of zone c are `Unknown`, the hints stay `a a b b c c`. If a node
 //! without these pods is left there, they become `a+c a+c b+c b+c c c`.
 //!
 //! Without hints, all zones would use the dead endpoints. So a Service keeps hints even if the other endpoints have no plan,
@@ -30,7 +31,7 @@ impl<'a> DeadPods<'a> {
     pub fn among(snapshot: &'a Snapshot<'a>, slices: &'a [&'a SliceRecord]) -> Option<Self> {
         // During a freeze, the nodes have probably lost only their way to the API server.
         let capacity = snapshot.capacity();
-        if capacity.frozen || capacity.facts.not_ready.is_empty() {
+        if capacity.frozen || capacity.facts.dead.is_empty() {
             return None;
         }
         let pods = Self { snapshot, slices };
@@ -60,7 +61,7 @@ impl<'a> DeadPods<'a> {
     /// No hint can confine an endpoint whose zone is unknown, so that is planned as usual.
     fn zone_if_dead(&self, endpoint: &EndpointRecord) -> Option<u16> {
         let capacity = self.snapshot.capacity();
-        if !endpoint.ready || !capacity.facts.not_ready.contains(&endpoint.node?) {
+        if !endpoint.ready || !capacity.facts.dead.contains(&endpoint.node?) {
             return None;
         }
         capacity.hint_number(self.snapshot.zone_name_at(endpoint.location())?)

@@ -1,5 +1,6 @@
 //! Pods on NotReady nodes that Kubernetes has not marked yet.
 
+use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::decide::breach::Breach;
 use zonewise_core::decide::rounds::MAX_ROUNDS;
 use zonewise_core::decide::{decide_all, decide_stored};
@@ -79,6 +80,47 @@ fn surviving_clients_get_living_pods_even_on_a_node_that_does_not_count() {
     assert_eq!(rewritten(&env, &pods("aabbCC")), "ac ac bc bc c c");
     env.objects.nodes[2]["metadata"]["labels"]["node-role.kubernetes.io/control-plane"] = "".into();
     assert_eq!(rewritten(&env, &pods("aabbCC")), "ac ac bc bc c c");
+}
+
+/// Like [`cluster`], but the kubelet of the last node itself reports that it is not ready.
+fn with_a_live_kubelet(mode: &str, nodes: &str) -> Fixture {
+    let mut env = cluster(mode, nodes);
+    let last = env.objects.nodes.pop().unwrap();
+    env.objects.nodes.push(last.readiness("False"));
+    env
+}
+
+#[test]
+fn the_pods_of_a_live_kubelet_keep_their_share() {
+    for mode in MODES {
+        let env = with_a_live_kubelet(mode, "abB");
+        assert_eq!(rewritten(&env, &pods("aaBB")), "a a b b");
+        assert_eq!(breach(env, pods("aaBB")), None);
+    }
+
+    let mut env = with_a_live_kubelet(OVERLAP, "abB");
+    annotate(&mut env.objects.services[0], "zonewise.dev/spread", "100%");
+    assert_eq!(rewritten(&env, &pods("aaBB")), "ab ab ab ab");
+}
+
+#[test]
+fn a_zone_without_a_counted_node_is_not_lent_even_if_its_kubelets_live() {
+    for mode in MODES {
+        let env = with_a_live_kubelet(mode, "abC");
+        assert_eq!(rewritten(&env, &pods("aabbCC")), "a a b b c c");
+    }
+}
+
+#[test]
+fn the_leader_plans_again_when_such_a_kubelet_falls_silent() {
+    let mut writer = with_a_live_kubelet(OVERLAP, "abB").writer();
+    let cache = writer.cluster();
+    cache.changes().subscribe(Subscriber::Controller, || ());
+
+    let silent = node('B', 'b', 4).readiness("Unknown");
+    writer.apply_node(&serde_json::from_value(silent).unwrap(), crate::now());
+    writer.update_capacity(crate::now());
+    assert!(cache.changes().take(Subscriber::Controller).capacity);
 }
 
 #[test]

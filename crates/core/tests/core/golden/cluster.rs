@@ -150,7 +150,7 @@ fn nodes(dice: &mut Dice, zones: usize) -> Vec<Value> {
 
 fn change_node(dice: &mut Dice, node: &mut Value) {
     match dice.below(300) {
-        0..12 => node["status"]["conditions"][0]["status"] = json!("False"),
+        0..12 => node["status"]["conditions"][0]["status"] = json!("Unknown"),
         12..16 => node["status"]["conditions"] = Value::Null,
         16..28 => {
             node["metadata"]["labels"]["node-role.kubernetes.io/control-plane"] = json!("");

@@ -30,6 +30,8 @@ pub(crate) struct NodeFacts {
     pub not_ready_zones: Vec<Arc<str>>,
     /// Every node that is NotReady.
     pub not_ready: HashSet<NameHash>,
+    /// The NotReady nodes whose pods count as dead.
+    pub dead: HashSet<NameHash>,
     /// The counted nodes without a zone, sorted by name.
     pub zoneless: Vec<ZonelessNode>,
     /// The weight of the largest counted node that has a zone. It is 0 unless some node has none.
@@ -64,6 +66,9 @@ impl NodeFacts {
             }
             if !node.ready {
                 facts.not_ready.insert(NameHash::of(&node.name));
+                if has_dead_pods(record, measured) {
+                    facts.dead.insert(NameHash::of(&node.name));
+                }
             }
             if record.traits.windows {
                 facts.windows.insert(NameHash::of(&node.name));
@@ -157,9 +162,12 @@ impl NodeFacts {
 
     /// Whether the change from `before` can alter the weights of callers, or the hints or the advice for an unchanged Service.
     pub(in crate::cluster::store) fn affects_services(&self, before: &Self) -> bool {
-        // The readiness of an excluded node changes no capacity, but tells whether its pods are dead.
-        let mut turned = self.not_ready.symmetric_difference(&before.not_ready);
-        turned.any(|node| before.excluded.contains_key(node))
+        // Pods can die without a change of capacity: on an excluded node, or on one that goes from
+        // `False` to `Unknown`.
+        let stays_not_ready =
+            |node: &NameHash| before.not_ready.contains(node) && self.not_ready.contains(node);
+        let mut turned = self.dead.symmetric_difference(&before.dead);
+        turned.any(|node| before.excluded.contains_key(node) || stays_not_ready(node))
             || self.windows != before.windows
             || self.windows_weight != before.windows_weight
             || self.without_tainted != before.without_tainted
@@ -168,6 +176,20 @@ impl NodeFacts {
             || self.zoneless != before.zoneless
             || self.largest_with_zone != before.largest_with_zone
     }
+}
+
+/// Whether the pods of this NotReady node count as dead.
+fn has_dead_pods(record: &NodeRecord, measured: &MeasuredCapacity) -> bool {
+    if record.is_unreachable {
+        return true;
+    }
+    // If a live kubelet reports `False`, Kubernetes leaves its pods ready, and they usually serve.
+    // But a zone without a counted node has no demand, so a plan would lend all of its pods.
+    let Some(zone) = &record.node.zone else {
+        return false;
+    };
+    let number = measured.zone_number(NameHash::of(zone));
+    number.is_none_or(|it| measured.capacity.zones[usize::from(it)].nodes == 0)
 }
 
 fn weight(node: &CapacityNode, measure: Measure) -> u64 {
