@@ -30,6 +30,8 @@ use permissions::Account;
 
 tests![
     emergency::the_emergency_stop_takes_the_hints_out_of_effect(),
+    emergency::the_emergency_stop_finds_a_release_of_any_name(),
+    emergency::kubectl_does_not_own_the_annotations_of_an_incident(),
     ways_out::the_undo_of_the_safety_net_restores_the_hints_of_kubernetes(),
     ways_out::strip_removes_the_hints_that_a_default_mode_has_left(),
     ways_out::no_documented_way_out_overloads_a_pod(),

@@ -24,6 +24,9 @@ use crate::support::{plane, port_forward, slices};
 /// The slices whose hints are another controller's. The webhook's selectors exclude them.
 const FOREIGN: [&str; 2] = ["default/elsewhere", "shop/skipped"];
 
+/// How the manual selects the webhook configurations. The notes know their name.
+const BY_LABEL: &str = "-l zonewise.dev/part=webhook";
+
 /// The first blocks of commands after a heading of the manual.
 pub fn commands<const N: usize>(page: &str, heading: &str) -> [Vec<String>; N] {
     let page = text_of(format!("docs/{page}"));
@@ -231,6 +234,7 @@ pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
     let [preview, stop, start] = commands("upgrading.md", "Stop in an emergency");
     assert!(notes.contains(&preview[0]), "{notes}");
     let in_notes = stop.join("\n  ").replace("charts/zonewise", "CHART");
+    let in_notes = in_notes.replace(BY_LABEL, "zonewise --ignore-not-found");
     assert!(notes.contains(&in_notes), "{notes}");
 
     // The replicas keep running, like pods that are slow to terminate.
@@ -282,4 +286,85 @@ pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
     run(&env, &[format!("{remedy} --yes")]).await;
     assert_eq!(not_by_kubernetes(&env).await, FOREIGN[..1]);
     are_hinted(&env, "left", [2, 0, 1]).await;
+}
+
+pub async fn the_emergency_stop_finds_a_release_of_any_name() {
+    const KINDS: &str = "mutatingwebhookconfiguration,validatingwebhookconfiguration";
+    let env = InstallEnv::start().await;
+    let renamed =
+        r"nameOverride=hints,webhook.labels.zonewise\.dev/part=a,commonLabels.zonewise\.dev/part=b";
+    for (release, values) in [
+        ("zonewise-zonewise", "mode=Active"),
+        ("prod", renamed),
+        ("old", "nameOverride=hints"),
+    ] {
+        let install = format!(
+            "-nzonewise install {release} charts/zonewise --create-namespace --set {values}"
+        );
+        env.helm(&install.split(' ').collect::<Vec<_>>());
+    }
+    // This is how the chart of 0.1.5 leaves them.
+    let unlabel =
+        format!("kubectl label {KINDS} -l app.kubernetes.io/instance=old zonewise.dev/part-");
+    run(&env, &[unlabel]).await;
+
+    let [_, stop, _, find] = commands("upgrading.md", "Stop in an emergency");
+    let printed = run(&env, &stop[..1]).await;
+    assert!(
+        printed.starts_with("mutatingwebhookconfiguration"),
+        "{printed}"
+    );
+    assert_eq!(printed.matches(" deleted").count(), 4, "{printed}");
+    assert_eq!(run(&env, &stop[..1]).await.trim(), "No resources found");
+
+    let found = run(&env, &find).await;
+    let name = found.split_whitespace().next().expect("a name");
+    run(&env, &[stop[0].replace(BY_LABEL, name)]).await;
+    assert_eq!(
+        run(&env, &[format!("kubectl get {KINDS} -o name")]).await,
+        ""
+    );
+}
+
+/// The field managers that own an annotation of `object`, which is given as kubectl's arguments.
+async fn managers_of(env: &InstallEnv, object: &str, annotation: &str) -> Vec<Value> {
+    let get = format!("kubectl get {object} --show-managed-fields -o json");
+    let object: Value = serde_json::from_str(&run(env, &[get]).await).expect("it is JSON");
+    let mut managers = Vec::new();
+    for entry in object["metadata"]["managedFields"]
+        .as_array()
+        .expect("a list")
+    {
+        let owned = &entry["fieldsV1"]["f:metadata"]["f:annotations"];
+        if owned.get(format!("f:{annotation}")).is_some() {
+            managers.push(entry["manager"].clone());
+        }
+    }
+    managers
+}
+
+/// Flux removes the fields that kubectl's own managers hold.
+pub async fn kubectl_does_not_own_the_annotations_of_an_incident() {
+    const WEB: &str = "-n shop service web";
+    let env = InstallEnv::start().await;
+    let notes = install(&env, &json!({}));
+    env.create(&service("web", &[])).await;
+
+    let [_, spread] = commands("troubleshooting.md", "A Service is slow");
+    let in_notes = spread[0]
+        .replace("shop", "NAMESPACE")
+        .replace("web", "SERVICE");
+    assert!(notes.contains(&in_notes), "{notes}");
+    run(&env, &spread).await;
+    assert_eq!(
+        managers_of(&env, WEB, "zonewise.dev/spread").await,
+        ["zonewise"]
+    );
+
+    let [isolate] = commands("isolate.md", "Without the command");
+    let owners = async || managers_of(&env, "namespace zonewise", "zonewise.dev/isolate").await;
+    run(&env, &isolate[..1]).await;
+    assert_eq!(owners().await, ["zonewise"]);
+    run(&env, &isolate[1..]).await;
+    assert!(owners().await.is_empty());
 }
