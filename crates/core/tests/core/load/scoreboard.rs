@@ -1,13 +1,14 @@
 //! Judges the load loop by traffic in zone and by harm, beside no hints and `PreferSameZone`.
 //!
-//! `make scoreboard` prints a table of the named `scenes` for samples every 15 s, and one for samples every 60 s. It then counts
-//! the misses of `random` scenes, with samples every 15 s.
+//! `make scoreboard` prints tables of the named `scenes`: for the opt-in and the safety net, with
+//! samples every 15 and 60 s. It then counts the misses of `random` scenes, with samples every 15 s.
 //!
 //! | variable | effect |
 //! |---|---|
 //! | `SCENES="burst/once hot"` | selects the named scenes that contain one of the words. All contain `/` |
 //! | `SCENES=random`, `RANDOM_SCENES=1000` | selects the random scenes, and sets their number |
 //! | `SCENES=random/17` | describes the random scene of this seed, and its misses |
+//! | `WAY=net`, `WAY=opt-in` | plays all scenes with this way in, and prints a line for each random one |
 //! | `SAMPLES=60` | selects the seconds between samples |
 //! | `SEEDS=3` | how often each named scene is played |
 //! | `FIRST_SEED=1` | the first seed of the named and the random scenes |
@@ -24,11 +25,15 @@ mod random;
 mod scene;
 mod scenes;
 mod score;
+mod sums;
 mod table;
 
 use self::counts::Counts;
+use self::judge::Plays;
+use self::play::WayIn;
 use self::random::RandomScene;
 use self::scene::Scene;
+use self::sums::Comparison;
 use super::world::Scrapes;
 
 fn variable(name: &str) -> String {
@@ -48,6 +53,15 @@ fn is_traced() -> bool {
     !variable("TRACE").is_empty()
 }
 
+fn chosen_way_in() -> Option<WayIn> {
+    match variable("WAY").as_str() {
+        "" => None,
+        "net" => Some(WayIn::SafetyNet),
+        "opt-in" => Some(WayIn::OptIn),
+        _ => panic!("WAY must be net or opt-in"),
+    }
+}
+
 #[test]
 #[ignore = "prints a table; see `make scoreboard`"]
 fn print() {
@@ -61,15 +75,17 @@ fn print() {
         words = vec!["/", "random"];
     }
     let (random, named): (Vec<&str>, _) = words.iter().partition(|it| it.starts_with("random"));
-    if !named.is_empty() {
-        print_named(&select(&named), &sources);
+    for way_in in [WayIn::OptIn, WayIn::SafetyNet] {
+        if !named.is_empty() && chosen_way_in().is_none_or(|it| it == way_in) {
+            print_named(&select(&named, way_in), &sources);
+        }
     }
     for word in random {
         print_random(word, sources[0]);
     }
 }
 
-fn select(words: &[&str]) -> Vec<Scene> {
+fn select(words: &[&str], way_in: WayIn) -> Vec<Scene> {
     let mut scenes = scenes::all();
     scenes.retain(|scene| words.iter().any(|it| scene.name.contains(it)));
     for word in words {
@@ -78,7 +94,7 @@ fn select(words: &[&str]) -> Vec<Scene> {
         }
     }
     assert!(!scenes.is_empty(), "no scene has a name with {words:?}");
-    scenes
+    scenes.into_iter().map(|it| it.under(way_in)).collect()
 }
 
 fn print_named(scenes: &[Scene], sources: &[Scrapes]) {
@@ -95,13 +111,21 @@ fn print_named(scenes: &[Scene], sources: &[Scrapes]) {
     }
 }
 
+fn random_scene(seed: u64) -> RandomScene {
+    let mut scene = RandomScene::draw(seed);
+    if let Some(way_in) = chosen_way_in() {
+        scene.way_in = way_in;
+    }
+    scene
+}
+
 fn print_random(word: &str, scrapes: Scrapes) {
     if let Some(seed) = word.strip_prefix("random/") {
         let seed = seed.parse().expect("a seed after random/");
         if is_traced() {
-            RandomScene::draw(seed).scene().trace(scrapes, seed);
+            random_scene(seed).scene().trace(scrapes, seed);
         }
-        counts::describe(seed, scrapes);
+        counts::describe(&Plays::of(random_scene(seed), scrapes));
         return;
     }
     let first = number("FIRST_SEED", 1);
@@ -110,5 +134,24 @@ fn print_random(word: &str, scrapes: Scrapes) {
         "\nRandom scenes of the seeds {seeds:?}, with samples every {} s. SCENES=random/SEED describes one.",
         scrapes.seconds()
     );
-    print!("{}", Counts::of(seeds, scrapes));
+    println!("{}", Comparison::HEADING);
+    let mut counts = Counts::default();
+    let mut all = Comparison::default();
+    let mut autoscaled = Comparison::default();
+    for seed in seeds {
+        let plays = Plays::of(random_scene(seed), scrapes);
+        counts.add(&plays);
+        all.add(&plays);
+        if plays.scene.is_autoscaled() {
+            autoscaled.add(&plays);
+        }
+        if chosen_way_in().is_some() {
+            let mut one = Comparison::default();
+            one.add(&plays);
+            one.print(&format!("random/{seed}"));
+        }
+    }
+    autoscaled.print("all autoscaled");
+    all.print("all");
+    print!("\n{counts}");
 }

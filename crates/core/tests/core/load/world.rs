@@ -4,7 +4,9 @@
 //! | file | job |
 //! |---|---|
 //! | `pod.rs` | pods and their containers |
-//! | `workload.rs` | probes, rollouts and the autoscaler |
+//! | `workload.rs` | probes and rollouts |
+//! | `autoscaler.rs` | the number of pods |
+//! | `chance.rs` | the noise and the bursts of recorded load |
 //! | `outage.rs` | nodes that go dark, and return |
 //! | `hints.rs` | the slice and its hints |
 //! | `traffic.rs` | routing, connections and CPU. This is the truth, so it uses no code of zonewise |
@@ -14,6 +16,8 @@
 //! Time passes in steps. In [`World::tick`], a step lasts 5 s and samples are late. `windows.rs` takes a whole window as
 //! one step, with exact samples, for the tests of single rules.
 
+mod autoscaler;
+mod chance;
 mod hints;
 mod leader;
 mod metrics;
@@ -33,13 +37,15 @@ use zonewise_core::internal::Driver;
 use zonewise_core::load::{Observation, Stance, Tracker, ZoneWatch};
 use zonewise_core::settings::Settings;
 
+pub use self::autoscaler::Autoscaler;
+pub use self::chance::Variability;
 pub use self::hints::Router;
 pub use self::leader::Reading;
 use self::metrics::KnownResources;
 pub use self::metrics::Scrapes;
 pub use self::outage::NodeState;
 pub use self::pod::{Container, Pod};
-pub use self::workload::{Autoscaler, Workload};
+pub use self::workload::Workload;
 use super::Scene;
 use crate::dice::Dice;
 
@@ -85,6 +91,7 @@ pub struct World {
     /// The load of a pod without work. A demand of 1 in each zone makes the average load 1.
     pub idle: f64,
     pub has_canary: bool,
+    pub sidecar: Option<Container>,
     /// A sample is the mean of so many windows.
     pub sample_minutes: usize,
     /// The factor on the load of each of the first pods.
@@ -93,6 +100,11 @@ pub struct World {
     pub limit: Option<f64>,
     pub request: Option<f64>,
 
+    /// The standard deviation of a pod's true CPU, which wanders within minutes.
+    drift: f64,
+    bursts_in_day: usize,
+    /// The factor of the last burst, and its end.
+    burst: Option<(f64, Timestamp)>,
     /// The leader's cache of `scene`.
     cache: Writer,
     settings: Settings,
@@ -151,10 +163,14 @@ impl World {
             silent: None,
             idle: 0.35,
             has_canary: false,
+            sidecar: None,
             sample_minutes: 1,
             bias: Vec::new(),
             limit: None,
             request: None,
+            drift: 0.0,
+            bursts_in_day: 0,
+            burst: None,
             cache: Writer::new(store_rules()),
             settings: Settings::default(),
             splits: Vec::new(),

@@ -2,17 +2,18 @@
 
 use std::f64::consts::TAU;
 
-use super::super::world::{World, float};
+use super::super::world::{Autoscaler, Container, Variability, World, float};
 use super::net;
 use crate::builders::node;
 use crate::dice::Dice;
 
 /// Each of these lists begins its items with their weight.
 const NODES: [(usize, &str); 3] = [(46, "a"), (40, "b"), (34, "c")];
+const NODES_FROM_NOON: [(usize, &str); 3] = [(26, "a"), (50, "b"), (44, "c")];
 #[rustfmt::skip]
 const SIZES: [(usize, usize); 10] = [(10, 1), (33, 2), (22, 3), (10, 4), (6, 5), (7, 6), (4, 8), (4, 12), (3, 20), (1, 40)];
 #[rustfmt::skip]
-const KINDS: [(usize, Kind); 5] = [(35, Kind::Idle), (33, Kind::Quiet), (12, Kind::Warm), (12, Kind::NoRequest), (8, Kind::AboveRequest)];
+const KINDS: [(usize, Kind); 6] = [(30, Kind::Idle), (28, Kind::Quiet), (10, Kind::Warm), (10, Kind::NoRequest), (7, Kind::AboveRequest), (15, Kind::Autoscaled)];
 
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
@@ -21,6 +22,7 @@ enum Kind {
     Warm,
     NoRequest,
     AboveRequest,
+    Autoscaled,
 }
 
 fn weighted<T: Copy>(dice: &mut Dice, items: &[(usize, T)]) -> T {
@@ -38,10 +40,12 @@ struct Service {
     cores: [f64; 3],
     /// The traffic wanders by about 10 % within minutes.
     deviation: f64,
+    follows_nodes: bool,
 }
 
 impl Service {
-    /// Half of the Services spread their pods, half have a limit, and half have clients that follow the nodes.
+    /// Half of the Services spread their pods, half have a limit, and half have clients that follow
+    /// the nodes. A third have a sidecar.
     fn draw(seed: u64) -> Self {
         let mut dice = Dice(seed);
         let size = weighted(&mut dice, &SIZES);
@@ -52,7 +56,14 @@ impl Service {
         }
         let mut world = net(&zones.join(" "));
         world.scene.nodes = NODES.map(|(cores, zone)| node(zone, zone, cores)).into();
-        world.noise = 0.05;
+        world.workload.created = size;
+        world.noise = 0.03;
+        let variability = Variability::draw(&mut dice);
+        variability.apply(&mut world);
+        for pod in &mut world.pods {
+            pod.variation = between(&mut dice, -1.0, 1.0);
+        }
+        world.sidecar = dice.one_in(3).then_some(Container::SIDECAR);
 
         let kind = weighted(&mut dice, &KINDS);
         let mut request = dice.pick(&[0.1, 0.25, 0.5, 1.0]);
@@ -69,12 +80,22 @@ impl Service {
             Kind::Warm => (0.25, 0.7),
             Kind::NoRequest => (0.01, 0.3),
             Kind::AboveRequest => (1.1, 2.5),
+            Kind::Autoscaled => (0.6, 0.8),
         };
         let mean = request * between(&mut dice, least, most);
-        world.idle = mean * if kind == Kind::Idle { 0.7 } else { 0.1 };
+        world.idle = mean
+            * if kind == Kind::Idle {
+                0.7
+            } else {
+                variability.idle
+            };
+        if kind == Kind::Autoscaled {
+            world.workload.autoscaler = Some(Autoscaler::new(mean / request, size.min(3)));
+        }
 
         let mut clients = NODES.map(|(nodes, _)| float(nodes));
-        if dice.one_in(2) {
+        let follows_nodes = dice.one_in(2);
+        if !follows_nodes {
             clients.fill_with(|| between(&mut dice, 1.0, 3.0));
         }
         let per_client = (mean - world.idle) * float(size) / clients.iter().sum::<f64>();
@@ -83,6 +104,33 @@ impl Service {
             world,
             cores: clients.map(|it| it * per_client),
             deviation: 0.0,
+            follows_nodes,
+        }
+    }
+
+    /// The zones get these numbers of nodes.
+    fn move_nodes(&mut self, nodes: [(usize, &str); 3]) {
+        self.world.scene.nodes = nodes.map(|(cores, zone)| node(zone, zone, cores)).into();
+        if self.follows_nodes {
+            let all_nodes = nodes.iter().map(|(count, _)| count).sum();
+            let per_node = self.cores.iter().sum::<f64>() / float(all_nodes);
+            self.cores = nodes.map(|(count, _)| float(count) * per_node);
+        }
+    }
+
+    /// The autoscaler sees an even load of so many `cores` of traffic.
+    fn autoscale(&mut self, cores: f64) {
+        let world = &mut self.world;
+        let pods = world.pods.len();
+        let wanted = world.idle + cores * world.burst_factor() / float(pods);
+        let used = wanted.min(world.limit.unwrap_or(f64::INFINITY));
+        if world.is_sampled
+            && let Some(autoscaler) = &mut world.workload.autoscaler
+        {
+            let replicas = autoscaler.scale(pods, world.request.unwrap(), &vec![used; pods]);
+            if replicas != pods {
+                world.scale_to(replicas);
+            }
         }
     }
 
@@ -97,6 +145,7 @@ impl Service {
             } else if self.world.tracker.needs_glances() {
                 self.world.glance(&demand);
             }
+            self.autoscale(cores.iter().sum());
         }
     }
 }
@@ -105,13 +154,18 @@ impl Service {
 struct Totals {
     /// The Services whose hints differ from Kubernetes' own.
     rewrites: usize,
+    /// Those of them that have an autoscaler.
+    autoscaled_rewrites: usize,
     /// Since the start.
     patches: usize,
 }
 
 impl Totals {
     fn add(&mut self, world: &World) {
-        self.rewrites += usize::from(!world.has_kubernetes_hints());
+        if !world.has_kubernetes_hints() {
+            self.rewrites += 1;
+            self.autoscaled_rewrites += usize::from(world.workload.autoscaler.is_some());
+        }
         self.patches += world.writes;
     }
 }
@@ -156,13 +210,18 @@ fn print() {
     let mut hours = [Totals::default(); 24];
     for mut service in (0..200).map(Service::draw) {
         for (hour, total) in hours.iter_mut().enumerate() {
+            if hour == 12 {
+                service.move_nodes(NODES_FROM_NOON);
+            }
             for minute in 60 * hour..60 * (hour + 1) {
                 service.window(0.8 - 0.5 * (TAU * float(minute) / 1440.0).cos());
             }
             total.add(&service.world);
         }
     }
-    println!("200 Services in a day whose traffic rises from 30 to 130 % and falls again");
+    println!(
+        "200 Services in a day whose traffic rises from 30 to 130 % and falls again. Nodes move at noon"
+    );
     for (hour, total) in (1..).zip(hours) {
         println!("  hour {hour}: {total:?}");
     }

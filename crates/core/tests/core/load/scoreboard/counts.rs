@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::ops::Range;
 
-use super::super::world::{Scrapes, TICK, float};
+use super::super::world::TICK;
 use super::judge::{Kind, Plays};
-use super::moment::Moment;
+use super::sums::Sums;
 
 const NAME_WIDTH: usize = 66;
 const EXAMPLES: usize = 3;
@@ -38,39 +37,8 @@ const GROUPS: [&str; 3] = [
 ];
 const ROUTERS: [&str; 3] = ["zonewise", "no hints", "PreferSameZone"];
 
-/// All are seconds.
-#[derive(Default)]
-struct Sums {
-    played: f64,
-    in_zone: f64,
-    harm: f64,
-    lost: f64,
-}
-
-impl Sums {
-    fn add(&mut self, moments: &[Moment]) {
-        let tick = TICK.as_secs_f64();
-        self.played += tick * float(moments.len());
-        for moment in moments {
-            self.in_zone += tick * moment.in_zone;
-            self.lost += tick * moment.lost;
-            if moment.full_pods > 0 {
-                self.harm += tick;
-            }
-        }
-    }
-}
-
 impl Counts {
-    pub fn of(seeds: Range<u64>, scrapes: Scrapes) -> Self {
-        let mut counts = Self::default();
-        for seed in seeds {
-            counts.add(&Plays::of(seed, scrapes));
-        }
-        counts
-    }
-
-    fn add(&mut self, plays: &Plays) {
+    pub fn add(&mut self, plays: &Plays) {
         let way_in = plays.scene.way_in as usize;
         for miss in plays.misses() {
             for cause in [None, Some(miss.cause)] {
@@ -134,18 +102,7 @@ impl fmt::Display for Counts {
         writeln!(f)?;
         line(f, "All scenes", ["in zone    harm    lost"; 2])?;
         for (router, name) in ROUTERS.iter().enumerate() {
-            let cell = |totals: &Totals| {
-                let Sums {
-                    played,
-                    in_zone,
-                    harm,
-                    lost,
-                } = totals.routers[router];
-                format!(
-                    "{:7.1} {harm:7.0} {lost:7.0}",
-                    100.0 * in_zone / played.max(1.0)
-                )
-            };
+            let cell = |totals: &Totals| totals.routers[router].to_string();
             line(f, &format!("    {name}"), self.totals.each_ref().map(cell))?;
         }
         Ok(())
@@ -153,8 +110,7 @@ impl fmt::Display for Counts {
 }
 
 /// Prints what a seed draws, and when each of its misses happens.
-pub fn describe(seed: u64, scrapes: Scrapes) {
-    let plays = Plays::of(seed, scrapes);
+pub fn describe(plays: &Plays) {
     println!("{:?}", plays.scene);
     let mut times: BTreeMap<_, Vec<i64>> = BTreeMap::new();
     for miss in plays.misses() {

@@ -1,6 +1,6 @@
 //! What can happen in a random scene.
 
-use super::super::world::{TICKS_IN_WINDOW, World};
+use super::super::world::{TICKS_IN_WINDOW, World, float};
 use super::scene::Scene;
 use crate::builders::node;
 use crate::dice::Dice;
@@ -23,6 +23,17 @@ pub enum Event {
     NodesJoin {
         zone: char,
         count: usize,
+        /// Whether clients from all zones move to them.
+        take_clients: bool,
+    },
+    /// Half of a zone's nodes are drained and deleted. Their clients stop, or move to other zones.
+    NodesLeave {
+        zone: char,
+        clients: Clients,
+    },
+    /// A kubelet posts `Ready=False` while its pods serve. That ends before they would be evicted.
+    NodeSaysNotReady {
+        zone: char,
     },
     Dark(Outage),
     /// The pods stay Ready.
@@ -95,7 +106,7 @@ impl Event {
 
     fn draw(dice: &mut Dice, zones: usize) -> Self {
         let zone = dice.pick(&['a', 'b', 'c'][..zones]);
-        match dice.below(11) {
+        match dice.below(15) {
             0 | 1 => Self::LostPod,
             2 => Self::MovedPod { to: zone },
             3 => Self::ScaleIn,
@@ -105,6 +116,7 @@ impl Event {
             5 => Self::NodesJoin {
                 zone,
                 count: dice.pick(&[2, 4, 8]),
+                take_clients: dice.one_in(2),
             },
             6 | 7 => Self::Dark(Outage {
                 zone,
@@ -118,6 +130,11 @@ impl Event {
                 clients: dice.pick(&[Clients::Stay, Clients::Stop, Clients::Move]),
             },
             9 => Self::ClientsMove(Self::draw_clients(dice, zones)),
+            10 | 11 => Self::NodesLeave {
+                zone,
+                clients: dice.pick(&[Clients::Stop, Clients::Move, Clients::Move]),
+            },
+            12 => Self::NodeSaysNotReady { zone },
             _ => Self::TrafficTimes(dice.pick(&[0.5, 1.3, 2.0])),
         }
     }
@@ -129,11 +146,20 @@ impl Event {
                 .then(|it| it.workload.start_up += 3 * TICKS_IN_WINDOW).wait(AFTERMATH)
                 .then(|it| it.workload.start_up -= 3 * TICKS_IN_WINDOW),
             Self::MovedPod { to } => scene.phase("a moved pod").then(end_a_pod)
-                .then(move |it| it.start_pod(to, format!("{to}-1"))).wait(AFTERMATH),
+                .then(move |it| it.start_pod(to, format!("{to}-0"))).wait(AFTERMATH),
             Self::ScaleIn => scene.phase("a scale-in").then(|it| it.workload.replicas -= it.workload.replicas / 3).wait(AFTERMATH),
             Self::Rollout { counts_old_pods } => scene.phase("a rollout")
                 .then(move |it| it.workload.counts_old_pods = counts_old_pods).rollout().wait(AFTERMATH),
-            Self::NodesJoin { zone, count } => scene.phase("nodes join").then(move |it| add_nodes(it, zone, count)).wait(AFTERMATH),
+            Self::NodesJoin { zone, count, take_clients: false } => scene.phase("nodes join")
+                .then(move |it| add_nodes(it, zone, count)).wait(AFTERMATH),
+            Self::NodesJoin { zone, count, take_clients: true } => scene.phase("nodes join and take clients")
+                .then(move |it| add_nodes(it, zone, count)).seconds(30).then(move |it| fill_nodes(it, zone, count)).wait(AFTERMATH),
+            Self::NodesLeave { zone, clients } => scene.phase("nodes leave with their clients")
+                .then(move |it| drain_half(it, zone, clients)).seconds(30)
+                .then(|it| it.scene.nodes.retain(|node| node["spec"]["unschedulable"] != true)).wait(AFTERMATH),
+            Self::NodeSaysNotReady { zone } => scene.phase("a node is not Ready, but its pods serve")
+                .then(move |it| it.post_ready(&format!("{zone}-0"), "False")).wait(4)
+                .then(move |it| it.post_ready(&format!("{zone}-0"), "True")).wait(3),
             Self::Dark(outage) => outage.add_to(scene),
             Self::PodsBreak { zone, clients } => scene.phase("broken pods").pods_in(zone, |it| it.is_broken = true)
                 .then(move |it| clients.react(it, zone, 1.0)).wait(2 * AFTERMATH),
@@ -190,8 +216,33 @@ fn end_a_pod(world: &mut World) {
 }
 
 fn add_nodes(world: &mut World, zone: char, count: usize) {
-    for _ in 0..count {
-        let name = format!("{zone}-{}", world.scene.nodes.len());
+    for number in 1..=count {
+        let name = format!("{zone}-{}-{number}", world.now.as_second());
         world.scene.nodes.push(node(name, zone, 8));
     }
+}
+
+/// So many new nodes take their share of the clients.
+fn fill_nodes(world: &mut World, zone: char, count: usize) {
+    let share = float(count) / float(world.scene.nodes.len());
+    let moved = share * world.demand.iter().sum::<f64>();
+    for demand in &mut world.demand {
+        *demand *= 1.0 - share;
+    }
+    world.demand[('a'..zone).count()] += moved;
+}
+
+/// The zone's first node stays, because other events name it.
+fn drain_half(world: &mut World, zone: char, clients: Clients) {
+    let nodes = world.scene.nodes.iter();
+    let names = nodes.filter_map(|node| node["metadata"]["name"].as_str());
+    let names: Vec<String> = names
+        .filter(|name| name.starts_with(zone))
+        .map(String::from)
+        .collect();
+    let count = names.len() / 2;
+    for name in names.iter().skip(1).take(count) {
+        world.drain(name);
+    }
+    clients.react(world, zone, float(count) / float(names.len()));
 }

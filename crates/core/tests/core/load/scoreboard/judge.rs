@@ -4,12 +4,13 @@
 
 use super::super::world::{Router, Scrapes, TICKS_IN_WINDOW};
 use super::moment::{Health, Moment};
-use super::random::{RandomScene, WayIn};
+use super::play::WayIn;
+use super::random::RandomScene;
 
 /// A Service counts as measured from this tick on.
 const MEASURED: usize = 5 * TICKS_IN_WINDOW;
 
-/// A plan may give a pod so many times the even load.
+/// A plan of the opt-in may give a pod so many times the even load.
 const CEILING: f64 = 1.2;
 
 /// The share of its capacity from which a pod can look busy: 90 %, less the noise of a sample.
@@ -58,8 +59,8 @@ pub struct Plays {
 }
 
 impl Plays {
-    pub fn of(seed: u64, scrapes: Scrapes) -> Self {
-        let scene = RandomScene::draw(seed);
+    pub fn of(scene: RandomScene, scrapes: Scrapes) -> Self {
+        let seed = scene.seed;
         let steps = scene.scene();
         Self {
             scene,
@@ -180,9 +181,9 @@ impl Plays {
             if !cpu.shows_capacity() {
                 return "price: the pods' capacity is unknown".into();
             }
-        }
-        if self.zonewise[tick].busiest <= CEILING * self.no_hints[tick].busiest {
-            return "price: full within the ceiling".into();
+            if self.zonewise[tick].busiest <= CEILING * self.no_hints[tick].busiest {
+                return "price: full within the ceiling".into();
+            }
         }
         // A pod that stays full counts for the event that filled it.
         let earlier = self.zonewise[..tick].iter().skip(MEASURED).rev();

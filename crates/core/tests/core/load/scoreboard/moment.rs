@@ -29,6 +29,8 @@ pub struct Moment {
     pub is_sampled: bool,
     pub is_frozen: bool,
     pub has_hints: bool,
+    /// Whether the hints differ from those of `PreferSameZone`.
+    pub has_other_hints: bool,
     /// How often the leader has stored weights so far.
     pub writes: usize,
 }
@@ -79,7 +81,7 @@ impl Recording {
         self.moments.push(Moment {
             phase: self.phase,
             second: world.now.as_second() - crate::now().as_second(),
-            demand: world.demand.clone(),
+            demand: world.present_demand(),
             in_zone: world.open_share(|pod, zone| pod.zone == zone),
             lost: world.open_share(|pod, _| pod.is_broken),
             busiest: usages.map(|usage| usage.wanted).fold(0.0, f64::max),
@@ -90,6 +92,7 @@ impl Recording {
             is_sampled: world.is_sampled,
             is_frozen: world.is_frozen(),
             has_hints: count(|pod| pod.is_ready && pod.hints.is_empty()) == 0,
+            has_other_hints: count(|pod| pod.is_ready && pod.hints != [pod.zone]) > 0,
             writes: world.writes,
         });
     }

@@ -3,13 +3,18 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use super::super::world::Scrapes;
+use super::super::world::{Router, Scrapes};
 use super::counts::Counts;
+use super::judge::Plays;
+use super::play::WayIn;
+use super::random::RandomScene;
+use super::table::misses_of_net;
 use super::{scenes, variable};
 use crate::dice::Dice;
 use crate::for_all::cases;
 
 const KNOWN_MISSES: &str = "known-misses.txt";
+const NET_MISSES: &str = "net-misses.txt";
 const RANDOM_MISSES: &str = "random-misses.txt";
 
 fn path(file: &str) -> PathBuf {
@@ -55,7 +60,23 @@ fn named_scenes_are_within_their_bounds_or_miss_them_as_pinned() {
 }
 
 #[test]
+fn under_the_net_small_cases_do_no_more_harm_than_prefer_same_zone_or_as_pinned() {
+    let mut misses = String::new();
+    for scene in scenes::cases() {
+        let scene = scene.under(WayIn::SafetyNet);
+        let play = |router| [scene.play(router, Scrapes::METRICS_SERVER, 1)];
+        for miss in misses_of_net(&play(Router::Zonewise), &play(Router::PreferSameZone)) {
+            writeln!(misses, "{}: {miss}", scene.name).unwrap();
+        }
+    }
+    assert_pinned(NET_MISSES, &misses);
+}
+
+#[test]
 fn a_hundred_random_scenes_miss_as_pinned() {
-    let counts = Counts::of(1..101, Scrapes::METRICS_SERVER);
+    let mut counts = Counts::default();
+    for scene in (1..=100).map(RandomScene::draw) {
+        counts.add(&Plays::of(scene, Scrapes::METRICS_SERVER));
+    }
     assert_pinned(RANDOM_MISSES, &counts.to_string());
 }

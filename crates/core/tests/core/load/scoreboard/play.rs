@@ -21,6 +21,12 @@ pub const APP: Container = Container {
     ..Container::named("app")
 };
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WayIn {
+    OptIn,
+    SafetyNet,
+}
+
 pub struct Play {
     pub services: Vec<World>,
     pub score: Score,
@@ -32,6 +38,7 @@ pub struct Play {
     pub is_traced: bool,
     zones: ZoneWatch,
     router: Router,
+    way_in: WayIn,
     scrapes: Scrapes,
     dice: Dice,
     ticks: usize,
@@ -40,7 +47,7 @@ pub struct Play {
 }
 
 impl Play {
-    pub fn new(router: Router, scrapes: Scrapes, seed: u64) -> Self {
+    pub fn new(router: Router, way_in: WayIn, scrapes: Scrapes, seed: u64) -> Self {
         Self {
             services: Vec::new(),
             score: Score::default(),
@@ -50,6 +57,7 @@ impl Play {
             is_traced: false,
             zones: ZoneWatch::default(),
             router,
+            way_in,
             scrapes,
             dice: Dice(seed),
             ticks: 0,
@@ -93,6 +101,9 @@ impl Play {
         for pod in &mut world.pods {
             pod.is_ready = true;
             pod.ready_steps = Some(usize::MAX);
+        }
+        if self.way_in == WayIn::SafetyNet {
+            world.use_safety_net();
         }
         world.publish();
         self.services.push(world);
@@ -182,7 +193,7 @@ impl Play {
             "{watched}{:3}:{:02} {kind} {:.2?}",
             seconds / 60,
             seconds % 60,
-            world.demand
+            world.present_demand()
         );
         print!(" in zone {:3.0} |{pods} |", 100.0 * world.in_zone());
         print!(" {}", world.stored().unwrap_or_default());

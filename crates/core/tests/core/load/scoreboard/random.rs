@@ -1,19 +1,14 @@
 //! Draws a Service, its cluster and its events from a seed.
 //!
-//! The pods have neither probes nor an autoscaler. So they come and go alike under every router.
+//! The pods have no probes, and their autoscaler sees an even load. So they come and go alike under
+//! every router.
 
-use super::super::world::{Container, World};
+use super::super::world::{Autoscaler, Container, Variability, World};
 use super::event::Event;
-use super::play::APP;
+use super::play::{APP, WayIn};
 use super::scene::{Scene, scene};
 use crate::builders::node;
 use crate::dice::Dice;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum WayIn {
-    OptIn,
-    SafetyNet,
-}
 
 /// A pod's CPU, in cores.
 #[derive(Debug, Clone, Copy)]
@@ -26,7 +21,12 @@ pub struct Cpu {
 const TINY_REQUEST: f64 = 0.01;
 
 #[rustfmt::skip]
-const CPUS: [Cpu; 9] = [
+const CPUS: [Cpu; 14] = [
+    Cpu { request: Some(0.5), limit: Some(0.5), full_at: 0.5 },
+    Cpu { request: Some(0.25), limit: Some(1.), full_at: 1. },
+    Cpu { request: Some(0.5), limit: Some(2.), full_at: 2. },
+    Cpu { request: Some(0.25), limit: None, full_at: 1. },
+    Cpu { request: Some(0.5), limit: None, full_at: 2. },
     Cpu { request: Some(0.25), limit: Some(0.5), full_at: 0.5 },
     Cpu { request: Some(0.5), limit: Some(1.), full_at: 1. },
     Cpu { request: Some(1.), limit: Some(1.), full_at: 1. },
@@ -40,19 +40,30 @@ const CPUS: [Cpu; 9] = [
 ];
 
 impl Cpu {
+    /// A request that is neither a token nor more than the pod can use.
     fn useful_request(self) -> Option<f64> {
-        self.request.filter(|request| *request > TINY_REQUEST)
+        self.request
+            .filter(|request| *request > TINY_REQUEST && *request <= self.full_at)
     }
 
     /// Whether the resources tell when the pod is full.
     pub fn shows_capacity(self) -> bool {
-        self.limit.is_some() || self.useful_request().is_some_and(|it| it <= self.full_at)
+        self.limit.is_some() || self.useful_request().is_some()
     }
 
-    /// Up to here, a pod is clearly within a target of 80 %, even if it has only one thread.
+    /// Up to here, a pod is clearly within 80 % of its capacity, even if it has only one thread.
     pub fn quiet_cores(self) -> f64 {
-        0.6 * self.useful_request().unwrap_or(self.full_at).min(1.0)
+        0.6 * self.full_at.min(1.0)
     }
+}
+
+/// The mean CPU of the pods at the start.
+#[derive(Debug, Clone, Copy)]
+enum Load {
+    /// A share of what fills a pod.
+    Fixed(f64),
+    /// A share of the request, at which an autoscaler holds the pods.
+    Autoscaled(f64),
 }
 
 #[derive(Debug)]
@@ -64,8 +75,11 @@ pub struct RandomScene {
     pods: Vec<usize>,
     clients: Vec<u32>,
     pub cpu: Cpu,
-    /// The mean load, as a share of what fills a pod.
-    load: f64,
+    load: Load,
+    has_sidecar: bool,
+    /// The share of a core, or of a smaller pod, that a new pod uses besides for 30 s.
+    warm_up: f64,
+    variability: Variability,
     minutes_at_rest: usize,
     events: Vec<Event>,
 }
@@ -90,41 +104,68 @@ impl RandomScene {
             1 => nodes.clone(),
             _ => Event::draw_clients(dice, zones),
         };
+        let cpu = dice.pick(&CPUS);
+        let load = if cpu.useful_request().is_some() && dice.one_in(2) {
+            Load::Autoscaled(dice.pick(&[0.6, 0.7, 0.8]))
+        } else {
+            Load::Fixed(dice.pick(&[0.03, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7]))
+        };
         Self {
             seed,
             way_in: dice.pick(&[WayIn::OptIn, WayIn::SafetyNet]),
             nodes,
             pods,
             clients,
-            cpu: dice.pick(&CPUS),
-            load: dice.pick(&[0.03, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7]),
+            cpu,
+            load,
+            has_sidecar: dice.one_in(3),
+            warm_up: dice.pick(&[0.0, 0.05, 0.2]),
+            variability: Variability::draw(dice),
             minutes_at_rest: dice.pick(&[6, 10, 15]),
             events: Event::draw_some(dice, zones),
         }
     }
 
-    pub fn scene(&self) -> Scene {
-        let Cpu {
-            request,
-            limit,
-            full_at,
-        } = self.cpu;
-        let nodes = self.nodes.clone();
-        let mut scene = scene(
-            format!("random/{}", self.seed),
-            &self.pods,
-            self.load * full_at,
-        )
-        .containers(&[Container {
-            request,
-            limit,
-            most: full_at,
+    pub fn is_autoscaled(&self) -> bool {
+        matches!(self.load, Load::Autoscaled(_))
+    }
+
+    fn containers(&self, idle_cores: f64) -> Vec<Container> {
+        let mut containers = vec![Container {
+            request: self.cpu.request,
+            limit: self.cpu.limit,
+            most: self.cpu.full_at,
+            base: idle_cores,
+            warm_up: self.warm_up * self.cpu.full_at.min(1.0),
+            warm_up_steps: 3,
             ..APP
-        }])
-        .clients(&self.clients)
-        .then(move |world| start_on_nodes(world, &nodes));
-        if self.way_in == WayIn::SafetyNet {
-            scene = scene.then(World::use_safety_net);
+        }];
+        if self.has_sidecar {
+            containers.push(Container::SIDECAR);
+        }
+        containers
+    }
+
+    pub fn scene(&self) -> Scene {
+        let cores = match self.load {
+            Load::Fixed(share) => share * self.cpu.full_at,
+            Load::Autoscaled(share) => share * self.cpu.request.unwrap(),
+        };
+        let variability = self.variability;
+        let idle_cores = variability.idle * cores;
+        let nodes = self.nodes.clone();
+        let name = format!("random/{}", self.seed);
+        let mut scene = scene(name, &self.pods, cores - idle_cores)
+            .under(self.way_in)
+            .containers(&self.containers(idle_cores))
+            .clients(&self.clients)
+            .then(move |world| variability.apply(world))
+            .then(move |world| start_on_nodes(world, &nodes));
+        if let Load::Autoscaled(target) = self.load {
+            scene = scene.then(move |world| {
+                let least = world.workload.replicas.min(3);
+                world.workload.autoscaler = Some(Autoscaler::alike_for_all_routers(target, least));
+            });
         }
         scene = scene.phase("at rest").wait(self.minutes_at_rest);
         for event in &self.events {

@@ -4,17 +4,18 @@ use super::super::world::{
     Autoscaler, Container, Pod, Router, Scrapes, TICKS_IN_WINDOW, World, annotations,
 };
 use super::moment::Moment;
-use super::play::{APP, Play};
+use super::play::{APP, Play, WayIn};
 use super::score::{Figure, Score};
 
 type Step = Box<dyn Fn(&mut Play) + Sync>;
 
 pub struct Scene {
     pub name: String,
+    pub way_in: WayIn,
     /// The count in each zone.
     pods: Vec<usize>,
     steps: Vec<Step>,
-    /// The least and the most that is right, with samples every 15 s.
+    /// The least and the most that is right for the opt-in, with samples every 15 s.
     bounds: Vec<(Figure, f64, f64)>,
 }
 
@@ -23,6 +24,7 @@ pub struct Scene {
 pub fn scene(name: impl Into<String>, pods: &[usize], load: f64) -> Scene {
     let scene = Scene {
         name: name.into(),
+        way_in: WayIn::OptIn,
         pods: pods.to_vec(),
         steps: Vec::new(),
         bounds: Vec::new(),
@@ -31,19 +33,25 @@ pub fn scene(name: impl Into<String>, pods: &[usize], load: f64) -> Scene {
 }
 
 impl Scene {
+    /// All Services of the scene take this way in.
+    pub fn under(self, way_in: WayIn) -> Self {
+        Self { way_in, ..self }
+    }
+
     pub fn play(&self, router: Router, scrapes: Scrapes, seed: u64) -> Score {
-        self.run(Play::new(router, scrapes, seed)).score
+        self.run(Play::new(router, self.way_in, scrapes, seed))
+            .score
     }
 
     /// Every tick from the first [`Self::phase`] on.
     pub fn record(&self, router: Router, scrapes: Scrapes, seed: u64) -> Vec<Moment> {
-        let play = self.run(Play::new(router, scrapes, seed));
+        let play = self.run(Play::new(router, self.way_in, scrapes, seed));
         play.recording.unwrap().moments
     }
 
     pub fn trace(&self, scrapes: Scrapes, seed: u64) {
         println!("=== {}, seed {seed}", self.name);
-        let mut play = Play::new(Router::Zonewise, scrapes, seed);
+        let mut play = Play::new(Router::Zonewise, self.way_in, scrapes, seed);
         play.is_traced = true;
         self.run(play);
     }
@@ -289,11 +297,7 @@ impl Scene {
     /// `target` is a share of the request. The present pods are the fewest.
     pub fn autoscaler(self, target: f64) -> Self {
         self.then(move |world| {
-            world.workload.autoscaler = Some(Autoscaler {
-                target,
-                least: world.workload.replicas,
-                results: Vec::new(),
-            });
+            world.workload.autoscaler = Some(Autoscaler::new(target, world.workload.replicas));
         })
     }
 }

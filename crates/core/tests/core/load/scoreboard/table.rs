@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use super::super::world::{Router, Scrapes, float};
+use super::play::WayIn;
 use super::scene::Scene;
 use super::score::{Figure, Score};
 
@@ -36,21 +37,46 @@ struct Row {
 fn row(scene: &Scene, scrapes: Scrapes, seeds: &Range<u64>) -> Row {
     let mut cells = Vec::new();
     let mut misses = Vec::new();
+    let mut own_scores = Vec::new();
     for (router, figures) in COLUMNS {
         let play = |seed| scene.play(router, scrapes, seed);
         let scores: Vec<Score> = seeds.clone().map(play).collect();
         for figure in figures {
-            let total: f64 = scores.iter().map(|score| score.get(*figure)).sum();
-            cells.push(total / float(scores.len()));
+            cells.push(mean(&scores, *figure));
         }
-        if router == Router::Zonewise && has_bounds(scrapes) {
-            misses = scene.misses(&scores);
+        match (scene.way_in, router) {
+            (WayIn::OptIn, Router::Zonewise) if has_bounds(scrapes) => {
+                misses = scene.misses(&scores)
+            }
+            (WayIn::SafetyNet, Router::Zonewise) => own_scores = scores,
+            (WayIn::SafetyNet, Router::PreferSameZone) => {
+                misses = misses_of_net(&own_scores, &scores)
+            }
+            _ => {}
         }
     }
     Row { cells, misses }
 }
 
-/// The bounds are those for samples every 15 s.
+fn mean(scores: &[Score], figure: Figure) -> f64 {
+    let total: f64 = scores.iter().map(|score| score.get(figure)).sum();
+    total / float(scores.len())
+}
+
+/// The safety net's bound is what `PreferSameZone` does in the same scene.
+pub fn misses_of_net(own: &[Score], same_zone: &[Score]) -> Vec<String> {
+    let mut misses = Vec::new();
+    for figure in [Figure::Harm, Figure::Lost] {
+        let value = mean(own, figure).round();
+        let most = mean(same_zone, figure).round();
+        if value > most {
+            misses.push(format!("{figure:?} {value} > {most}"));
+        }
+    }
+    misses
+}
+
+/// The opt-in's bounds are those for samples every 15 s.
 fn has_bounds(scrapes: Scrapes) -> bool {
     scrapes.interval == Scrapes::METRICS_SERVER.interval
 }
@@ -87,14 +113,26 @@ fn number(value: f64, figure: Figure) -> String {
 }
 
 pub fn print(scenes: &[Scene], scrapes: Scrapes, seeds: &Range<u64>) {
+    let cores = std::thread::available_parallelism().unwrap().get();
+    let rows_of = |part: &[Scene]| -> Vec<Row> {
+        part.iter()
+            .map(|scene| row(scene, scrapes, seeds))
+            .collect()
+    };
     let rows: Vec<Row> = std::thread::scope(|scope| {
-        let spawn = |scene| scope.spawn(move || row(scene, scrapes, seeds));
-        let threads: Vec<_> = scenes.iter().map(spawn).collect();
-        threads.into_iter().map(|it| it.join().unwrap()).collect()
+        let parts = scenes.chunks(scenes.len().div_ceil(cores));
+        let threads: Vec<_> = parts
+            .map(|part| scope.spawn(move || rows_of(part)))
+            .collect();
+        threads
+            .into_iter()
+            .flat_map(|it| it.join().unwrap())
+            .collect()
     });
+    let way_in = scenes[0].way_in;
 
     println!(
-        "\nSamples every {} s; means of the seeds {seeds:?}. Traffic in zone is in percent; harm, lost and lent are seconds (see score.rs).",
+        "\n{way_in:?}, with samples every {} s; means of the seeds {seeds:?}. Traffic in zone is in percent; harm, lost and lent are seconds (see score.rs).",
         scrapes.seconds()
     );
     print!("{:NAME_WIDTH$}", "");
@@ -124,7 +162,7 @@ pub fn print(scenes: &[Scene], scrapes: Scrapes, seeds: &Range<u64>) {
         number(total, figure)
     };
     println!("{}", line("all (mean of shares, sum of the rest)", total));
-    if has_bounds(scrapes) {
+    if has_bounds(scrapes) || way_in == WayIn::SafetyNet {
         let missed = rows.iter().filter(|row| !row.misses.is_empty()).count();
         println!("{missed} of {} scenes miss a bound.", rows.len());
     }

@@ -1,7 +1,6 @@
 //! Writes the slice, as the EndpointSlice controller and the webhook do.
 
 use serde::Deserialize;
-use zonewise_core::cluster::cpu_annotations::CpuTarget;
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{ClusterOptions, Writer};
 use zonewise_core::cluster::weights::StoredWeights;
@@ -9,8 +8,6 @@ use zonewise_core::cluster::wire::EndpointSlice;
 use zonewise_core::decide::stored::StoredHints;
 use zonewise_core::decide::{Decision, EndpointHints, Snapshot, decide, decide_all};
 use zonewise_core::load::ChangeCause;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::WeightsFrom;
 
 use super::{NAME, Pod, World, annotations, store_rules};
 use crate::builders::{Build as _, hints, service};
@@ -24,13 +21,12 @@ pub enum Router {
 }
 
 impl World {
-    /// The Service only sets `PreferSameZone`, and has Kubernetes' hints. zonewise starts with the README's safety net.
+    /// The Service only sets `PreferSameZone`, and has Kubernetes' hints. The safety net is on.
     pub fn use_safety_net(&mut self) {
         self.scene.services[0] = service("web").with("/spec/trafficDistribution", "PreferSameZone");
-        self.settings.traffic_distribution = Some(Heuristic::Overlap);
-        self.settings.weights_from = WeightsFrom::Load;
+        self.scene.slices[0] = self.scene.slices[0].take().by_controller();
         let mut options = ClusterOptions::new(store_rules());
-        options.cpu_target = CpuTarget::parse("80%").unwrap();
+        options.safety_net = true;
         self.cache = Writer::with_options(options);
         self.write_kubernetes_hints();
     }

@@ -53,7 +53,7 @@ impl Scrapes {
 
 impl World {
     /// The steps that the pod's present sample covers, and how many have passed since.
-    fn scraped<'a>(&self, pod: &'a Pod) -> Option<(&'a [Usage], usize)> {
+    pub(super) fn scraped<'a>(&self, pod: &'a Pod) -> Option<(&'a [Usage], usize)> {
         if pod.is_silent || !self.is_sampled {
             return None;
         }
@@ -79,7 +79,7 @@ impl World {
     }
 
     /// The cores of each container in the pod's present sample, and the steps since its end.
-    pub(super) fn sampled_cores(&self, pod: &Pod) -> Option<(Vec<f64>, usize)> {
+    fn sampled_cores(&self, pod: &Pod) -> Option<(Vec<f64>, usize)> {
         let (usages, age) = self.scraped(pod)?;
         let mean = |container: usize| {
             let total: f64 = usages.iter().map(|usage| usage.cores[container]).sum();

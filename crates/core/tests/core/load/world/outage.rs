@@ -52,17 +52,22 @@ impl World {
         self.dark_nodes.clear();
     }
 
+    /// Sets a node's condition `Ready`. If its kubelet posts `False`, its pods stay Ready and serve.
+    pub fn post_ready(&mut self, name: &str, status: &str) {
+        for node in &mut self.scene.nodes {
+            if node["metadata"]["name"] == name {
+                node["status"]["conditions"][0]["status"] = status.into();
+            }
+        }
+    }
+
     fn set_dark_nodes(&mut self, state: NodeState) {
         let status = match state {
             NodeState::Up | NodeState::Dark => "True",
             NodeState::NotReady => "Unknown",
         };
-        for name in &self.dark_nodes {
-            for node in &mut self.scene.nodes {
-                if node["metadata"]["name"] == *name {
-                    node["status"]["conditions"][0]["status"] = status.into();
-                }
-            }
+        for name in &self.dark_nodes.clone() {
+            self.post_ready(name, status);
             for pod in &mut self.pods {
                 if pod.node.as_ref() == Some(name) {
                     pod.node_state = state;

@@ -29,6 +29,12 @@ pub struct Container {
 }
 
 impl Container {
+    /// A proxy without resources.
+    pub const SIDECAR: Self = Self {
+        work: 0.05,
+        ..Self::named("proxy")
+    };
+
     /// A container without resources that does no work.
     pub const fn named(name: &'static str) -> Self {
         Self {
@@ -61,6 +67,8 @@ impl Container {
 pub struct Usage {
     /// The measured CPU of each container.
     pub cores: Vec<f64>,
+    /// What the first container would use if all ready pods had the same traffic.
+    pub even_cores: f64,
     /// The CPU that all containers would use if they could.
     pub wanted: f64,
     /// Whether a container with traffic wanted more than it can get.
@@ -78,6 +86,8 @@ pub struct Pod {
     pub containers: Vec<Container>,
     /// Where between -1 and 1 the pod is in `World::pod_variation`.
     pub variation: f64,
+    /// The fraction by which it needs more CPU for its traffic at present.
+    pub drift: f64,
     /// The zones that it serves.
     pub hints: Vec<char>,
 

@@ -2,18 +2,27 @@
 
 use jiff::SignedDuration;
 
+use super::chance::deviation;
 use super::pod::Usage;
-use super::{Pod, World, draw, float};
+use super::{Pod, World, float};
 
 impl World {
     /// Plays one step. A connection lives for `connection_steps`.
     pub(super) fn serve(&mut self, length: SignedDuration, connection_steps: usize) {
         self.now += length;
         self.connect(connection_steps.max(1));
+        self.vary(length);
+        let burst = self.burst_factor();
+        let ready = self.pods.iter().filter(|pod| pod.is_ready).count();
+        let even_traffic = self.demand.iter().sum::<f64>() / float(ready.max(1));
         for pod in &mut self.pods {
-            // The sum of three draws has a standard deviation of 1.
-            let chance: f64 = (0..3).map(|_| draw(&mut self.dice)).sum();
-            let usage = usage(pod, self.pod_variation, 1.0 + self.noise * chance);
+            let error = 1.0 + self.noise * deviation(&mut self.dice);
+            let factor = burst * (1.0 + self.pod_variation * pod.variation + pod.drift);
+            let even = usage(pod, even_traffic * factor, error);
+            let usage = Usage {
+                even_cores: even.cores[0],
+                ..usage(pod, pod.all_traffic() * factor, error)
+            };
             pod.usages.push(usage);
         }
     }
@@ -132,8 +141,7 @@ impl World {
 }
 
 /// `error` is the factor between the true CPU and the measured one.
-fn usage(pod: &Pod, pod_variation: f64, error: f64) -> Usage {
-    let mut traffic = pod.all_traffic() * (1.0 + pod_variation * pod.variation);
+fn usage(pod: &Pod, mut traffic: f64, error: f64) -> Usage {
     if pod.is_broken {
         traffic = 0.0;
     }

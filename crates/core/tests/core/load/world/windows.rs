@@ -42,6 +42,20 @@ impl World {
         self.write_endpoints();
     }
 
+    /// Adds ready pods in the zones with the fewest, or removes any pods.
+    pub fn scale_to(&mut self, replicas: usize) {
+        while self.pods.len() > replicas {
+            let index = self.dice.below(self.pods.len());
+            self.remove_pod(index);
+        }
+        while self.pods.len() < replicas {
+            let (zone, node) = self.schedule();
+            self.start_pod(zone, node);
+            self.pods.last_mut().unwrap().is_ready = true;
+        }
+        self.publish();
+    }
+
     /// Returns how often the weights changed.
     pub fn play(&mut self, windows: usize, demand: &[f64]) -> usize {
         let zones = ZoneWatch::default();
@@ -128,6 +142,10 @@ impl World {
                 base: bias * self.idle,
                 ..Container::named("app")
             }];
+            pod.containers.extend(self.sidecar.map(|it| Container {
+                work: it.work * work,
+                ..it
+            }));
             pod.revision = usize::from(self.has_canary && index == 0);
             pod.is_broken = self.dead == Some(pod.zone);
             pod.is_silent = self.silent == Some(pod.zone);

@@ -1,16 +1,13 @@
-//! What Kubernetes does to the pods: the Deployment, the scheduler, the probes and the autoscaler. All counts of time are
-//! ticks.
+//! What Kubernetes does to the pods: the Deployment, the scheduler and the probes. All counts of
+//! time are ticks.
 
-use super::{Container, NodeState, Pod, World, draw, float};
+use super::{Autoscaler, Container, NodeState, Pod, World, draw};
 use crate::builders::ZONE;
 
 /// A readiness probe fails after about 30 s in a full pod, and passes about as long after that ends.
 const PROBE: [usize; 5] = [4, 5, 6, 7, 8];
 
 const AUTOSCALER_INTERVAL: usize = 3;
-/// The autoscaler keeps the highest of so many results, which cover five minutes.
-const AUTOSCALER_MEMORY: usize = 20;
-const AUTOSCALER_TOLERANCE: f64 = 0.1;
 
 #[derive(Debug, Default)]
 pub struct Workload {
@@ -28,14 +25,6 @@ pub struct Workload {
     pub autoscaler: Option<Autoscaler>,
     /// How many pods it has ever had.
     pub created: usize,
-}
-
-#[derive(Debug)]
-pub struct Autoscaler {
-    /// A share of the first container's request.
-    pub target: f64,
-    pub least: usize,
-    pub results: Vec<usize>,
 }
 
 impl World {
@@ -94,32 +83,6 @@ impl World {
         }
     }
 
-    fn autoscale(&mut self) {
-        let Some(Autoscaler { target, least, .. }) = self.workload.autoscaler else {
-            return;
-        };
-        let ready = self.pods.iter().filter(|pod| pod.is_ready);
-        let samples = ready.filter_map(|pod| self.sampled_cores(pod));
-        let cores: Vec<f64> = samples.map(|(cores, _)| cores[0]).collect();
-        let target_cores = target * self.workload.containers[0].request.unwrap();
-        let needed = cores.iter().sum::<f64>() / target_cores;
-
-        // Pods without a sample count against the change.
-        let replicas = self.workload.replicas;
-        let is_too_low = needed > (1.0 + AUTOSCALER_TOLERANCE) * float(replicas);
-        let is_too_high =
-            cores.len() >= replicas && needed < (1.0 - AUTOSCALER_TOLERANCE) * float(replicas);
-        let mut result = replicas;
-        if is_too_low || is_too_high {
-            result = (least..100).find(|pods| float(*pods) >= needed).unwrap();
-        }
-
-        let results = &mut self.workload.autoscaler.as_mut().unwrap().results;
-        results.push(result);
-        let recent = results.iter().rev().take(AUTOSCALER_MEMORY);
-        self.workload.replicas = result.max(replicas.min(*recent.max().unwrap()));
-    }
-
     /// Pods of the lowest revision go first, in any order.
     fn end_surplus_pods(&mut self) {
         loop {
@@ -151,7 +114,7 @@ impl World {
     }
 
     /// Any usable node in a zone with the fewest pods.
-    fn schedule(&mut self) -> (char, String) {
+    pub(super) fn schedule(&mut self) -> (char, String) {
         let mut nodes = Vec::new();
         for node in &self.scene.nodes {
             if node["spec"]["unschedulable"] != true
@@ -162,6 +125,7 @@ impl World {
                 nodes.push((zone.parse().unwrap(), name.to_owned()));
             }
         }
+        nodes.retain(|(_, name)| !self.dark_nodes.contains(name));
         self.dice.shuffle(&mut nodes);
 
         let mut counted: Vec<&Pod> = self.pods.iter().filter(|it| !it.is_terminating()).collect();
