@@ -29,7 +29,7 @@ impl clap::Args for FileArgs {
             .action(ArgAction::Append)
             .value_parser(value_parser!(PathBuf))
             .help(
-                "Read Nodes, Namespaces, Services, EndpointSlices, PodMetrics and routes from these files or folders; - is \
+                "Read Nodes, Namespaces, Services, EndpointSlices, Pods, PodMetrics and routes from these files or folders; - is \
                  standard input. May be repeated",
             );
         let recursive = Arg::new("recursive")

@@ -1,4 +1,4 @@
-//! Nodes, Namespaces, Services, EndpointSlices and PodMetrics from files: YAML or JSON documents, `List`s and arrays.
+//! Nodes, Namespaces, Services, EndpointSlices, Pods and PodMetrics from files: YAML or JSON documents, `List`s and arrays.
 //!
 //! ```text
 //! folder ─ paths ─ decode ─ bytes ─ transcript ─ text ─ json, yaml ─ entry ─ names, repair ─ objects
@@ -18,6 +18,7 @@ mod json;
 mod metrics;
 mod names;
 mod packed;
+mod pods;
 mod reader;
 mod reduced;
 mod repair;
@@ -181,6 +182,7 @@ impl LeanObjects {
         let usages = std::mem::take(&mut self.0.usages);
         metrics::sampling(
             usages,
+            std::mem::take(&mut self.0.pods),
             DEFAULT_NAMESPACE,
             slices,
             pods,

@@ -13,6 +13,7 @@ use super::data_plane::DataPlaneObjects;
 use super::error::{ContentError, excerpt};
 use super::metrics::{self, PodUsage};
 use super::packed::Packed;
+use super::pods::{self, PodCpu};
 use super::warning::{Problem, Subject, Warning};
 use super::{names, repair};
 use crate::cluster::loose::{Field, Loose, Shape};
@@ -41,10 +42,11 @@ pub(super) trait FromObject {
 pub(super) struct Contents<T> {
     pub objects: Vec<(Resource, T)>,
     pub usages: Vec<PodUsage>,
+    pub pods: Vec<PodCpu>,
     pub proxied: ProxiedServices,
     pub data_plane: DataPlaneObjects,
     pub warnings: Vec<Warning>,
-    /// Whether it has an object of a kind that is not used.
+    /// Whether it has an object of a kind that no decision needs.
     pub has_other_kind: bool,
     /// The first data that has nothing of a Kubernetes object. In a folder, a file with only such data is no error.
     pub unrelated: Option<ContentError>,
@@ -55,6 +57,7 @@ impl<T> Default for Contents<T> {
         Self {
             objects: Vec::new(),
             usages: Vec::new(),
+            pods: Vec::new(),
             proxied: ProxiedServices::default(),
             data_plane: DataPlaneObjects::default(),
             warnings: Vec::new(),
@@ -67,9 +70,9 @@ impl<T> Default for Contents<T> {
 impl<T> Contents<T> {
     /// Whether the file has anything that zonewise reads or warns about.
     pub fn is_used(&self) -> bool {
-        // The data plane is optional, so it does not turn a file that has other data into a broken one.
-        let shows_data_plane = !self.data_plane.is_empty() && self.unrelated.is_none();
-        shows_data_plane
+        // Optional objects do not turn a file that has other data into a broken one.
+        let has_optional = !self.data_plane.is_empty() || !self.pods.is_empty();
+        (has_optional && self.unrelated.is_none())
             || !self.objects.is_empty()
             || !self.usages.is_empty()
             || !self.proxied.is_empty()
@@ -82,6 +85,7 @@ pub(super) enum Entry<T> {
     Object(Resource, T, Box<[Warning]>),
     /// PodMetrics.
     Usage(Box<(PodUsage, Option<Warning>)>),
+    Pod(Box<PodCpu>),
     /// The backends of an Ingress or of another route.
     Route(Box<ProxiedServices>),
     /// An object that shows the data plane.
@@ -207,6 +211,15 @@ impl<T: FromObject> Entry<T> {
             return match names::validate(metrics::KIND, others) {
                 Ok(object) => Self::Usage(PodUsage::read(&object).into()),
                 Err(error) => Self::Invalid(error.to_string()),
+            };
+        }
+
+        if kind.eq_ignore_ascii_case(pods::KIND)
+            && api_version.is_none_or(|it| group_of(it).is_empty())
+        {
+            return match PodCpu::read(others.into()) {
+                Some(pod) => Self::Pod(pod.into()),
+                None => Self::Other,
             };
         }
 
@@ -464,6 +477,10 @@ impl<T: FromObject> Contents<T> {
                 let (usage, warning) = *read;
                 self.usages.push(usage);
                 self.warnings.extend(warning);
+            }
+            Entry::Pod(pod) => {
+                self.pods.push(*pod);
+                self.has_other_kind = true;
             }
             Entry::Route(backends) => self.proxied.extend(*backends),
             Entry::DataPlane(object) => self.data_plane.extend(object),

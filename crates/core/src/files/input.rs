@@ -194,8 +194,14 @@ impl Input {
 
         let steady = input.steady.iter().cloned();
         let pods = records.iter().flat_map(LeanObject::pods);
-        input.sampling =
-            metrics::sampling(reading.usages, namespace, steady, pods, &mut input.warnings);
+        input.sampling = metrics::sampling(
+            reading.usages,
+            reading.pods,
+            namespace,
+            steady,
+            pods,
+            &mut input.warnings,
+        );
         (input, records)
     }
 

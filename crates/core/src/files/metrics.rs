@@ -7,6 +7,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::error::excerpt;
+use super::pods::{self, PodCpu};
 use super::warning::{Problem, Warning};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_metrics::{PodSample, Usages};
@@ -62,7 +63,8 @@ impl PodUsage {
 
 /// `None` without any PodMetrics. `endpoints` are the pods in the slices.
 pub(super) fn sampling(
-    usages: Vec<PodUsage>,
+    mut usages: Vec<PodUsage>,
+    pods: Vec<PodCpu>,
     default_namespace: &str,
     slices: impl Iterator<Item = SteadySlice>,
     endpoints: impl Iterator<Item = PodId>,
@@ -74,17 +76,24 @@ pub(super) fn sampling(
     let now = time_of(&usages, default_namespace, &endpoints.collect(), warnings);
 
     let mut found: BTreeMap<Box<str>, Usages> = BTreeMap::new();
-    for usage in usages {
+    // The containers of a pod's earlier samples must not count beside those of its newest.
+    usages.sort_by_key(|usage| usage.sample.as_ref().map(|it| it.sample.to));
+    let mut seen = HashSet::new();
+    for usage in usages.into_iter().rev() {
         let namespace = usage.namespace.unwrap_or_else(|| default_namespace.into());
-        let usages = found.entry(namespace).or_default();
-        if let Some(sample) = usage.sample {
+        let usages = found.entry(namespace.clone()).or_default();
+        if let Some(sample) = usage.sample
+            && seen.insert((namespace, PodId::of(&sample.sample.pod)))
+        {
             usages.add(sample);
         }
         usages.signs.extend(usage.signs);
     }
     let samples = found.into_iter();
     let samples = samples.map(|(namespace, usages)| (namespace, usages.into()));
-    Some(Sampling::new(samples.collect(), now, slices))
+    let mut samples = samples.collect();
+    pods::add_resources(&mut samples, pods, default_namespace, warnings);
+    Some(Sampling::new(samples, now, slices))
 }
 
 /// Files can be of any age, so their newest sample gives the time. A sample that is far ahead of most others would make

@@ -9,6 +9,7 @@ use super::error::{ContentError, FileError, NOTHING_FOUND, is_separator, unreada
 use super::folder::{self, Level, is_folder};
 use super::json::{self, JsonError};
 use super::metrics::PodUsage;
+use super::pods::PodCpu;
 use super::warning::{Problem, Warning};
 use super::{decode, transcript, yaml};
 use crate::cluster::signs::ProxiedServices;
@@ -67,6 +68,7 @@ pub(super) struct Reading<T> {
     /// Of two objects with the same name, the later one counts.
     pub objects: ObjectsByFile<T>,
     pub usages: Vec<PodUsage>,
+    pub pods: Vec<PodCpu>,
     pub proxied: ProxiedServices,
     pub data_plane: DataPlaneObjects,
     pub warnings: Vec<Warning>,
@@ -125,6 +127,7 @@ impl<T: FromObject> Reading<T> {
         Self {
             objects: Vec::new(),
             usages: Vec::new(),
+            pods: Vec::new(),
             proxied: ProxiedServices::default(),
             data_plane: DataPlaneObjects::default(),
             warnings: Vec::new(),
@@ -145,6 +148,7 @@ impl<T: FromObject> Reading<T> {
         self.has_any_kind |= contents.has_other_kind || contents.is_used();
         self.objects.push(contents.objects);
         self.usages.extend(contents.usages);
+        self.pods.extend(contents.pods);
         self.proxied.extend(contents.proxied);
         self.data_plane.extend(contents.data_plane);
         self.warnings.extend(contents.warnings);
@@ -298,6 +302,7 @@ fn array_kind(path: &Path) -> &'static str {
         [name, ..] if name.ends_with("-errors.json") => "",
         ["nodes.json", "cluster-resources", ..] => "Node",
         ["namespaces.json", "cluster-resources", ..] => "Namespace",
+        [_, "pods", "cluster-resources"] => "Pod",
         [_, "services", "cluster-resources"] => "Service",
         [_, "endpointslices", "cluster-resources"] => "EndpointSlice",
         _ => "",

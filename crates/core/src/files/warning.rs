@@ -44,6 +44,8 @@ pub enum Problem {
     FutureMetrics,
     /// A caller of the Service is in a namespace that the user may not list.
     ForbiddenCaller,
+    /// The CPU requests and limits of a Pod can't be read.
+    BadPod,
 }
 
 impl Problem {
@@ -54,6 +56,7 @@ impl Problem {
             Self::Unquoted
                 | Self::Repeated
                 | Self::BadMetrics
+                | Self::BadPod
                 | Self::Malformed
                 | Self::MisspeltKind
                 | Self::FutureMetrics
@@ -90,6 +93,9 @@ impl Problem {
             Self::BadMetrics => format!(
                 "Skipped the PodMetrics of {subjects}. Each needs a timestamp, a window, and the CPU usage of every \
                  container, as in the output of `kubectl get podmetrics -A -o yaml`."
+            ),
+            Self::BadPod => format!(
+                "Skipped the Pod {subjects}. A Pod needs its containers, and CPU figures such as 500m or 0.5."
             ),
             Self::Malformed => format!(
                 "A value has the wrong type, so the figures may lack endpoints. Correct the field {subjects}."
