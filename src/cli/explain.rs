@@ -10,6 +10,7 @@ mod listing;
 mod live;
 mod metrics;
 mod needed_help;
+mod offer;
 mod patch;
 mod preview;
 mod refusals;
@@ -58,6 +59,9 @@ use zonewise_core::settings::Settings;
 /// shows the measured load. Reads a cluster or files, and changes nothing. In a cluster, the settings of the installation
 /// are the defaults of the decision flags, except for --mode.
 ///
+/// --safety-net shows which Services with PreferSameZone would have a full pod if one pod were lost, and what the safety net
+/// would make of that. It needs no installation.
+///
 /// -o patch writes the wanted annotations for Kustomize. The file has each gain, and repeats the opt-ins that the selected
 /// Services have already, so it can replace an earlier file. An uncertain gain, or a change that keeps less traffic in its zone,
 /// is included only if you name the Service. If the file removes an annotation, remove it from your manifest too.
@@ -67,6 +71,7 @@ use zonewise_core::settings::Settings;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise explain -A
+  zonewise explain -A --safety-net
   zonewise explain shop/web
   zonewise explain -A --gains
   zonewise explain -A --gains --limit 5 --prometheus-url monitoring/prometheus-operated:9090
@@ -207,6 +212,7 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
         settings,
         scopes: Vec::new(),
         lacks_settings: false,
+        is_observing: false,
     };
     explain(args, view, sources).await
 }
@@ -258,6 +264,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         settings = preview::with_load_loop(settings, &cluster);
     }
     let scopes = discovery.scopes_or_warn(&connection.client, None).await;
+    let mode = discovery.installed().and_then(|it| it.flag("mode"));
     let view = View {
         detection,
         origin: Origin::Cluster {
@@ -271,6 +278,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         steady: listing.steady,
         settings,
         lacks_settings: discovery.lacks_settings(&scopes),
+        is_observing: mode.is_some_and(|mode| mode.eq_ignore_ascii_case("Observe")),
         scopes,
     };
     explain(args, view, Ok(sources)).await
@@ -289,6 +297,8 @@ struct View<'a> {
     /// The webhook's selectors; empty if they are unknown.
     scopes: Vec<Scope>,
     lacks_settings: bool,
+    /// Whether the installation has mode Observe.
+    is_observing: bool,
 }
 
 /// Where the objects come from.
@@ -345,21 +355,26 @@ async fn explain(
         ExplainOutput::Slices => Depth::Remedies,
         _ => Depth::TradeOffs,
     };
-    let is_preview = preview::is_asked(&settings);
+    let is_preview = preview::is_asked(&settings, &cluster);
     let needs_load =
         is_preview || depth == Depth::TradeOffs || args.fail_on.contains(&FailOn::Overload);
     let prometheus = sources.as_ref().ok().and_then(Option::as_ref);
     let sampling = if needs_load && let Some(source) = load_source(args, origin, prometheus) {
-        metrics::read(&*source, &cluster, &filter, view.steady, is_preview).await
+        metrics::read(&*source, &cluster, &filter, view.steady, &settings).await
     } else if let Some(input) = files {
         input.sampling.clone()
     } else {
         None
     };
     let selected = || known.iter().filter(|name| filter.selects(&cluster, name));
+    let mut preview = None;
     if is_preview {
-        let net = NetPreview::assume(&cluster, &settings, selected(), sampling.as_ref());
-        preview::announce(&net, args.is_text()).or_else(super::ignore_closed_pipe)?;
+        preview = Some(NetPreview::assume(
+            &cluster,
+            &settings,
+            selected(),
+            sampling.as_ref(),
+        ));
     }
     let mut source = match origin {
         Origin::Cluster { refusals, .. } => {
@@ -389,27 +404,79 @@ async fn explain(
         ..Reporter::new(&cluster, &settings, depth)
     };
     let if_empty = services::empty_message(&filter, &known, input.as_ref());
-    let mistakes = if args.fail_on.contains(&FailOn::Invalid) {
-        let services: Box<dyn Iterator<Item = _>> = match files {
-            Some(input) => Box::new(input.services()),
-            None => Box::new(objects.services.iter().map(Cow::Borrowed)),
-        };
-        let namespaces = &objects.namespaces;
-        invalid::find(services, namespaces, &cluster, &filter, &view.own_namespace)
-    } else {
-        Vec::new()
-    };
     let basis = Basis {
         timelines: std::collections::BTreeMap::new(),
         input,
         has_samples: sampling.is_some(),
         bytes: status,
-        mistakes,
+        mistakes: find_mistakes(args, files, objects, &cluster, &filter, &view.own_namespace),
+        preview,
         lacks_settings: view.lacks_settings,
         has_zones: !capacity.zones.is_empty(),
         rewrites: count_rewrites(args, &filter, &reporter, origin),
     };
-    args.show(&reporter, &filter, &if_empty, basis)
+    answer(
+        args,
+        &reporter,
+        &filter,
+        &if_empty,
+        basis,
+        view.is_observing,
+    )
+}
+
+/// Prints the preview, the report or both, and checks `--fail-on`.
+fn answer(
+    args: &ExplainArgs,
+    reporter: &Reporter<'_>,
+    filter: &Filter,
+    if_empty: &str,
+    mut basis: Basis,
+    is_observing: bool,
+) -> Result<(), Failure> {
+    let Some(preview) = &basis.preview else {
+        let result = args.show(reporter, filter, if_empty, basis);
+        args.offer_net(reporter, filter, is_observing)
+            .or_else(super::ignore_closed_pipe)?;
+        return result;
+    };
+    let is_alone = args.wants_only_preview(reporter.cluster, filter);
+    args.show_preview(preview, is_alone)
+        .or_else(super::ignore_closed_pipe)?;
+    if !is_alone {
+        return args.show(reporter, filter, if_empty, basis);
+    }
+    if args.fail_on.is_empty() {
+        return Ok(());
+    }
+    let report = reporter.list(filter, args.sort());
+    basis.add_rows(report.services.iter(), &report.totals);
+    fail_on::check(&args.fail_on, report.services.iter(), &basis)
+}
+
+/// Empty unless `--fail-on invalid` asks for them.
+fn find_mistakes(
+    args: &ExplainArgs,
+    files: Option<&Input>,
+    objects: &Objects,
+    cluster: &Cluster,
+    filter: &Filter,
+    own_namespace: &str,
+) -> Vec<invalid::Mistake> {
+    if !args.fail_on.contains(&FailOn::Invalid) {
+        return Vec::new();
+    }
+    let services: Box<dyn Iterator<Item = _>> = match files {
+        Some(input) => Box::new(input.services()),
+        None => Box::new(objects.services.iter().map(Cow::Borrowed)),
+    };
+    invalid::find(
+        services,
+        &objects.namespaces,
+        cluster,
+        filter,
+        own_namespace,
+    )
 }
 
 fn count_rewrites(

@@ -9,6 +9,7 @@ use super::rewrites::ClusterRewrites;
 use crate::cli::{Failure, warn};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
+use zonewise_core::internal::NetPreview;
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{Category, Savings, ServiceRow, Totals};
 use zonewise_core::words;
@@ -21,7 +22,7 @@ pub(super) enum FailOn {
     Kept,
     /// Its stored slices differ from the decision, and its mode is Active
     Drift,
-    /// Its measured load is more than 5 points above the threshold
+    /// Its measured load is more than 5 points above the threshold. Under the safety net, a pod is nearly full
     Overload,
     /// It or its Namespace has a misspelt annotation or a bad value. Manifests are enough to check this
     Invalid,
@@ -72,6 +73,8 @@ pub(super) struct Basis {
     /// Whether the installation may decide by other settings or selectors than the rows do.
     pub lacks_settings: bool,
     pub rewrites: ClusterRewrites,
+    /// `None` unless the user asks what the safety net would do.
+    pub preview: Option<NetPreview>,
 }
 
 impl Basis {
@@ -122,12 +125,17 @@ pub(super) fn check<'a>(
         return Err(failure_of(&failures).unwrap_or(incomplete));
     }
 
+    let unjudged = basis.preview.iter().flat_map(|it| &it.not_judged);
+    let unjudged: BTreeSet<&str> = unjudged.map(|it| &*it.service).collect();
     let mut unchecked = BTreeSet::new();
     for row in rows.clone() {
         for condition in conditions {
             let Some(cause) = condition.cause(row) else {
                 continue;
             };
+            if *condition == FailOn::Overload && unjudged.contains(&*row.key()) {
+                continue;
+            }
             if *condition == FailOn::Drift && basis.lacks_settings {
                 unchecked.insert(row.key());
             } else {
@@ -159,6 +167,14 @@ pub(super) fn check<'a>(
         return Err(Failure::usage(format!(
             "--fail-on overload can't be checked without metrics of the pods{advice}"
         )));
+    }
+    if let Some(preview) = &basis.preview
+        && preview.services.is_empty()
+        && !unjudged.is_empty()
+    {
+        return Err(Failure::usage(
+            "--fail-on overload can't be checked, because the preview could judge none of its Services",
+        ));
     }
     warn_about_unmeasured(rows);
     Ok(())

@@ -34,6 +34,11 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
             "--fail-on invalid needs all annotations, which replicas do not keep; remove --live",
         ));
     }
+    if args.decisions.cluster_options().safety_net {
+        return Err(Failure::usage(
+            "--safety-net asks for a preview, and --live for what the installation does; remove one of them",
+        ));
+    }
     let connection = args.cluster.connect().await?;
     let filter = args.services.filter(Some(connection.namespace), None)?;
     let mut replica = LiveReplica::find(&args.replicas.installation(), &connection.client).await?;
@@ -56,6 +61,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     }
     let basis = Basis {
         input: None,
+        preview: None,
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
         mistakes: Vec::new(),

@@ -11,12 +11,15 @@ use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
+use zonewise_core::decide::Snapshot;
+use zonewise_core::internal::Cover;
 use zonewise_core::report::Filter;
+use zonewise_core::settings::Settings;
 
 /// For more namespaces, one list of all namespaces is faster.
 const MAX_LISTS: usize = 3;
 
-/// For more Services, only a preview reads pods: that takes a call for each workload.
+/// For more Services, pods are read only under the safety net: each workload takes a call.
 const MAX_WITH_RESOURCES: usize = 50;
 
 /// Reads the namespaces of the selected Services that have pods or hints. `None` if there are no samples.
@@ -25,12 +28,12 @@ pub(super) async fn read(
     cluster: &Cluster,
     filter: &Filter,
     slices: Vec<SteadySlice>,
-    is_preview: bool,
+    settings: &Settings,
 ) -> Option<Sampling> {
     let names = cluster.service_names();
     let selected = names.iter().filter(|name| filter.selects(cluster, name));
     let measurable = selected.filter(|name| has_pods_or_hints(cluster, name));
-    let measurable: Vec<&Arc<str>> = measurable.collect();
+    let mut measurable: Vec<&Arc<str>> = measurable.collect();
     let needed: BTreeSet<&str> = measurable.iter().map(|name| split(name).0).collect();
     if needed.is_empty() {
         return None;
@@ -46,9 +49,12 @@ pub(super) async fn read(
     let samples = lists.map(|lists| lists.into_iter().flatten().collect::<SamplesByNamespace>());
     let problem = match samples {
         Ok(mut samples) if !samples.is_empty() => {
-            if is_preview || measurable.len() <= MAX_WITH_RESOURCES {
-                add_resources(source, cluster, &measurable, &mut samples).await;
+            if measurable.len() > MAX_WITH_RESOURCES {
+                measurable.retain(|name| {
+                    Cover::of(&Snapshot::take(cluster, Some(name)), name, settings).is_some()
+                });
             }
+            add_resources(source, cluster, &measurable, &mut samples).await;
             return Some(Sampling::new(samples, Timestamp::now(), slices));
         }
         Ok(_) => "the metrics API lists no pods; if metrics-server has just started, try again in a minute".into(),

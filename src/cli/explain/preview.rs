@@ -1,68 +1,237 @@
-//! The preview of the safety net: `explain` with `--traffic-distribution` and a CPU target.
+//! The preview of the safety net: `explain --safety-net`, or `--traffic-distribution` with a CPU
+//! target.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use super::{ExplainArgs, ExplainOutput};
 use crate::cli::installed::is_given;
+use crate::cli::render::{self, Cell, Column, Table};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::NetPreview;
+use zonewise_core::internal::{LossForecast, NetPreview, Risk, Unknown};
+use zonewise_core::load::Silence;
+use zonewise_core::report::Filter;
 use zonewise_core::settings::{Settings, WeightsFrom};
 use zonewise_core::words;
 
+/// With so many rows, the answer fits on one screen.
+const ROWS: usize = 10;
+
 /// Whether the user asks what the safety net would do, and not what an installation does.
-pub(super) fn is_asked(settings: &Settings) -> bool {
+pub(super) fn is_asked(settings: &Settings, cluster: &Cluster) -> bool {
+    is_asked_by_switch(cluster) || is_asked_by_target(settings)
+}
+
+fn is_asked_by_switch(cluster: &Cluster) -> bool {
+    cluster.options().safety_net && is_given("safety_net")
+}
+
+fn is_asked_by_target(settings: &Settings) -> bool {
     settings.traffic_distribution.is_some()
         && (is_given("traffic_distribution") || is_given("target_cpu_utilization"))
 }
 
-/// The `settings` for a cluster without an installation. The safety net needs the load loop, which the chart turns on.
+/// The `settings` for a cluster without an installation. A CPU target needs the load loop, which
+/// the chart turns on.
 pub(super) fn with_load_loop(mut settings: Settings, cluster: &Cluster) -> Settings {
     let has_target = cluster.options().cpu_target.share().is_some();
-    if is_asked(&settings) && has_target && !is_given("weights_from") {
+    if is_asked_by_target(&settings) && has_target && !is_given("weights_from") {
         settings.weights_from = WeightsFrom::Load;
     }
     settings
 }
 
-/// Prints the answer, which precedes a report in text. Other formats have no place for it, and get only the warning.
-pub(super) fn announce(preview: &NetPreview, is_text: bool) -> io::Result<()> {
-    if is_text {
-        return print(&mut anstream::stdout(), preview);
+impl ExplainArgs {
+    /// Whether the preview is the whole answer, because no argument asks for the usual report.
+    pub(super) fn wants_only_preview(&self, cluster: &Cluster, filter: &Filter) -> bool {
+        let wants_list = filter.problems || filter.gains || self.services.sort().is_some();
+        let is_table = matches!(self.output, ExplainOutput::Table) && self.is_list();
+        is_asked_by_switch(cluster) && is_table && !wants_list
     }
-    if let Some(warning) = unjudged(preview) {
-        crate::cli::warn(&warning);
+
+    /// Prints the preview as text. Other formats get only the warnings.
+    pub(super) fn show_preview(&self, preview: &NetPreview, is_alone: bool) -> io::Result<()> {
+        let unjudged = unjudged(preview, !self.files.is_empty());
+        if !self.is_text() {
+            for warning in &unjudged {
+                crate::cli::warn(warning);
+            }
+            return Ok(());
+        }
+
+        let out = &mut anstream::stdout().lock();
+        if preview.services.is_empty() && unjudged.is_empty() && preview.too_small.is_empty() {
+            if !is_alone {
+                return Ok(());
+            }
+            let text = "The safety net would cover none of the selected Services. It covers those with \
+                        PreferSameZone or PreferClose, unless they are opted in or excluded.";
+            return render::wrapped(out, render::PLAIN, text);
+        }
+        let rows = self.services.limit().unwrap_or(ROWS);
+        print(out, preview, &unjudged, rows)?;
+        if !is_alone {
+            writeln!(out)?;
+        }
+        Ok(())
+    }
+}
+
+fn print(
+    out: &mut impl Write,
+    preview: &NetPreview,
+    unjudged: &[String],
+    rows: usize,
+) -> io::Result<()> {
+    let all = &preview.services;
+    let (shown, rest) = all.split_at(rows.min(all.len()));
+    if !all.is_empty() {
+        render::wrapped(out, render::BOLD, &headline(preview))?;
+        writeln!(out)?;
+        print_table(out, shown)?;
+        if !rest.is_empty() {
+            let text = format!(
+                "… and {} more; --limit {} shows all.",
+                rest.len(),
+                all.len()
+            );
+            render::wrapped(out, render::DIM, &text)?;
+        }
+        writeln!(out)?;
+    }
+    for text in findings(all).iter().chain(unjudged) {
+        render::wrapped(out, render::YELLOW, text)?;
+    }
+    if !preview.too_small.is_empty() {
+        let names = words::short_list(&preview.too_small);
+        let text = format!("Fewer than two ready pods, so no hints can help: {names}.");
+        render::wrapped(out, render::PLAIN, &text)?;
+    }
+    if shown.iter().any(|it| it.capacity_assumed) {
+        let text = "* No CPU limit, so the capacity is a guess. zonewise.dev/cpu-capacity sets it.";
+        render::wrapped(out, render::DIM, text)?;
+    }
+    if !all.is_empty() {
+        let text = "Each figure is the fullest pod's share of its CPU capacity. The forecasts come from one \
+                    sample, which is best taken at the peak.";
+        render::wrapped(out, render::DIM, text)?;
     }
     Ok(())
 }
 
-fn print(out: &mut impl Write, preview: &NetPreview) -> io::Result<()> {
-    if preview.services == 0 {
-        return Ok(());
+fn headline(preview: &NetPreview) -> String {
+    let at_risk = preview.services.iter().filter(|it| it.risk != Risk::None);
+    let answer = format!(
+        "{} of {} with PreferSameZone would have a full pod if one pod were lost.",
+        at_risk.count(),
+        words::count(preview.services.len(), "Service")
+    );
+    match preview.not_judged.len() {
+        0 => answer,
+        more => format!("{answer} {more} more could not be judged."),
     }
-    let judged = preview.services - preview.unmeasured.len();
-    if judged > 0 {
-        let services = words::count(judged, "Service");
-        let mut answer = format!(
-            "{} of {services} would borrow pods",
-            preview.borrowing.len()
-        );
-        if !preview.borrowing.is_empty() {
-            answer = format!("{answer}: {}", words::short_list(&preview.borrowing));
-        }
-        writeln!(out, "{}.", words::printable(&answer))?;
-    }
-    if let Some(warning) = unjudged(preview) {
-        writeln!(out, "{warning}")?;
-    }
-    writeln!(out)
 }
 
-fn unjudged(preview: &NetPreview) -> Option<String> {
-    if preview.unmeasured.is_empty() {
-        return None;
+fn print_table(out: &mut impl Write, rows: &[LossForecast]) -> io::Result<()> {
+    let share = |share| words::share(Some(share));
+    Table::of(rows)
+        .with(Column::left("NAMESPACE/NAME"), |row| &*row.service)
+        .with(Column::left("PODS"), |row| {
+            Vec::from_iter(row.pods.values().map(usize::to_string)).join("/")
+        })
+        .with(Column::left("FULLEST NOW"), |row| {
+            let mark = if row.capacity_assumed { "*" } else { "" };
+            format!("{}{mark}", share(row.fullest_now))
+        })
+        .with(Column::left("IF ONE POD IS LOST"), |row| {
+            let style = match row.risk {
+                Risk::None => render::PLAIN,
+                _ => render::RED,
+            };
+            Cell::styled(
+                style,
+                format!("{} in {}", share(row.if_pod_lost), row.lost_in),
+            )
+        })
+        .with(Column::left("WITH THE NET"), |row| {
+            let style = match row.risk {
+                Risk::None => render::PLAIN,
+                Risk::NeedsNet => render::GREEN,
+                Risk::NeedsPods | Risk::HotPod | Risk::Unprotected => render::RED,
+            };
+            Cell::styled(style, share(row.with_net))
+        })
+        .print(out, render::list_width())
+}
+
+/// One sentence for each thing that the figures don't say.
+fn findings(all: &[LossForecast]) -> Vec<String> {
+    let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for forecast in all {
+        let mut add = |text: &str| {
+            groups
+                .entry(text.to_owned())
+                .or_default()
+                .push(&forecast.service)
+        };
+        match forecast.risk {
+            Risk::NeedsPods => add("Needs more pods, because one would be full even with the net"),
+            Risk::HotPod => {
+                add("One pod is full while its peers have room, which hints can't change")
+            }
+            Risk::None | Risk::NeedsNet | Risk::Unprotected => {}
+        }
+        if let Some(why) = &forecast.unprotected {
+            add(&format!("Unprotected ({why})"));
+        }
+        if forecast.borrows_now {
+            add("Would borrow pods now");
+        }
     }
-    Some(format!(
-        "Not judged: {}. Those pods may be overloaded, whatever the report says. The safety net needs the pods' metrics, and \
-         either the permission to get pods or zonewise.dev/cpu-capacity. With -f, only the annotation works.",
-        words::printable(&words::short_list(&preview.unmeasured))
-    ))
+    let sentence =
+        |(text, names): (String, Vec<&str>)| format!("{text}: {}.", words::short_list(&names));
+    groups.into_iter().map(sentence).collect()
+}
+
+/// Names the Services without a forecast, in one paragraph for each cause.
+fn unjudged(preview: &NetPreview, is_from_files: bool) -> Vec<String> {
+    let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for unjudged in &preview.not_judged {
+        let names = groups.entry(cause(&unjudged.reason, is_from_files));
+        names.or_default().push(&unjudged.service);
+    }
+    let sentence = |(cause, names): (String, Vec<&str>)| {
+        format!(
+            "Not judged: {}, because {cause}.",
+            words::short_list(&names)
+        )
+    };
+    groups.into_iter().map(sentence).collect()
+}
+
+/// The cause, and the remedy if there is one.
+fn cause(unknown: &Unknown, is_from_files: bool) -> String {
+    let text = match unknown {
+        Unknown::Load(Silence::MissingSamples { .. }) if is_from_files => {
+            "pods lack metrics. Add the output of `kubectl get podmetrics -A -o yaml`"
+        }
+        Unknown::Load(Silence::MissingSamples { .. }) => {
+            "pods lack metrics. `kubectl top pods` must show them"
+        }
+        Unknown::Load(Silence::Rollout | Silence::RecentChange) => {
+            "pods or hints have just changed. Take another sample in two minutes"
+        }
+        Unknown::Load(silence) => return silence.to_string(),
+        Unknown::Cpu => "a load query does not show the pods' CPU",
+        Unknown::Resources if is_from_files => {
+            "the pods' CPU limits are unknown. Add the output of `kubectl get pods -A -o yaml`"
+        }
+        Unknown::Resources => {
+            "the pods' CPU limits are unknown. You need the permission to get pods, or zonewise.dev/cpu-capacity"
+        }
+        Unknown::Capacity => {
+            "a pod without a CPU limit uses more than its assumed capacity. Set zonewise.dev/cpu-capacity"
+        }
+    };
+    text.to_owned()
 }

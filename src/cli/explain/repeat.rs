@@ -1,4 +1,4 @@
-//! Repeats the flags of this run, for the command that writes the patch of the same Services.
+//! Repeats the flags of this run, for the commands that patch or preview the same Services.
 
 use std::path::Path;
 
@@ -100,6 +100,22 @@ impl Invocation {
         let limit = limit.map(|limit| format!(" --limit {limit}"));
         let limit = limit.unwrap_or_default();
         format!("{}{limit} -o patch > {file}", shell_line(&words))
+    }
+
+    /// The command that previews the safety net. `names` are the Services of this run.
+    pub(super) fn preview_command(&self, names: &[String]) -> String {
+        let mut words: Vec<&str> = Vec::new();
+        for word in &self.words {
+            // clap counts a Service that follows a file as another file.
+            if words.last() == Some(&"-f") && names.contains(word) {
+                words.pop();
+            } else if !word.starts_with("--safety-net") {
+                words.push(word);
+            }
+        }
+        words.push("--safety-net");
+        words.extend(names.iter().map(String::as_str));
+        shell_line(&words)
     }
 
     /// What the user must do before the command works.

@@ -61,6 +61,11 @@ impl ServiceArgs {
         self.gains
     }
 
+    /// As the user has typed them.
+    pub(super) fn names(&self) -> &[String] {
+        &self.names
+    }
+
     pub(super) fn has_names(&self) -> bool {
         !self.names.is_empty()
     }

@@ -13,7 +13,7 @@ use super::rewrites::{Budget, Forecast};
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::FullRow;
+use zonewise_core::internal::{FullRow, NetPreview};
 use zonewise_core::report::{
     CapacityReport, Filter, FullRecord, Report, Reporter, Savings, ServicePatch, ServiceReport,
     ServiceRow, Sort, Totals,
@@ -315,6 +315,8 @@ fn print_data(
         timelines: &'a BTreeMap<String, TimelineReport>,
         #[serde(skip_serializing_if = "Option::is_none")]
         budget: Option<Budget>,
+        #[serde(rename = "safetyNetPreview", skip_serializing_if = "Option::is_none")]
+        preview: Option<&'a NetPreview>,
     }
     let document = Document {
         report,
@@ -322,6 +324,7 @@ fn print_data(
         traffic: basis.bytes.as_ref(),
         timelines: &basis.timelines,
         budget,
+        preview: basis.preview.as_ref(),
     };
     let out = &mut anstream::stdout().lock();
     match output {

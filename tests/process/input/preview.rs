@@ -1,7 +1,11 @@
-//! The preview of `--traffic-distribution`, with and without a CPU target.
+//! The preview of the safety net, and that of `--traffic-distribution`.
+
+use serde_json::{Value, json};
 
 use crate::binary::{stderr, stdout};
-use crate::dumps::Folder;
+use crate::builders::{Build as _, endpoint, node, service};
+use crate::cluster::{ZONES, slice_of};
+use crate::dumps::{Folder, documents, list};
 
 const EVEN_LOAD: &str = include_str!("cases/even-load-on-uneven-nodes.yaml");
 const NET: &str = "-A --traffic-distribution Overlap --target-cpu-utilization 80% -f a";
@@ -19,31 +23,300 @@ fn without_a_target_the_plan_is_judged_by_the_measured_demand() {
 }
 
 #[test]
-fn with_a_target_it_starts_with_the_services_that_would_borrow() {
-    let answer = |objects: &str| {
-        stdout(&Folder::with("a", objects).run(&format!("explain {NET}"))).to_owned()
-    };
+fn with_a_target_the_preview_precedes_the_list() {
+    let answer = |objects: &str| text(&Folder::with("a", objects), NET);
     assert!(answer(EVEN_LOAD).starts_with("Not judged: shop/cart"));
 
     let sized = EVEN_LOAD.replace(
         r#""annotations": {}"#,
         r#""annotations": {"zonewise.dev/cpu-capacity": "1"}"#,
     );
-    for (cpu, start) in [
-        ("750m", "0 of 1 Service would borrow pods.\n\n"),
-        ("880m", "1 of 1 Service would borrow pods: shop/cart.\n\n"),
-    ] {
+    for (cpu, borrows) in [("750m", false), ("880m", true)] {
         let text = answer(&sized.replacen("\"350m", &format!("\"{cpu}"), 3));
-        assert!(text.starts_with(start), "{text}");
+        let (preview, _) = text.split_once("DECISION").unwrap();
+        assert_eq!(
+            preview.contains("Would borrow pods now: shop/cart."),
+            borrows,
+            "{text}"
+        );
+    }
+}
+
+/// The millicores of the pods in each zone.
+type Loads = [&'static [u32]; 3];
+
+const HEALTHY: Loads = [&[600, 600]; 3];
+const QUIET: Loads = [&[100, 100]; 3];
+const ONE_FULL: Loads = [&[330, 330, 330], &[500, 500], &[1000]];
+
+/// A Service with `PreferSameZone`, its PodMetrics and Pods, and its slice. The limit is one core.
+fn workload(name: &str, loads: Loads) -> Vec<Value> {
+    let mut objects = vec![service(name).distribution("PreferSameZone")];
+    let mut endpoints = Vec::new();
+    for (zone, loads) in ZONES.into_iter().zip(loads) {
+        for millicores in loads {
+            let pod = format!("{name}-{}", endpoints.len());
+            let metadata = json!({"name": pod, "namespace": "shop"});
+            objects.push(json!({
+                "kind": "PodMetrics",
+                "metadata": metadata,
+                "timestamp": "2026-01-01T01:00:00Z",
+                "window": "15s",
+                "containers": [{"name": "app", "usage": {"cpu": format!("{millicores}m")}}],
+            }));
+            let container = json!({
+                "name": "app",
+                "env": [{"name": "PASSWORD", "value": "hunter2"}],
+                "resources": {"limits": {"cpu": "1"}},
+            });
+            objects.push(
+                json!({"kind": "Pod", "metadata": metadata, "spec": {"containers": [container]}}),
+            );
+            let endpoint = endpoint(format!("10.1.0.{}", endpoints.len() + 1));
+            endpoints.push(endpoint.in_zone(zone).of_pod(pod).hinted([zone]));
+        }
+    }
+    objects.push(slice_of(name, endpoints).by_controller());
+    objects
+}
+
+fn without(kind: &str, mut objects: Vec<Value>) -> Vec<Value> {
+    objects.retain(|object| object["kind"] != kind);
+    objects
+}
+
+fn with_resources(resources: &Value, mut objects: Vec<Value>) -> Vec<Value> {
+    for pod in objects.iter_mut().filter(|object| object["kind"] == "Pod") {
+        pod["spec"]["containers"][0]["resources"] = resources.clone();
+    }
+    objects
+}
+
+fn annotated(key: &str, value: &str, mut objects: Vec<Value>) -> Vec<Value> {
+    objects[0] = objects[0].take().annotated(key, value);
+    objects
+}
+
+fn dump(workloads: &[Vec<Value>]) -> Folder {
+    let nodes = ZONES.map(|zone| node(format!("node-{zone}"), zone, 4));
+    Folder::with("a", documents(&[&nodes[..], &workloads.concat()].concat()))
+}
+
+/// The output of `explain`, on one line.
+fn text(folder: &Folder, arguments: &str) -> String {
+    let output = folder.run(&format!("explain {arguments}"));
+    assert!(output.status.success(), "{output:?}");
+    Vec::from_iter(stdout(&output).split_whitespace()).join(" ")
+}
+
+fn preview(objects: Vec<Value>) -> Value {
+    dump(&[objects]).report("--safety-net -f a")["safetyNetPreview"].take()
+}
+
+/// The percentages of the first forecast, and its risk.
+fn figures(preview: &Value) -> String {
+    let forecast = &preview["services"][0];
+    assert!(forecast.is_object(), "{preview}");
+    let percent = |key| format!("{:.0}", 100.0 * forecast[key].as_f64().unwrap());
+    let figures = ["fullestNow", "ifPodLost", "withNet"].map(percent);
+    format!(
+        "{} {}",
+        figures.join(" "),
+        forecast["risk"].as_str().unwrap()
+    )
+}
+
+#[test]
+fn a_forecast_follows_from_the_load_of_each_zone() {
+    let cases: [(Loads, &str); 7] = [
+        // The net leaves pods with room alone.
+        ([&[300, 300]; 3], "30 60 60 None"),
+        ([&[0, 0]; 3], "0 0 0 None"),
+        // A zone that loses its last pod uses all others.
+        ([&[400]; 3], "40 60 60 None"),
+        ([&[700, 700, 700], &[], &[]], "70 105 105 NeedsPods"),
+        ([&[700]; 3], "70 105 105 NeedsPods"),
+        // Five pods can't do the work of 5.1.
+        ([&[850, 850]; 3], "85 170 102 NeedsPods"),
+        (
+            [&[1000, 100, 100, 100], &[100; 4], &[100; 4]],
+            "100 100 100 HotPod",
+        ),
+    ];
+    let found = cases.map(|(loads, _)| figures(&preview(workload("web", loads))));
+    assert_eq!(found, cases.map(|(_, expected)| expected));
+}
+
+#[test]
+fn the_forecast_with_the_net_is_what_explain_decides_after_the_loss() {
+    let preview = preview(workload("web", HEALTHY));
+    let forecast = &preview["services"][0];
+    assert!(figures(&preview).starts_with("60 120 "), "{forecast}");
+    assert_eq!(forecast["risk"], "NeedsNet");
+    assert_eq!(forecast["borrowsNow"], false);
+
+    let after = dump(&[workload("web", [&[600, 600], &[600, 600], &[1200]])]);
+    let report = after.report("--safety-net -f a");
+    let overload = report["services"][0]["after"]["worstOverload"]
+        .as_f64()
+        .unwrap();
+    let fullest = 3.6 / 5.0 * (1.0 + overload);
+    assert!(
+        (forecast["withNet"].as_f64().unwrap() - fullest).abs() < 0.01,
+        "{forecast} {fullest}"
+    );
+}
+
+#[test]
+fn the_answer_fits_one_screen_with_the_worst_first() {
+    let mut all = Vec::from_iter((0..12).map(|it| workload(&format!("quiet-{it}"), QUIET)));
+    all.extend([
+        workload("web", [&[200, 200], &[550, 550], &[200, 200]]),
+        workload("worst", [&[850, 850]; 3]),
+        workload("single", [&[500], &[], &[]]),
+        without("PodMetrics", workload("silent", HEALTHY)),
+        annotated(
+            "zonewise.dev/safety-net",
+            "false",
+            workload("excluded", HEALTHY),
+        ),
+    ]);
+    let folder = dump(&all);
+    let answer = text(&folder, "-A --safety-net -f a");
+    assert!(answer.starts_with("2 of 14 Services"), "{answer}");
+    for part in [
+        "1 more could not be judged",
+        "NET shop/worst 2/2/2 85% 170% in zone-c 102% shop/web 2/2/2 55% 110% in zone-b",
+        "--limit 14 shows all",
+        "even with the net: shop/worst.",
+        "Not judged: shop/silent,",
+        "can help: shop/single.",
+    ] {
+        assert!(answer.contains(part), "{part} in {answer}");
+    }
+    let output = folder.run("explain -A --safety-net -f a");
+    assert!(stdout(&output).lines().count() <= 24, "{answer}");
+    let whole = text(&folder, "-A --safety-net --limit 14 -f a");
+    assert_eq!(whole.matches("% in zone-").count(), 14);
+}
+
+#[test]
+fn a_service_that_the_net_cannot_protect_is_promised_no_help() {
+    let objects = annotated(
+        "zonewise.dev/weights-from",
+        "capacity",
+        workload("web", HEALTHY),
+    );
+    assert_eq!(figures(&preview(objects)), "60 120 120 Unprotected");
+}
+
+#[test]
+fn a_guessed_capacity_is_marked_and_a_disproved_one_is_not_used() {
+    let unlimited = |loads| {
+        preview(with_resources(
+            &json!({"requests": {"cpu": "1"}}),
+            workload("web", loads),
+        ))
+    };
+    let guessed = unlimited(QUIET);
+    assert_eq!(figures(&guessed), "8 16 16 None");
+    assert_eq!(guessed["services"][0]["capacityAssumed"], true);
+    assert_eq!(
+        unlimited([&[3000, 3000]; 3])["notJudged"][0]["reason"],
+        "UnknownCapacity"
+    );
+}
+
+#[test]
+fn the_gate_fails_for_a_full_pod_and_has_no_answer_if_nothing_is_judged() {
+    let unjudged = || without("Pod", workload("unknown", ONE_FULL));
+    for flags in [NET, "--safety-net -f a", "--safety-net -o json -f a"] {
+        let command = format!("explain --fail-on overload {flags}");
+        let status = |workloads: &[Vec<Value>]| dump(workloads).status(&command);
+        assert_eq!(status(&[unjudged()]), 2, "{flags}");
+        assert_eq!(
+            status(&[unjudged(), workload("web", HEALTHY)]),
+            0,
+            "{flags}"
+        );
+        assert_eq!(
+            status(&[unjudged(), workload("web", ONE_FULL)]),
+            1,
+            "{flags}"
+        );
+    }
+    let output = dump(&[unjudged()]).run("explain --safety-net -o json -f a");
+    assert!(
+        stderr(&output).contains("Not judged: shop/unknown"),
+        "{output:?}"
+    );
+}
+
+#[test]
+fn pods_may_be_in_a_list_of_their_own_and_only_their_cpu_is_kept() {
+    let mut pods = with_resources(&json!({"limits": {"cpu": 0.5}}), workload("web", QUIET));
+    pods.retain(|object| object["kind"] == "Pod");
+    let items = Vec::from_iter(pods.into_iter().map(|pod| pod.without("/kind")));
+    let folder = dump(&[without("Pod", workload("web", QUIET))]);
+    folder.add("more/pods.json", list("PodList", &items).to_string());
+    let report = folder.report("--safety-net -f a -f more");
+    assert_eq!(figures(&report["safetyNetPreview"]), "20 40 40 None");
+    assert!(!report.to_string().contains("hunter2"));
+}
+
+#[test]
+fn a_pod_with_a_mistyped_limit_is_named_and_not_taken_for_unlimited() {
+    for limit in ["0,5", "-1", "1 core"] {
+        let resources = json!({"requests": {"cpu": "100m"}, "limits": {"cpu": limit}});
+        let report =
+            dump(&[with_resources(&resources, workload("web", QUIET))]).report("--safety-net -f a");
+        let warnings = report["input"]["warnings"].to_string();
+        assert!(
+            warnings.contains("shop/web-0") && warnings.contains(limit),
+            "{warnings}"
+        );
+        assert_eq!(
+            report["safetyNetPreview"]["notJudged"][0]["reason"],
+            "UnknownResources"
+        );
     }
 }
 
 #[test]
-fn a_pipeline_also_learns_what_was_not_judged() {
-    let command = format!("explain {NET} --fail-on overload -o json");
-    let output = Folder::with("a", EVEN_LOAD).run(&command);
-    assert!(
-        stderr(&output).contains("Not judged: shop/cart"),
-        "{output:?}"
+fn only_the_newest_sample_of_a_pod_is_compared_with_its_limit() {
+    let mut objects = workload("web", QUIET);
+    let earlier = workload("web", HEALTHY).swap_remove(1);
+    objects.push(earlier.with("/timestamp", "2026-01-01T00:59:00Z"));
+    assert_eq!(figures(&preview(objects)), "10 20 20 None");
+}
+
+/// What the command at the end of a plain report prints; `None` if there is none.
+fn follow_offer(objects: Vec<Value>, arguments: &str) -> Option<String> {
+    let folder = dump(&[objects]);
+    let report = text(&folder, arguments);
+    let (_, offered) = report.split_once("Preview it: zonewise explain ")?;
+    Some(text(&folder, offered))
+}
+
+#[test]
+fn a_plain_report_offers_the_net_to_an_overloaded_service() {
+    for arguments in ["-A -f a", "-f a web", "shop/web -o wide -f a"] {
+        let answer = follow_offer(workload("web", ONE_FULL), arguments).unwrap();
+        assert!(answer.starts_with("1 of 1 Service"), "{answer}");
+    }
+    assert_eq!(follow_offer(workload("web", HEALTHY), "-f a"), None);
+    let excluded = annotated(
+        "zonewise.dev/safety-net",
+        "false",
+        workload("web", ONE_FULL),
     );
+    assert_eq!(follow_offer(excluded, "-f a"), None);
+}
+
+#[test]
+fn mode_observe_points_to_the_preview_which_forecasts_the_help() {
+    let pilot = || annotated("zonewise.dev/safety-net", "true", workload("web", HEALTHY));
+    let active = text(&dump(&[pilot()]), "--safety-net -f a");
+    assert_eq!(follow_offer(pilot(), "--mode Observe -f a"), Some(active));
+    assert_eq!(follow_offer(pilot(), "-f a"), None);
 }
