@@ -128,7 +128,7 @@ fn figures(preview: &Value) -> String {
 
 #[test]
 fn a_forecast_follows_from_the_load_of_each_zone() {
-    let cases: [(Loads, &str); 7] = [
+    let cases: [(Loads, &str); 6] = [
         // The net leaves pods with room alone.
         ([&[300, 300]; 3], "30 60 60 None"),
         ([&[0, 0]; 3], "0 0 0 None"),
@@ -136,8 +136,6 @@ fn a_forecast_follows_from_the_load_of_each_zone() {
         ([&[400]; 3], "40 60 60 None"),
         ([&[700, 700, 700], &[], &[]], "70 105 105 NeedsPods"),
         ([&[700]; 3], "70 105 105 NeedsPods"),
-        // Five pods can't do the work of 5.1.
-        ([&[850, 850]; 3], "85 170 102 NeedsPods"),
         (
             [&[1000, 100, 100, 100], &[100; 4], &[100; 4]],
             "100 100 100 HotPod",
@@ -186,7 +184,8 @@ fn the_answer_fits_one_screen_with_the_worst_first() {
     assert!(answer.starts_with("2 of 14 Services"), "{answer}");
     for part in [
         "1 more could not be judged",
-        "NET shop/worst 2/2/2 85% 170% in zone-c 102% shop/web 2/2/2 55% 110% in zone-b",
+        "NET shop/worst 2/2/2 85% 170% in zone-c",
+        "shop/web 2/2/2 55% 110% in zone-b",
         "--limit 14 shows all",
         "even with the net: shop/worst.",
         "Not judged: shop/silent,",

@@ -250,11 +250,6 @@ impl Tracker {
         self.learner.as_ref().is_some_and(|it| it.is_learned)
     }
 
-    /// Whether the last reading showed how many pods the traffic needs.
-    pub(super) fn knows_need(&self) -> bool {
-        self.busy.measured_need.is_some()
-    }
-
     fn window_length(&self) -> SignedDuration {
         self.last_window
             .map_or(DEFAULT_WINDOW, |(_, length)| length)
