@@ -9,6 +9,7 @@ mod fallback;
 mod isolation;
 mod lease;
 mod load;
+mod net_state;
 mod openshift;
 pub(crate) mod opt_ins;
 mod outage;
@@ -229,6 +230,9 @@ async fn add_remaining(
         checks.extend([("services", services), ("drift", drift)]);
         let [rewrites, fallback] = cluster.rewrites_and_fallback();
         checks.extend([("rewrites", rewrites), ("fallback", fallback)]);
+        if let Some(net) = cluster.safety_net() {
+            checks.push(("safety-net", net));
+        }
         if let Some(load) = &cluster.load {
             checks.push(("load", load.clone()));
         }

@@ -8,6 +8,7 @@ use kube::Client;
 
 use super::Rules;
 use super::load;
+use super::net_state;
 use super::report::{
     Finding, Outage, count_and_list, failure, inconclusive, not_checked, ok, warning,
 };
@@ -21,7 +22,7 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::rewrites::Rewrites;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{DataPlane, lends_a_pod};
+use zonewise_core::internal::{DataPlane, FullRow, NetReports, lends_a_pod};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceFallback, ServiceRow};
 use zonewise_core::settings::{Mode, Settings};
@@ -38,6 +39,7 @@ pub(super) struct ClusterState {
     fallbacks: Option<Vec<ServiceFallback>>,
     /// Only a replica knows this.
     pub load: Option<Finding>,
+    net: Option<Finding>,
     mode: Mode,
     pub ignored_slice_managers: Vec<String>,
     nodes: Result<(), ApiError>,
@@ -56,7 +58,7 @@ impl ClusterState {
         client: &Client,
         installation: &Installation,
     ) -> Result<(Self, Finding), ReplicaError> {
-        let replica = LiveReplica::find(installation, client).await?;
+        let mut replica = LiveReplica::find(installation, client).await?;
         let pod = &replica.pod.name;
         let mode = replica.summary.mode;
         let mut finding = ok(format!(
@@ -86,9 +88,12 @@ impl ClusterState {
             fallbacks.dedup_by(|a, b| a.service == b.service);
         }
 
+        let rows: Vec<FullRow> = replica.services(&all, Detail::Rows).await?;
+        let oldest = kubelets.first().copied();
         let state = Self {
+            net: net_state::of_replica(client, &mut replica, &rows, oldest).await?,
             fallbacks,
-            rows: replica.services(&all, Detail::Rows).await?,
+            rows: rows.into_iter().map(|full| full.row).collect(),
             capacity: replica.summary.capacity,
             rewrites: replica.summary.rewrites,
             load: load::of_replica(
@@ -158,7 +163,7 @@ impl ClusterState {
                     .slices
                     .saturating_add_signed(full.pending_rewrites());
             }
-            rows.push(full.row);
+            rows.push(full);
         }
         Self {
             capacity: CapacityReport {
@@ -169,7 +174,8 @@ impl ClusterState {
             rewrites: Some(rewrites),
             fallbacks: Some(names.filter_map(|name| inputs.fallback(&name)).collect()),
             load: None,
-            rows,
+            net: net_state::check(&NetReports::of(&rows), cluster.options().safety_net),
+            rows: rows.into_iter().map(|full| full.row).collect(),
             mode: settings.mode,
             ignored_slice_managers: settings.ignored_slice_managers,
             nodes: Ok(()),
@@ -199,6 +205,12 @@ impl ClusterState {
 
     pub(super) fn lending(&self) -> Vec<String> {
         self.names(lends_a_pod)
+    }
+
+    /// `None` if the safety net is off.
+    pub(super) fn safety_net(&self) -> Option<Finding> {
+        let finding = self.net.clone()?;
+        Some(self.unreadable().unwrap_or(finding))
     }
 
     pub(super) fn is_off(&self) -> bool {

@@ -4,6 +4,7 @@ mod list;
 mod measured;
 mod no_gain;
 mod placement;
+mod safety_net;
 mod service;
 mod stages;
 mod table;
@@ -30,7 +31,8 @@ use zonewise_core::planner::capacity::{Exclusion, Measure};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{
-    CapacityReport, Category, IgnoredNodeReport, QualityReport, Report, Savings, ServiceRow, Totals,
+    CapacityReport, Category, FullRecord, IgnoredNodeReport, QualityReport, Report, Savings,
+    ServiceRow, Totals,
 };
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -125,7 +127,7 @@ pub(super) fn list_width() -> usize {
 }
 
 /// Prints the long form of each Service, and then the findings about nodes.
-pub(super) fn details(out: &mut impl Write, report: &Report) -> io::Result<()> {
+pub(super) fn details(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
     services(out, report)?;
     // The heading is printed only if something follows it, so the findings are collected first.
     let mut findings = Vec::new();
@@ -138,7 +140,11 @@ pub(super) fn details(out: &mut impl Write, report: &Report) -> io::Result<()> {
 }
 
 /// Prints the long form of each Service, the zones, the totals and the legend.
-pub(super) fn wide(out: &mut impl Write, report: &Report, savings: Savings) -> io::Result<()> {
+pub(super) fn wide(
+    out: &mut impl Write,
+    report: &Report<FullRecord>,
+    savings: Savings,
+) -> io::Result<()> {
     services(out, report)?;
     let rows = report.services.iter().map(|record| &record.row);
     omitted(out, &report.totals, rows)?;
@@ -158,7 +164,7 @@ pub(super) fn wide(out: &mut impl Write, report: &Report, savings: Savings) -> i
     wrapped(out, DIM, &legend.join(" "))
 }
 
-fn services(out: &mut impl Write, report: &Report) -> io::Result<()> {
+fn services(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
     for (index, record) in report.services.iter().enumerate() {
         if index > 0 {
             writeln!(out)?;

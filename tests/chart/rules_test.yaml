@@ -548,6 +548,33 @@ tests:
               description: 'These pods are nearly out of CPU or fail their probes, so requests may be slow or fail. zonewise check names the Services.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisepodsbusy'
 
+  - name: a new Service lacks samples for ten minutes, and later two stay unprotected while the leader changes
+    interval: 1m
+    input_series:
+      - {series: 'zonewise_safety_net_services{namespace="zonewise",job="zonewise",pod="a",state="Unprotected"}', values: '1x10 0x28 2x15 stale'}
+      - {series: 'zonewise_safety_net_services{namespace="zonewise",job="zonewise",pod="a",state="Borrowing"}', values: '3x55 stale'}
+      - {series: 'zonewise_safety_net_services{namespace="zonewise",job="zonewise",pod="a",state="Unknown"}', values: '1x55 stale'}
+      - {series: 'zonewise_safety_net_services{namespace="zonewise",job="zonewise",pod="b",state="Unprotected"}', values: '_x56 0 2x20 0x10'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ZonewiseServicesUnprotected
+      - eval_time: 35m
+        alertname: ZonewiseServicesUnprotected
+      - eval_time: 65m
+        alertname: ZonewiseServicesUnprotected
+      - eval_time: 72m
+        alertname: ZonewiseServicesUnprotected
+        exp_alerts:
+          - exp_labels:
+              namespace: 'zonewise'
+              severity: 'warning'
+            exp_annotations:
+              summary: "The safety net can't protect 2 Services."
+              description: 'Their pods get no help if a zone runs short of CPU. zonewise check names a Service, the reason and the remedy.'
+              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseservicesunprotected'
+      - eval_time: 85m
+        alertname: ZonewiseServicesUnprotected
+
   - name: metrics-server restarts, and then the permission is missing
     interval: 1m
     input_series:

@@ -35,3 +35,30 @@ export function service(name, pods, options = {}) {
   const spec = { clusterIP: "10.96.0.9", trafficDistribution: options.sameZone && "PreferSameZone" };
   return [{ apiVersion: "v1", kind: "Service", metadata, spec }, slice(name, pods, options)];
 }
+
+/**
+ * A Service with PreferSameZone whose pods have one core, its slice, and their metrics.
+ * @param {string} name
+ * @param {number[]} pods by zone
+ * @param {number[] | null} millicores of each pod, by zone
+ * @param {{lends?: boolean}} [options] whether the pods of the first zone also serve the last
+ */
+export function underNet(name, pods, millicores, { lends } = {}) {
+  const [covered, stored] = service(name, pods, { sameZone: true });
+  covered.metadata.annotations["zonewise.dev/cpu-capacity"] = "1";
+  stored.metadata.labels["endpointslice.kubernetes.io/managed-by"] = "endpointslice-controller.k8s.io";
+  stored.endpoints.forEach((endpoint, index) => {
+    endpoint.targetRef = { kind: "Pod", name: `${name}-${index}` };
+    if (lends && endpoint.zone === ZONES[0]) endpoint.hints.forZones.push({ name: ZONES[2] });
+  });
+  if (!millicores) return [covered, stored];
+  const metrics = stored.endpoints.map(({ targetRef, zone }) => ({
+    apiVersion: "metrics.k8s.io/v1beta1",
+    kind: "PodMetrics",
+    metadata: { name: targetRef.name, namespace: "shop" },
+    timestamp: new Date().toISOString(),
+    window: "15s",
+    containers: [{ name: "app", usage: { cpu: `${millicores[ZONES.indexOf(zone)]}m` } }],
+  }));
+  return [covered, stored, ...metrics];
+}

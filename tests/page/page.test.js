@@ -6,7 +6,7 @@ import { after, afterEach, test } from "node:test";
 import axe from "axe-core";
 import { Key } from "selenium-webdriver";
 import { ROOT, demo, emulate, eventually, run, serve, startBrowser } from "./harness.js";
-import { OVERLAP, node, nodes, service, slice } from "./objects.js";
+import { OVERLAP, node, nodes, service, slice, underNet } from "./objects.js";
 import { threeZones } from "./three-zones.js";
 
 const browser = startBrowser();
@@ -493,6 +493,34 @@ test("the page says how to get bytes, and why there are none or old ones", async
   await open(sample);
   await answerWith({ traffic: { state: "Failing", problem: { message: "<b>", remedy: "wait" }, ageSeconds: 600, maxAgeSeconds: 3600 } });
   await shows(".notice.warning", /<b>; wait.*10 minutes old.*60 minutes/);
+});
+
+test("the safety net shows each Service's state, its fullest pod, and the remedy", async (t) => {
+  const cluster = [
+    ...nodes(),
+    ...underNet("calm", [2, 2, 2], [100, 20, 20]),
+    ...underNet("rescued", [2, 2, 1], [950, 600, 600], { lends: true }),
+    ...underNet("blind", [2, 2, 2], null),
+  ];
+  const replica = await serve(t, cluster, { flags: ["--safety-net"] });
+  await open(replica, "?sort=name");
+  await shows(".net", /3 Services: 1 watching, 1 borrowing, 1 unprotected/);
+  await shows("td.decision .badge", ["Unprotected", "Watching", "Borrowing"]);
+  await shows("td.measured", ["–", "10% full", "95% full"]);
+  await shows("td.measured .bad", ["95% full"]);
+  await audit();
+  await click("1 unprotected");
+  await shows(NAMES, ["shop/blind"]);
+  await click("shop/blind");
+  await shows(".notice", /Fix: run metrics-server/);
+
+  await open(replica, "services/shop/rescued");
+  await shows(".lead", /zone-c has 1 of 5 pods, and borrows 2 from zone-a/);
+  await shows(".notice", /Overloaded.*95% of its CPU capacity/);
+  await audit();
+  await open(replica, "services/shop/calm");
+  await shows(".figures", /Fullest pod 10%/);
+  assert.doesNotMatch((await texts("main"))[0], /threshold|Overloaded/);
 });
 
 test("the header shows a CPU target only if the installation has one", async () => {

@@ -1,6 +1,7 @@
 //! `zonewise check` against clusters whose data planes differ.
 
 mod guess;
+mod net_state;
 mod outage;
 mod platforms;
 mod unread;

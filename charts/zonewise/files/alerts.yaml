@@ -194,6 +194,15 @@
     description: >-
       The metrics API or the load query gives no usable samples for some Services, so their weights stay and an overload goes unnoticed.
       zonewise check shows the cause.
+- alert: ZonewiseServicesUnprotected
+  # Only the leader has the series. The range bridges a change of leader, and `for` outlasts the first samples of new pods.
+  expr: max by (namespace) (max_over_time(zonewise_safety_net_services{SELECTOR,state="Unprotected"}[3m])) > 0
+  for: 30m
+  labels: {severity: warning}
+  annotations:
+    summary: The safety net can't protect {{ $value }} Services.
+    description: >-
+      Their pods get no help if a zone runs short of CPU. zonewise check names a Service, the reason and the remedy.
 - alert: ZonewiseShedsLoad
   expr: >-
     sum by (namespace, pod, limit) (increase(zonewise_rejected_requests_total{SELECTOR}[10m])

@@ -45,6 +45,7 @@ mod measurement;
 mod namespace;
 mod need;
 mod outliers;
+pub(crate) mod overload_limit;
 mod pods;
 mod prediction;
 pub(crate) mod preview;

@@ -13,7 +13,7 @@ mod exposure;
 pub(crate) mod facts;
 mod figures;
 mod from_text;
-mod full_record;
+pub(crate) mod full_record;
 pub(crate) mod full_row;
 mod gaps;
 mod isolation;
@@ -29,6 +29,7 @@ mod regions;
 mod replay;
 mod routing;
 mod row;
+pub(crate) mod safety_net;
 mod service;
 mod slices;
 pub(crate) mod slow_samples;
@@ -52,6 +53,7 @@ use self::advice::Measurements;
 use self::dry_run::DryRun;
 use self::full_row::FullRow;
 use self::measured::Measured;
+use self::safety_net::{Evidence, ReplicaFacts};
 use self::service::ServiceAnalysis;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::split;
@@ -222,17 +224,7 @@ impl<'a> Reporter<'a> {
     /// Like [`Self::records`], with all keys of the JSON. `lasts` if the measured overload has lasted.
     #[doc(hidden)]
     pub fn full_records(&self, service: &str, lasts: bool) -> Vec<FullRecord> {
-        self.by_address_type(service, |run| {
-            let mut record = self.analyze(run, self.depth).into_report(run, lasts);
-            let spread = SpreadReport::of(run, &record);
-            if let Some(spread) = &spread {
-                record.notes.extend(spread.sentences(&record));
-            }
-            if let Some(source) = self.source {
-                source.complete(&mut record, run, self.cluster);
-            }
-            FullRecord { record, spread }
-        })
+        full_record::records_of_replica(self, service, lasts, ReplicaFacts::default())
     }
 
     /// The rows of all matching Services.
@@ -279,18 +271,25 @@ impl<'a> Reporter<'a> {
     /// Whether the Service `namespace/name` is opted in, even by an invalid annotation.
     pub fn is_opted_in(&self, service: &str) -> bool {
         let snapshot = Snapshot::take(self.cluster, Some(service));
-        let Some(record) = snapshot
-            .service()
-            .and_then(|state| state.service.as_deref())
-        else {
+        if snapshot.service().is_none_or(|it| it.service.is_none()) {
             return false;
-        };
-        let policy = Policy::resolve(service, record, snapshot.namespace(), self.settings);
+        }
+        let policy = Policy::of(&snapshot, service, self.settings);
         policy.source.is_some()
     }
 
     /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
     fn analyze<'r>(&self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
+        self.analyze_with(run, depth, ReplicaFacts::default())
+    }
+
+    /// Like [`Self::analyze`], in a replica that knows these `facts`.
+    fn analyze_with<'r>(
+        &self,
+        run: &'r DryRun<'r>,
+        depth: Depth,
+        facts: ReplicaFacts,
+    ) -> ServiceAnalysis<'r> {
         let mut measurements = Measurements::default();
         let mut gap = None;
         if let Some(source) = self.source {
@@ -309,9 +308,12 @@ impl<'a> Reporter<'a> {
             measurements.has_own_bytes = bytes.is_some_and(|bytes| bytes.pods.is_none());
             measurements.clients = table.clients(run.service);
         }
-        measurements.load = (self.loads)(run.service).map(|load| Measured::new(run, load, gap));
+        let load = (self.loads)(run.service);
+        let utilization = self.cluster.utilizations().get(run.service);
+        let evidence = Evidence::of(load.as_ref(), utilization, facts);
+        measurements.load = load.map(|load| Measured::new(run, load, gap));
 
-        ServiceAnalysis::new(run, measurements, self.traffic, depth)
+        ServiceAnalysis::new(run, measurements, evidence, self.traffic, depth)
     }
 
     /// Builds the entries of the matching Services with `build`, and adds the capacity and the totals. `row` gives an entry's

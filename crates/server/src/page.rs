@@ -22,6 +22,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/main.js", SCRIPT, include_str!("page/main.js")),
     ("/measured.js", SCRIPT, include_str!("page/measured.js")),
     ("/money.js", SCRIPT, include_str!("page/money.js")),
+    ("/net.js", SCRIPT, include_str!("page/net.js")),
     ("/overview.js", SCRIPT, include_str!("page/overview.js")),
     ("/parts.js", SCRIPT, include_str!("page/parts.js")),
     ("/placement.js", SCRIPT, include_str!("page/placement.js")),

@@ -13,7 +13,7 @@ use super::rewrites::{Budget, Forecast};
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::{FullRow, NetPreview};
+use zonewise_core::internal::{FullRow, NetPreview, NetReports};
 use zonewise_core::report::{
     CapacityReport, Filter, FullRecord, Report, Reporter, Savings, ServicePatch, ServiceReport,
     ServiceRow, Sort, Totals,
@@ -109,6 +109,7 @@ impl ExplainArgs {
     ) -> Result<(), Failure> {
         let selected = report.services;
         let kept = selected.iter().filter(|row| filter.keeps(row));
+        let nets = NetReports::of(kept.clone());
         let kept: Vec<ServiceRow> = kept.map(|full| full.row.clone()).collect();
         let mut report = Report {
             schema_version: report.schema_version,
@@ -125,7 +126,7 @@ impl ExplainArgs {
         }
         let rest = self.services.cut(&mut report.services, |row| row);
 
-        print_list(&report, basis.savings(), if_empty, mode).or_else(ignore_closed_pipe)?;
+        print_list(&report, &nets, basis.savings(), if_empty, mode).or_else(ignore_closed_pipe)?;
         let rows = selected.iter().map(|full| &full.row);
         render::losses(&mut anstream::stdout(), rows.clone()).or_else(ignore_closed_pipe)?;
         self.show_bytes(&report.totals, basis.bytes.as_ref())?;
@@ -205,8 +206,8 @@ impl ExplainArgs {
             budget = Some(forecast.budget(selected));
         }
         print_data(&report, self.output, &basis, budget).or_else(ignore_closed_pipe)?;
-        let report = Report::from(report);
         print_text(&report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
+        let report = Report::from(report);
         let is_text = self.is_text();
         if is_text {
             for (service, timeline) in &basis.timelines {
@@ -271,6 +272,7 @@ pub(super) fn with_all_gains(filter: &Filter) -> Filter {
 
 fn print_list(
     report: &Report<ServiceRow>,
+    nets: &NetReports,
     savings: Savings,
     if_empty: &str,
     mode: Mode,
@@ -279,7 +281,7 @@ fn print_list(
     if report.services.is_empty() {
         print_empty(out, report, if_empty)?;
     } else {
-        render::list(out, report, savings)?;
+        render::list(out, report, nets, savings)?;
     }
     print_mode(out, mode)
 }
@@ -342,7 +344,7 @@ fn print_data(
 
 /// Prints the outputs for people, and nothing for the others.
 fn print_text(
-    report: &Report,
+    report: &Report<FullRecord>,
     output: ExplainOutput,
     if_empty: &str,
     basis: &Basis,

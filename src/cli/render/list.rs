@@ -9,11 +9,11 @@ use super::table::Overflow;
 use super::totals::headline;
 use super::{
     BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, RED, Table, YELLOW, command, decision,
-    decision_style, figures, heuristic, list_width, node_problems, omitted, paragraph,
+    decision_style, figures, heuristic, list_width, node_problems, omitted, paragraph, safety_net,
     service_name, totals, traffic, wrapped,
 };
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::is_about_data_plane;
+use zonewise_core::internal::{NetReports, is_about_data_plane};
 use zonewise_core::report::{Category, Report, Savings, ServiceRow};
 use zonewise_core::words;
 
@@ -35,18 +35,20 @@ const WHY: &str = "WHY";
 pub(in crate::cli) fn list(
     out: &mut impl Write,
     report: &Report<ServiceRow>,
+    nets: &NetReports,
     savings: Savings,
 ) -> io::Result<()> {
-    rows(out, &report.services, list_width())?;
+    rows_with_net(out, &report.services, nets, list_width())?;
     omitted(out, &report.totals, report.services.iter())?;
     totals(out, &report.totals, savings, list_width())?;
+    safety_net::counts(out, nets, list_width())?;
     ignored_hints(out, &report.services)?;
     let zones = report.capacity.zones.iter();
     let regions: BTreeSet<_> = zones.filter_map(|zone| zone.region.as_ref()).collect();
     if regions.len() > 1 {
         wrapped(out, DIM, IN_REGIONS)?;
     }
-    if report.opted_in_services == 0 {
+    if report.opted_in_services == 0 && nets.counts().is_none() {
         wrapped(out, YELLOW, NONE_OPTED_IN)?;
     }
     node_problems(out, &report.capacity, Indent::NONE)
@@ -94,9 +96,19 @@ pub(in crate::cli) fn rows(
     rows: &[ServiceRow],
     width: usize,
 ) -> io::Result<()> {
+    rows_with_net(out, rows, &NetReports::default(), width)
+}
+
+/// Like [`rows`], with the fullest pod of the Services that the safety net covers.
+pub(in crate::cli) fn rows_with_net(
+    out: &mut impl Write,
+    rows: &[ServiceRow],
+    nets: &NetReports,
+    width: usize,
+) -> io::Result<()> {
     /// OPT-IN stays only if it leaves this many characters for WHY.
     const USUAL_WHY: usize = 30;
-    let mut table = list_table(rows);
+    let mut table = list_table(rows, nets);
     let mut hidden = Vec::new();
     if !table.fits_wrapping_at(USUAL_WHY, width) {
         table.remove(OPT_IN);
@@ -153,23 +165,36 @@ fn unmeasured(rows: &[ServiceRow], has_loads: bool) -> Vec<String> {
 }
 
 /// Every column that some row has a figure for.
-fn list_table(rows: &[ServiceRow]) -> Table<'_, ServiceRow> {
+fn list_table<'a>(rows: &'a [ServiceRow], nets: &NetReports) -> Table<'a, ServiceRow> {
+    let fullest = |row: &ServiceRow| nets.get(&row.key())?.fullest;
     let planned = |row: &ServiceRow| figures(row.now, row.after, row.changes);
     let mut table = Table::of(rows)
         .with(name_column(), name)
         .with(Column::left(OPT_IN), |row| match &row.requested {
+            _ if nets.get(&row.key()).is_some() => "safety net",
             Some(name) => heuristic(name),
             None => "-",
         })
         .with(Column::left("DECISION"), decision_cell)
         .with(Column::left("IN ZONE"), |row| planned(row).in_zone);
-    if rows.iter().any(|row| row.measured_overload().is_some()) {
+    if rows
+        .iter()
+        .any(|row| row.measured_overload().is_some() || fullest(row).is_some())
+    {
         table = table.with(Column::left(MEASURED), |row| {
             let style = if row.is_overloaded() { RED } else { PLAIN };
-            Cell::styled(style, words::busiest(row.measured_overload()))
+            let load = match fullest(row) {
+                None => words::busiest(row.measured_overload()),
+                share => format!("{} full", words::share(share)),
+            };
+            Cell::styled(style, load)
         });
     }
-    table = table.with(Column::left(BUSIEST), |row| planned(row).busiest);
+    // Under the safety net, a load above the average does no harm while the pod has room.
+    table = table.with(Column::left(BUSIEST), |row| match fullest(row) {
+        Some(_) => "-".to_owned(),
+        None => planned(row).busiest,
+    });
     if rows.iter().any(|row| row.traffic.is_some()) {
         table = table.with(Column::left(BYTES), bytes);
     }

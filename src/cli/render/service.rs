@@ -6,16 +6,17 @@ use super::measured::{self, measured};
 use super::placement::placement;
 use super::{
     BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, Table, YELLOW, command, decision,
-    decision_style, exact_share, figures, heuristic, length, notes, paragraph, service_name,
-    traffic, width,
+    decision_style, exact_share, figures, heuristic, length, notes, paragraph, safety_net,
+    service_name, traffic, width,
 };
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{has_unseen_opt_in, ignored_hints_doubt, lends_a_pod};
+use zonewise_core::internal::{has_unseen_opt_in, ignored_hints_doubt, lends_a_pod, net_of_record};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::planner::reason::ReasonName;
+use zonewise_core::report::weights::WeightsSource;
 use zonewise_core::report::{
-    CapacityReport, Category, DoubtReport, QualityReport, RegionalReport, RemedyReport,
+    CapacityReport, Category, DoubtReport, FullRecord, QualityReport, RegionalReport, RemedyReport,
     ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport, port_list,
 };
 use zonewise_core::settings::Mode;
@@ -24,7 +25,7 @@ use zonewise_core::words::{self, busiest, in_percent, share};
 /// Prints the long form. Omits a cluster-wide reason, which is printed with the nodes.
 pub(in crate::cli) fn service(
     out: &mut impl Write,
-    service: &ServiceReport,
+    service: &FullRecord,
     capacity: &CapacityReport,
 ) -> io::Result<()> {
     let row = &service.row;
@@ -49,7 +50,7 @@ pub(in crate::cli) fn service(
 }
 
 /// Prints the reason for the decision, the weights, the zones, the measured load and the bytes.
-fn cause_and_figures(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+fn cause_and_figures(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     let category = service.row.category;
     // Categories are ordered by how much attention they need.
     let style = if category <= Category::Hinted {
@@ -59,7 +60,11 @@ fn cause_and_figures(out: &mut impl Write, service: &ServiceReport) -> io::Resul
     };
     paragraph(out, style, Indent::BLOCK, &service.cause)?;
     // The input may lack the callers that the weights would come from.
-    if service.row.reason_name() != Some(ReasonName::IncompleteInput) {
+    let is_incomplete = service.row.reason_name() == Some(ReasonName::IncompleteInput);
+    // The safety net has no starting weights.
+    let is_unused =
+        net_of_record(service).is_some() && service.weights.source != WeightsSource::Stored;
+    if !is_incomplete && !is_unused {
         for sentence in service.weights.sentences() {
             paragraph(out, DIM, Indent::HANGING, &sentence)?;
         }
@@ -92,16 +97,24 @@ fn advice(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
 }
 
 /// Prints the measured load, the effect of the decision, the opt-in, and whether the decision is applied.
-fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+fn answer(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     let row = &service.row;
     let scope = scope(service);
-    measured::headline(out, service, scope)?;
+    let net = net_of_record(service);
+    match net {
+        Some(net) => safety_net::state(out, row, net)?,
+        None => measured::headline(out, service, scope)?,
+    }
     let mut sentences = Vec::new();
-    if let Some(effect) = effect(row, row.now, row.after) {
+    if net.is_some_and(|net| net.fullest.is_some()) {
+        let in_zone = figures(row.now, row.after, row.changes).in_zone;
+        sentences.push(format!("Planned: in zone {in_zone}."));
+    } else if let Some(effect) = effect(row, row.now, row.after) {
         sentences.push(format!("Planned: {effect}{scope}."));
     }
     if let Some(name) = &row.heuristic
         && let Some(source) = &row.opt_in
+        && net.is_none()
     {
         let name = heuristic(name);
         let threshold = in_percent(service.threshold);

@@ -14,12 +14,12 @@ const OVERLAP: &str = "zonewise.dev/Overlap";
 /// The zones that the hints of two endpoints name. The endpoints are in the zones `a` and `b`.
 type Hints = [&'static [&'static str]; 2];
 const NONE: Hints = [&[], &[]];
-const OWN: Hints = [&["a"], &["b"]];
+pub(super) const OWN: Hints = [&["a"], &["b"]];
 const SHARED: Hints = [&["a", "b"], &["b"]];
 const SWAPPED: Hints = [&["b"], &["a"]];
 
 /// A cluster with two zones and this Service `shop/web`.
-fn shop(web: Value, [first, second]: Hints) -> FixedServer {
+pub(super) fn shop(web: Value, [first, second]: Hints) -> FixedServer {
     let endpoint = |(address, zone, named): (&str, &str, &[&str])| {
         let mut endpoint = endpoint(address).in_zone(zone);
         if !named.is_empty() {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::load::LoadSummary;
 use super::traffic::TrafficSummary;
 use zonewise_core::cluster::rewrites::Rewrites;
+use zonewise_core::internal::NetCounts;
 use zonewise_core::report::{CapacityReport, Keyword, Totals};
 use zonewise_core::settings::Mode;
 
@@ -33,6 +34,9 @@ pub struct ReplicaSummary {
     /// How many of them have a CPU target.
     #[serde(default)]
     pub services_with_cpu_target: usize,
+    /// Absent if the safety net is off, and no annotation turns it on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub safety_net: Option<NetCounts>,
     pub totals: Totals,
     pub pending_gains: usize,
     pub failing_services: Vec<Arc<str>>,

@@ -16,6 +16,7 @@ use super::lasting::OverloadedPods;
 use super::learning::{Learner, ServiceReading};
 use super::measurement::Measurement;
 use super::namespace::{CachedService, NamespaceLoad};
+use super::overload_limit::OverloadLimit;
 use super::pods::PodHistory;
 use super::sampling::is_new;
 use super::spread::SpreadState;
@@ -81,23 +82,28 @@ impl Tracker {
         self.last_window = Some((now, length));
         self.look(&service);
 
+        let window = self.window;
+        self.window += 1;
+        self.busy.observe(&service, &self.pods, window);
+        self.lasting_pressure = self.busy.end_window(window);
+
         let pod_loads = service.pod_loads(self.pods.steady_since, &self.pods);
         if let Ok(pod_loads) = &pod_loads {
             self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
             if self.has_new_samples {
                 self.counted_until = Some(pod_loads.span.end);
             }
-            self.overloaded
-                .observe(pod_loads, service.threshold(), self.has_new_samples);
+            let limit = OverloadLimit::in_loop(&service, self.busy.utilization);
+            if limit.is_exceeded_by(&pod_loads.fit) {
+                self.overloaded
+                    .observe(pod_loads, limit.threshold, self.has_new_samples);
+            } else {
+                self.overloaded = OverloadedPods::default();
+            }
         } else {
             self.has_new_samples = false;
             self.overloaded.skip();
         }
-
-        let window = self.window;
-        self.window += 1;
-        self.busy.observe(&service, &self.pods, window);
-        self.lasting_pressure = self.busy.end_window(window);
 
         let mut review = Ok(None);
         if let Some(config_hash) = service.config_hash() {

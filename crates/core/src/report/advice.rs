@@ -381,7 +381,8 @@ impl<'a> Advice<'a> {
         self.suggestions.extend(self.spread_constraint());
 
         // 2. Say what to do about the measurements, unless hints can't help or a doubt speaks against all advice.
-        if !self.is_blocked() {
+        //    The safety net answers them itself, and own weights or callers would end its protection.
+        if !self.is_blocked() && self.run.net().is_none() {
             self.answer_measurements(overload_lasts);
         }
 
@@ -573,6 +574,10 @@ impl<'a> Advice<'a> {
     pub fn slices_with_overlap(&self) -> Option<(Heuristic, &[Arc<SliceRecord>])> {
         let overlap = self.overlap.as_ref()?;
         Some((overlap.change.opt_in?, &overlap.hints.slices))
+    }
+
+    pub fn is_in_mesh(&self) -> bool {
+        findings::bypass::is_in_istio_mesh(self)
     }
 
     pub fn lends_a_pod(&self) -> bool {

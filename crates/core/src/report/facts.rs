@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::advice::Advice;
 use super::dry_run::DryRun;
 use super::gaps;
+use super::safety_net::NetReport;
 use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
@@ -16,7 +17,7 @@ use crate::cluster::slices::Slices;
 use crate::cluster::utilization::Pressure;
 
 /// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct RowFacts {
     /// `None` if the objects are sound, or if the row's reason names what is wrong.
@@ -25,6 +26,9 @@ pub struct RowFacts {
     /// `None` if no hint changes and Overlap is not tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub added_rewrites: Option<AddedRewrites>,
+    /// `None` unless the safety net covers the Service.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub safety_net: Option<Box<NetReport>>,
     /// Whether the pods were short of CPU when the row was built.
     #[serde(skip)]
     pub(super) pressure: Option<Pressure>,
@@ -32,11 +36,17 @@ pub struct RowFacts {
 
 impl RowFacts {
     /// `hides_flaws` if the row's reason would not name a fault in the objects.
-    pub(super) fn of(run: &DryRun<'_>, advice: &Advice<'_>, hides_flaws: bool) -> Self {
+    pub(super) fn of(
+        run: &DryRun<'_>,
+        advice: &Advice<'_>,
+        net: Option<NetReport>,
+        hides_flaws: bool,
+    ) -> Self {
         let utilization = run.cluster.utilizations().get(run.service);
         Self {
             flaw: if hides_flaws { Flaw::of(run) } else { None },
             added_rewrites: AddedRewrites::of(run, advice),
+            safety_net: net.map(Box::new),
             pressure: utilization.and_then(|it| it.pressure),
         }
     }

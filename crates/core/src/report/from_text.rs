@@ -2,6 +2,7 @@
 
 use super::facts::{Flaw, RowFacts};
 use super::full_row::FullRow;
+use super::safety_net::ReplicaFacts;
 use super::{Reporter, ServiceRow};
 use crate::cluster::utilization::Pressure;
 
@@ -42,6 +43,10 @@ impl Reporter<'_> {
             ..RowFacts::default()
         };
         let row = row.clone();
-        Some(FullRow { row, facts }.remeasured(self)?.row)
+        Some(
+            FullRow { row, facts }
+                .remeasured(self, ReplicaFacts::default())?
+                .row,
+        )
     }
 }

@@ -4,9 +4,10 @@ use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Serialize};
 
-use super::Report;
+use super::safety_net::{NetReport, ReplicaFacts};
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
+use super::{Report, Reporter};
 
 /// A [`ServiceReport`] with the keys that it has no field for. It dereferences to that record.
 #[derive(Debug, Serialize, Deserialize)]
@@ -18,6 +19,39 @@ pub struct FullRecord {
     /// `None` unless the Service is opted in.
     #[serde(default)]
     pub spread: Option<SpreadReport>,
+    #[serde(default, rename = "safetyNet", skip_serializing_if = "Option::is_none")]
+    safety_net: Option<Box<NetReport>>,
+}
+
+/// Like [`Reporter::full_records`], in a replica that knows these `facts`.
+pub fn records_of_replica(
+    reporter: &Reporter<'_>,
+    service: &str,
+    lasts: bool,
+    facts: ReplicaFacts,
+) -> Vec<FullRecord> {
+    reporter.by_address_type(service, |run| {
+        let analysis = reporter.analyze_with(run, reporter.depth, facts);
+        let safety_net = analysis.facts.safety_net.clone();
+        let mut record = analysis.into_report(run, lasts);
+        let spread = SpreadReport::of(run, &record);
+        if let Some(spread) = &spread {
+            record.notes.extend(spread.sentences(&record));
+        }
+        if let Some(source) = reporter.source {
+            source.complete(&mut record, run, reporter.cluster);
+        }
+        FullRecord {
+            record,
+            spread,
+            safety_net,
+        }
+    })
+}
+
+/// `None` unless the safety net covers the Service.
+pub fn net_of_record(record: &FullRecord) -> Option<&NetReport> {
+    record.safety_net.as_deref()
 }
 
 impl Deref for FullRecord {

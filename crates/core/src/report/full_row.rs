@@ -10,8 +10,11 @@ use super::advice::output::DoubtReport;
 use super::facts::RowFacts;
 use super::measured::MeasuredReport;
 use super::row::{Category, ServiceRow};
+use super::safety_net::{Evidence, ReplicaFacts};
 use super::{Depth, Filter, Report, Reporter, Sort};
+use crate::decide::policy::Cover;
 use crate::decide::{Snapshot, params_for};
+use crate::load::overload_limit::OverloadLimit;
 use crate::settings::Mode;
 
 /// A [`ServiceRow`] with its facts. It dereferences to that row.
@@ -36,9 +39,16 @@ impl Deref for FullRow {
 impl FullRow {
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
     pub fn of_service(reporter: &Reporter<'_>, service: &str) -> Vec<Self> {
+        Self::of_replica(reporter, service, ReplicaFacts::default())
+    }
+
+    /// Like [`Self::of_service`], in a replica that knows these `facts`.
+    pub fn of_replica(reporter: &Reporter<'_>, service: &str, facts: ReplicaFacts) -> Vec<Self> {
         // A row has no trade-offs, so a higher depth would add nothing.
         let depth = reporter.depth.min(Depth::Remedies);
-        reporter.by_address_type(service, |run| reporter.analyze(run, depth).into_row())
+        reporter.by_address_type(service, |run| {
+            reporter.analyze_with(run, depth, facts).into_row()
+        })
     }
 
     /// The rows of all matching Services.
@@ -61,7 +71,7 @@ impl FullRow {
 
     /// This row with the newest measurement, without planning. `None` if the measurement can change other fields too, so
     /// that [`Self::of_service`] must build the row again.
-    pub fn remeasured(&self, reporter: &Reporter<'_>) -> Option<Self> {
+    pub fn remeasured(&self, reporter: &Reporter<'_>, facts: ReplicaFacts) -> Option<Self> {
         let service = self.key();
         let snapshot = Snapshot::take(reporter.cluster, Some(&service));
         let threshold = params_for(&snapshot, &service, reporter.settings)?.threshold;
@@ -82,13 +92,25 @@ impl FullRow {
         if self.facts.pressure != utilization.and_then(|it| it.pressure) {
             return None;
         }
-        let measured = load.map(|load| MeasuredReport::new(&load, threshold));
+        let evidence = Evidence::of(load.as_ref(), utilization, facts);
+        let limit = OverloadLimit::of(
+            &snapshot,
+            &service,
+            reporter.settings,
+            threshold,
+            utilization,
+        );
+        let measured = load.map(|load| MeasuredReport::new(&load, limit));
         if !self.has_same_inputs(measured.as_ref()) {
             return None;
         }
 
         let mut remeasured = self.clone();
         remeasured.row.measured = measured.map(Arc::new);
+        if Cover::of(&snapshot, &service, reporter.settings).is_some() {
+            let net = remeasured.facts.safety_net.as_mut()?;
+            **net = net.remeasured(evidence, utilization)?;
+        }
         Some(remeasured)
     }
 }

@@ -9,8 +9,8 @@ use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::gaps;
 use crate::files::Problem;
+use crate::load::overload_limit::OverloadLimit;
 use crate::load::{Fit, Hold, Measurement, Silence};
-use crate::planner::allocation::Threshold;
 use crate::planner::reason::ReasonName;
 use crate::words;
 
@@ -50,6 +50,7 @@ pub struct MeasuredReport {
     /// The name of that reason, such as `NoHints`.
     pub reason: Option<Keyword>,
     /// Whether `worst_overload` exceeds the threshold by more than [`MARGIN`](crate::load::MARGIN).
+    /// Under the safety net, whether a pod is nearly full, if the pods' CPU capacity is known.
     pub overloaded: bool,
     /// How many pods the demand leaves out, because they are far busier than all others with the same hints.
     pub outliers: usize,
@@ -106,8 +107,16 @@ impl Measured {
     /// `gap` is what files lack about the Service.
     pub fn new(run: &DryRun<'_>, load: ServiceLoad, gap: Option<Problem>) -> Self {
         let Some(gap) = gap else {
+            let utilization = run.cluster.utilizations().get(run.service);
+            let limit = OverloadLimit::of(
+                run.snapshot,
+                run.service,
+                run.settings,
+                run.threshold(),
+                utilization,
+            );
             return Self {
-                report: MeasuredReport::new(&load, run.threshold()),
+                report: MeasuredReport::new(&load, limit),
                 failing_zone: load.failing_zone().cloned(),
                 fit: load.measurement.ok(),
             };
@@ -209,7 +218,7 @@ impl<'de> Deserialize<'de> for Shares {
 
 impl MeasuredReport {
     /// Reports the figures that `load` has, and why the others are missing.
-    pub(super) fn new(load: &ServiceLoad, threshold: Threshold) -> Self {
+    pub(super) fn new(load: &ServiceLoad, limit: OverloadLimit) -> Self {
         let hold = load.hold.as_ref().map(|hold| HoldReport {
             reason: hold.as_str().into(),
             message: hold.to_string(),
@@ -239,7 +248,7 @@ impl MeasuredReport {
         Self {
             worst_overload: Some(fit.worst_overload),
             hottest_pod: Some(fit.hottest.name.clone()),
-            overloaded: fit.exceeds(threshold),
+            overloaded: limit.is_exceeded_by(fit),
             outliers: fit.outliers,
             ..report
         }

@@ -32,7 +32,7 @@ impl From<&ServicePatch> for FullRow {
     fn from(patch: &ServicePatch) -> Self {
         Self {
             row: patch.row.clone(),
-            facts: patch.facts,
+            facts: patch.facts.clone(),
         }
     }
 }

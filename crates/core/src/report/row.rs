@@ -202,7 +202,7 @@ impl ServiceRow {
     pub(super) fn new(
         run: &DryRun<'_>,
         (now, after): (&ServiceFigures, &ServiceFigures),
-        facts: RowFacts,
+        facts: &RowFacts,
         advice: &Advice<'_>,
         measured: Option<MeasuredReport>,
         depth: Depth,
@@ -451,11 +451,12 @@ impl ServiceRow {
 fn why(
     run: &DryRun<'_>,
     row: &RowDetails,
-    facts: RowFacts,
+    facts: &RowFacts,
     advice: &Advice<'_>,
     is_overloaded: bool,
 ) -> String {
-    let mut parts = Vec::new();
+    let net = facts.safety_net.as_ref().map(|net| net.brief());
+    let mut parts = Vec::from_iter(net.as_deref());
     if !run.is_settled {
         parts.push("hints do not settle");
     } else if run.needs_write {
@@ -467,6 +468,7 @@ fn why(
 
     let brief = advice.brief(row.category == Category::Stripped);
     match row.category {
+        Category::LeftToKubernetes if net.is_some() => {}
         Category::Idle if facts.flaw.is_some() => {}
         Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
             parts.push(row.category.label());
@@ -493,9 +495,7 @@ fn why(
 
     parts.extend(advice.brief_finding());
     parts.extend(brief.as_deref());
-    if parts.is_empty() && run.net().is_some() {
-        parts.push("safety net");
-    } else if parts.is_empty() && run.has_raised_threshold() {
+    if parts.is_empty() && run.has_raised_threshold() {
         parts.push("threshold raised for spare CPU");
     } else if parts.is_empty() && uses_learned_weights(run) {
         parts.push("weights learned from load");

@@ -20,6 +20,7 @@ use super::patch::{ServicePatch, own_opt_in};
 use super::regions::RegionalReport;
 use super::routing::{PortGroupReport, port_groups};
 use super::row::{Category, ServiceRow};
+use super::safety_net::{Evidence, NetReport};
 use super::slices::SliceReport;
 use super::summary;
 use super::traffic::TrafficTable;
@@ -103,7 +104,7 @@ const UNPLANNED: &str = "zonewise does not plan these hints, so they have no cei
 /// What a row and a full record share.
 pub(super) struct ServiceAnalysis<'a> {
     pub row: ServiceRow,
-    facts: RowFacts,
+    pub facts: RowFacts,
     now: ServiceFigures,
     after: ServiceFigures,
     advice: Advice<'a>,
@@ -115,6 +116,7 @@ impl<'a> ServiceAnalysis<'a> {
     pub fn new(
         run: &'a DryRun<'a>,
         measurements: Measurements<'_>,
+        evidence: Evidence,
         traffic: Option<&TrafficTable>,
         depth: Depth,
     ) -> Self {
@@ -129,8 +131,9 @@ impl<'a> ServiceAnalysis<'a> {
             Category::of(run, after.ready),
             Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
         );
-        let facts = RowFacts::of(run, &advice, hides_flaws);
-        let row = ServiceRow::new(run, (&now, &after), facts, &advice, measured, depth);
+        let net = NetReport::of(run, now.ready, evidence, || advice.is_in_mesh());
+        let facts = RowFacts::of(run, &advice, net, hides_flaws);
+        let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
         Self {
             row: row.with_traffic(traffic),
             facts,

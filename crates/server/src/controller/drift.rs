@@ -8,6 +8,7 @@ mod breaches;
 mod evaluate;
 mod events;
 mod isolation;
+mod rescues;
 mod weights;
 mod writes;
 

@@ -5,6 +5,7 @@
 //! `InsufficientNodeInfo` when it prevents measuring capacity. Node Events are posted first, and those of gained hints last.
 //! Weights that follow the load cause `ZoneWeightsChanged` and `ZoneWeightsHeld`. zonewise's own Namespace gets the Warnings
 //! `ZoneLoadCollapsed` and `ZoneIsolated`, and `ZoneIsolationEnded`.
+//! The safety net causes `BorrowingStarted` and `BorrowingEnded`.
 //!
 //! Every replica records the changes after its startup, but only the leader posts Events. A new leader also posts the
 //! changes of the last minute.
@@ -96,6 +97,10 @@ pub enum EventState {
     WeightsHeld(Cow<'static, str>),
     /// Some pods stay busy while others have room.
     PodsBusy,
+    /// A rescue of the safety net has begun.
+    BorrowingStarted,
+    /// That rescue has ended.
+    BorrowingEnded,
     /// This zone seems to fail as a whole.
     ZoneCollapsed(Arc<str>),
     /// This zone is isolated until this time.

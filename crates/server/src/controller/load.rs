@@ -17,6 +17,7 @@ pub(crate) mod metrics;
 mod notices;
 pub(crate) mod proposals;
 pub(crate) mod replay;
+pub(crate) mod rescues;
 mod state;
 pub(crate) mod store;
 mod summary;
@@ -300,10 +301,13 @@ impl LoadLoop {
         let Some((windows, defect)) = self.with_history(namespace, &samples, term, observe) else {
             return;
         };
-        for window in windows {
+        for mut window in windows {
             self.act(&window);
             if has_source {
+                window.entry.pods_problem = resources.as_ref().err().map(|error| error.cause);
                 self.loads.set_entry(&window.service, window.entry);
+            } else if window.is_covered {
+                self.loads.mark_outdated(&window.service);
             }
         }
 

@@ -17,6 +17,7 @@ import { busiest, card, command, count, effect, figure, notice, number, setting,
  * @typedef {{ kind: string, message: string, commands: string[], conditional: boolean, inZoneShare?: number }} Remedy
  * @typedef {{ message: string, remedy: string }} Problem
  * @typedef {{ service: string, reason: string, message: string, until?: string }} Hold
+ * @typedef {import("./net.js").Net} Net
  * @typedef {{ announce: (text: string) => void }} App
  */
 
@@ -88,10 +89,18 @@ export function neededHelpTotal({ controller, load }) {
     h("p", "for full pods, ", period));
 }
 
-/** @param {{ measured?: Measured }} row */
-export function measuredCell({ measured }) {
+/** @param {{ measured?: Measured, safetyNet?: Net }} row */
+export function measuredCell({ measured, safetyNet }) {
+  const load = safetyNet?.fullest == null ? busiest(measured?.worstOverload) : `${share(safetyNet.fullest)} full`;
   return h("td.measured", { "data-label": "Measured", title: measured?.why },
-    h(measured?.overloaded ? "span.badge.bad" : "span", busiest(measured?.worstOverload)));
+    h(measured?.overloaded ? "span.badge.bad" : "span", load));
+}
+
+/** @param {{ measured?: Measured, safetyNet?: Net, threshold: number }} service */
+function overloadText({ measured, safetyNet, threshold }) {
+  if (safetyNet?.fullest != null) return `The fullest pod uses ${share(safetyNet.fullest)} of its CPU capacity.`;
+  const limit = safetyNet ? "its CPU capacity is unknown" : `the threshold is ${setting(threshold)}`;
+  return `The busiest pod is ${share(measured?.worstOverload)} above average, and ${limit}.`;
 }
 
 /**
@@ -99,11 +108,10 @@ export function measuredCell({ measured }) {
  * @param {App} app
  */
 export function measuredLoad(service, app) {
-  const { measured, loadRemedies, threshold } = service;
+  const { measured, loadRemedies } = service;
   const subject = measured?.zones ? "demand" : "load";
   return [
-    measured?.overloaded &&
-      notice("Overloaded.", `The busiest pod is ${share(measured.worstOverload)} above average, and the threshold is ${setting(threshold)}.`),
+    measured?.overloaded && notice("Overloaded.", overloadText(service)),
     measured?.hold && notice("The weights stay:", `${measured.hold.message}.`),
     measured?.why && h("p.hint.unmeasured", `The ${subject} is not measured: ${measured.why}.`),
     h("div.pair", measured?.zones && zones(measured), loadRemedies && loadRemedies.length > 0 && steps(loadRemedies, app)),

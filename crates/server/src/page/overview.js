@@ -5,8 +5,9 @@ import { clusterNotices, zones } from "./cluster.js";
 import { h } from "./dom.js";
 import { holdNotices, measuredCell, measuredTotal, neededHelpTotal, sourceNotice } from "./measured.js";
 import { saving, totalCosts, trafficNotice } from "./money.js";
+import { netTotal, stateBadge } from "./net.js";
 import {
-  badge, bar, card, count, decidedChanges, effect, empty, figure, heuristic, number, otherStages, rowBadge, sentence,
+  badge, bar, card, count, decidedChanges, effect, empty, figure, heuristic, number, otherStages, sentence,
   serviceName, servicePath, share,
 } from "./parts.js";
 
@@ -29,9 +30,12 @@ const COLUMNS = [
   ["Busiest", "busiest"], ["Why"],
 ];
 
+/** @param {{safetyNet?: {fullest: number | null}}} row */
+const hasFullest = ({ safetyNet }) => safetyNet?.fullest != null;
+
 /**
  * Explains only the terms that these rows show.
- * @param {{category: string, changes: boolean, now: object, after: object}[]} rows
+ * @param {{category: string, changes: boolean, now: object, after: object, safetyNet?: {fullest: number | null}}[]} rows
  * @param {boolean} isMeasured
  */
 function legend(rows, isMeasured) {
@@ -43,6 +47,7 @@ function legend(rows, isMeasured) {
     stripped.some((it) => it.changes) && "Stripped: opted in, but loses its hints.",
     rows.some((it) => it.category === "Kept") && "Kept: no decision is possible, so the stored hints stay.",
     `${loads} load above the average.`,
+    rows.some(hasFullest) && "Full: the fullest pod's share of its CPU capacity.",
     hasArrow && "An arrow means: with the stored hints → as zonewise decides.",
   ];
   return h("p.hint.legend", sentences.filter(Boolean).join(" "));
@@ -60,6 +65,7 @@ export const overview = {
     sourceNotice(app.summary, app.summary.load?.problem),
     holdNotices(app.summary),
     trafficNotice(app.summary),
+    netTotal(app.summary),
     totals(app.summary),
     h("div.overview", list(app), h("div.pair", gains(app), zones(app.summary.capacity))),
   ],
@@ -96,17 +102,19 @@ function list(app) {
 }
 
 function controls(app) {
-  const { problems, gains: onlyGains, neededHelp, search = "", sort = "problems" } = app.params;
-  const reset = { problems: null, gains: null, neededHelp: null, sort: null, reverse: null, offset: null };
+  const { problems, gains: onlyGains, neededHelp, unprotected, search = "", sort = "problems" } = app.params;
+  const reset = { problems: null, gains: null, neededHelp: null, unprotected: null, sort: null, reverse: null, offset: null };
   const tab = (label, isCurrent, changed) => h("a", { href: app.href({ ...reset, ...changed }), "aria-current": Boolean(isCurrent) }, label);
   const counted = (label, total) => (total > 0 ? `${label} (${number(total)})` : label);
   const helpCount = app.summary.load?.neededHelp;
+  const gaps = app.summary.safetyNet?.unprotected;
   const onchange = ({ target }) => app.replace({ sort: target.value, reverse: null, offset: null });
   const oninput = ({ target }) => app.replace({ search: target.value, offset: null });
   return h("div.inline.controls",
     h("nav.tabs", { "aria-label": "Filters" },
-      tab("All", !problems && !onlyGains && !neededHelp),
+      tab("All", !problems && !onlyGains && !neededHelp && !unprotected),
       tab(counted("Problems", app.summary.totals.problems), problems, { problems: true }),
+      (gaps > 0 || unprotected) && tab(counted("Unprotected", gaps), unprotected, { unprotected: true }),
       (helpCount || neededHelp) && tab(counted("Needed help", helpCount?.services), neededHelp, { neededHelp: true }),
       tab(counted("Would gain", app.summary.totals.gains), onlyGains, { gains: true, sort: "gain" })),
     h("input", { type: "search", value: search, oninput, placeholder: "Search", "aria-label": "Search by namespace or name" }),
@@ -119,7 +127,7 @@ function results(app, page) {
   if (!page) return empty("Loading…");
   if (page.error) return empty(page.error, showAll);
   if (app.summary.totals.services === 0) return empty("No Services yet", "New Services appear here.");
-  const isMeasured = Boolean(app.summary.totals.measured);
+  const isMeasured = Boolean(app.summary.totals.measured) || page.services.some(hasFullest);
   const columns = COLUMNS.filter(([, sort]) => isMeasured || sort !== "overload");
   const table = h("table.rows.services", { "aria-label": "Services" },
     h("thead", h("tr", columns.map((column) => heading(app, column)))),
@@ -146,11 +154,11 @@ function row(service, isMeasured) {
   const [inZone, load] = decidedChanges(service);
   return h("tr", { key: rowHref(service), "data-category": service.category, "data-problem": service.problem },
     h("th", { scope: "row" }, link(service)),
-    h("td.decision", rowBadge(service), h("small", heuristic(service.requested))),
+    h("td.decision", stateBadge(service), h("small", service.safetyNet ? "safety net" : heuristic(service.requested))),
     h("td", { "data-label": "Ready" }, number(service.readyEndpoints)),
     h("td", { "data-label": "In zone" }, bar(service.now.inZoneShare), inZone),
     isMeasured && measuredCell(service),
-    h("td", { "data-label": "Busiest" }, load),
+    h("td", { "data-label": "Busiest" }, hasFullest(service) ? "–" : load),
     h("td.why", service.why));
 }
 

@@ -4,8 +4,9 @@ import { remedies, tradeOff } from "./advice.js";
 import { h } from "./dom.js";
 import { measuredLoad, sourceNotice } from "./measured.js";
 import { demandCard, serviceCosts, trafficNotice } from "./money.js";
+import { fullestPod, netLead, stateBadge } from "./net.js";
 import {
-  busiest, card, count, decidedChanges, empty, figure, heuristic, notice, rowBadge, serviceName, setting, share,
+  busiest, card, count, decidedChanges, empty, figure, heuristic, notice, serviceName, setting, share,
 } from "./parts.js";
 import { placementCard } from "./placement.js";
 import { past, presentState } from "./timeline.js";
@@ -36,7 +37,7 @@ export const serviceView = {
       h("p", h("a", { href: app.back.hash }, "← Services")),
       h("div.inline",
         h("h1", { tabindex: -1 }, service ? serviceName(service) : app.path.replace("services/", "")),
-        service && rowBadge(service),
+        service && stateBadge(service),
         records.length > 1 && h("nav.tabs", { "aria-label": "Address types" }, records.map(tab))),
       h("div", { role: "status" }, service ? lead(service, answer) : absent(answer)),
       service && details(service, answer, app),
@@ -52,6 +53,7 @@ function absent({ status, error }) {
 
 /** The leader knows the present state of a Service that it measures. For any other, the cause of the decision leads. */
 function lead(service, { timeline }) {
+  if (service.safetyNet) return [netLead(service.safetyNet), timeline?.spread && h("p.hint", presentState(service, timeline))];
   if (!timeline || service.now.inZoneShare == null) return h("p.lead", service.cause);
   return [h("p.lead", presentState(service, timeline)), h("p.hint", service.cause)];
 }
@@ -64,6 +66,8 @@ function details(service, answer, app) {
     notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries are paused" : ""}. Run zonewise check.`);
   const costs = serviceCosts(service, app.summary);
   const lacksCeiling = service.problem && !service.drifted && service.category === "LeftToKubernetes";
+  // The safety net has no starting weights.
+  const usesWeights = !service.safetyNet || hasLearned(service.weights);
   const changes = past(service.addressType, answer);
   return [
     lacksCeiling && !service.measured?.overloaded && notice("Planned overload.", "The hints of Kubernetes have no ceiling."),
@@ -83,7 +87,7 @@ function details(service, answer, app) {
     h("div.pair", remedies(service, app), tradeOff(service, app)),
     !lacksCeiling && placementCard(service, app),
     traffic(service),
-    h("div.pair", callers(service.weights), answer.timeline ? notes(service.notes) : changes),
+    h("div.pair", usesWeights && callers(service.weights), answer.timeline ? notes(service.notes) : changes),
   ];
 }
 
@@ -92,16 +96,17 @@ function figures(service, cost) {
   const [without, ...planned] = [service.withoutHints, service.now, service.after].map((it) => share(it?.inZoneShare));
   const when = service.changes ? "now → with pending hints" : "now";
   const measured = service.measured?.worstOverload;
-  const limit = h("p", `The threshold is ${setting(service.threshold)}.`);
+  const limit = !service.safetyNet && h("p", `The threshold is ${setting(service.threshold)}.`);
+  const aboveAverage = measured == null
+    ? figure("Busiest pod", load, h("p", "Planned load above the average"), limit)
+    : figure("Busiest pod", busiest(measured), h("p", "Measured load above the average; planned: ", load), limit);
   return h("dl.figures",
     figure("Traffic in zone", inZone,
       h("p", `Planned, ${when}${service.portsDiffer ? ", on the worst port" : ""}`),
       !planned.includes(without) && h("p", `${without} without hints`)),
-    measured == null
-      ? figure("Busiest pod", load, h("p", "Planned load above the average"), limit)
-      : figure("Busiest pod", busiest(measured), h("p", "Measured load above the average; planned: ", load), limit),
+    fullestPod(service.safetyNet) ?? aboveAverage,
     cost,
-    figure("Opt-in", heuristic(service.requested) ?? "None",
+    figure("Opt-in", service.safetyNet ? "Safety net" : heuristic(service.requested) ?? "None",
       service.optIn && h("p", `By ${service.optIn}`),
       hasLearned(service.weights) && h("p", "Weights learned from load"),
       h("p", `${count(service.readyEndpoints, "ready endpoint")}, ${service.addressType}, in ${count(service.slices.length, "slice")}`)));

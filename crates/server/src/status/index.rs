@@ -13,7 +13,7 @@ use zonewise_core::cluster::interner::Interner;
 use zonewise_core::cluster::rewrites::{Rewrites, ServiceRewrites};
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::FullRow;
+use zonewise_core::internal::{FullRow, NetCounts, NetState};
 use zonewise_core::report::{
     Category, Depth, Keyword, QualityReport, Reporter, RowDetails, Savings, ServiceRow, Totals,
     kubernetes_in_zone,
@@ -33,6 +33,7 @@ pub(super) struct ServiceIndex {
     pub opted_in: usize,
     pub pending_gains: usize,
     pub rewrites: Rewrites,
+    pub safety_net: Option<NetCounts>,
 }
 
 impl ServiceIndex {
@@ -57,6 +58,7 @@ impl ServiceIndex {
                 .filter(|service| service.lacks_gain())
                 .count(),
             rewrites: services.iter().map(|service| service.rewrites).collect(),
+            safety_net: NetCounts::of(services.iter().filter_map(|it| it.net_state())),
             services,
         }
     }
@@ -160,6 +162,12 @@ impl IndexedService {
             }
         }
         0.0
+    }
+
+    /// The most urgent state of its address types; `None` unless the safety net covers it.
+    pub(super) fn net_state(&self) -> Option<NetState> {
+        let nets = self.rows.iter().flat_map(|row| &row.facts.safety_net);
+        nets.map(|net| net.state).min()
     }
 
     pub(super) fn lacks_gain(&self) -> bool {

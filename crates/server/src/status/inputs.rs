@@ -7,7 +7,7 @@ use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::files::Objects;
-use zonewise_core::internal::{DataPlane, FullRow, RowFacts};
+use zonewise_core::internal::{DataPlane, FullRow, ReplicaFacts, RowFacts, records_of_replica};
 use zonewise_core::report::{
     Depth, FullRecord, Reporter, ServiceFallback, ServicePatch, ServiceRow, SourceObjects,
     TrafficTable,
@@ -34,7 +34,8 @@ impl ReportInputs<'_> {
 
     /// Like [`Self::rows`], with their facts.
     pub fn full_rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
-        let build = |reporter: Reporter<'_>| FullRow::of_service(&reporter, service);
+        let build =
+            |reporter: Reporter<'_>| FullRow::of_replica(&reporter, service, self.facts(service));
         let mut rows = self.report(service, depth, build).unwrap_or_else(|| {
             vec![FullRow {
                 row: ServiceRow::panicked(service, self.settings.mode),
@@ -57,7 +58,9 @@ impl ReportInputs<'_> {
             loads: &|service| self.loads?.get(service),
             ..Reporter::new(self.cluster, self.settings, Depth::Decisions)
         };
-        let rows = rows.iter().map(|row| row.remeasured(&reporter));
+        let rows = rows
+            .iter()
+            .map(|row| row.remeasured(&reporter, self.facts(&row.key())));
         let mut rows: Box<[FullRow]> = rows.collect::<Option<_>>()?;
         self.complete(rows.iter_mut().map(|full| &mut full.row));
         Some(rows)
@@ -69,7 +72,7 @@ impl ReportInputs<'_> {
             .loads
             .is_some_and(|loads| loads.overload_lasts(service));
         let mut records = self.report(service, Depth::TradeOffs, |reporter| {
-            reporter.full_records(service, lasts)
+            records_of_replica(&reporter, service, lasts, self.facts(service))
         })?;
         self.complete(records.iter_mut().map(|record| &mut record.row));
         Some(records)
@@ -86,6 +89,10 @@ impl ReportInputs<'_> {
     pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
         let build = |reporter: Reporter<'_>| Vec::from_iter(reporter.fallback(service));
         self.report(service, Depth::Decisions, build)?.pop()
+    }
+
+    fn facts(&self, service: &str) -> ReplicaFacts {
+        self.loads.map(|it| it.facts(service)).unwrap_or_default()
     }
 
     /// Adds what only the load loop knows: why the weights stay.

@@ -12,7 +12,7 @@ use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
 use zonewise_core::cluster::selector::Selector;
-use zonewise_core::internal::{DataPlane, FullRow, IgnoringNodes, Requirement};
+use zonewise_core::internal::{DataPlane, FullRow, IgnoringNodes, NetState, Requirement};
 use zonewise_core::report::{Depth, Filter, ServiceRow, Sort, Totals};
 
 const DEFAULT_LIMIT: usize = 100;
@@ -32,6 +32,7 @@ pub(super) struct ListQuery {
     problems: bool,
     gains: bool,
     needed_help: bool,
+    unprotected: bool,
     sort: Sort,
     reverse: bool,
     limit: Option<usize>,
@@ -81,6 +82,9 @@ impl ListQuery {
             };
             needs = known;
             selected.retain(|service| needs.contains_key(&service.name));
+        }
+        if self.unprotected {
+            selected.retain(|service| service.net_state() == Some(NetState::Unprotected));
         }
         selected.retain(|service| filter.selects(&state.cluster, &service.name));
         let rows = selected.into_iter().flat_map(|service| &service.rows);

@@ -93,6 +93,26 @@ struct OutcomeCollector {
     max_services: usize,
 }
 
+impl OutcomeCollector {
+    fn encode_safety_net(
+        &self,
+        encoder: &mut DescriptorEncoder<'_>,
+        index: &ServiceIndex,
+    ) -> fmt::Result {
+        let leadership = self.state.controller.leadership.get();
+        if leadership.is_some_and(|it| !it.is_leader()) {
+            return Ok(());
+        }
+        let services = Descriptor {
+            name: "zonewise_safety_net_services",
+            help: "Services that the safety net covers: Watching, Borrowing, Unprotected, or Unknown before their first samples. Absent on a follower",
+        };
+        let counts = index.safety_net.unwrap_or_default().by_state();
+        let counts = counts.map(|(state, count)| (state.into(), number(count as u64)));
+        gauges(encoder, services, "state", counts)
+    }
+}
+
 impl Collector for OutcomeCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let index = self.state.index.load_full();
@@ -109,6 +129,7 @@ impl Collector for OutcomeCollector {
             )?;
         }
 
+        self.encode_safety_net(&mut encoder, &index)?;
         encode_without_hints(&mut encoder, &index)?;
         encode_placement(&mut encoder, &index)?;
         let rewrites = Descriptor {

@@ -8,6 +8,7 @@ use zonewise_client::status_api::summary::{
 };
 use zonewise_core::VERSION;
 use zonewise_core::decide::Snapshot;
+use zonewise_core::internal::NetCounts;
 use zonewise_core::report::CapacityReport;
 
 const MAX_NAMES: usize = 100;
@@ -53,6 +54,10 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         capacity: CapacityReport::of(&state.cluster),
         opted_in_services: index.opted_in,
         services_with_cpu_target: with_cpu_target(state, &index),
+        safety_net: match index.safety_net {
+            None if state.cluster.options().safety_net => Some(NetCounts::default()),
+            counts => counts,
+        },
         totals: index.totals.clone(),
         pending_gains: index.pending_gains,
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),

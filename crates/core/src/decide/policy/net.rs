@@ -91,7 +91,7 @@ impl Cover {
 }
 
 /// The setting that keeps the safety net from protecting a Service.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 pub enum Gap {
     /// The Service's own `zonewise.dev/zone-weights`.
     ZoneWeights,

@@ -36,7 +36,7 @@
 //! The `Severity` of a new entry decides what it withholds. The entry also needs a function that writes its sentence, a
 //! test in `tests/core/advice/doubts.rs`, and a row above unless it is a `Note`.
 
-mod bypass;
+pub(super) mod bypass;
 mod cpu;
 mod data_plane;
 mod nodes;

@@ -70,7 +70,8 @@ fn a_row_names_full_pods_and_is_built_again_when_they_have_room() {
     assert_names(&row.why, &["all pods are nearly full"]);
     for (capacity, is_kept) in [("1", true), ("4", false)] {
         scene(capacity).with_reporter(|it| {
-            assert_eq!(row.remeasured(&it).is_some(), is_kept);
+            let facts = zonewise_core::internal::ReplicaFacts::default();
+            assert_eq!(row.remeasured(&it, facts).is_some(), is_kept);
             assert_eq!(it.remeasured(&row).is_some(), is_kept);
         });
     }

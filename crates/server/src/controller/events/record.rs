@@ -32,6 +32,8 @@ pub(super) fn event(transition: &Transition, instance: &str) -> Event {
         (_, EventState::InvalidAnnotation(_)) => ("Warning", "InvalidAnnotation", "KeepHints"),
         (_, EventState::WeightsChanged(_)) => ("Normal", "ZoneWeightsChanged", "StoreWeights"),
         (_, EventState::WeightsHeld(_)) => ("Warning", "ZoneWeightsHeld", "KeepWeights"),
+        (_, EventState::BorrowingStarted) => ("Normal", "BorrowingStarted", "LendPods"),
+        (_, EventState::BorrowingEnded) => ("Normal", "BorrowingEnded", "ReturnPods"),
         (_, EventState::PodsBusy) => ("Warning", "PodsBusy", "MeasureLoad"),
         (_, EventState::ZoneCollapsed(_)) => ("Warning", "ZoneLoadCollapsed", "KeepWeights"),
         _ => ("Warning", "TopologyAwareHintsDisabled", "RemoveHints"),

@@ -19,7 +19,7 @@ use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::policy::{PlanParams, Policy};
 use zonewise_core::decide::{Snapshot, params_for};
-use zonewise_core::internal::{Driven, Driver, Due, Glance, SlowSamples};
+use zonewise_core::internal::{Cover, Driven, Driver, Due, Glance, OverloadLimit, SlowSamples};
 use zonewise_core::load::{
     Change, ChangeCause, Hold, NamespaceLoad, Observation, Silence, Stance, TOLERANCE, Tracker,
     ZoneWatch,
@@ -76,6 +76,8 @@ pub(super) struct ServiceWindow {
     pub announces_hold: bool,
     /// Whether pods have just been busy for long enough to need one.
     pub announces_busy_pods: bool,
+    /// Whether the safety net covers the Service, whose row then also shows a missing source.
+    pub is_covered: bool,
 }
 
 impl NamespaceHistory {
@@ -228,7 +230,10 @@ impl ServiceHistory {
         let announces_busy_pods = is_active && is_busy && !self.was_busy;
         self.was_busy = is_busy;
         self.gaps.observe(&observation.measurement);
-        let is_overloaded = matches!(&observation.measurement, Ok(fit) if fit.exceeds(threshold));
+        let utilization = self.tracker.utilization();
+        let limit = OverloadLimit::of(&snapshot, &self.name, read.settings, threshold, utilization);
+        let is_overloaded =
+            matches!(&observation.measurement, Ok(fit) if limit.is_exceeded_by(fit));
         // Only mode Active stores what the tracker learns. In the other modes, the stored weights stay in force.
         let is_learned = if is_active {
             self.tracker.has_learned()
@@ -246,7 +251,10 @@ impl ServiceHistory {
 
         let own_reason = match self.update_pause(read) {
             Some(pause) => Some(pause),
-            None if is_overloaded => self.why_overload_stays(threshold, is_active),
+            // These reasons are about the threshold that the loop plans with.
+            None if is_overloaded && limit.threshold == threshold => {
+                self.why_overload_stays(threshold, is_active)
+            }
             None => None,
         };
         // Nobody needs to act on an overload that the loop tolerates.
@@ -264,7 +272,6 @@ impl ServiceHistory {
         if self.tracker.stance().is_some() {
             state = Some(LoopStatus { is_learned, reason });
         }
-        let utilization = self.tracker.utilization();
         // A new pod's first samples are missing for a moment, which has nothing to do with the gaps of other Services.
         let is_missing = matches!(observation.measurement, Err(Silence::MissingSamples { .. }));
         let has_none = read.samples.iter().next().is_none();
@@ -277,6 +284,7 @@ impl ServiceHistory {
         }
         let entry = Entry {
             slow_samples,
+            pods_problem: None,
             lacks_samples: lacks_samples && self.has_pods,
             load: ServiceLoad {
                 measurement: observation.measurement,
@@ -294,6 +302,7 @@ impl ServiceHistory {
             service: self.name.clone(),
             announces_hold,
             announces_busy_pods,
+            is_covered: Cover::of(&snapshot, &self.name, read.settings).is_some(),
             entry,
             proposal,
         }

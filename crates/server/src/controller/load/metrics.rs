@@ -164,6 +164,12 @@ fn encode_timelines(
     };
     gauge(encoder, services, number(spread))?;
 
+    let name = "zonewise_safety_net_rescues";
+    let help =
+        "Times that a Service under the safety net began to borrow pods, after ten windows without";
+    let rescues = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+    ConstCounter::new(loads.rescues_started).encode(rescues)?;
+
     let name = "zonewise_load_helps";
     let help = "Times that the load loop spread the traffic of a Service because pods were full";
     let helps = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;

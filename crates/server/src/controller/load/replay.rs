@@ -6,6 +6,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::history::{NamespaceHistory, NamespaceRead};
+use super::rescues::Sighting;
 use super::store::LoadStore;
 use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::store::Cluster;
@@ -47,6 +48,10 @@ impl Replay {
             now,
             window: Self::WINDOW,
         };
+        let seen = Sighting::of(cluster, read.settings, &self.service, now);
+        if let Some(change) = self.loads.observe_rescue(&self.service, seen) {
+            self.loads.add_rescue(&self.service, change);
+        }
         let services = std::slice::from_ref(&self.service);
         let proposal = self.history.observe(services, &read).pop()?.proposal?;
         if let Some(change) = proposal.change {

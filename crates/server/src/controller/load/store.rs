@@ -7,13 +7,14 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::sync::Notify;
 
+use super::rescues::{RescueChange, Rescues, Sighting};
 use super::state::{HoldReason, LoopStatus};
 use super::timeline::{LoopChange, Reading, Recent, Timeline};
-use zonewise_client::samples::source::SourceError;
+use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::internal::SlowSamples;
+use zonewise_core::internal::{Lack, ReplicaFacts, SlowSamples};
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
 use zonewise_core::report::{ServiceLoad, ServiceRow};
 
@@ -34,6 +35,10 @@ pub(super) struct Loads {
     pub timelines: BTreeMap<Arc<str>, Box<Timeline>>,
     /// How many helps this process has stored, in all its terms.
     pub helps: u64,
+    /// How many rescues have begun while this process led.
+    pub rescues_started: u64,
+    /// They outlast a term.
+    rescues: Rescues,
     /// Each namespace that was read.
     pub namespaces: BTreeMap<Arc<str>, SourceReport>,
     /// Why the cluster has no source of load, if no Service asks for one.
@@ -69,6 +74,8 @@ pub(super) struct Entry {
     /// The mean share, as of the last time that it moved far enough to change the advice.
     pub mean_share: Option<f64>,
     pub lacks_capacity: bool,
+    /// Why some pods of its namespace could not be read.
+    pub pods_problem: Option<Cause>,
     /// Whether the samples of its pods are missing or stale.
     pub lacks_samples: bool,
     pub slow_samples: Option<SlowSamples>,
@@ -79,6 +86,19 @@ impl Entry {
     /// Why weights that follow the load stay.
     pub(super) fn hold_reason(&self) -> Option<&HoldReason> {
         self.state.as_ref()?.reason.as_ref()
+    }
+
+    fn lack(&self) -> Option<Lack> {
+        if self.lacks_samples {
+            return Some(Lack::NoMetrics);
+        }
+        if self.busiest_share.is_some() {
+            return None;
+        }
+        match self.pods_problem? {
+            Cause::Forbidden => Some(Lack::NoPermission),
+            _ => Some(Lack::UnreadPods),
+        }
     }
 
     /// Keeps the `known` shares of the demand until one of them has moved by [`MARGIN`], relative to its size.
@@ -130,12 +150,67 @@ impl LoadStore {
         if loads.unavailable.is_some() {
             return;
         }
+        let is_borrowing = loads.rescues.is_borrowing(service);
         let start = || Box::new(Timeline::new(&reading));
         let timeline = loads.timelines.entry(service.clone()).or_insert_with(start);
         if timeline.uid != reading.uid {
             *timeline = start();
         }
+        if is_borrowing {
+            timeline.note_need(reading.time);
+        }
         timeline.add_reading(reading);
+    }
+
+    /// Returns the start or the end of a rescue, if the slices show one.
+    pub(crate) fn observe_rescue(
+        &self,
+        service: &Arc<str>,
+        seen: Sighting,
+    ) -> Option<RescueChange> {
+        let mut loads = self.loads();
+        let window = loads.window.unwrap_or(Duration::from_mins(1));
+        let change = loads.rescues.observe(service, seen, window)?;
+        drop(loads);
+        self.mark_outdated(service);
+        Some(change)
+    }
+
+    /// When the rescue of a Service ends, unless a zone borrows again.
+    pub(crate) fn end_of_rescue(&self, service: &str) -> Option<Timestamp> {
+        let loads = self.loads();
+        loads.rescues.end(service, loads.window?)
+    }
+
+    /// Counts a rescue, and adds it to the timeline.
+    pub(crate) fn add_rescue(&self, service: &str, change: RescueChange) {
+        let mut loads = self.loads();
+        if change.is_start {
+            loads.rescues_started += 1;
+        }
+        if let Some(timeline) = loads.timelines.get_mut(service) {
+            timeline.add_rescue(change);
+            self.changed.notify_one();
+        }
+    }
+
+    /// What the state of the safety net needs beyond the load.
+    pub(crate) fn facts(&self, service: &str) -> ReplicaFacts {
+        let loads = self.loads();
+        let mut lack = loads.services.get(service).and_then(|entry| entry.lack());
+        if loads.unavailable.is_some() {
+            lack = Some(Lack::NoMetrics);
+        }
+        ReplicaFacts {
+            lack,
+            borrowing_since: loads.rescues.since(service),
+        }
+    }
+
+    /// Has the rows of a Service updated.
+    pub(super) fn mark_outdated(&self, service: &Arc<str>) {
+        self.loads().outdated.insert(service.clone());
+        self.changed.notify_one();
     }
 
     /// Records a change that a slice has stored.
@@ -207,6 +282,7 @@ impl LoadStore {
             busiest_share: None,
             mean_share: None,
             lacks_capacity: false,
+            pods_problem: None,
             lacks_samples: false,
             slow_samples: None,
             lasting_pressure: None,

@@ -7,14 +7,17 @@ mod change;
 mod points;
 mod reading;
 
+use std::cmp::Reverse;
+
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 pub(crate) use self::change::LoopChange;
 use self::points::Points;
 pub(super) use self::reading::Reading;
+use super::rescues::RescueChange;
 use zonewise_client::status_api::load::NeededHelp;
-use zonewise_client::status_api::timeline::{PresentSpread, TimelineReport};
+use zonewise_client::status_api::timeline::{ChangeReport, PresentSpread, TimelineReport};
 use zonewise_core::cluster::name_hash::NameHash;
 
 const MAX_CHANGES: usize = 8;
@@ -32,13 +35,15 @@ pub(super) struct Timeline {
     points: Points,
     /// The oldest first.
     changes: Vec<LoopChange>,
+    /// The oldest first. They are apart, so that the loop's changes do not evict them.
+    rescues: Vec<RescueChange>,
     /// The busiest pod in the last reading.
     cpu: Percent,
     /// The busiest pod since the start of each recent window, the newest first.
     peaks: [Percent; PEAK_WINDOWS + 1],
     spread: Option<Box<PresentSpread>>,
     helps: u32,
-    /// The time of the last help, or of the last reading in which pods stayed busy.
+    /// The time of the last help, or of the last reading in which pods stayed busy or were lent.
     needed_help: Option<i64>,
 }
 
@@ -59,6 +64,7 @@ impl Timeline {
             since,
             points: Points::new(since, first.window),
             changes: Vec::new(),
+            rescues: Vec::new(),
             cpu: Percent::UNKNOWN,
             peaks: [Percent::UNKNOWN; _],
             spread: None,
@@ -98,8 +104,42 @@ impl Timeline {
         self.changes.push(change);
     }
 
+    pub(super) fn add_rescue(&mut self, change: RescueChange) {
+        self.note_need(change.time);
+        if self.rescues.len() == MAX_CHANGES {
+            self.rescues.remove(0);
+        }
+        self.rescues.push(change);
+    }
+
+    /// The rescues and the loop's changes, the newest first.
+    fn all_changes(&self) -> Vec<ChangeReport> {
+        let mut all = Vec::new();
+        for rescue in self.rescues.iter().rev() {
+            let time = time(rescue.time.as_second());
+            let before = self.changes.iter().rfind(|it| it.time() <= time);
+            let cause = if rescue.is_start {
+                "BorrowingStarted"
+            } else {
+                "BorrowingEnded"
+            };
+            all.push(ChangeReport {
+                time,
+                cause: cause.into(),
+                help: rescue.is_start,
+                pod: None,
+                cpu: None,
+                spread: before.map_or(0.0, LoopChange::spread),
+                message: rescue.message.clone(),
+            });
+        }
+        all.extend(self.changes.iter().rev().map(LoopChange::report));
+        all.sort_by_key(|change| Reverse(change.time.0));
+        all
+    }
+
     /// A help is added once it is stored, which can be after a later reading.
-    fn note_need(&mut self, time: Timestamp) {
+    pub(super) fn note_need(&mut self, time: Timestamp) {
         self.needed_help = self.needed_help.max(Some(time.as_second()));
     }
 
@@ -140,7 +180,7 @@ impl Timeline {
             points: self.points.report(),
             same_sample: true,
             needed_help: self.needed_help.map(time),
-            changes: self.changes.iter().rev().map(LoopChange::report).collect(),
+            changes: self.all_changes(),
             cpu: self.cpu.fraction(),
             spread: self.spread.as_deref().cloned(),
         }

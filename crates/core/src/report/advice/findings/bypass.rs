@@ -14,7 +14,7 @@ pub(super) fn istio_mesh(advice: &Advice<'_>) -> Option<String> {
 }
 
 /// By the pods' sidecars, or by the labels that enable injection or ambient mode. `istio-injection` overrides `istio.io/rev`.
-fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
+pub(in crate::report::advice) fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
     const INJECTION: &str = "istio-injection";
     if advice.signs.has_sidecars {
         return true;

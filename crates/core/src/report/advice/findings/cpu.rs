@@ -1,13 +1,14 @@
 //! Findings about the pods' CPU capacity, and about what the load loop does with it.
 
 use super::super::Advice;
-use crate::cluster::annotations::{CPU_CAPACITY, SPREAD, TARGET_CPU};
+use crate::cluster::annotations::{CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU};
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::Pressure;
-use crate::decide::policy::{Net, configured_threshold};
+use crate::decide::policy::{Cover, OptInSource, configured_threshold};
 use crate::load::{BUSY, FALL_WINDOWS, has_twin_zones, is_overload};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
+use crate::report::dry_run::DryRun;
 use crate::report::slow_samples::SlowSamples;
 use crate::report::weights::uses_learned_weights;
 use crate::words::{at_least_of_pods, busiest, share};
@@ -81,9 +82,15 @@ pub(super) fn slow_samples(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn target_with_slow_samples(advice: &Advice<'_>) -> Option<String> {
     let seconds = slow_seconds(advice, SlowSamples::WithCpuTarget)?;
+    // Without a target, --traffic-distribution would plan the Service from the nodes.
+    let remedy = if advice.run.overall.params.as_ref()?.source == OptInSource::TrafficDistribution {
+        format!("Bound the overload with {SPREAD}")
+    } else {
+        format!("Set {TARGET_CPU} to none, or bound the overload with {SPREAD}")
+    };
     Some(format!(
-        "Each sample covers {seconds:.0} s, so with a CPU target, a sudden rise in traffic can overload pods for minutes. Set \
-         {TARGET_CPU} to none, or bound the overload with {SPREAD}."
+        "Each sample covers {seconds:.0} s, so with a CPU target, a sudden rise in traffic can overload pods for minutes. \
+         {remedy}."
     ))
 }
 
@@ -114,27 +121,21 @@ pub(super) fn takeover_overloads(advice: &Advice<'_>) -> Option<String> {
 /// Gives the reason for the threshold of a Service with a CPU target.
 pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
+    // The safety net promises no threshold, and its state names the target.
+    if run.net().is_some() {
+        return None;
+    }
     let target = share(Some(run.snapshot.cpu_target(run.service)?));
     let params = run.overall.params.as_ref()?;
     let configured = configured_threshold(run.snapshot, run.settings);
     let configured = share(Some(configured.as_fraction()));
     let threshold = share(Some(run.threshold().as_fraction()));
-    if run.net() == Some(Net::Unmeasured) {
-        return Some(format!(
-            "The safety net keeps Kubernetes' hints until samples show a pod beyond the CPU target of {target}. The \
-             threshold and the zones' shares have no effect until the load loop stores a need."
-        ));
-    }
     if let Some(need) = tuning(advice).and_then(|it| it.need) {
-        let mut sentence = format!(
+        return Some(format!(
             "At the CPU target of {target}, the traffic needs {:.1} pods. So the threshold is {threshold} with the present \
              pods, and never below {configured}.",
             need.pods()
-        );
-        if run.net().is_some() {
-            sentence.push_str(" The safety net keeps Kubernetes' hints while they meet it.");
-        }
-        return Some(sentence);
+        ));
     }
     if run.has_raised_threshold() {
         return Some(format!(
@@ -159,12 +160,34 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
-/// An invalid capacity or target, unless the reason of the decision names it.
+/// An invalid switch of the safety net, or an invalid annotation that the net ignores.
+fn invalid_under_net(run: &DryRun<'_>) -> Option<Box<InvalidValue>> {
+    let inherited = run.cluster.inherited_cpu(run.service);
+    let inherited = inherited.as_deref().cloned().unwrap_or_default();
+    let own = run.snapshot.cpu();
+    if let Some(Err(invalid)) = own.safety_net.or(inherited.safety_net) {
+        return Some(invalid);
+    }
+    Cover::of(run.snapshot, run.service, run.settings)?;
+
+    let spreads = own.spread.into_iter().chain(inherited.spread);
+    let mut all: Vec<_> = spreads.filter_map(Result::err).collect();
+    let inherited = run.snapshot.namespace().map(|it| &it.annotations);
+    for annotations in std::iter::once(&run.record()?.annotations).chain(inherited) {
+        all.extend(annotations.threshold.clone().and_then(Result::err));
+        all.extend(annotations.weights_from.clone().and_then(Result::err));
+    }
+    all.into_iter().next()
+}
+
+/// An invalid capacity or target, or one of [`invalid_under_net`],
+/// unless the reason of the decision names it.
 pub(super) fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let own = run.snapshot.service()?.cpu.as_ref();
     let capacity = own.and_then(|cpu| cpu.capacity.clone()?.err());
-    let invalid = capacity.or(run.cluster.cpu_target(run.service).err())?;
+    let invalid = capacity.or(run.cluster.cpu_target(run.service).err());
+    let invalid = invalid_under_net(run).or(invalid)?;
     if let Some(Reason::InvalidAnnotation { key, .. }) = &run.overall.reason
         && *key == invalid.key
     {

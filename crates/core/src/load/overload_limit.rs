@@ -1,0 +1,89 @@
+//! What a measured load is compared with.
+//!
+//! An opt-in promises a ceiling above the average. The safety net promises only that pods have
+//! room, so there a pod at twice the average and 10 % of its limit is not overloaded.
+
+use super::fullness::BUSY;
+use super::measurement::Fit;
+use super::namespace::CachedService;
+use crate::cluster::utilization::{Basis, Utilization};
+use crate::decide::Snapshot;
+use crate::decide::policy::{Net, Policy, configured_threshold};
+use crate::planner::allocation::Threshold;
+use crate::settings::Settings;
+
+/// Decides whether a Service is overloaded.
+#[derive(Debug, Clone, Copy)]
+pub struct OverloadLimit {
+    /// How far a pod may be above the average.
+    pub threshold: Threshold,
+    /// The fullest pod's share of its capacity, if that decides in place of the threshold.
+    fullest: Option<f64>,
+}
+
+impl OverloadLimit {
+    /// `planned` is the threshold that the Service `namespace/name` is planned with.
+    pub fn of(
+        snapshot: &Snapshot<'_>,
+        name: &str,
+        settings: &Settings,
+        planned: Threshold,
+        utilization: Option<Utilization>,
+    ) -> Self {
+        let policy = Policy::of(snapshot, name, settings);
+        let configured = configured_threshold(snapshot, settings);
+        Self::new(
+            policy.net,
+            policy.cover.and(utilization),
+            planned,
+            configured,
+        )
+    }
+
+    /// For a Service that the load loop follows.
+    pub(super) fn in_loop(service: &CachedService<'_>, utilization: Option<Utilization>) -> Self {
+        let configured = service.configured_threshold();
+        Self::new(
+            service.net,
+            service.net.and(utilization),
+            service.threshold(),
+            configured,
+        )
+    }
+
+    /// `covered_pods` is `None` unless the safety net covers the Service.
+    fn new(
+        net: Option<Net>,
+        covered_pods: Option<Utilization>,
+        planned: Threshold,
+        configured: Threshold,
+    ) -> Self {
+        let fullest = covered_pods.and_then(fullest);
+        // Without a stored need, the net plans with a threshold that no load reaches.
+        let threshold = if fullest.is_some() || net == Some(Net::Unmeasured) {
+            configured
+        } else {
+            planned
+        };
+        Self { threshold, fullest }
+    }
+
+    /// Whether the measured load is an overload.
+    pub fn is_exceeded_by(self, fit: &Fit) -> bool {
+        match self.fullest {
+            Some(fullest) => fullest > BUSY,
+            None => fit.exceeds(self.threshold),
+        }
+    }
+}
+
+/// The fullest pod's share of its CPU capacity. `None` if the pods have disproved a guessed one.
+pub(crate) fn fullest(utilization: Utilization) -> Option<f64> {
+    utilization.mean_fullness()?;
+    let share = utilization.busiest / utilization.basis.capacity_factor();
+    let is_guess = !matches!(utilization.basis, Basis::Limit | Basis::Annotation);
+    if is_guess && share > 1.0 {
+        return None;
+    }
+    Some(share)
+}

@@ -1,0 +1,44 @@
+//! Reports when a Service under the safety net begins and ceases to borrow pods.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use tokio::time::Instant;
+
+use super::DriftController;
+use crate::controller::evaluation::ServiceEvaluation;
+use crate::controller::events::EventState;
+use crate::controller::load::rescues::Sighting;
+use crate::log;
+
+impl DriftController {
+    /// Looks at the stored hints of a Service. Returns when to look again even without a change.
+    pub(super) fn observe_rescue(
+        &self,
+        name: &Arc<str>,
+        evaluation: &ServiceEvaluation,
+    ) -> Option<Instant> {
+        let loads = &self.deps.state.loads;
+        let now = Timestamp::now();
+        let mut seen = Sighting::of(&self.deps.cluster, &self.deps.decisions, name, now);
+        // A Service has no decision until its first evaluation has ended.
+        seen.is_initial = self.initial.contains(name) && !self.decisions.contains_key(name);
+
+        if let Some(change) = loads.observe_rescue(name, seen)
+            && self.term.number.is_some()
+            && evaluation.is_active()
+        {
+            log::info!(service = &**name, "{}", change.message);
+            loads.add_rescue(name, change.clone());
+            let state = if change.is_start {
+                EventState::BorrowingStarted
+            } else {
+                EventState::BorrowingEnded
+            };
+            let uid = evaluation.service.as_ref()?.uid.as_ref()?;
+            self.deps.events.announce(name, uid, state, change.message);
+        }
+        let wait = loads.end_of_rescue(name)?.duration_since(now);
+        Some(Instant::now() + wait.unsigned_abs())
+    }
+}

@@ -1,0 +1,136 @@
+//! Follows the rescues of the safety net. Most help happens in the webhook's write, so this reads
+//! the stored slices, whoever wrote them.
+//!
+//! An autoscaler or a rollout starts and ends a borrowing many times. All of that is one *rescue*,
+//! which ends once the Service has not borrowed for ten windows. Followers keep track too, so that
+//! a new leader repeats nothing.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::decide::Snapshot;
+use zonewise_core::internal::Borrowing;
+use zonewise_core::settings::Settings;
+
+const QUIET_WINDOWS: u32 = 10;
+
+/// The rescues that have not ended, by `namespace/name`.
+#[derive(Debug, Default)]
+pub(super) struct Rescues(BTreeMap<Arc<str>, Rescue>);
+
+#[derive(Debug)]
+struct Rescue {
+    uid: Option<NameHash>,
+    /// `None` if it began before this replica did.
+    since: Option<Timestamp>,
+    /// Since when no zone borrows.
+    quiet_since: Option<Timestamp>,
+}
+
+/// What the slices of a Service show at one time.
+#[derive(Debug)]
+pub(crate) struct Sighting {
+    uid: Option<NameHash>,
+    borrowing: Option<Borrowing>,
+    pub time: Timestamp,
+    /// Whether the Service was like this when the replica started.
+    pub is_initial: bool,
+}
+
+impl Sighting {
+    pub(crate) fn of(
+        cluster: &Cluster,
+        settings: &Settings,
+        service: &str,
+        time: Timestamp,
+    ) -> Self {
+        let snapshot = Snapshot::take(cluster, Some(service));
+        Self {
+            uid: NameHash::of_present(snapshot.service().and_then(|it| it.uid.as_deref())),
+            borrowing: Borrowing::of(&snapshot, service, settings),
+            time,
+            is_initial: false,
+        }
+    }
+}
+
+/// The start or the end of a rescue.
+#[derive(Debug, Clone)]
+pub(crate) struct RescueChange {
+    pub is_start: bool,
+    pub time: Timestamp,
+    pub message: String,
+}
+
+impl Rescues {
+    pub(super) fn observe(
+        &mut self,
+        service: &Arc<str>,
+        seen: Sighting,
+        window: Duration,
+    ) -> Option<RescueChange> {
+        // The Service was deleted, and perhaps created again.
+        if self.0.get(service).is_some_and(|it| it.uid != seen.uid) {
+            self.0.remove(service);
+        }
+        let Some(rescue) = self.0.get_mut(service) else {
+            return self.start(service, seen);
+        };
+        if seen.borrowing.is_some() {
+            rescue.quiet_since = None;
+            return None;
+        }
+
+        let time = *rescue.quiet_since.get_or_insert(seen.time);
+        if seen.time < self.end(service, window)? {
+            return None;
+        }
+        self.0.remove(service);
+        Some(RescueChange {
+            is_start: false,
+            time,
+            message: format!("The safety net has lent no pods since {time:.0}."),
+        })
+    }
+
+    fn start(&mut self, service: &Arc<str>, seen: Sighting) -> Option<RescueChange> {
+        let borrowing = seen.borrowing.filter(|it| it.rescue)?;
+        let since = if seen.is_initial {
+            None
+        } else {
+            Some(seen.time)
+        };
+        let rescue = Rescue {
+            uid: seen.uid,
+            since,
+            quiet_since: None,
+        };
+        self.0.insert(service.clone(), rescue);
+        Some(RescueChange {
+            is_start: true,
+            time: since?,
+            message: borrowing.message,
+        })
+    }
+
+    /// When the rescue ends, unless a zone borrows again.
+    pub(super) fn end(&self, service: &str, window: Duration) -> Option<Timestamp> {
+        let quiet_since = self.0.get(service)?.quiet_since?;
+        quiet_since.checked_add(window * QUIET_WINDOWS).ok()
+    }
+
+    pub(super) fn since(&self, service: &str) -> Option<Timestamp> {
+        self.0.get(service)?.since
+    }
+
+    pub(super) fn is_borrowing(&self, service: &str) -> bool {
+        self.0
+            .get(service)
+            .is_some_and(|it| it.quiet_since.is_none())
+    }
+}

@@ -1,0 +1,26 @@
+//! The check `safety-net`, where no replica answers.
+
+use serde_json::{Value, json};
+
+use super::finding_with;
+use super::outage::{OWN, shop};
+use crate::builders::{Build as _, service};
+
+#[tokio::test]
+async fn the_check_counts_the_states_and_names_an_unprotected_service() {
+    let web = service("web").distribution("PreferSameZone");
+    let check = |web: &Value, flags| finding_with(shop(web.clone(), OWN), "safety-net", flags);
+    assert_eq!(check(&web, &[]).await, Value::Null);
+
+    let unmeasured = check(&web, &["--safety-net"]).await;
+    assert_eq!(unmeasured["status"], "ok", "{unmeasured}");
+    assert!(unmeasured["message"].to_string().contains("1 unknown"));
+
+    let web = web.annotated("zonewise.dev/zone-weights", "a=1,b=1");
+    let line = check(&web, &["--safety-net"]).await;
+    assert_eq!(line["status"], "warning", "{line}");
+    assert_eq!(line["services"], json!(["shop/web"]));
+    for fact in ["1 unprotected", "shop/web", "zone-weights"] {
+        assert!(line["message"].to_string().contains(fact), "{line}");
+    }
+}

@@ -1,0 +1,178 @@
+//! The state of a Service under the safety net, in the list, the long form and the JSON.
+
+use serde_json::{Value, json};
+
+use crate::binary::stdout;
+use crate::builders::{Build as _, endpoint, node, service, slice};
+use crate::dumps::{Folder, documents};
+
+const TIME: &str = "2026-01-01T00:00:00Z";
+const CAPACITY: &str = "zonewise.dev/cpu-capacity";
+
+/// The zones that each pod serves, its own first, and its millicores. It has no sample for 0.
+type Pods = &'static [(&'static str, u32)];
+
+const UNEVEN: Pods = &[("a", 100), ("a", 100), ("b", 20), ("b", 20), ("c", 20)];
+const FULL: Pods = &[("a", 480), ("a", 480), ("b", 480), ("b", 480), ("c", 960)];
+const LENT: Pods = &[
+    ("ac", 700),
+    ("ac", 700),
+    ("ac", 700),
+    ("b", 600),
+    ("b", 600),
+    ("c", 300),
+];
+const UNSAMPLED: Pods = &[("a", 100), ("b", 0), ("c", 0)];
+
+/// The covered Service `shop/web`, whose pods have one core, then its slice, and then the rest.
+fn objects(pods: Pods) -> Vec<Value> {
+    let mut endpoints = Vec::new();
+    let mut rest = Vec::from(["a", "b", "c"].map(|zone| node(zone, zone, 4)));
+    for (number, (zones, millicores)) in pods.iter().enumerate() {
+        let name = format!("web-{number}");
+        let pod = endpoint(format!("10.0.1.{number}")).of_pod(&name);
+        endpoints.push(pod.in_zone(&zones[..1]).hinted(zones.chars()));
+        if *millicores > 0 {
+            rest.push(json!({
+                "kind": "PodMetrics",
+                "metadata": {"name": name, "namespace": "shop"},
+                "timestamp": "2026-01-01T01:00:00Z",
+                "window": "15s",
+                "containers": [{"name": "app", "usage": {"cpu": format!("{millicores}m")}}],
+            }));
+        }
+    }
+    let web = service("web").distribution("PreferSameZone");
+    let web = web.annotations(&json!({"zonewise.dev/safety-net": "true", CAPACITY: "1"}));
+    [
+        vec![web, slice("web", "web", endpoints).by_controller()],
+        rest,
+    ]
+    .concat()
+}
+
+fn annotated(mut objects: Vec<Value>, key: &str, value: impl Into<Value>) -> Vec<Value> {
+    objects[0] = objects[0].take().annotated(key, value);
+    objects
+}
+
+fn record(objects: &[Value]) -> Value {
+    Folder::with("a", documents(objects)).report("-f a")["services"][0].take()
+}
+
+fn text(objects: &[Value], selection: &str) -> String {
+    let output = Folder::with("a", documents(objects)).run(&format!("explain -f a {selection}"));
+    Vec::from_iter(stdout(&output).split_whitespace()).join(" ")
+}
+
+#[test]
+fn the_fullest_pod_decides_what_an_overload_is() {
+    for (pods, percent, is_overloaded) in [(UNEVEN, 10, false), (FULL, 96, true)] {
+        let record = record(&objects(pods));
+        assert_eq!(record["safetyNet"]["state"], "Watching");
+        assert_eq!(record["measured"]["overloaded"], is_overloaded);
+        // Own weights or callers would end the protection.
+        assert_eq!(record["loadRemedies"], Value::Null);
+        let list = text(&objects(pods), "-A");
+        assert!(
+            list.contains(&format!("{percent}% full")) && list.contains("1 watching"),
+            "{list}"
+        );
+        let long = text(&objects(pods), "shop/web");
+        assert!(
+            long.contains(&format!("fullest pod uses {percent}%")),
+            "{long}"
+        );
+        assert!(!long.contains("threshold"), "{long}");
+    }
+}
+
+#[test]
+fn without_a_capacity_the_average_decides_and_no_state_is_claimed() {
+    let record = record(&annotated(objects(UNEVEN), CAPACITY, Value::Null));
+    assert_eq!(record["safetyNet"]["state"], "Unknown");
+    assert_eq!(record["measured"]["overloaded"], true);
+}
+
+#[test]
+fn a_borrowing_zone_is_named_with_the_load_that_it_would_have_had() {
+    let mut objects = objects(LENT);
+    objects[1] = objects[1].take().annotations(&json!({
+        "zonewise.dev/weights": format!("{TIME} a=33.33,b=33.33,c=33.33"),
+        "zonewise.dev/tuning": format!("{TIME} need=4.5"),
+    }));
+    let net = record(&objects)["safetyNet"].take();
+    assert_eq!(net["state"], "Borrowing");
+    let facts = ["zone", "pods", "borrowed", "from", "rescue"].map(|key| &net["borrowing"][key]);
+    assert_eq!(json!(facts), json!(["c", 1, 3, ["a"], true]));
+    assert!(text(&objects, "shop/web").contains("about 120%"), "{net}");
+    assert!(text(&objects, "-A").contains("c is borrowing"));
+
+    let with_target = annotated(
+        objects.clone(),
+        "zonewise.dev/target-cpu-utilization",
+        "60%",
+    );
+    assert!(text(&with_target, "shop/web").contains("about 150% of its CPU target"));
+    let spread = record(&annotated(objects, "zonewise.dev/spread", "50%"));
+    assert_eq!(spread["safetyNet"]["borrowing"]["rescue"], false);
+}
+
+#[test]
+fn an_unprotected_service_has_a_reason_and_a_remedy() {
+    let beside = |object: Value| [objects(UNEVEN), vec![object]].concat();
+    let shop = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
+    let kube_router = json!({
+        "apiVersion": "apps/v1",
+        "kind": "DaemonSet",
+        "metadata": {"name": "kube-router", "namespace": "kube-system"},
+    });
+    for (objects, reason) in [
+        (objects(UNSAMPLED), "NoMetrics"),
+        (
+            annotated(objects(UNEVEN), "zonewise.dev/zone-weights", "a=1,b=1,c=1"),
+            "ZoneWeights",
+        ),
+        (
+            beside(shop.clone().annotated("zonewise.dev/mode", "Observe")),
+            "ModeObserve",
+        ),
+        (
+            beside(shop.clone().annotated("zonewise.dev/mode", "Off")),
+            "ModeOff",
+        ),
+        (
+            beside(shop.labelled("istio-injection", "enabled")),
+            "IstioMesh",
+        ),
+        (beside(kube_router), "DataPlane"),
+    ] {
+        let net = record(&objects)["safetyNet"].take();
+        assert_eq!([&net["state"], &net["reason"]], ["Unprotected", reason]);
+        for selection in ["-A", "shop/web"] {
+            let text = text(&objects, selection);
+            assert!(text.contains(net["remedy"].as_str().unwrap()), "{text}");
+        }
+    }
+}
+
+#[test]
+fn one_pod_is_never_unprotected_and_an_excluded_service_has_no_state() {
+    let single = annotated(
+        objects(&[("a", 0)]),
+        "zonewise.dev/weights-from",
+        "capacity",
+    );
+    assert_eq!(record(&single)["safetyNet"]["state"], "Watching");
+    let excluded = annotated(objects(UNEVEN), "zonewise.dev/safety-net", "false");
+    assert_eq!(record(&excluded).get("safetyNet"), None);
+}
+
+#[test]
+fn a_note_names_an_invalid_value_that_the_net_ignores() {
+    for name in ["safety-net", "spread", "overload-threshold", "weights-from"] {
+        let key = format!("zonewise.dev/{name}");
+        let notes = record(&annotated(objects(UNEVEN), &key, "oops"))["notes"].to_string();
+        assert!(notes.contains(&key) && notes.contains("oops"), "{notes}");
+    }
+}

@@ -1,0 +1,185 @@
+//! The state of a Service under the safety net, and the record of its rescues.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::busy::{report, set_limit};
+use super::{EVEN, SKEWED, add, cluster, more_lists, shows, start, status, until, weights};
+use crate::api_server::Fault;
+use crate::api_server::leading::LeaderApi;
+use crate::api_server::watches::Resource;
+use crate::binary::Serve;
+use crate::builders::Build as _;
+
+const FLAGS: [(&str, &str); 2] = [
+    ("--drift-debounce", "10ms"),
+    ("--drift-quiet-period", "10ms"),
+];
+
+/// A cluster in which `shop/web` is under the safety net.
+fn covered() -> Arc<LeaderApi> {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "");
+    let mut service = api.objects.get(Resource::Services, "shop/web");
+    service["metadata"]["annotations"] = json!({"zonewise.dev/safety-net": "true"});
+    api.objects
+        .put(Resource::Services, service.distribution("PreferSameZone"));
+    let slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    api.objects
+        .put(Resource::EndpointSlices, slice.by_controller());
+    api
+}
+
+/// Stores a write in which zone c has lost three of its four pods and borrows, or has them again.
+fn set_borrowing(api: &LeaderApi, borrows: bool) {
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    for pod in [2, 5, 8] {
+        slice["endpoints"][pod]["conditions"] = json!({"ready": !borrows, "terminating": borrows});
+        let lender = &mut slice["endpoints"][pod - 2];
+        let zones = if borrows { vec!["a", "c"] } else { vec!["a"] };
+        *lender = lender.take().hinted(zones);
+    }
+    api.objects.put(Resource::EndpointSlices, slice);
+}
+
+fn events(api: &LeaderApi) -> Vec<Value> {
+    let mut events = api.calls().events.clone();
+    events.retain(|it| it["reason"].as_str().unwrap().starts_with("Borrowing"));
+    events
+}
+
+/// Waits until the row, the record, the summary and the gauge all have this state.
+async fn has_state(serve: &Serve, state: &str) {
+    for path in ["services", "services/shop/web"] {
+        shows(serve, path, "/services/0/safetyNet/state", json!(state)).await;
+    }
+    let count = format!("/safetyNet/{}", state.to_lowercase());
+    shows(serve, "summary", &count, json!(1)).await;
+    let gauge = || serve.count("zonewise_safety_net_services", &[("state", state)]);
+    until("the gauge", gauge, 1).await;
+}
+
+fn rescues(serve: &Serve) -> Vec<f64> {
+    serve
+        .metrics()
+        .values("zonewise_safety_net_rescues_total", &[])
+}
+
+#[tokio::test]
+async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timeline() {
+    let api = covered();
+    set_limit(&api, "300m");
+    report(&api, EVEN, "one");
+    let serve = start(&api, &FLAGS).await;
+    has_state(&serve, "Watching").await;
+    until("the need", || weights(&api, "shop/web").is_some(), true).await;
+    assert_eq!(status(&serve, "services?neededHelp=true", "/total"), 0);
+
+    set_borrowing(&api, true);
+    until("the Event", || events(&api).len(), 1).await;
+    let started = events(&api).remove(0);
+    assert_eq!(
+        [&started["type"], &started["reason"]],
+        ["Normal", "BorrowingStarted"]
+    );
+    let note = started["note"].as_str().unwrap();
+    assert!(
+        note.starts_with("c has 1 of 9 pods, and borrows 3 from a. Its pod"),
+        "{note}"
+    );
+    let since = || status(&serve, "services", "/services/0/safetyNet/borrowing/since");
+    until("the time", || since().is_string(), true).await;
+    let changes = status(&serve, "services/shop/web", "/timeline/changes");
+    let mut changes = changes.as_array().unwrap().iter();
+    let entry = changes
+        .find(|it| it["cause"] == "BorrowingStarted")
+        .unwrap();
+    assert_eq!(
+        [&entry["message"], &entry["time"]],
+        [&started["note"], &since()]
+    );
+    assert_eq!(status(&serve, "services?neededHelp=true", "/total"), 1);
+
+    for state in ["Watching", "Borrowing", "Watching"] {
+        set_borrowing(&api, state == "Borrowing");
+        has_state(&serve, state).await;
+    }
+    until("the end", || events(&api).len(), 2).await;
+    let ended = events(&api).remove(1);
+    assert_eq!(
+        [&ended["type"], &ended["reason"]],
+        ["Normal", "BorrowingEnded"]
+    );
+    assert_eq!(rescues(&serve), [1.0]);
+}
+
+#[tokio::test]
+async fn a_new_leader_knows_of_a_rescue_and_does_not_repeat_its_event() {
+    let api = covered();
+    set_limit(&api, "300m");
+    report(&api, EVEN, "one");
+    set_borrowing(&api, true);
+    let serve = start(&api, &FLAGS).await;
+    has_state(&serve, "Borrowing").await;
+    shows(&serve, "services?neededHelp=true", "/total", json!(1)).await;
+    more_lists(&api, 2).await;
+    assert_eq!((events(&api), rescues(&serve)), (vec![], vec![0.0]));
+}
+
+#[tokio::test]
+async fn without_metrics_a_service_is_unprotected_and_with_them_an_uneven_load_is_no_overload() {
+    let api = covered();
+    set_limit(&api, "1");
+    api.set_metrics(|_| Fault::status(404, "NotFound"));
+    let serve = start(&api, &FLAGS).await;
+    has_state(&serve, "Unprotected").await;
+    let reason = status(
+        &serve,
+        "services?unprotected=true",
+        "/services/0/safetyNet/reason",
+    );
+    assert_eq!(reason, "NoMetrics");
+
+    report(&api, SKEWED, "one");
+    has_state(&serve, "Watching").await;
+    shows(&serve, "summary", "/totals/measured/overloaded", json!(0)).await;
+    assert_eq!(status(&serve, "services?unprotected=true", "/total"), 0);
+    report(&api, [250, 100, 60], "one");
+    shows(
+        &serve,
+        "services",
+        "/services/0/safetyNet/fullest",
+        json!(0.25),
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn without_the_permission_the_average_judges_until_a_capacity_is_annotated() {
+    let api = covered();
+    api.calls().pod = Some(Fault::status(403, "Forbidden"));
+    report(&api, SKEWED, "one");
+    let serve = start(&api, &FLAGS).await;
+    shows(
+        &serve,
+        "services",
+        "/services/0/safetyNet/reason",
+        json!("NoPermission"),
+    )
+    .await;
+    shows(&serve, "summary", "/totals/measured/overloaded", json!(1)).await;
+    shows(
+        &serve,
+        "summary",
+        "/load/overloaded/0/service",
+        json!("shop/web"),
+    )
+    .await;
+
+    let mut service = api.objects.get(Resource::Services, "shop/web");
+    service["metadata"]["annotations"]["zonewise.dev/cpu-capacity"] = "1".into();
+    api.objects.put(Resource::Services, service);
+    has_state(&serve, "Watching").await;
+    shows(&serve, "summary", "/load/overloaded", json!([])).await;
+}
