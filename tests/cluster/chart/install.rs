@@ -20,6 +20,7 @@ mod lifecycle;
 mod permissions;
 mod pods;
 mod rendered;
+mod safety_net;
 mod ways_out;
 
 use std::time::Instant;
@@ -32,7 +33,8 @@ tests![
     emergency::the_emergency_stop_takes_the_hints_out_of_effect(),
     emergency::the_emergency_stop_finds_a_release_of_any_name(),
     emergency::kubectl_does_not_own_the_annotations_of_an_incident(),
-    ways_out::the_undo_of_the_safety_net_restores_the_hints_of_kubernetes(),
+    safety_net::a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled(),
+    safety_net::the_chart_value_lends_until_it_is_undone_or_uninstalled(),
     ways_out::strip_removes_the_hints_that_a_default_mode_has_left(),
     ways_out::no_documented_way_out_overloads_a_pod(),
     rendered::applying_the_manifest_twice_leaves_zonewise_hinting(),

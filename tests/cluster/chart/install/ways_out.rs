@@ -209,36 +209,6 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     .await;
 }
 
-pub async fn the_undo_of_the_safety_net_restores_the_hints_of_kubernetes() {
-    let mut env = InstallEnv::start().await;
-    install(
-        &env,
-        &json!({"shutdownDelaySeconds": 0, "webhook": {"timeoutSeconds": 20}}),
-    );
-    for node in ["node-a", "node-b", "node-c"] {
-        add_pods(&env, "web", node, 2).await;
-    }
-    // These weights make a zone borrow without metrics.
-    let own = traffic("PreferClose").annotated("zonewise.dev/zone-weights", SHARES);
-    env.create(&service("web", &[own])).await;
-
-    let [way_in, undo] = commands("../README.md", "Two ways in");
-    for (lines, borrows) in [(way_in, true), (undo, false)] {
-        run(&env, &lines).await;
-        roll_out(&mut env).await;
-        eventually("the hints follow the command", async || {
-            let stored = env.slices("web").await;
-            let has_hints = slices::ready_count(&stored) == 6 && slices::unhinted(&stored).is_err();
-            let is_lent = slices::exactly([2, 2, 2])(&stored).is_err();
-            if !has_hints || is_lent != borrows {
-                return Err(slices::describe(&stored));
-            }
-            Ok(())
-        })
-        .await;
-    }
-}
-
 pub async fn strip_removes_the_hints_that_a_default_mode_has_left() {
     let mut env = InstallEnv::start().await;
     install(

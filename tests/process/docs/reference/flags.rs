@@ -86,6 +86,7 @@ fn value(arg: &Arg) -> String {
         names.extend(placeholders.iter().map(clap::builder::Str::as_str));
     }
     match arg.get_num_args().map(|range| range.min_values()) {
+        Some(0) if arg.is_require_equals_set() => format!("[={}]", names.join("|")),
         Some(0) => format!(" [{}]", names.join("|")),
         _ => format!(" {}", names.join("|")),
     }

@@ -215,9 +215,13 @@ fn no_other_setting_and_no_typo_ends_the_protection_or_plans_from_the_nodes() {
 #[test]
 fn a_spread_and_an_isolation_apply_without_samples() {
     assert!(net(&json!({SPREAD: "60%"}), &json!({})).changes_hints(EVEN));
-    let mut isolated = net(&json!({}), &json!({ISOLATE: "c"}));
+    let mut isolated = net(
+        &json!({}),
+        &json!({ISOLATE: "c until 2026-01-01T01:00:00Z"}),
+    );
     isolated.settings.own_service = Some("shop/zonewise".into());
-    assert!(isolated.changes_hints(EVEN));
+    // Zone b has no pods, so the hints of Kubernetes would send half of its traffic to zone c.
+    assert_eq!(isolated.stored_hints(&sent("a a c c"), None), "ab ab c c");
 }
 
 #[test]
