@@ -9,11 +9,11 @@
 //!    zone whose load dropped.
 //! 4. `demand` carries an estimate from window to window, `learning` decides when it becomes weights, and `change` which.
 //! 5. `fullness` compares the pods' CPU with their capacity, and `busy` says when they need help. `spread` lends pods while
-//!    the estimate can't be trusted, and `need` counts the pods that the traffic needs at a CPU target.
+//!    the estimate can't be trusted, and `need` counts the pods that the traffic needs. `size` has the sizes for both.
 //! 6. `lasting` tells an overload that deserves an alert from noise.
 //!
 //! [`NamespaceLoad`] runs steps 1 and 2, and a [`Tracker`] adds the others for each window. `driver` says when it does.
-//! Nothing here reads a clock.
+//! Nothing here reads a clock. The rules of the safety net are in `learning/net.rs`.
 //!
 //! | term | meaning |
 //! |---|---|
@@ -54,6 +54,7 @@ mod routing;
 mod sampling;
 mod shares;
 mod silence;
+mod size;
 mod spread;
 mod stance;
 mod tracker;

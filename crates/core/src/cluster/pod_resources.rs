@@ -12,11 +12,16 @@ use crate::planner::quantity::parse_cores;
 /// An idle container can use so many cores, so a smaller request says nothing about its room.
 pub(crate) const LEAST_REQUEST: f64 = 0.05;
 
+/// Even a container with a small request can usually get so many cores.
+const LEAST_GUESS: f64 = 1.0;
+
 /// The CPU figures of a pod, in cores. Nothing else of the pod is kept.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct PodResources {
     /// As for Kubernetes' autoscaler, `None` if a container has no request.
     request: Option<f64>,
+    /// The sum of the requests that the containers have.
+    requested: f64,
     /// The pod-level figure, or else the sum of those of the containers.
     whole: Option<(f64, Basis)>,
     has_pod_level: bool,
@@ -38,6 +43,27 @@ impl Usage {
     pub(crate) fn of_pod(cores: f64, size: f64, basis: Basis) -> Self {
         Self {
             container: None,
+            cores,
+            size,
+            basis,
+        }
+    }
+
+    fn of_limit_or_guess(
+        container: Option<NameHash>,
+        cores: f64,
+        size: Option<(f64, Basis)>,
+    ) -> Self {
+        let (size, basis) = match size {
+            Some((limit, Basis::Limit)) => (limit, Basis::Limit),
+            Some((request, basis)) => (
+                LEAST_GUESS.max(request * basis.capacity_factor()),
+                Basis::Assumed,
+            ),
+            None => (LEAST_GUESS, Basis::Assumed),
+        };
+        Self {
+            container,
             cores,
             size,
             basis,
@@ -127,6 +153,7 @@ impl PodResources {
         }
         Self {
             request: pod_level.request.or_else(|| sum(|it| it.request)),
+            requested: all.iter().filter_map(|(_, it)| it.request).sum(),
             whole: whole.size(),
             has_pod_level,
             containers: containers.into(),
@@ -135,6 +162,15 @@ impl PodResources {
 
     /// The pod's CPU request.
     pub(crate) fn request(&self) -> Option<f64> {
+        self.request
+    }
+
+    /// Like [`Self::request`], but a sidecar without one does not void that of the container `app`.
+    pub(crate) fn request_beside_sidecars(&self, app: Option<NameHash>) -> Option<f64> {
+        let is_app_sized = self.containers.iter().any(|(name, ..)| Some(*name) == app);
+        if self.request.is_none() && is_app_sized && self.requested > 0.0 {
+            return Some(self.requested);
+        }
         self.request
     }
 
@@ -155,7 +191,7 @@ impl PodResources {
     ) -> Vec<Usage> {
         let mut usages = Vec::new();
         for (name, cores) in containers {
-            if let Some(&(_, size, basis)) = self.containers.iter().find(|(it, ..)| *it == name) {
+            if let Some((size, basis)) = self.size_of(name) {
                 usages.push(Usage {
                     container: Some(name),
                     cores,
@@ -170,6 +206,33 @@ impl PodResources {
             usages.push(Usage::of_pod(cores, size, basis));
         }
         usages
+    }
+
+    /// Like [`Self::usages`], with [`Basis::Assumed`] for all that has no limit.
+    pub(crate) fn usages_or_guesses(
+        &self,
+        cores: f64,
+        containers: impl Iterator<Item = (NameHash, f64)>,
+    ) -> Vec<Usage> {
+        let mut usages = Vec::new();
+        for (name, cores) in containers {
+            let size = self.size_of(name);
+            if size.is_some() || !self.has_pod_level {
+                usages.push(Usage::of_limit_or_guess(Some(name), cores, size));
+            }
+        }
+        if self.has_pod_level || usages.is_empty() {
+            usages.push(Usage::of_limit_or_guess(None, cores, self.whole));
+        }
+        usages
+    }
+
+    fn size_of(&self, container: NameHash) -> Option<(f64, Basis)> {
+        let (_, size, basis) = self
+            .containers
+            .iter()
+            .find(|(name, ..)| *name == container)?;
+        Some((*size, *basis))
     }
 }
 

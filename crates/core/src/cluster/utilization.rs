@@ -14,6 +14,8 @@ pub enum Basis {
     Limit,
     /// The request. A pod can use more than that.
     Request,
+    /// The safety net's guess for a container without a limit: 1.25 requests, and at least one core.
+    Assumed,
 }
 
 impl Basis {
@@ -23,13 +25,19 @@ impl Basis {
             Self::Annotation => "CPU capacity",
             Self::Limit => "CPU limit",
             Self::Request => "CPU request",
+            Self::Assumed => "assumed CPU capacity",
         }
+    }
+
+    /// Whether a container may be able to use more than this capacity.
+    pub(crate) fn is_guess(self) -> bool {
+        matches!(self, Self::Request | Self::Assumed)
     }
 
     /// The capacity, as a multiple of this figure. A request is no limit: nodes usually have some CPU to spare.
     pub(crate) fn capacity_factor(self) -> f64 {
         match self {
-            Self::Annotation | Self::Limit => 1.0,
+            Self::Annotation | Self::Limit | Self::Assumed => 1.0,
             Self::Request => 1.25,
         }
     }
@@ -75,9 +83,9 @@ pub struct Utilization {
 }
 
 impl Utilization {
-    /// The mean as a share of the capacity. `None` if the pods run above their request, which then says nothing.
+    /// The mean as a share of the capacity. `None` if the pods run above a request or a guess, which then says nothing.
     pub(crate) fn mean_fullness(&self) -> Option<f64> {
-        if self.basis == Basis::Request && self.mean > 1.0 {
+        if self.basis.is_guess() && self.mean > 1.0 {
             return None;
         }
         Some(self.mean / self.basis.capacity_factor())

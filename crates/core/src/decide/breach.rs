@@ -14,7 +14,7 @@ use super::isolation::Isolated;
 use super::merge::{self, Merged};
 use super::overloaded::{self, Overloaded};
 use super::own_zone;
-use super::policy::{PlanParams, Policy};
+use super::policy::{Policy, Terms};
 use super::removal::is_hinted_elsewhere;
 use super::safety;
 use super::safety_net::keeps_kubernetes_hints;
@@ -67,8 +67,8 @@ impl Breach {
     ///
     /// Only an opted-in Service in mode `Active` can have one: zonewise promises nothing for the hints of others.
     pub fn find(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
-        find_in_slices(snapshot, name, settings, |slices, params, spread| {
-            let breach = find_in_plans(snapshot, slices, params, spread, settings, Self::in_plan);
+        find_in_slices(snapshot, name, settings, |slices, terms| {
+            let breach = find_in_plans(snapshot, slices, terms, settings, Self::in_plan);
             if !matches!(breach, Some(Self::EntersIsolatedZone { .. }))
                 && slices.iter().any(|slice| slice.has_zone_hints())
                 && let Some(dead_pods) = DeadPods::among(snapshot, slices)
@@ -116,6 +116,10 @@ impl Breach {
                 });
             }
         }
+        // The safety net keeps own zones too, but only an exposed Service loses traffic without them.
+        if !merged.snapshot.is_exposed() {
+            return None;
+        }
         let address = own_zone::breach(merged)?.to_string().into();
         Some(Self::LosesOwnZone { address })
     }
@@ -149,17 +153,17 @@ pub(super) fn find_in_stored<T>(
     settings: &Settings,
     judge: impl Fn(&Merged<'_>) -> Option<T>,
 ) -> Option<T> {
-    find_in_slices(snapshot, name, settings, |slices, params, spread| {
-        find_in_plans(snapshot, slices, params, spread, settings, &judge)
+    find_in_slices(snapshot, name, settings, |slices, terms| {
+        find_in_plans(snapshot, slices, terms, settings, &judge)
     })
 }
 
-/// Like [`find_in_stored`]. `judge` gets the slices of each address type, their parameters and the fixed spread.
+/// Like [`find_in_stored`]. `judge` gets the slices of each address type, and their terms.
 fn find_in_slices<T>(
     snapshot: &Snapshot<'_>,
     name: &str,
     settings: &Settings,
-    judge: impl Fn(&[&SliceRecord], &PlanParams, u8) -> Option<T>,
+    judge: impl Fn(&[&SliceRecord], &Terms<'_>) -> Option<T>,
 ) -> Option<T> {
     let state = snapshot.service().filter(|state| state.service.is_some())?;
     let policy = Policy::of(snapshot, name, settings);
@@ -178,14 +182,14 @@ fn find_in_slices<T>(
                 && (is_isolating || slice.has_zone_hints())
         })?;
         let slices = with_siblings(state, first, settings);
-        let params = policy.for_slices(params, snapshot, &slices);
+        let terms = policy.for_slices(params, snapshot, &slices, settings);
         let mut endpoints = slices.iter().flat_map(|slice| &slice.endpoints);
-        if keeps_kubernetes_hints(snapshot, &slices, &params, &policy)
+        if keeps_kubernetes_hints(snapshot, &slices, &terms.params, &policy)
             && !endpoints.any(is_hinted_elsewhere)
         {
             return None;
         }
-        judge(&slices, &params, policy.spread)
+        judge(&slices, &terms)
     })
 }
 
@@ -193,8 +197,7 @@ fn find_in_slices<T>(
 fn find_in_plans<T>(
     snapshot: &Snapshot<'_>,
     slices: &[&SliceRecord],
-    params: &PlanParams,
-    spread: u8,
+    terms: &Terms<'_>,
     settings: &Settings,
     judge: impl Fn(&Merged<'_>) -> Option<T>,
 ) -> Option<T> {
@@ -204,14 +207,14 @@ fn find_in_plans<T>(
         None => slices,
     };
 
-    let rules = params.rules(settings);
-    let zones = usable_zones(snapshot, slices, params, spread, settings).ok()?;
+    let rules = terms.rules;
+    let zones = usable_zones(snapshot, slices, &terms.params, terms.spread, settings).ok()?;
     let among =
         |slices: &[&SliceRecord]| judge(&Merged::new(snapshot, &zones, rules, slices).ok()?);
     if snapshot.capacity().isolation.is_empty() {
         return among(slices);
     }
     // An isolation applies to each group of slices that has a plan of its own.
-    let groups = merge::groups(slices, params.heuristic).ok()?;
+    let groups = merge::groups(slices, terms.rules.heuristic).ok()?;
     groups.iter().find_map(|group| among(group))
 }

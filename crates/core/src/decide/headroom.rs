@@ -1,4 +1,6 @@
-//! The threshold of a Service with a CPU target. The load loop stores the [`Need`], and each plan counts the ready pods. So the
+//! The threshold of a Service with a CPU target, or under the safety net.
+//!
+//! The load loop stores the [`Need`], and each plan counts the ready pods. So the
 //! write that removes a pod also lowers the threshold.
 
 use super::dead_pods::DeadPods;
@@ -9,6 +11,13 @@ use crate::cluster::slice::SliceRecord;
 use crate::cluster::tuning::MAX_RAISED;
 use crate::planner::allocation::Threshold;
 use crate::settings::Settings;
+
+/// The share of its CPU capacity under which the safety net keeps the fullest container, unless the
+/// Service has a CPU target.
+pub(crate) const MARK: f64 = 0.8;
+
+/// A tighter plan would share nearly all pods, for less than their own differences in CPU.
+const TIGHTEST: Threshold = Threshold::from_millionths(50_000);
 
 /// The range within which a need moves the threshold.
 #[derive(Debug, Clone, Copy)]
@@ -28,6 +37,18 @@ impl Headroom {
             MAX_RAISED
         };
         need.threshold(ready).min(highest).max(self.configured)
+    }
+
+    /// The threshold of a plan. The safety net goes below the configured one if that would fill a pod.
+    ///
+    /// Example: the traffic needs 5.5 pods at a mark of 80 %, and so fills 4.4. One of five pods
+    /// can then bear 13 % more than the average.
+    pub fn threshold_of_plan(mut self, need: Need, ready: usize) -> Threshold {
+        if self.is_net {
+            let full = Need::of(need.pods() * self.mark).threshold(ready);
+            self.configured = self.configured.min(full.max(TIGHTEST));
+        }
+        self.threshold(need, ready)
     }
 }
 

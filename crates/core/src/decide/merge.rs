@@ -96,7 +96,8 @@ impl<'a> Merged<'a> {
 
     /// Whether the rule of `own_zone.rs` applies.
     pub fn keeps_own_zones(&self) -> bool {
-        self.rules.heuristic == Heuristic::Overlap && self.snapshot.is_exposed()
+        self.rules.heuristic == Heuristic::Overlap
+            && (self.rules.is_help || self.snapshot.is_exposed())
     }
 
     /// Only the `members` with these ascending indexes, numbered from 0, for a plan of their own.

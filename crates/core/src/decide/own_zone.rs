@@ -1,4 +1,5 @@
-//! An endpoint behind a node port, a load balancer or an external IP keeps its own zone.
+//! An endpoint behind a node port, a load balancer or an external IP keeps its own zone. So does one
+//! under the [safety net](super::safety_net).
 //!
 //! Calico with eBPF, and Cilium before 1.20, filter even a node's local backends by the hints. If a pod is *lent*, which is
 //! hinted only for other zones while a hint names its own, its node has no backend. The node still passes the load

@@ -14,6 +14,8 @@ pub(super) struct PlanRules {
     pub keep: KeepRules,
     pub region_limit: RegionLimit,
     pub naming: Naming,
+    /// Whether the plan is help of the [safety net](super::safety_net), which only adds zones to hints.
+    pub is_help: bool,
 }
 
 /// Whether hints name every zone with capacity. See `plan/naming.rs`.

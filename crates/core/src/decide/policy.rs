@@ -16,10 +16,9 @@ use std::sync::Arc;
 
 pub(crate) use self::net::{Cover, Gap, Net, NetSwitch};
 use super::callers::CallerCounts;
-use super::headroom::{Headroom, cached_ready_pods, ready_pods};
+use super::headroom::{Headroom, MARK, cached_ready_pods, ready_pods};
 use super::heuristics::strategy;
 use super::plan_rules::{Naming, PlanRules};
-use super::safety_net::MARK;
 use super::snapshot::Snapshot;
 use super::verdict::NoPlan;
 use super::zones::Zones;
@@ -215,20 +214,29 @@ impl Policy {
         self
     }
 
-    /// `params`, with the threshold for the pods in `slices`. A write can have other pods than the cache.
+    /// The terms for the pods in `slices`. A write can have other pods than the cache.
     pub(super) fn for_slices<'a>(
         &self,
         params: &'a PlanParams,
         snapshot: &Snapshot<'_>,
         slices: &[&SliceRecord],
-    ) -> Cow<'a, PlanParams> {
+        settings: &Settings,
+    ) -> Terms<'a> {
+        let mut rules = params.rules(settings);
+        rules.is_help = self.net.is_some();
         let mut params = Cow::Borrowed(params);
         if let Some(headroom) = self.headroom
             && let Some(need) = snapshot.tuning().need
         {
-            params.to_mut().threshold = headroom.threshold(need, ready_pods(snapshot, slices));
+            let ready = ready_pods(snapshot, slices);
+            params.to_mut().threshold = headroom.threshold(need, ready);
+            rules.threshold = headroom.threshold_of_plan(need, ready);
         }
-        params
+        Terms {
+            params,
+            rules,
+            spread: self.spread,
+        }
     }
 
     /// Only Overlap can follow a spread, because the other heuristics give each endpoint one zone.
@@ -406,6 +414,16 @@ fn mode<'a>(
     }
 }
 
+/// What a policy asks of the plan for the slices of one address type.
+#[derive(Clone)]
+pub(super) struct Terms<'a> {
+    /// Under the safety net, their threshold says when help begins.
+    pub params: Cow<'a, PlanParams>,
+    pub rules: PlanRules,
+    /// The spread that the user has set.
+    pub spread: u8,
+}
+
 /// The parameters for planning an opted-in Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlanParams {
@@ -431,6 +449,7 @@ impl PlanParams {
         PlanRules {
             heuristic: self.heuristic,
             threshold: self.threshold,
+            is_help: false,
             keep: settings.keep,
             region_limit: settings.region_overload,
             naming: if self.names_every_zone {

@@ -1,9 +1,13 @@
 //! The safety net: a Service with `PreferSameZone` keeps Kubernetes' hints until its samples show a need for others.
 //!
 //! The nodes only suggest a demand, so they never count here. Until the load loop has stored the measured demand and the
-//! [need](crate::cluster::need), Kubernetes' hints are the plan. From then on, they are the plan while they meet the CPU target
+//! [need](crate::cluster::need), Kubernetes' hints are the plan. From then on, they are the plan while they keep each pod within the mark
 //! under that demand. Neither the floor of learned weights nor a keep margin displaces them, because the EndpointSlice
 //! controller rewrites every slice that has other hints.
+//!
+//! Help only adds: a pod always serves its own zone (`own_zone.rs`), so an outdated demand takes no
+//! pod from a zone. It plans no full pod that an even load avoids (`headroom.rs`). Without a plan,
+//! every pod serves every zone.
 //!
 //! Example: three zones have two pods each and send 50, 25 and 25 %, and the traffic needs three pods. The first zone needs one
 //! and a half, so the hints stay. The write that removes one of its pods lets it borrow.
@@ -18,10 +22,6 @@ use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::planner::counts::ROUNDING;
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
-
-/// The share of its CPU capacity under which the net keeps the fullest container, unless the
-/// Service has a CPU target.
-pub(crate) const MARK: f64 = 0.8;
 
 /// Whether Kubernetes' hints are the plan for `slices`, which have one address type. `params` are those for these slices.
 pub(super) fn keeps_kubernetes_hints(

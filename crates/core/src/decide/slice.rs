@@ -6,7 +6,8 @@ use super::dead_pods::DeadPods;
 use super::decision::{Action, Decision};
 use super::kept::KeptHints;
 use super::merge::{self, Merged};
-use super::policy::{OptInSource, PlanParams, Policy, configured_threshold, uses_confirmed};
+use super::plan_rules::Naming;
+use super::policy::{OptInSource, PlanParams, Policy, Terms, configured_threshold, uses_confirmed};
 use super::safety_net::{keeps_kubernetes_hints, kubernetes_hints};
 use super::siblings::{is_ignored, with_siblings};
 use super::snapshot::Snapshot;
@@ -39,11 +40,11 @@ pub fn decide(
         Ok((state, params)) => {
             let slice = stored.apply_to(sent);
             let slices = with_siblings(state, &slice, settings);
-            let params = policy.for_slices(params, snapshot, &slices);
-            if keeps_kubernetes_hints(snapshot, &slices, &params, &policy) {
+            let terms = policy.for_slices(params, snapshot, &slices, settings);
+            if keeps_kubernetes_hints(snapshot, &slices, &terms.params, &policy) {
                 kubernetes_hints(snapshot, sent)
             } else {
-                plan_one(snapshot, state, &slices, &params, policy.spread, settings)
+                plan_one(snapshot, state, &slices, &terms, settings)
             }
         }
         Err(no_plan) => Err(no_plan.clone()),
@@ -74,15 +75,16 @@ pub fn decide_all(
             Ok((state, params)) => {
                 if !waiting.contains_key(&*slice.name) {
                     let slices = with_siblings(state, slice, settings);
-                    let params = policy.for_slices(params, snapshot, &slices);
-                    let planned = if keeps_kubernetes_hints(snapshot, &slices, &params, &policy) {
-                        slices
-                            .iter()
-                            .map(|it| kubernetes_hints(snapshot, it))
-                            .collect()
-                    } else {
-                        plan_all(snapshot, &slices, &params, policy.spread, settings)
-                    };
+                    let terms = policy.for_slices(params, snapshot, &slices, settings);
+                    let planned =
+                        if keeps_kubernetes_hints(snapshot, &slices, &terms.params, &policy) {
+                            slices
+                                .iter()
+                                .map(|it| kubernetes_hints(snapshot, it))
+                                .collect()
+                        } else {
+                            plan_all(snapshot, &slices, &terms, settings)
+                        };
                     waiting.extend(slices.iter().map(|slice| &*slice.name).zip(planned));
                 }
                 waiting
@@ -204,47 +206,43 @@ fn plan_one(
     snapshot: &Snapshot<'_>,
     state: &ServiceState,
     slices: &[&SliceRecord],
-    params: &PlanParams,
-    spread: u8,
+    terms: &Terms<'_>,
     settings: &Settings,
 ) -> Planned {
     let slice = slices[0];
     if DeadPods::among(snapshot, slices).is_some() {
-        return plan_all(snapshot, slices, params, spread, settings).swap_remove(0);
+        return plan_all(snapshot, slices, terms, settings).swap_remove(0);
     }
-    let zones = usable_zones(snapshot, slices, params, spread, settings)?;
-    let groups = merge::groups(slices, params.heuristic).map_err(NoPlan::strip)?;
+    let zones = usable_zones(snapshot, slices, &terms.params, terms.spread, settings)?;
+    let groups = merge::groups(slices, terms.rules.heuristic).map_err(NoPlan::strip)?;
     let cached = state.slices.get(&slice.name);
     let changes_endpoints = cached.is_none_or(|cached| !has_same_endpoints(cached, slice));
 
     // `slice` is the first of `slices`, so it is in the first group.
-    Merged::new(snapshot, &zones, params.rules(settings), &groups[0])
+    Merged::new(snapshot, &zones, terms.rules, &groups[0])
         .and_then(|merged| project::one(&merged, changes_endpoints))
-        .map_err(|reason| without_plan(reason, params, &zones))
+        .map_err(|reason| without_plan(reason, &terms.params, &zones))
 }
 
 /// The result for each of `slices`, once all of them are written.
 fn plan_all(
     snapshot: &Snapshot<'_>,
     slices: &[&SliceRecord],
-    params: &PlanParams,
-    spread: u8,
+    terms: &Terms<'_>,
     settings: &Settings,
 ) -> Vec<Planned> {
-    let plan = |slices: &[&SliceRecord], params: &PlanParams| {
-        plan_groups(snapshot, slices, params, spread, settings)
+    let plan = |slices: &[&SliceRecord], terms: &Terms<'_>| {
+        plan_groups(snapshot, slices, terms, settings)
             .unwrap_or_else(|no_plan| vec![Err(no_plan); slices.len()])
     };
     let Some(dead_pods) = DeadPods::among(snapshot, slices) else {
-        return plan(slices, params);
+        return plan(slices, terms);
     };
 
     let marked = dead_pods.marked();
-    let params = PlanParams {
-        names_every_zone: true,
-        ..params.clone()
-    };
-    let planned = plan(&Vec::from_iter(&marked), &params);
+    let mut terms = terms.clone();
+    terms.rules.naming = Naming::Required;
+    let planned = plan(&Vec::from_iter(&marked), &terms);
     let results = slices.iter().zip(planned);
     results
         .map(|(slice, planned)| dead_pods.complete(slice, planned))
@@ -255,17 +253,16 @@ fn plan_all(
 fn plan_groups(
     snapshot: &Snapshot<'_>,
     slices: &[&SliceRecord],
-    params: &PlanParams,
-    spread: u8,
+    terms: &Terms<'_>,
     settings: &Settings,
 ) -> Result<Vec<Planned>, NoPlan> {
-    let zones = usable_zones(snapshot, slices, params, spread, settings)?;
+    let zones = usable_zones(snapshot, slices, &terms.params, terms.spread, settings)?;
     let mut by_name = BTreeMap::new();
-    for group in merge::groups(slices, params.heuristic).map_err(NoPlan::strip)? {
-        let merged = Merged::new(snapshot, &zones, params.rules(settings), &group);
+    for group in merge::groups(slices, terms.rules.heuristic).map_err(NoPlan::strip)? {
+        let merged = Merged::new(snapshot, &zones, terms.rules, &group);
         let planned = match merged.and_then(|merged| project::all(&merged)) {
             Ok(hints) => hints.into_iter().map(Ok).collect(),
-            Err(reason) => vec![Err(without_plan(reason, params, &zones)); group.len()],
+            Err(reason) => vec![Err(without_plan(reason, &terms.params, &zones)); group.len()],
         };
         by_name.extend(group.iter().map(|slice| &*slice.name).zip(planned));
     }

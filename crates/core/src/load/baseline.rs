@@ -108,6 +108,15 @@ impl Baseline {
         load_drop
     }
 
+    /// Whether this sample shows the beginning of a drop. It changes nothing.
+    pub(super) fn is_falling(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> bool {
+        let Some((quietest, remaining)) = quietest(&zone_means(pod_loads)) else {
+            return false;
+        };
+        let baseline = self.of(&service.zones()[quietest.zone].name);
+        remaining < NO_WORK && baseline.is_some_and(|it| quietest.load < BELOW_BASELINE * it)
+    }
+
     /// The hold for a zone that has fallen to idle, until its time is up.
     pub(super) fn hold(&self, now: Timestamp) -> Option<Hold> {
         let (since, remaining) = self.fall?;

@@ -12,12 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 
 use super::cause::ChangeCause;
-use super::fullness::{ContainerId, PodUsage, assess};
+use super::fullness::{Assessment, ContainerId, PodUsage, assess};
 use super::lasting::WINDOWS;
 use super::namespace::CachedService;
-use super::need::{MeasuredNeed, PodSize, ready_pods};
+use super::need::{MeasuredNeed, SizedPods, ready_pods, settled};
 use super::pods::{PodHistory, pods};
 use super::sampling::is_new;
+use super::size::PodSize;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::utilization::{Pressure, Utilization};
 use crate::planner::counts::ROUNDING;
@@ -34,12 +35,15 @@ const LASTING_WINDOWS: usize = 3;
 /// Kubernetes notices a dead node within this many windows. Samples that are missing for longer have another cause.
 const SILENT_WINDOWS: usize = 2;
 
+/// A connection pool can keep one pod busy under even hints, but not for so many windows.
+const OWN_WORK_WINDOWS: usize = 10;
+
 /// Follows the pods of one Service from reading to reading.
 #[derive(Debug, Default)]
 pub(super) struct BusyWatch {
     /// That of the last reading.
     pub utilization: Option<Utilization>,
-    /// That of the last reading, if the Service has a CPU target.
+    /// That of the last reading, if the Service has a mark.
     pub measured_need: Option<MeasuredNeed>,
     size: PodSize,
     /// The name and share of the fullest busy pod, or else of the fullest of all. `None` if only the slices show a need.
@@ -51,6 +55,8 @@ pub(super) struct BusyWatch {
     /// Sorted.
     busy: Box<[BusyPod]>,
     spinning: Box<[ContainerId]>,
+    /// A container that is full in just one pod, and the first window in which even hints left it so.
+    full_alone: Option<(ContainerId, usize)>,
     /// The last window in which pods could fill up.
     loaded_in: Option<usize>,
     /// A zone whose ready pods have no samples, and the window in which that began.
@@ -76,7 +82,7 @@ impl BusyWatch {
         window: usize,
     ) {
         let ready = ready_pods(service, history);
-        self.size.observe(&ready, window);
+        self.size.observe(settled(&ready), window);
         let assessment = assess(
             service,
             history,
@@ -84,10 +90,15 @@ impl BusyWatch {
             self.size.is_request_too_small(),
         );
         if let Some(assessment) = &assessment {
-            self.spinning = assessment.spinning.as_slice().into();
+            self.note_spinning(assessment, window);
         }
         self.utilization = assessment.as_ref().map(|it| it.utilization);
-        self.measured_need = self.size.need(service, history, &ready, self.utilization);
+        let pods = SizedPods {
+            pods: &ready,
+            size: &self.size,
+            assessment: assessment.as_ref(),
+        };
+        self.measured_need = pods.need(service, history);
         self.fullest = assessment
             .as_ref()
             .map(|it| (it.busiest.into(), it.utilization.busiest));
@@ -134,6 +145,34 @@ impl BusyWatch {
         if silent != self.silent.map(|(zone, _)| zone) {
             self.silent = silent.map(|zone| (zone, window));
         }
+    }
+
+    /// One pod that stays full under even hints has work of its own, as a leader does. It then
+    /// counts as spinning.
+    fn note_spinning(&mut self, assessment: &Assessment<'_>, window: usize) {
+        let mut spinning = assessment.spinning.clone();
+        let present = assessment.full_alone.map(|(container, _)| container);
+        self.full_alone
+            .take_if(|(container, _)| present != Some(*container));
+        if let Some((container, is_even)) = assessment.full_alone
+            && is_even
+        {
+            let (_, since) = *self.full_alone.get_or_insert((container, window));
+            if window - since >= OWN_WORK_WINDOWS {
+                spinning.push(container);
+            }
+        }
+        self.spinning = spinning.into();
+    }
+
+    /// The pod whose CPU says nothing about its traffic.
+    pub(super) fn pod_with_own_work(&self) -> Option<PodId> {
+        let (container, _) = self.full_alone?;
+        if !self.spinning.contains(&container) {
+            return None;
+        }
+        let (pod, _) = container;
+        Some(pod)
     }
 
     fn is_beyond_chance(&self, busy: &[PodUsage<'_>]) -> bool {
@@ -186,7 +225,7 @@ impl BusyWatch {
         if self.need.is_some() {
             return false;
         }
-        match self.measured_need {
+        match &self.measured_need {
             Some(measured) => !measured.has_full_thread,
             None => self
                 .utilization

@@ -10,7 +10,6 @@ use super::shares::{in_percent, learnable, normalize};
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
-use crate::decide::policy::Net;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
@@ -117,6 +116,16 @@ impl<'a> Comparison<'a> {
         Some(update)
     }
 
+    /// Whether the pods of this zone would get more traffic.
+    pub(super) fn sends_more_to(&self, zone: usize, prediction: &Prediction<'_>) -> bool {
+        prediction.received(zone) > self.present.received(zone) + ROUNDING
+    }
+
+    /// Whether they would get less.
+    pub(super) fn sends_less_to(&self, zone: usize, prediction: &Prediction<'_>) -> bool {
+        prediction.received(zone) < self.present.received(zone) - ROUNDING
+    }
+
     /// Whether the pods of a failing zone would get more traffic.
     pub(super) fn burdens_failing_zone(&self, prediction: &Prediction<'_>) -> bool {
         self.protected_zone_with_more_traffic(prediction, false)
@@ -198,7 +207,7 @@ impl<'a> Comparison<'a> {
             } else {
                 continue;
             };
-            if prediction.received(number) > self.present.received(number) + ROUNDING {
+            if self.sends_more_to(number, prediction) {
                 return Some((number, hold));
             }
         }
@@ -222,8 +231,7 @@ impl<'a> Comparison<'a> {
         let service = self.service;
         let capacity = service.snapshot.capacity();
         let has_same_need = self.tuning.without_spread() == service.tuning().without_spread();
-        let is_at_start = !service.is_learned() && service.net != Some(Net::Inherited);
-        if shares.is_none() && is_at_start && has_same_need {
+        if shares.is_none() && service.is_at_start() && has_same_need {
             return None;
         }
 

@@ -10,9 +10,6 @@
 //! true part is larger, the loop corrects only larger overloads. If it is smaller, the loop lends a busy zone a few more
 //! pods than it needs. Under a spread, a small difference in load stands for a large one in demand, so a wrong guess would
 //! move the estimate far. It then assumes the part up to 40 % that fits best.
-//!
-//! The safety net asks how much CPU a zone's pods would use, and not how many requests they get. So it assumes no idle part,
-//! which would exaggerate an uneven load that is within the target.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -51,6 +48,15 @@ const IDLE_FRACTIONS: [f64; 5] = [0.4, 0.3, 0.2, 0.1, 0.0];
 /// No share becomes quite zero. The estimator gives no demand to a zone that has no share and uses all pods, so such a
 /// zone could never get its demand back.
 const MIN_SHARE: f64 = 1e-6;
+
+/// How a sample moves the estimate.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Learning {
+    /// Whether all CPU counts as demand, except under a spread.
+    pub counts_idle_cpu: bool,
+    /// Whether the last estimate weighs almost nothing.
+    pub starts_anew: bool,
+}
 
 /// Each zone's estimated share of the traffic, in zone order.
 #[derive(Debug, Clone, Default)]
@@ -144,22 +150,25 @@ impl DemandEstimate {
     }
 
     /// Takes one damped least-squares step. With ten pods in each zone, it goes four fifths of the way.
-    pub(super) fn learn(&mut self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) {
+    pub(super) fn learn(
+        &mut self,
+        service: &CachedService<'_>,
+        pod_loads: &PodLoads<'_>,
+        how: Learning,
+    ) {
         let has_spread = service.tuning().spread > 0;
         let routing = pod_loads.routing;
         let shares = self.shares();
         let fractions = if has_spread {
             &IDLE_FRACTIONS[..]
-        } else if service.net.is_some() {
+        } else if how.counts_idle_cpu {
             &[0.0]
         } else {
             &IDLE_FRACTIONS[..1]
         };
         let (loads, residual) = best_work(pod_loads, &shares, fractions);
 
-        // The safety net stores its first estimate at once, and the nodes must have no part in that.
-        let is_first = service.net.is_some() && !service.is_learned();
-        let prior_pods = if has_spread || is_first || residual > MAX_RESIDUAL {
+        let prior_pods = if has_spread || how.starts_anew || residual > MAX_RESIDUAL {
             PRIOR_PODS_IN_DOUBT
         } else {
             PRIOR_PODS

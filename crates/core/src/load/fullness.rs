@@ -15,6 +15,7 @@ use super::namespace::{CachedService, NamespaceLoad};
 use super::outliers;
 use super::pods::{PodHistory, pods};
 use super::routing::mean;
+use super::size::{DISPROVED, PodCpu};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
@@ -71,8 +72,25 @@ pub(super) struct Assessment<'a> {
     pub busiest: &'a str,
     /// The busy containers, each with no more cores than the mean of its group.
     pub busy: Vec<PodUsage<'a>>,
-    /// The sidecars that *spin*: they have stayed full although all pods got the same traffic.
+    /// The containers that *spin*: they have stayed full although all pods got the same traffic.
     pub spinning: Vec<ContainerId>,
+    /// A container that is nearly full in just one pod, and whether all pods got the same traffic.
+    pub full_alone: Option<(ContainerId, bool)>,
+    /// The containers whose CPU says nothing about the room of any pod.
+    ignored: Vec<Option<NameHash>>,
+}
+
+impl Assessment<'_> {
+    /// Whether the CPU of this container says anything about the room that its pod has.
+    pub(super) fn is_telling(&self, container: ContainerId) -> bool {
+        let (_, name) = container;
+        !self.ignored.contains(&name) && !self.spinning.contains(&container)
+    }
+
+    /// Whether traffic may fill pods. It does not fill a container that spins.
+    pub(super) fn is_short_of_cpu(&self) -> bool {
+        !self.busy.is_empty() || self.utilization.pressure == Some(Pressure::Full)
+    }
 }
 
 impl NamespaceLoad<'_> {
@@ -112,7 +130,7 @@ pub(super) fn assess<'a>(
     let mut pressure = None;
     if shown.has_busy_pods() {
         pressure = Some(Pressure::Busy);
-    } else if shown.is_telling && shown.fullness > BUSY && busiest.usage.basis != Basis::Request {
+    } else if shown.is_telling && shown.fullness > BUSY && !busiest.usage.basis.is_guess() {
         pressure = Some(Pressure::Full);
     }
     let seconds = |it: &PodUsage<'_>| it.sample.to.duration_since(it.sample.from).as_secs_f64();
@@ -124,7 +142,10 @@ pub(super) fn assess<'a>(
         pressure,
         sample_seconds: mean(all.iter().map(seconds)),
     };
+    let ignored = containers.iter().filter(|it| !it.is_telling);
     Some(Assessment {
+        full_alone: shown.full_alone().map(|id| (id, shown.is_even)),
+        ignored: ignored.map(|it| it.pods[0].usage.container).collect(),
         utilization,
         busiest: &busiest.sample.pod,
         spinning: containers
@@ -144,6 +165,8 @@ struct Container<'a, 'b> {
     fullness: f64,
     /// Whether its CPU says anything about the room that the pods have.
     is_telling: bool,
+    /// Whether all pods got the same traffic.
+    is_even: bool,
     busy: Vec<PodUsage<'a>>,
     spinning: Vec<PodUsage<'a>>,
 }
@@ -159,22 +182,19 @@ impl<'a, 'b> Container<'a, 'b> {
         let rest = mean(pods.iter().map(PodUsage::rest));
         let is_sidecar = mean(pods.iter().map(|it| it.usage.cores)) < rest;
 
-        // Pods that usually run above a small request are not short of CPU. Nor are those whose agent always spins at a small
-        // limit of its own.
-        let exceeds_request =
-            |it: &&PodUsage<'_>| it.usage.basis == Basis::Request && it.usage.share() > 1.0;
-        // A move can put most pods above their request, and a surge their mean, but only a small request does both.
-        let most_exceed = 2 * pods.iter().filter(exceeds_request).count() > pods.len();
-        let is_request_too_small =
-            most_exceed && mean(pods.iter().map(|it| it.usage.share())) > 1.0;
+        // 1. Pods that usually run above a small request are not short of CPU. Nor are those whose
+        // agent always spins at a small limit of its own.
         let always_spins = is_sidecar && fullness > BUSY;
         let is_ignored = ignores_requests && pods.iter().all(|it| it.usage.basis == Basis::Request);
-        let is_telling = !is_request_too_small && !is_ignored && !always_spins;
+        let is_telling = !is_request_too_small(pods) && !is_ignored && !always_spins;
 
+        // 2. Find the busy ones.
         let mut busy = Vec::new();
-        if is_telling {
+        if is_telling && !is_guess_disproved(pods) {
             busy = busy_pods(pods);
         }
+
+        // 3. Leave out those that traffic does not fill.
         // Traffic that fills a proxy usually shows in the app too. If it does not, one full sidecar has a cause of its own.
         // Several get help, and have such a cause if that leaves them full.
         let is_app_calm =
@@ -182,7 +202,7 @@ impl<'a, 'b> Container<'a, 'b> {
         let is_even = pods
             .iter()
             .all(|it| it.hints == pods[0].hints && Some(it.sample.from) >= history.steady_since);
-        // A sidecar spins for as long as it is full. Under some hints, it looks like an outlier and is not among the busy ones.
+        // A container spins for as long as it is full. Under some hints, it looks like an outlier and is not among the busy ones.
         let still_spins =
             |it: &&PodUsage<'_>| spun.contains(&it.id()) && it.usage.fullness() > BUSY - ROUNDING;
         let mut spinning: Vec<_> = pods.iter().filter(still_spins).copied().collect();
@@ -196,12 +216,30 @@ impl<'a, 'b> Container<'a, 'b> {
             pods,
             fullness,
             is_telling,
+            is_even,
             busy,
             spinning,
         }
     }
 
-    /// Sidecars that spin get no help, but their owner must hear of them: requests may pass through them.
+    /// The only one that is nearly full, if it is clearly above the average.
+    fn full_alone(&self) -> Option<ContainerId> {
+        let mut full = self
+            .pods
+            .iter()
+            .filter(|it| it.usage.fullness() > BUSY - ROUNDING);
+        let pod = full.next()?;
+        let average = mean(self.pods.iter().map(|it| it.usage.cores));
+        if !self.is_telling
+            || full.next().is_some()
+            || pod.usage.cores <= (1.0 + ABOVE_AVERAGE) * average
+        {
+            return None;
+        }
+        Some(pod.id())
+    }
+
+    /// Containers that spin get no help, but their owner must hear of them: requests may pass through them.
     fn has_busy_pods(&self) -> bool {
         !self.busy.is_empty() || !self.spinning.is_empty()
     }
@@ -209,6 +247,19 @@ impl<'a, 'b> Container<'a, 'b> {
     fn rank(&self) -> (bool, bool, f64) {
         (self.has_busy_pods(), self.is_telling, self.fullness)
     }
+}
+
+/// A move can put most pods above their request, and a surge their mean, but only a small request does both.
+fn is_request_too_small(pods: &[PodUsage<'_>]) -> bool {
+    let exceeds = |it: &&PodUsage<'_>| it.usage.basis == Basis::Request && it.usage.share() > 1.0;
+    let most_exceed = 2 * pods.iter().filter(exceeds).count() > pods.len();
+    most_exceed && mean(pods.iter().map(|it| it.usage.share())) > 1.0
+}
+
+/// Whether one of these containers has shown that they are not full at their guessed capacity.
+fn is_guess_disproved(pods: &[PodUsage<'_>]) -> bool {
+    pods.iter()
+        .any(|it| it.usage.basis == Basis::Assumed && it.usage.share() > DISPROVED)
 }
 
 /// `pods` have the same container and region, and are sorted by hints and zone.
@@ -249,11 +300,9 @@ fn busy_pods<'a>(pods: &[PodUsage<'a>]) -> Vec<PodUsage<'a>> {
 /// The containers with a known capacity, of the pods that were ready during their sample. The pods of an isolated zone can't
 /// help others, so they are left out. `None` if most pods that are not young have none.
 fn usages<'a>(service: &'a CachedService<'_>, history: &PodHistory) -> Option<Vec<PodUsage<'a>>> {
-    let samples = service.samples();
-    if !samples.is_cpu() {
+    if !service.samples().is_cpu() {
         return None;
     }
-    let annotated = service.snapshot.service()?.cpu_capacity();
     let capacity = service.snapshot.capacity();
 
     let mut all = Vec::new();
@@ -269,12 +318,8 @@ fn usages<'a>(service: &'a CachedService<'_>, history: &PodHistory) -> Option<Ve
 
         let is_young = history.is_young(pod);
         let before = all.len();
-        if let Some(sample) = sample {
-            let own = match annotated {
-                Some(cores) => vec![Usage::of_pod(sample.load, cores, Basis::Annotation)],
-                None => samples.usages(sample),
-            };
-            all.extend(own.into_iter().map(|usage| PodUsage {
+        if let Some(PodCpu { sample, usages, .. }) = PodCpu::of(service, pod) {
+            all.extend(usages.into_iter().map(|usage| PodUsage {
                 pod,
                 sample,
                 usage,

@@ -2,18 +2,20 @@
 //!
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks their result, and can also
 //! happen between two windows (`help`). If nothing else changes, the Service may keep more traffic in its zone again
-//! (`tuning`, `target`).
+//! (`tuning`, `target`). The safety net has rules and an order of its own (`net`).
 //!
 //! A new leader keeps the stored weights and spreads, but forgets pauses and relapses.
 
 mod confirm;
 mod help;
+mod net;
 mod target;
 mod tuning;
 mod weights;
 
 use std::ops::RangeInclusive;
 
+use self::net::NetMemory;
 pub(crate) use self::target::FALL_WINDOWS;
 use self::target::RecentNeeds;
 pub use self::weights::TOLERANCE;
@@ -48,6 +50,16 @@ pub(super) struct ServiceReading<'a> {
     pub busy: &'a BusyWatch,
     pub pods: &'a PodHistory,
 }
+
+impl<'a> ServiceReading<'a> {
+    /// The loads, if they show the zones' shares.
+    fn revealing_loads(self) -> Option<&'a PodLoads<'a>> {
+        self.pod_loads.filter(|it| it.fit.reveals_demand)
+    }
+}
+
+/// What an opt-in or the safety net makes of a window in which the cluster holds no weights.
+type ReviewRules = fn(&mut Learner, &CachedService<'_>, Evidence<'_>, ServiceReading<'_>) -> Review;
 
 /// What the leader remembers about a Service whose weights follow its load.
 #[derive(Debug)]
@@ -84,6 +96,7 @@ pub(super) struct Learner {
 
     patience: Patience,
     needs: RecentNeeds,
+    net: NetMemory,
 }
 
 impl Learner {
@@ -109,6 +122,7 @@ impl Learner {
             last_report: None,
             patience: Patience::new(window),
             needs: RecentNeeds::new(window),
+            net: NetMemory::new(window),
         }
     }
 
@@ -149,27 +163,22 @@ impl Learner {
 
         // 1. What depends only on time, and so must happen whatever the window brings.
         self.holds.observe(service, window);
-        if service.tuning().spread <= service.fixed_spread() {
+        if !service.has_own_spread() {
             self.patience.forgive(window);
         }
         let load_of = |zone: &str| mean_load(reading.pod_loads?, service.zone_number(zone)?);
         self.response.end_pause_if_due(window, load_of);
         self.forget_after_gap(window);
-        self.needs.add(service, reading);
 
-        // 2. The rules, of which the most urgent wins.
-        let mut review = self.review(service, reading);
-        let mut wait = None;
-        if let Some(urgent) = self.react(service, reading, &self.demand.shares()) {
-            review = Ok(Some(urgent));
-        } else if let Err(hold) = &review {
-            wait = Some(SpreadWait::Hold(hold.clone()));
-        } else if matches!(review, Ok(None)) {
-            match self.narrow(service, reading) {
-                Ok(step) => review = Ok(step.or_else(|| self.lower_need(service, reading))),
-                Err(reason) => wait = Some(reason),
-            }
+        // 2. The rules. A pod's own work has passed for demand, and even hints can't correct that.
+        let is_even = service.has_own_spread() && reading.revealing_loads().is_none();
+        if is_even && reading.busy.pod_with_own_work().is_some() {
+            self.forget();
         }
+        let (review, wait) = match service.net {
+            Some(_) => self.net_window(service, reading),
+            None => self.opt_in_window(service, reading),
+        };
 
         // 3. What reports show.
         match &review {
@@ -178,6 +187,28 @@ impl Learner {
         }
         self.stance = self.present_stance();
         review
+    }
+
+    /// The rules of a window, of which the most urgent wins. Also returns what a spread waits for.
+    fn opt_in_window(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> (Review, Option<SpreadWait>) {
+        self.needs.add(reading, service.tuning().spread > 0);
+        let mut review = self.review(service, reading, Self::observe_load);
+        let mut wait = None;
+        if let Some(urgent) = self.react(service, reading, &self.demand.shares()) {
+            review = Ok(Some(urgent));
+        } else if let Err(hold) = &review {
+            wait = Some(SpreadWait::Hold(hold.clone()));
+        } else if matches!(review, Ok(None)) {
+            match self.narrow(service, reading) {
+                Ok(step) => review = Ok(step.or_else(|| self.lower_need(service))),
+                Err(reason) => wait = Some(reason),
+            }
+        }
+        (review, wait)
     }
 
     /// A reading between two windows. It counts toward no rule that needs several windows.
@@ -190,21 +221,33 @@ impl Learner {
         if service.config_hash() != Some(self.config_hash) {
             return None;
         }
-        let update = self.react_between_windows(service, reading)?;
+        // Zones or callers may have changed since the last window.
+        let mut estimate = self.demand.clone();
+        estimate.rebase(service.zones(), &service.starting, service.has_callers());
+        let update = match service.net {
+            Some(_) => self.net_glance(service, reading, &mut estimate)?,
+            None => self.react(service, reading, &estimate.shares())?,
+        };
+        self.demand = estimate;
         self.note(service, &update, reading);
         Some(update)
     }
 
     /// Classifies the window and reviews the weights. A hold comes first.
-    fn review(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) -> Review {
+    fn review(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        rules: ReviewRules,
+    ) -> Review {
         self.last_report = None;
         let review = if let Some(hold) = self.holds.hold(service) {
             self.observe_hold(service, hold)
         } else if let Some(pod_loads) = reading.pod_loads {
             self.measured_in = reading.window;
-            self.review_samples(service, pod_loads, reading)
+            self.review_samples(service, pod_loads, reading, rules)
         } else {
-            self.observe_load(service, Evidence::Unmeasured, reading)
+            rules(self, service, Evidence::Unmeasured, reading)
         };
 
         // Only a window with new samples reviews the weights. In between, a cordon goes on holding them.
@@ -226,6 +269,7 @@ impl Learner {
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
         reading: ServiceReading<'_>,
+        rules: ReviewRules,
     ) -> Review {
         // A failing zone spoils the window only if its load has dropped in this Service too.
         let load_drop = self.baseline.observe(service, pod_loads, reading.window);
@@ -242,7 +286,7 @@ impl Learner {
         } else {
             Evidence::Measured(pod_loads)
         };
-        let update = self.observe_load(service, evidence, reading)?;
+        let update = rules(self, service, evidence, reading)?;
         // The failing zone is reported as the reason why the weights stay, so only a window without an update has this hold.
         if update.is_none()
             && let Some(failing) = failing
@@ -250,6 +294,10 @@ impl Learner {
             return Err(failing.hold());
         }
         Ok(update)
+    }
+
+    fn is_paused(&self) -> bool {
+        matches!(self.response, Response::Paused { .. })
     }
 
     fn present_stance(&self) -> Stance {

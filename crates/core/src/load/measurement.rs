@@ -10,9 +10,10 @@ use super::estimator::{Peers, Prior, estimate};
 use super::outliers;
 use super::pods::PodHistory;
 use super::routing::{Routing, mean};
-use super::sampling::{Moment, current_samples};
+use super::sampling::{Moment, current_samples, without_canaries};
 use super::shares::suggested_weights;
 use super::silence::Silence;
+use crate::cluster::pod_id::PodId;
 use crate::cluster::samples::{Sample, Samples};
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::allocation::Threshold;
@@ -104,11 +105,40 @@ pub(super) struct PodLoads<'a> {
     pub span: Range<Timestamp>,
     /// Whether the loads are CPU, a part of which does not depend on traffic.
     pub is_cpu: bool,
-    /// The load of each group of peers, without outliers.
+    /// The load of each group of peers, as far as it is [`Counted`].
     pub peers: Vec<Peers>,
     pub fit: Fit,
     /// The sum of the squared differences between the samples and the fitted loads.
     error: f64,
+}
+
+impl PodLoads<'_> {
+    /// Treats this pod as an outlier. Without peers, it counts like the other pods of the Service.
+    pub(super) fn leave_out(&mut self, id: PodId) {
+        let mut loads = self.by_pod.clone();
+        for (load, pod) in loads.iter_mut().zip(&self.routing.pods) {
+            if pod.id == Some(id) {
+                *load = None;
+            }
+        }
+        for (group, peers) in self.peers.iter_mut().zip(self.routing.by_peers(&loads)) {
+            let others = peers.iter().flatten().count();
+            if others < group.sampled {
+                let like = if others > 0 { peers } else { &loads };
+                group.load = mean(like.iter().flatten().copied());
+            }
+        }
+        self.by_pod = loads;
+    }
+}
+
+/// The pods whose CPU counts as their zones' demand.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Counted {
+    /// Neither canaries nor outliers, which would pass for more requests.
+    Typical,
+    /// Connection pools leave a new pod nearly idle, so an outlier can have most of a zone's traffic.
+    All,
 }
 
 /// Measures by the routing that explains the samples best: the clients of a dual-stack Service mostly use one address
@@ -120,10 +150,14 @@ pub(super) fn measure<'a>(
     samples: &Samples,
     moment: Moment,
     history: &PodHistory,
+    counted: Counted,
 ) -> Result<PodLoads<'a>, Silence> {
     let results = routings.iter().map(|routing| {
-        let current = current_samples(routing, samples, moment, history)?;
-        measure_routing(routing, capacity, present, &current, samples)
+        let mut current = current_samples(routing, samples, moment, history)?;
+        if counted == Counted::Typical {
+            current = without_canaries(routing, &current);
+        }
+        measure_routing(routing, capacity, present, &current, samples, counted)
     });
     let error = |result: &Result<PodLoads<'_>, Silence>| match result {
         Ok(pod_loads) => pod_loads.error,
@@ -140,6 +174,7 @@ fn measure_routing<'a>(
     present: &[f64],
     samples: &[Option<&Sample>],
     all: &Samples,
+    counted: Counted,
 ) -> Result<PodLoads<'a>, Silence> {
     let idle_below = all.idle_below;
     let loads: Vec<Option<f64>> = samples
@@ -156,16 +191,20 @@ fn measure_routing<'a>(
         .by_peers(&loads)
         .flat_map(outliers::replace)
         .collect();
-    let peers = routing.by_peers(&typical).map(|loads| Peers {
+    let typical_mean = mean(typical.iter().flatten().copied());
+    let mut is_ambiguous = false;
+    let mut demanding = &loads;
+    if counted == Counted::Typical {
+        let mut groups = routing.by_peers(&loads);
+        is_ambiguous = is_idle(typical_mean)
+            || groups.any(|group| outliers::is_ambiguous(group, typical_mean));
+        demanding = &typical;
+    }
+    let peers = routing.by_peers(demanding).map(|loads| Peers {
         sampled: loads.iter().flatten().count(),
         load: mean(loads.iter().flatten().copied()),
     });
     let peers: Vec<Peers> = peers.collect();
-    let typical_mean = mean(typical.iter().flatten().copied());
-    let is_ambiguous = is_idle(typical_mean)
-        || routing
-            .by_peers(&loads)
-            .any(|group| outliers::is_ambiguous(group, typical_mean));
 
     // 2. Fit the demand to the rest. Without a fit, the error is the highest finite one: this routing then loses against
     // one with a fit, but wins against one that can't be measured.
@@ -178,7 +217,7 @@ fn measure_routing<'a>(
         };
         demand = estimate(routing, &peers, prior);
         error = 0.0;
-        for (load, fitted) in typical.iter().zip(routing.loads(&demand)) {
+        for (load, fitted) in demanding.iter().zip(routing.loads(&demand)) {
             if let Some(load) = load {
                 error += (load - fitted).powi(2);
             }
@@ -193,7 +232,7 @@ fn measure_routing<'a>(
     let (pod, sample, overload) = busiest.expect("some pod has load");
     let oldest = samples.iter().flatten().min_by_key(|sample| sample.to);
     let oldest = oldest.expect("some pod has load");
-    let is_outlier = |pod: &usize| typical[*pod] < loads[*pod];
+    let is_left_out = |pod: &usize| demanding[*pod] < loads[*pod];
     let fit = Fit {
         worst_overload: overload.max(0.0),
         // If all pods have the same hints, every demand gives them the same load.
@@ -202,9 +241,9 @@ fn measure_routing<'a>(
         hottest: HotPod {
             name: sample.pod.clone(),
             overload,
-            is_outlier: is_outlier(&pod),
+            is_outlier: typical[pod] < loads[pod],
         },
-        outliers: (0..loads.len()).filter(is_outlier).count(),
+        outliers: (0..loads.len()).filter(is_left_out).count(),
         sampled_at: oldest.to,
     };
     Ok(PodLoads {

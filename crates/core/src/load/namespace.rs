@@ -6,9 +6,9 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::failing::{FailingZone, ZoneWatch};
-use super::measurement::{self, Measurement, PodLoads};
+use super::measurement::{self, Counted, Measurement, PodLoads};
 use super::pods::PodHistory;
-use super::routing::Routing;
+use super::routing::{Routing, has_twin_zones};
 use super::sampling::{Moment, is_current};
 use super::shares::{NEAR, learned_weights, normalize};
 use super::silence::Silence;
@@ -21,10 +21,9 @@ use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::cluster::tuning::{MAX_RAISED, Tuning};
 use crate::cluster::weights::StoredWeights;
-use crate::decide::headroom::{Headroom, cached_ready_pods};
+use crate::decide::headroom::{Headroom, MARK, cached_ready_pods};
 use crate::decide::policy::{Net, PlanParams, Policy, configured_threshold, uses_confirmed};
 use crate::decide::removal::is_hinted_elsewhere;
-use crate::decide::safety_net::MARK;
 use crate::decide::{Snapshot, Verdict, decide_all, params_for};
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
@@ -175,6 +174,10 @@ impl<'a> CachedService<'a> {
             steady_since: since,
         };
         let capacity = self.snapshot.capacity();
+        let counted = match self.net {
+            Some(_) => Counted::All,
+            None => Counted::Typical,
+        };
         measurement::measure(
             routings,
             capacity,
@@ -182,6 +185,7 @@ impl<'a> CachedService<'a> {
             self.load.samples,
             moment,
             history,
+            counted,
         )
     }
 
@@ -262,6 +266,17 @@ impl<'a> CachedService<'a> {
         !self.lacks_hints() && !self.endpoints().any(is_hinted_elsewhere)
     }
 
+    /// Whether help has given two zones the same pods, so that no sample tells their demand apart.
+    pub(super) fn hides_demand(&self) -> bool {
+        if self.has_kubernetes_hints() {
+            return false;
+        }
+        let Ok(routings) = &self.routings else {
+            return true;
+        };
+        routings.iter().all(|it| it.peers().count() == 1) || has_twin_zones(&self.snapshot)
+    }
+
     pub(super) fn ready_pods(&self) -> usize {
         cached_ready_pods(&self.snapshot, self.load.settings)
     }
@@ -271,7 +286,7 @@ impl<'a> CachedService<'a> {
         let headroom = Headroom {
             configured: self.configured_threshold(),
             is_net: self.net.is_some(),
-            mark: self.cpu_target().unwrap_or(MARK),
+            mark: self.mark().unwrap_or(MARK),
         };
         headroom.threshold(need, self.ready_pods())
     }
@@ -295,12 +310,22 @@ impl<'a> CachedService<'a> {
     }
 
     /// The Service's CPU target, or else the mark if it is under the safety net.
-    pub(super) fn cpu_target(&self) -> Option<f64> {
+    pub(super) fn mark(&self) -> Option<f64> {
         let target = self.snapshot.cpu_target(self.name);
         if target.is_none() && self.net.is_some() {
             return Some(MARK);
         }
         target
+    }
+
+    /// Whether the mark is a share of the pods' capacity, and not of their request.
+    pub(super) fn is_sized_by_capacity(&self) -> bool {
+        self.net.is_some() && self.snapshot.cpu_target(self.name).is_none()
+    }
+
+    /// Whether the loop has stored a wider spread than the user asks for.
+    pub(super) fn has_own_spread(&self) -> bool {
+        self.tuning().spread > self.fixed_spread()
     }
 
     /// `zonewise.dev/spread` in percent, or 0.
@@ -337,6 +362,11 @@ impl<'a> CachedService<'a> {
             (Some(params), Some(stored)) => params.has_learned(stored),
             _ => false,
         }
+    }
+
+    /// Whether a return to the starting weights has no weights to remove.
+    pub(super) fn is_at_start(&self) -> bool {
+        !self.is_learned() && self.net != Some(Net::Inherited)
     }
 
     /// Whether the Service is planned with an earlier capacity, which its load has confirmed.

@@ -6,7 +6,8 @@
 use super::fullness::BUSY;
 use super::measurement::Fit;
 use super::namespace::CachedService;
-use crate::cluster::utilization::{Basis, Utilization};
+use super::size::DISPROVED;
+use crate::cluster::utilization::Utilization;
 use crate::decide::Snapshot;
 use crate::decide::policy::{Net, Policy, configured_threshold};
 use crate::planner::allocation::Threshold;
@@ -81,8 +82,7 @@ impl OverloadLimit {
 pub(crate) fn fullest(utilization: Utilization) -> Option<f64> {
     utilization.mean_fullness()?;
     let share = utilization.busiest / utilization.basis.capacity_factor();
-    let is_guess = !matches!(utilization.basis, Basis::Limit | Basis::Annotation);
-    if is_guess && share > 1.0 {
+    if utilization.basis.is_guess() && share > DISPROVED {
         return None;
     }
     Some(share)

@@ -59,12 +59,12 @@ pub(super) fn current_samples<'a>(
     if !are_enough(routing, &found) {
         return Err(Silence::RecentChange);
     }
-    Ok(without_canaries(routing, &found))
+    Ok(found)
 }
 
 /// Two templates can differ in their CPU for each request, which would look like a difference in demand. So only the revision
 /// with most pods counts for each workload, unless no pod with the same hints has it.
-fn without_canaries<'a>(
+pub(super) fn without_canaries<'a>(
     routing: &Routing,
     found: &[Option<&'a Sample>],
 ) -> Vec<Option<&'a Sample>> {

@@ -14,11 +14,12 @@ use super::failing::ZoneWatch;
 use super::hold::Hold;
 use super::lasting::OverloadedPods;
 use super::learning::{Learner, ServiceReading};
-use super::measurement::Measurement;
+use super::measurement::{Measurement, PodLoads};
 use super::namespace::{CachedService, NamespaceLoad};
 use super::overload_limit::OverloadLimit;
 use super::pods::PodHistory;
 use super::sampling::is_new;
+use super::silence::Silence;
 use super::spread::SpreadState;
 use super::stance::Stance;
 use crate::cluster::store::Cluster;
@@ -87,7 +88,7 @@ impl Tracker {
         self.busy.observe(&service, &self.pods, window);
         self.lasting_pressure = self.busy.end_window(window);
 
-        let pod_loads = service.pod_loads(self.pods.steady_since, &self.pods);
+        let pod_loads = self.pod_loads(&service);
         if let Ok(pod_loads) = &pod_loads {
             self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
             if self.has_new_samples {
@@ -158,7 +159,7 @@ impl Tracker {
         self.look(&service);
         self.busy.observe(&service, &self.pods, self.window);
 
-        let pod_loads = service.pod_loads(self.pods.steady_since, &self.pods).ok();
+        let pod_loads = self.pod_loads(&service).ok();
         let reading = ServiceReading {
             window: self.window,
             pod_loads: pod_loads.as_ref(),
@@ -254,6 +255,14 @@ impl Tracker {
     /// Whether the Service has learned weights, once the change of the last window is stored.
     pub fn has_learned(&self) -> bool {
         self.learner.as_ref().is_some_and(|it| it.is_learned)
+    }
+
+    fn pod_loads<'a>(&self, service: &'a CachedService<'_>) -> Result<PodLoads<'a>, Silence> {
+        let mut pod_loads = service.pod_loads(self.pods.steady_since, &self.pods)?;
+        if let Some(pod) = self.busy.pod_with_own_work() {
+            pod_loads.leave_out(pod);
+        }
+        Ok(pod_loads)
     }
 
     fn window_length(&self) -> SignedDuration {

@@ -87,11 +87,11 @@ impl Strategy for Overlap {
         }
     }
 
-    /// In a region, each endpoint serves all zones. That keeps the traffic in the region. A spread gets the same hints, so
-    /// that it never removes them.
+    /// In a region, each endpoint serves all zones. That keeps the traffic in the region. A spread and the safety net get
+    /// the same hints, so that they never remove them.
     fn last_resort(&self, area: &Area<'_>, reason: Reason) -> Result<ZoneSet, Reason> {
         if !area.is_region {
-            if !area.zones.floor.has_spread() {
+            if !area.zones.floor.has_spread() && !area.rules.is_help {
                 return Err(reason);
             }
             // The zones that do not fit into a hint use all endpoints too, because no hint names them.

@@ -9,25 +9,9 @@ use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::lag::Response;
 use crate::load::namespace::CachedService;
-use crate::load::pods::pods;
-use crate::load::routing::float;
 use crate::load::spread;
 
 impl Learner {
-    /// Like [`Self::react`], between two windows. Their samples do not move the estimate.
-    pub(super) fn react_between_windows(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<WeightsUpdate> {
-        // Zones or callers may have changed since the last window.
-        let mut estimate = self.demand.clone();
-        estimate.rebase(service.zones(), &service.starting, service.has_callers());
-        let update = self.react(service, reading, &estimate.shares())?;
-        self.demand = estimate;
-        Some(update)
-    }
-
     /// What can't wait. `estimate` has each zone's share.
     pub(super) fn react(
         &mut self,
@@ -35,20 +19,9 @@ impl Learner {
         reading: ServiceReading<'_>,
         estimate: &[f64],
     ) -> Option<WeightsUpdate> {
-        if reading.busy.need.is_some() {
-            self.patience.restart(reading.window);
-            self.response.end_pause(reading.window);
-        }
-        let demand = match self.holds.hold(service) {
-            Some(_) => &service.present,
-            None => estimate,
-        };
-
-        if let Some((tuning, cause)) = self.wider_tuning(service, reading)
-            && tuning != service.tuning()
-            && let Some(update) = Comparison::new(service, demand).lend(tuning, cause)
-        {
-            self.is_dropping = false;
+        let demand = self.trusted_demand(service, estimate);
+        // Full pods understate the need, so a spread ends it, and the configured threshold applies.
+        if let Some(update) = self.widen(service, reading, demand, None) {
             return Some(update);
         }
         if let Some(update) = self.raise_need(service, reading, demand) {
@@ -57,11 +30,45 @@ impl Learner {
         restore_hints(service)
     }
 
+    /// The `estimate`, unless the cluster holds the weights.
+    pub(super) fn trusted_demand<'a>(
+        &self,
+        service: &'a CachedService<'_>,
+        estimate: &'a [f64],
+    ) -> &'a [f64] {
+        match self.holds.hold(service) {
+            Some(_) => &service.present,
+            None => estimate,
+        }
+    }
+
+    /// The update to a wider spread, if one is due. `need` is stored with the widest.
+    pub(super) fn widen(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        demand: &[f64],
+        need: Option<Need>,
+    ) -> Option<WeightsUpdate> {
+        if reading.busy.need.is_some() {
+            self.patience.restart(reading.window);
+            self.response.end_pause(reading.window);
+        }
+        let (tuning, cause) = self.wider_tuning(service, reading, need)?;
+        if tuning == service.tuning() {
+            return None;
+        }
+        let update = Comparison::new(service, demand).lend(tuning, cause)?;
+        self.is_dropping = false;
+        Some(update)
+    }
+
     /// The spread that the Service needs at once, and why.
     fn wider_tuning(
         &self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
+        need: Option<Need>,
     ) -> Option<(Tuning, ChangeCause)> {
         // Without hints, the traffic is spread already. But the hints return with pods that have failed their probes.
         if service.lacks_hints() && !reading.pods.has_lost_pods() {
@@ -72,7 +79,7 @@ impl Learner {
         let widest = |spared: Option<&str>| Tuning {
             spread: spread::WIDEST,
             threshold: 0,
-            need: need_of_busy_pods(service),
+            need,
             spared: spared.map(NameHash::of),
         };
 
@@ -96,9 +103,8 @@ impl Learner {
         }
 
         // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.
-        let is_paused = matches!(self.response, Response::Paused { .. });
         let is_measured = reading.pod_loads.is_some() || reading.busy.utilization.is_some();
-        if fixed > present.spread && is_measured && !is_paused {
+        if fixed > present.spread && is_measured && !self.is_paused() {
             let tuning = Tuning {
                 spread: fixed,
                 ..present
@@ -119,18 +125,6 @@ impl Learner {
     }
 }
 
-/// Full pods understate the need, so the configured threshold applies. Under the safety net, that takes a need of all pods.
-fn need_of_busy_pods(service: &CachedService<'_>) -> Option<Need> {
-    service.net?;
-    let present = service.tuning();
-    // Pods that an autoscaler adds must not cause further writes.
-    if present.spread == spread::WIDEST && present.need.is_some() {
-        return present.need;
-    }
-    let all = Need::of(float(pods(&service.snapshot).len()));
-    present.need.max(Some(all))
-}
-
 /// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs
 /// more than its own pods gets less from a spread, so it is not spared.
 fn doubtful_zone<'a>(
@@ -149,7 +143,7 @@ fn doubtful_zone<'a>(
 }
 
 /// Other pods or nodes can leave learned weights without a plan. The loop would then see no demand any more.
-fn restore_hints(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+pub(super) fn restore_hints(service: &CachedService<'_>) -> Option<WeightsUpdate> {
     let present = service.learned_shares()?;
     if !service.lacks_hints() {
         return None;

@@ -1,6 +1,5 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
-use super::target::need_for_step;
 use super::weights::{has_too_few_pods, makes_pods_busy};
 use super::{Learner, ServiceReading};
 use crate::load::cause::ChangeCause;
@@ -22,42 +21,22 @@ impl Learner {
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Result<Option<WeightsUpdate>, SpreadWait> {
-        let present = service.tuning().spread;
-        if present <= service.fixed_spread() {
+        if !service.has_own_spread() {
             return Ok(None);
         }
+        let cause = self.cause_of_step(reading)?;
 
-        if reading.busy.is_busy() {
-            return Err(SpreadWait::Busy);
-        }
-        if let Some(wait) = self.wait_for_load() {
-            self.patience.restart(reading.window);
-            return Err(wait);
-        }
-        let windows = self.patience.windows_left(reading.window);
-        if windows > 0 {
-            return Err(SpreadWait::Calm(windows));
-        }
-        let cause = if reading.is_new {
-            ChangeCause::Calm
-        } else if reading.window - self.measured_in >= spread::HOUR {
-            ChangeCause::Unmeasured
-        } else {
-            return Err(SpreadWait::Unmeasured);
-        };
-
+        let present = service.tuning().spread;
         let demand = self.demand.shares();
         let steps = spread::steps_below(present).map(|step| step.max(service.fixed_spread()));
         let step_to = |spread: u8, weights: &[f64]| {
             let comparison = Comparison::new(service, &demand)
-                .with_need(need_for_step(service, reading))
+                .with_need(service.tuning().need)
                 .with_spread(spread);
-            let review = comparison.change_to(Some(weights), cause);
-            let update = review.map_err(SpreadWait::Hold)?;
-            Ok(update.filter(|it| !makes_pods_busy(&comparison, it, reading)))
+            step_to(&comparison, weights, cause, reading)
         };
 
-        if reading.pod_loads.is_some_and(|it| it.fit.reveals_demand) {
+        if reading.revealing_loads().is_some() {
             if let Some(update) = step_to_start(service, &demand, reading) {
                 return Ok(Some(update));
             }
@@ -81,17 +60,11 @@ impl Learner {
         }
 
         // Under equal hints, nothing shows whether the clients have moved for good or only for a burst, so the step must suit
-        // both. The plan for the starting weights comes first, because its load shows the difference best. The safety net
-        // has only the measured demand.
-        let usual = if service.net.is_some() {
-            &demand
-        } else {
-            &service.starting
-        };
+        // both. The plan for the starting weights comes first, because its load shows the difference best.
         let mut candidates = Vec::new();
         for step in steps {
             if step >= spread::STEPS[0] {
-                candidates.push((step, usual));
+                candidates.push((step, &service.starting));
             }
             candidates.push((step, &demand));
             // A step is skipped only once the estimate has no say left.
@@ -99,7 +72,7 @@ impl Learner {
                 break;
             }
         }
-        let as_at_start = Comparison::new(service, usual);
+        let as_at_start = Comparison::new(service, &service.starting);
         for (step, weights) in candidates {
             if let Some(update) = step_to(step, weights)?
                 && !makes_pods_busy(&as_at_start, &update, reading)
@@ -112,6 +85,34 @@ impl Learner {
         Err(SpreadWait::NoRoom)
     }
 
+    /// Why the spread may narrow now.
+    ///
+    /// # Errors
+    /// What the step waits for.
+    pub(super) fn cause_of_step(
+        &mut self,
+        reading: ServiceReading<'_>,
+    ) -> Result<ChangeCause, SpreadWait> {
+        if reading.busy.is_busy() {
+            return Err(SpreadWait::Busy);
+        }
+        if let Some(wait) = self.wait_for_load() {
+            self.patience.restart(reading.window);
+            return Err(wait);
+        }
+        let windows = self.patience.windows_left(reading.window);
+        if windows > 0 {
+            return Err(SpreadWait::Calm(windows));
+        }
+        if reading.is_new {
+            return Ok(ChangeCause::Calm);
+        }
+        if reading.window - self.measured_in >= spread::HOUR {
+            return Ok(ChangeCause::Unmeasured);
+        }
+        Err(SpreadWait::Unmeasured)
+    }
+
     /// Whether the load has yet to follow the hints. Pods that lag a little do work, and may just have a faster CPU.
     fn wait_for_load(&self) -> Option<SpreadWait> {
         match &self.response {
@@ -122,14 +123,25 @@ impl Learner {
     }
 }
 
+/// The update to these `weights` and the spread of the `comparison`, unless it makes pods busy.
+pub(super) fn step_to(
+    comparison: &Comparison<'_>,
+    weights: &[f64],
+    cause: ChangeCause,
+    reading: ServiceReading<'_>,
+) -> Result<Option<WeightsUpdate>, SpreadWait> {
+    let review = comparison.change_to(Some(weights), cause);
+    let update = review.map_err(SpreadWait::Hold)?;
+    Ok(update.filter(|it| !makes_pods_busy(comparison, it, reading)))
+}
+
 /// The return to the starting weights, if their plan keeps the threshold under this `demand`.
 fn step_to_start(
     service: &CachedService<'_>,
     demand: &[f64],
     reading: ServiceReading<'_>,
 ) -> Option<WeightsUpdate> {
-    // The safety net would lose its measurement.
-    if service.fixed_spread() > 0 || service.net.is_some() {
+    if service.fixed_spread() > 0 {
         return None;
     }
     let comparison = Comparison::new(service, demand);

@@ -1,4 +1,4 @@
-//! The rules that change the weights of a Service. Nothing here needs a human: every state ends by itself.
+//! The rules that change the weights of an opted-in Service. Nothing here needs a human: every state ends by itself.
 //!
 //! In each window:
 //!
@@ -6,14 +6,12 @@
 //! 2. If the load does not follow the hints, the window teaches nothing. `lag.rs` says what happens if that lasts.
 //! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
-//!
-//! The safety net has no starting weights to fade to, and `target.rs` takes the place of rule 4.
 
 use super::{Learner, ServiceReading, confirm};
 use crate::cluster::need::Need;
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
-use crate::load::demand::is_near;
+use crate::load::demand::{Learning, is_near};
 use crate::load::fullness::would_be_busy;
 use crate::load::hold::Hold;
 use crate::load::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, NO_WORK, Response};
@@ -84,7 +82,7 @@ impl Learner {
         self.is_dropping = true;
     }
 
-    fn forget(&mut self) {
+    pub(super) fn forget(&mut self) {
         self.demand.forget();
         self.step_test = None;
         self.streak = Streak::default();
@@ -137,15 +135,13 @@ impl Learner {
 
         // 1. Fade. A spread can hide the demand, and needs the last estimate for its next step.
         let has_spread = service.tuning().spread > 0;
-        if !has_spread && service.net.is_none() && !matches!(evidence, Evidence::Repeated) {
+        if !has_spread && !matches!(evidence, Evidence::Repeated) {
             self.demand.fade();
         }
 
         // 2. Check that the load follows the hints.
-        if let Evidence::Measured(pod_loads) = evidence
-            && let Response::Follows { .. } | Response::Lags { .. } = self.response
-        {
-            self.check_response(service, pod_loads, reading);
+        if let Evidence::Measured(pod_loads) = evidence {
+            self.check_response(service, pod_loads, reading, self.patience.follows_help());
         }
         match self.response {
             // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
@@ -168,7 +164,7 @@ impl Learner {
         let has_stored_weights = service.is_learned() || service.is_confirmed();
         match evidence {
             Evidence::Measured(pod_loads) if pod_loads.fit.reveals_demand => {
-                self.demand.learn(service, pod_loads);
+                self.demand.learn(service, pod_loads, Learning::default());
                 // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
                 let threshold = service.threshold().as_fraction();
                 let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
@@ -207,13 +203,17 @@ impl Learner {
         self.baseline.hold(service.now)
     }
 
-    /// Rule 2.
-    fn check_response(
+    /// Rule 2. `was_needed` says that pods were short of CPU before they got the present hints.
+    pub(super) fn check_response(
         &mut self,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
         reading: ServiceReading<'_>,
+        was_needed: bool,
     ) {
+        if let Response::Paused { .. } | Response::Sparing { .. } = self.response {
+            return;
+        }
         let Some(lag) = self.find_lag(service, pod_loads) else {
             self.response.add_success();
             return;
@@ -232,9 +232,8 @@ impl Learner {
 
         // A pause brings the starting weights back at once, so it does not begin if they would fill pods again. But without a
         // spread, only a pause takes traffic from pods that do no work.
-        let was_needed = self.patience.follows_help() || service.net.is_some();
         let can_do_without = now.has_spread || (pods_work && was_needed);
-        if can_do_without && matches!(self.response, Response::Paused { .. }) {
+        if can_do_without && self.is_paused() {
             let demand = self.demand.shares();
             let comparison = Comparison::new(service, &demand);
             if let Some(update) = comparison.update_to(None, ChangeCause::Pause)
@@ -286,10 +285,6 @@ impl Learner {
         has_evidence: bool,
         reading: ServiceReading<'_>,
     ) -> Review {
-        if service.net.is_some() {
-            self.streak = Streak::default();
-            return Ok(None);
-        }
         let demand = self.demand.shares();
         let comparison = Comparison::new(service, &demand);
         let Some(now) = comparison.now() else {
@@ -371,7 +366,7 @@ pub(super) fn has_too_few_pods(
     let Some(planned) = comparison.with(Some(&nearest)).and_then(|it| it.quality()) else {
         return false;
     };
-    if let Some(measured) = reading.busy.measured_need
+    if let Some(measured) = &reading.busy.measured_need
         && planned.worst_overload <= service.threshold_for(Need::of(measured.pods)).as_fraction()
     {
         return false;
@@ -467,7 +462,7 @@ fn start_anew(service: &CachedService<'_>) -> Option<WeightsUpdate> {
     Comparison::new(service, &service.present).update_to(None, ChangeCause::NewStart)
 }
 
-fn return_to_start(service: &CachedService<'_>, cause: ChangeCause) -> Review {
+pub(super) fn return_to_start(service: &CachedService<'_>, cause: ChangeCause) -> Review {
     if !service.is_learned() {
         return Ok(None);
     }

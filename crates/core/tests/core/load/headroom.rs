@@ -64,12 +64,12 @@ fn it_rises_to_what_all_of_the_windows_allow() {
 }
 
 #[test]
-fn a_mean_that_wavers_changes_it_once() {
+fn a_mean_that_wavers_and_affects_no_hint_causes_no_write() {
     let mut world = with_target(SIX);
     world.play(10, &[1.8; 3]);
     assert_eq!(threshold(&world), 102);
     let mut waver = || world.play(5, &[2.05; 3]) + world.play(5, &[1.95; 3]);
-    assert_eq!([waver(), waver(), waver()], [1, 0, 0]);
+    assert_eq!([waver(), waver(), waver()], [0; 3]);
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn it_falls_at_once_and_with_the_weights_that_the_clients_need() {
     let mut world = with_target(SIX);
     world.play(31, &[1.0; 3]);
     assert_eq!(world.play(10, &at(20.0)), 0);
-    for (percent, expected) in [(30, 141), (35, 107), (43, 69), (50, 45), (57, 27), (63, 20)] {
+    for (percent, expected) in [(30, 141), (37, 96), (43, 69), (50, 45), (57, 27), (63, 20)] {
         assert_eq!(world.glance(&at(percent.into())), 1, "{percent}");
         assert_eq!(
             (threshold(&world), world.spread()),

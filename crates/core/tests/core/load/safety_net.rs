@@ -1,5 +1,6 @@
-//! Tests the safety net, whose target is 80 %. All loads are in cores.
+//! Tests the safety net, whose mark is 80 %. All loads are in cores.
 
+mod cases;
 mod population;
 
 use zonewise_core::cluster::tuning::TUNING;
@@ -37,6 +38,11 @@ impl World {
     fn has_kubernetes_hints(&self) -> bool {
         let mut ready = self.pods.iter().filter(|pod| pod.is_ready);
         ready.all(|pod| pod.hints == [pod.zone])
+    }
+
+    fn set_target(&mut self, target: &str) {
+        annotations(&mut self.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
+            target.into();
     }
 
     fn set_first_pod_ready(&mut self, is_ready: bool) {
@@ -139,6 +145,7 @@ fn the_end_of_a_spread_returns_to_kubernetes_hints() {
 #[test]
 fn a_load_that_wavers_around_the_request_moves_no_hints() {
     let mut world = net("a b b c c c");
+    world.set_target("80%");
     world.request = Some(0.05);
     world.limit = None;
     for _ in 0..5 {
@@ -165,25 +172,18 @@ fn a_pod_that_has_exceeded_a_large_request_counts_as_no_less() {
     let mut world = net("a b b c c c");
     world.request = Some(4.0);
     world.limit = None;
+    world.set_target("80%");
     world.send(2, [4.1, 8.2, 12.3]);
     world.send(20, [2.0; 3]);
     assert_eq!(world.send(10, [2.0; 3]), 0);
 }
 
 #[test]
-fn what_the_owner_asks_for_applies_without_samples() {
-    let settings = [
-        ("spread", "66%"),
-        ("overload-threshold", "20%"),
-        ("zone-weights", "a=1,b=1,c=1"),
-        ("target-cpu-utilization", "none"),
-    ];
-    for (key, value) in settings {
-        let mut world = net("a b b c c c");
-        world.is_sampled = false;
-        annotations(&mut world.scene.services[0])[format!("zonewise.dev/{key}")] = value.into();
-        assert_eq!(world.send(1, HALF_FROM_A), 1, "{key}");
-    }
+fn a_spread_and_an_isolation_apply_without_samples() {
+    let mut world = net("a b b c c c");
+    world.is_sampled = false;
+    annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "66%".into();
+    assert_eq!(world.send(1, HALF_FROM_A), 1);
 
     let mut world = net("b b c c");
     world.is_sampled = false;
@@ -217,11 +217,11 @@ fn the_need_is_stored_beside_a_threshold_that_the_last_release_reads() {
 }
 
 #[test]
-fn hints_that_were_removed_return_although_no_sample_shows_the_demand() {
+fn kubernetes_hints_return_although_no_sample_shows_the_demand() {
     let mut world = net("a b");
     world.scene.nodes.truncate(2);
     world.play(15, &[0.49, 0.15]);
-    assert!(!world.has_hints());
+    assert!(world.pods.iter().all(|pod| pod.hints == ['a', 'b']));
     world.play(200, &[0.32, 0.32]);
     assert!(world.has_kubernetes_hints());
 }
@@ -241,8 +241,7 @@ fn a_full_thread_gets_help_under_any_target() {
     let mut world = net(SIX);
     world.request = Some(2.0);
     world.limit = None;
-    annotations(&mut world.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
-        "100%".into();
+    world.set_target("100%");
     assert_eq!(world.send(5, [1.99, 0.6, 0.6]), 5);
 }
 
@@ -250,6 +249,7 @@ fn a_full_thread_gets_help_under_any_target() {
 fn idle_pods_just_below_a_tiny_request_keep_their_hints() {
     for limit in [None, Some(1.0)] {
         let mut world = net("a b b c c c");
+        world.set_target("80%");
         world.request = Some(0.01);
         world.limit = limit;
         assert_eq!(world.send(12, [0.015; 3]), 0, "{limit:?}");

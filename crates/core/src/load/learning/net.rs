@@ -1,0 +1,354 @@
+//! The load loop under the safety net. It stores each zone's measured share of the traffic and the
+//! [need](crate::cluster::need). From those, `decide/safety_net.rs` plans each write, so a lost
+//! pod waits for no sample.
+//!
+//! 1. **Learn.** A zone's demand is the CPU of all its pods. Each window moves the estimate a
+//!    little, and a sample that calls for a spread replaces it.
+//! 2. **Raise.** The need rises with one sample, and with the shares that this sample leads to.
+//!    Unless it shows a pod beyond the mark, the need rises only as far as leaves the hints alone.
+//! 3. **Lower.** The need falls after three windows with room.
+//! 4. **An idle zone** keeps its stored need, and no sample lends its pods, which may be broken.
+//! 5. **Busy pods** get a spread, as under an opt-in (`help.rs`). It narrows to 65 %, and then ends.
+//! 6. **Help ends** if the load does not follow it (`lag.rs`), or if it hides the zones' shares.
+//!    Kubernetes' hints return, but the need stays, so that a lost pod still gets help.
+//!
+//! A Service that one pod could carry costs no write. After three hours without samples, all that
+//! is stored ends.
+
+mod need;
+
+use super::help::restore_hints;
+use super::target::{FALL_WINDOWS, STEP};
+use super::tuning::step_to;
+use super::weights::{Evidence, Streak, makes_pods_busy, return_to_start};
+use super::{Learner, ServiceReading};
+use crate::cluster::need::Need;
+use crate::decide::policy::Net;
+use crate::load::cause::ChangeCause;
+use crate::load::change::{Comparison, Review, WeightsUpdate};
+use crate::load::demand::{DemandEstimate, Learning, is_near};
+use crate::load::fullness::BUSY;
+use crate::load::hold::Hold;
+use crate::load::lag::Response;
+use crate::load::namespace::CachedService;
+use crate::load::pods::pods;
+use crate::load::response::find_lag;
+use crate::load::routing::float;
+use crate::load::spread::{self, HOUR, SpreadWait};
+
+/// What only the safety net remembers about a Service.
+#[derive(Debug)]
+pub(super) struct NetMemory {
+    /// The last window in which the hints could show each zone's share.
+    revealed_in: usize,
+    /// Whether the estimate was given up, so that the next sample replaces it.
+    is_estimate_void: bool,
+    /// Whether the present pause has ended the help that caused it.
+    has_pause_ended_help: bool,
+}
+
+impl NetMemory {
+    pub(super) fn new(window: usize) -> Self {
+        Self {
+            revealed_in: window,
+            is_estimate_void: false,
+            has_pause_ended_help: false,
+        }
+    }
+}
+
+impl Learner {
+    /// The rules of a window, of which the most urgent wins. Also returns what a spread waits for.
+    pub(super) fn net_window(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> (Review, Option<SpreadWait>) {
+        if !service.hides_demand() {
+            self.net.revealed_in = reading.window;
+        }
+        // A fixed spread must not keep the need from falling, because no other rule stores the demand.
+        self.needs.add(reading, service.has_own_spread());
+
+        let review = self.review(service, reading, Self::net_review);
+        if reading.busy.need.is_none() && matches!(review, Ok(Some(_))) {
+            return (review, None);
+        }
+        if let Some(urgent) = self.net_react(service, reading, &self.demand.shares()) {
+            return (Ok(Some(urgent)), None);
+        }
+        match &review {
+            Ok(Some(_)) => (review, None),
+            Ok(None) if service.has_own_spread() => match self.net_narrow(service, reading) {
+                Ok(step) => (Ok(Some(step)), None),
+                Err(wait) => (review, Some(wait)),
+            },
+            Ok(None) => (Ok(self.net_relax(service, reading)), None),
+            Err(hold) => {
+                // The need of the other zones falls beside an idle one, just as it rises.
+                if matches!(hold, Hold::ZoneCollapsed { .. })
+                    && let Some(update) = self.net_lower(service, reading)
+                {
+                    return (Ok(Some(update)), None);
+                }
+                let wait = SpreadWait::Hold(hold.clone());
+                (review, Some(wait))
+            }
+        }
+    }
+
+    /// A sample between two windows. It moves the estimate only if it leads to a change.
+    pub(super) fn net_glance(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        estimate: &mut DemandEstimate,
+    ) -> Option<WeightsUpdate> {
+        // Pods whose load falls or lags may be broken, and only a window can judge that.
+        if let Some(pod_loads) = reading.pod_loads
+            && reading.busy.need.is_none()
+        {
+            let is_held = self.baseline.hold(service.now).is_some();
+            let falls = !is_held && self.baseline.is_falling(service, pod_loads);
+            if falls || find_lag(service, pod_loads).is_some() {
+                return None;
+            }
+        }
+        if let Some(pod_loads) = reading.revealing_loads()
+            && self.holds.hold(service).is_none()
+        {
+            estimate.learn(service, pod_loads, self.net_learning(service, reading));
+        }
+        self.net_react(service, reading, &estimate.shares())
+    }
+
+    /// Checks that the load follows the hints, and learns from it.
+    fn net_review(
+        &mut self,
+        service: &CachedService<'_>,
+        evidence: Evidence<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Review {
+        self.demand
+            .rebase(service.zones(), &service.starting, service.has_callers());
+        // These are left if the Service was opted in before.
+        self.streak = Streak::default();
+        self.step_test = None;
+        self.is_dropping = false;
+
+        if let Evidence::Measured(pod_loads) = evidence {
+            let was_help_needed = true;
+            self.check_response(service, pod_loads, reading, was_help_needed);
+        }
+        if let Some(update) = self.net_pause(service) {
+            return Ok(Some(update));
+        }
+        if let Evidence::ZoneFails(pod_loads) = evidence
+            && find_lag(service, pod_loads).is_some()
+        {
+            // Under a spread, the other pods need each other, and `help.rs` takes back only those of that zone.
+            if service.tuning().spread > 0 {
+                return Ok(None);
+            }
+            return return_to_start(service, ChangeCause::FailingZone);
+        }
+        if self.is_lagging() {
+            return Ok(None);
+        }
+
+        if reading.is_new
+            && let Some(pod_loads) = reading.revealing_loads()
+        {
+            let learning = self.net_learning(service, reading);
+            self.demand.learn(service, pod_loads, learning);
+            self.net.is_estimate_void = false;
+        }
+        match self.idle_hold(service, reading) {
+            Some(hold) if !matches!(evidence, Evidence::ZoneFails(_)) => Err(hold),
+            _ => Ok(None),
+        }
+    }
+
+    /// The net asks how much CPU a zone's pods would use, and not how many requests they get. So it
+    /// counts their idle CPU too. Its first estimate is stored at once, and must owe nothing to the nodes.
+    fn net_learning(&self, service: &CachedService<'_>, reading: ServiceReading<'_>) -> Learning {
+        let is_first = !service.is_learned() || self.net.is_estimate_void;
+        Learning {
+            counts_idle_cpu: true,
+            starts_anew: is_first || reading.busy.need.is_some(),
+        }
+    }
+
+    fn is_lagging(&self) -> bool {
+        matches!(
+            self.response,
+            Response::Lags { .. } | Response::Sparing { .. }
+        )
+    }
+
+    /// What can't wait: a spread for busy pods, or a higher need.
+    fn net_react(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        estimate: &[f64],
+    ) -> Option<WeightsUpdate> {
+        let demand = self.trusted_demand(service, estimate);
+        let need = Some(need_of_busy_pods(service));
+        if let Some(update) = self.widen(service, reading, demand, need) {
+            return Some(update);
+        }
+        if let Some(update) = self.net_raise(service, reading, demand) {
+            return Some(update);
+        }
+        restore_hints(service)
+    }
+
+    /// The next step of a spread.
+    fn net_narrow(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Result<WeightsUpdate, SpreadWait> {
+        let cause = self.cause_of_step(reading)?;
+        let demand = self.demand.shares();
+        let is_revealed = reading.revealing_loads().is_some();
+
+        // The need must cover the pods that were added since the spread began.
+        let mut need = service.tuning().need;
+        if let Some(measured) = &reading.busy.measured_need {
+            need = need.max(Some(Need::of(STEP * measured.pods)));
+        }
+        let steps = spread::steps_below(service.tuning().spread);
+        for step in steps.filter(|step| *step != spread::NARROWEST) {
+            let comparison = Comparison::new(service, &demand)
+                .with_need(need)
+                .with_spread(step.max(service.fixed_spread()));
+            if let Some(update) = step_to(&comparison, &demand, cause, reading)? {
+                return Ok(update);
+            }
+            // While no sample shows the shares, a step is skipped only once the estimate has no say left.
+            if !is_revealed && !is_near(&demand, &service.starting) {
+                break;
+            }
+        }
+        // An estimate that no sample corrects would refuse the step for ever.
+        if !is_revealed {
+            self.demand.distrust();
+        }
+        Err(SpreadWait::NoRoom)
+    }
+
+    /// A change toward Kubernetes' hints, in a window in which nothing else happens.
+    fn net_relax(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<WeightsUpdate> {
+        if service.net == Some(Net::Unmeasured) {
+            return None;
+        }
+        if service.fixed_spread() > 0 {
+            return self.net_lower(service, reading);
+        }
+        let known_in = self.measured_in.min(self.needs.sampled_in);
+        if reading.window - known_in >= 3 * HOUR {
+            return self.end_unmeasured(service, reading);
+        }
+        if let Some(update) = self.net_lower(service, reading) {
+            return Some(update);
+        }
+        if self.is_blind_help_over(service, reading) {
+            return self.end_help(service, ChangeCause::SpareCpu);
+        }
+        None
+    }
+
+    /// Drops all that is stored.
+    fn end_unmeasured(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<WeightsUpdate> {
+        let demand = self.demand.shares();
+        let comparison = Comparison::new(service, &demand);
+        let update = comparison.change_to(None, ChangeCause::Unmeasured).ok()??;
+        if makes_pods_busy(&comparison, &update, reading) {
+            // No sample corrects the estimate, so it would refuse the return for ever.
+            self.demand.distrust();
+            return None;
+        }
+        Some(update)
+    }
+
+    /// Help is *blind* if two zones use the same pods. Only Kubernetes' hints can then show that it
+    /// is no longer needed. They return soon if the last shares make no pod busy, and else after an hour.
+    fn is_blind_help_over(&self, service: &CachedService<'_>, reading: ServiceReading<'_>) -> bool {
+        let blind_windows = reading.window - self.net.revealed_in;
+        if blind_windows < FALL_WINDOWS || self.patience.windows_left(reading.window) > 0 {
+            return false;
+        }
+        let Some(fullest) = self.fullest_without_help(service) else {
+            return false;
+        };
+        fullest < BUSY || blind_windows >= HOUR
+    }
+
+    /// The share of its size that the fullest pod would use under Kubernetes' hints.
+    fn fullest_without_help(&self, service: &CachedService<'_>) -> Option<f64> {
+        let mean = self.needs.upper_bound()? * service.mark()? / float(service.ready_pods());
+        let demand = self.demand.shares();
+        let planned = Comparison::new(service, &demand).with(None)?.quality()?;
+        Some(mean * (1.0 + planned.worst_overload))
+    }
+
+    /// A pause ends the help that the load has not followed. Later help is that for a lost pod. It
+    /// ends the pause, so that its own effect is checked.
+    fn net_pause(&mut self, service: &CachedService<'_>) -> Option<WeightsUpdate> {
+        if !self.is_paused() {
+            self.net.has_pause_ended_help = false;
+            return None;
+        }
+        if service.has_kubernetes_hints() || service.fixed_spread() > 0 {
+            self.net.has_pause_ended_help = true;
+            return None;
+        }
+        if self.net.has_pause_ended_help {
+            self.net.has_pause_ended_help = false;
+            self.response = Response::default();
+            return None;
+        }
+        self.end_help(service, ChangeCause::Pause)
+    }
+
+    /// Stores each zone's share of the pods as its demand, which Kubernetes' hints suit under any need.
+    fn end_help(
+        &mut self,
+        service: &CachedService<'_>,
+        cause: ChangeCause,
+    ) -> Option<WeightsUpdate> {
+        let mut blank = self.demand.clone();
+        blank.forget();
+        let comparison = Comparison::new(service, &service.present).with_spread(0);
+        let update = comparison.update_to(Some(&blank.shares()), cause)?;
+        let planned = comparison.predict(update.stored.clone());
+        if comparison.has_same_hints(&planned) || comparison.burdens_failing_zone(&planned) {
+            return None;
+        }
+        self.demand = blank;
+        self.net.is_estimate_void = true;
+        Some(update)
+    }
+}
+
+/// Full pods understate the need, so it becomes that of all pods.
+fn need_of_busy_pods(service: &CachedService<'_>) -> Need {
+    let all = Need::of(float(pods(&service.snapshot).len()));
+    let present = service.tuning();
+    match present.need {
+        // Pods that an autoscaler adds must not cause further writes.
+        Some(need) if present.spread == spread::WIDEST => need,
+        Some(need) => need.max(all),
+        None => all,
+    }
+}

@@ -1,0 +1,214 @@
+//! Rules 2 to 4 of the safety net: when it stores a higher or a lower need, with the zones' shares.
+
+use crate::cluster::need::Need;
+use crate::decide::policy::Net;
+use crate::load::cause::ChangeCause;
+use crate::load::change::{Comparison, WeightsUpdate};
+use crate::load::learning::target::{STEP, has_outgrown, is_far_too_high, misses_mark};
+use crate::load::learning::{Learner, ServiceReading};
+use crate::load::namespace::CachedService;
+use crate::load::need::MeasuredNeed;
+use crate::load::routing::float;
+use crate::load::shares::normalize;
+
+/// Stored shares, needs and thresholds are rounded. Together, they are off by less than this factor.
+const ROUNDED: f64 = 1.02;
+
+/// The traffic that a write would describe.
+struct Traffic {
+    shares: Vec<f64>,
+    /// How many pods it needs, without a reserve.
+    pods: f64,
+    idle_zone: Option<usize>,
+}
+
+impl Learner {
+    /// The update to a higher need, or to shares under which a zone needs more.
+    pub(super) fn net_raise(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        demand: &[f64],
+    ) -> Option<WeightsUpdate> {
+        let measured = reading.busy.measured_need.as_ref()?;
+        // Pods whose load lags or whose samples have just ended may be dead, and must not be lent.
+        let is_silent = reading.busy.newly_silent_zone(reading.window).is_some();
+        if is_silent || self.is_lagging() || service.has_own_spread() {
+            return None;
+        }
+
+        let has_learned = reading.revealing_loads().is_some() && self.holds.hold(service).is_none();
+        let knows_shares = has_learned || service.is_learned();
+        let is_quiet = measured.pods <= 1.0;
+        match service.net? {
+            Net::Unmeasured if is_quiet => return None,
+            // Pods that warm up are not counted, so the need could be far too low.
+            Net::Inherited if reading.pods.has_young_pods() => return None,
+            // Kubernetes' hints suit a quiet Service, and they show the shares of any other.
+            Net::Inherited if (is_quiet || !knows_shares) && service.fixed_spread() == 0 => {
+                let comparison = Comparison::new(service, demand);
+                return comparison.change_to(None, ChangeCause::SpareCpu).ok()?;
+            }
+            // These samples can't move the shares, and the old ones may not fit the new need.
+            Net::Measured if reading.pod_loads.is_none() => return None,
+            _ if !knows_shares => return None,
+            _ => {}
+        }
+
+        let traffic = self.traffic(service, reading, demand, measured.pods);
+        let comparison = Comparison::new(service, &traffic.shares);
+        let recent = stored_need(service).min(self.needs.highest());
+        let wanted = recent.max(STEP * traffic.pods);
+        let harmless = highest_need_for_hints(service, &comparison)?;
+
+        // A full thread hides a part of an overload, so the usual tolerance does not apply to it.
+        let has_grown = traffic.has_grown(service, traffic.pods);
+        let is_short = misses_mark(service, &comparison, traffic.pods)
+            || ((has_grown || measured.has_full_thread) && traffic.pods > harmless);
+        if is_short
+            && !self.is_paused()
+            && let Some(help) = traffic.help(service, measured, wanted)
+        {
+            return Some(help);
+        }
+
+        if !traffic.has_grown(service, traffic.pods.min(harmless)) {
+            return None;
+        }
+        traffic.store(service, wanted.min(harmless))
+    }
+
+    /// The update to a lower need, once it is due.
+    pub(super) fn net_lower(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<WeightsUpdate> {
+        if service.net != Some(Net::Measured) || self.patience.windows_left(reading.window) > 0 {
+            return None;
+        }
+        let highest = self.needs.upper_bound()?;
+        let traffic = self.traffic(service, reading, &self.demand.shares(), highest);
+        let pods = Need::of(STEP * traffic.pods).pods();
+        let is_due = is_far_too_high(service, &traffic.shares, pods);
+        if !is_due && service.has_kubernetes_hints() {
+            return None;
+        }
+        let update = traffic.store(service, pods)?;
+        match update.cause {
+            ChangeCause::SpareCpu => Some(update),
+            ChangeCause::Measured if is_due => Some(update),
+            _ => None,
+        }
+    }
+
+    /// The measured `demand` and need, except that an idle zone keeps what is stored for it.
+    fn traffic(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        demand: &[f64],
+        pods: f64,
+    ) -> Traffic {
+        let mut traffic = Traffic {
+            shares: demand.to_vec(),
+            pods,
+            idle_zone: None,
+        };
+        if self.idle_hold(service, reading).is_some()
+            && let Some(name) = &self.baseline.idle_zone
+            && let Some(idle) = service.zone_number(name)
+            && pods > 0.0
+        {
+            let mut needs: Vec<f64> = demand.iter().map(|share| share * pods).collect();
+            needs[idle] = needs[idle].max(service.present[idle] * stored_need(service) / STEP);
+            traffic.shares = normalize(needs.iter().copied());
+            traffic.pods = needs.iter().sum();
+            traffic.idle_zone = Some(idle);
+        }
+        traffic
+    }
+}
+
+impl Traffic {
+    /// Whether any zone needs clearly more than is stored, if all need so many `pods`.
+    fn has_grown(&self, service: &CachedService<'_>, pods: f64) -> bool {
+        if service.net != Some(Net::Measured) {
+            return true;
+        }
+        let mut zones = service.present.iter().zip(&self.shares);
+        zones.any(|(before, now)| has_outgrown(before * stored_need(service), now * pods))
+    }
+
+    /// The update to a need of so many `pods`, if its hints help a pod that is beyond the mark.
+    fn help(
+        &self,
+        service: &CachedService<'_>,
+        measured: &MeasuredNeed,
+        pods: f64,
+    ) -> Option<WeightsUpdate> {
+        if measured.hot_zones.is_empty() {
+            return None;
+        }
+        let mut update = self.store(service, pods)?;
+        if update.cause == ChangeCause::Measured {
+            return None;
+        }
+        // The estimate is slow, so it can blame another zone than the sample does.
+        if service.has_kubernetes_hints() {
+            let comparison = Comparison::new(service, &self.shares);
+            let planned = comparison.predict(update.stored.clone());
+            let mut hot_zones = measured.hot_zones.iter();
+            if !hot_zones.any(|zone| comparison.sends_less_to(usize::from(*zone), &planned)) {
+                return None;
+            }
+        }
+        // Hints that relieve a pod can also keep more traffic in its zone.
+        update.cause = ChangeCause::NoSpareCpu;
+        Some(update)
+    }
+
+    /// The update to these shares and a need of so many `pods`. Its cause says what happens to the hints.
+    fn store(&self, service: &CachedService<'_>, pods: f64) -> Option<WeightsUpdate> {
+        let comparison = Comparison::new(service, &self.shares).with_need(Some(Need::of(pods)));
+        let mut update = comparison
+            .change_to(Some(&self.shares), ChangeCause::Measured)
+            .ok()??;
+        let planned = comparison.predict(update.stored.clone());
+        if comparison.has_same_hints(&planned) {
+            return Some(update);
+        }
+        if self
+            .idle_zone
+            .is_some_and(|zone| comparison.sends_more_to(zone, &planned))
+        {
+            return None;
+        }
+        update.cause = if planned.quality()?.in_zone > comparison.now()?.in_zone {
+            ChangeCause::SpareCpu
+        } else {
+            ChangeCause::NoSpareCpu
+        };
+        Some(update)
+    }
+}
+
+/// In pods; 0 before the first measurement.
+fn stored_need(service: &CachedService<'_>) -> f64 {
+    match service.tuning().need {
+        Some(need) if service.net == Some(Net::Measured) => need.pods(),
+        _ => 0.0,
+    }
+}
+
+/// The highest need under which the stored hints keep their threshold.
+///
+/// Example: they put one of six pods 50 % above the average, so it carries a quarter of the
+/// traffic. It is within the mark up to a need of four pods.
+fn highest_need_for_hints(service: &CachedService<'_>, comparison: &Comparison<'_>) -> Option<f64> {
+    let overload = comparison.now()?.worst_overload;
+    if overload < service.configured_threshold().as_fraction() {
+        return Some(f64::INFINITY);
+    }
+    Some(float(service.ready_pods()) / (1.0 + overload) / ROUNDED)
+}

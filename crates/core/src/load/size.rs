@@ -1,0 +1,154 @@
+//! The sizes that a pod's CPU is measured against: for the need, for *busy* and for reports.
+//!
+//! `zonewise.dev/cpu-capacity` beats all of these:
+//!
+//! | | the safety net | an opt-in, or a CPU target |
+//! |---|---|---|
+//! | a container's *capacity* | its limit; else a guess of 1.25 requests, and at least one core | its limit; else 1.25 requests |
+//! | the need counts | the fullest container against its capacity | the pod against its request |
+//!
+//! An autoscaler holds pods near their request, so only a user's target makes that their size. A
+//! request that is absent or tiny, or that the average pod exceeds, says nothing even then. The
+//! limit takes its place, or else the larger of the request and one core.
+//!
+//! A program with one thread is full at one core, whatever it may use. So for the need, no
+//! container counts as having more, unless one has been seen to use more.
+//!
+//! The loop remembers both findings for an hour, so that a load near the request or near one core
+//! does not move the hints back and forth.
+
+use super::namespace::CachedService;
+use crate::cluster::pod_id::PodId;
+use crate::cluster::pod_resources::{LEAST_REQUEST, Usage};
+use crate::cluster::samples::Sample;
+use crate::cluster::utilization::Basis;
+
+/// One thread, its runtime's helpers and the error of a sample stay below so many cores.
+const SEVERAL_THREADS: f64 = 1.25;
+
+/// A container above this share of a guessed capacity has disproved the guess.
+pub(super) const DISPROVED: f64 = 1.05;
+
+/// For so many windows, the loop remembers what pods have shown of their size.
+const MEMORY_WINDOWS: usize = 60;
+
+/// The CPU of one pod whose resources are known. All figures are cores.
+pub(super) struct PodCpu<'a> {
+    pub sample: &'a Sample,
+    /// What each container uses of its capacity.
+    pub usages: Vec<Usage>,
+    size: Size,
+    /// What its busiest container uses.
+    largest: f64,
+}
+
+#[derive(Clone, Copy)]
+enum Size {
+    Annotated(f64),
+    Read {
+        request: Option<f64>,
+        limit: Option<f64>,
+    },
+}
+
+impl<'a> PodCpu<'a> {
+    /// `None` if the pod has no current sample, or its resources could not be read.
+    pub(super) fn of(service: &CachedService<'a>, pod: PodId) -> Option<Self> {
+        let sample = service.current_sample(pod)?;
+        let containers = || service.samples().containers(pod);
+        let app = containers().max_by(|(_, one), (_, other)| one.total_cmp(other));
+        let largest = app.map_or(sample.load, |(_, cores)| cores);
+
+        if let Some(cores) = service.snapshot.service()?.cpu_capacity() {
+            return Some(Self {
+                sample,
+                usages: vec![Usage::of_pod(sample.load, cores, Basis::Annotation)],
+                size: Size::Annotated(cores),
+                largest,
+            });
+        }
+
+        let resources = service.samples().resources(sample)?;
+        let usages = if service.is_sized_by_capacity() {
+            resources.usages_or_guesses(sample.load, containers())
+        } else {
+            resources.usages(sample.load, containers())
+        };
+        let size = Size::Read {
+            request: resources.request_beside_sidecars(app.map(|(name, _)| name)),
+            limit: resources.limit(),
+        };
+        Some(Self {
+            sample,
+            usages,
+            size,
+            largest,
+        })
+    }
+}
+
+/// What the pods of a Service have shown of their size.
+#[derive(Debug, Default)]
+pub(super) struct PodSize {
+    /// The last window in which the request was tiny, or the average pod exceeded it.
+    small_request_in: Option<usize>,
+    /// The last window in which a container used several threads.
+    threaded_in: Option<usize>,
+}
+
+impl PodSize {
+    /// `pods` have finished warming up.
+    pub(super) fn observe<'a>(
+        &mut self,
+        pods: impl Iterator<Item = &'a PodCpu<'a>>,
+        window: usize,
+    ) {
+        self.small_request_in
+            .take_if(|seen| window - *seen > MEMORY_WINDOWS);
+        self.threaded_in
+            .take_if(|seen| window - *seen > MEMORY_WINDOWS);
+
+        let mut excess = 0.0;
+        for cpu in pods {
+            if let Size::Read { request, .. } = cpu.size
+                && let Some(request) = request
+            {
+                excess += cpu.sample.load - request;
+                if request < LEAST_REQUEST {
+                    self.small_request_in = Some(window);
+                }
+            }
+            if cpu.largest > SEVERAL_THREADS {
+                self.threaded_in = Some(window);
+            }
+        }
+        if excess > 0.0 {
+            self.small_request_in = Some(window);
+        }
+    }
+
+    pub(super) fn is_request_too_small(&self) -> bool {
+        self.small_request_in.is_some()
+    }
+
+    /// The pod's share of the size that a CPU target refers to.
+    pub(super) fn share_for_target(&self, cpu: &PodCpu<'_>) -> f64 {
+        let cores = match cpu.size {
+            Size::Annotated(cores) => cores,
+            Size::Read { request, limit } => match (request, limit) {
+                (Some(request), _) if !self.is_request_too_small() => request,
+                (_, Some(limit)) => limit,
+                (request, None) => request.unwrap_or(0.0).max(1.0),
+            },
+        };
+        (cpu.sample.load / cores).max(self.share_of_thread(cpu))
+    }
+
+    /// The busiest container's share of one core; 0 if the pod is known to have more.
+    pub(super) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
+        match cpu.size {
+            Size::Read { .. } if self.threaded_in.is_none() => cpu.largest,
+            _ => 0.0,
+        }
+    }
+}
