@@ -34,7 +34,11 @@ func aRollingRestartLosesNoHint(t *testing.T) {
 
 func checkWaitsInVainUntilTheRollback(t *testing.T) {
 	install(t, chart, currentImage())
-	run(t, "helm", "-n", "zonewise", "upgrade", "zonewise", chart, "--reuse-values", "--set", "image.tag=missing,image.pullPolicy=Never")
+	_, err := kube.Run("helm", "-n", "zonewise", "upgrade", "zonewise", chart, "--wait", "--timeout=10s", "--reuse-values",
+		"--set", "image.tag=missing,image.pullPolicy=Never")
+	if err == nil {
+		t.Error("helm upgrade --wait succeeds without the image")
+	}
 	run(t, "zonewise", "check", "--namespace", "zonewise")
 	output, err := kube.Run("zonewise", "check", "--wait=10s", "--namespace", "zonewise")
 	var exit *exec.ExitError

@@ -41,10 +41,11 @@ type harmRun struct {
 	lock     sync.Mutex
 	notes    []string
 	failures []error
+	forecast *forecast
 }
 
 func runScenes(o options, selected harmOptions) error {
-	files, err := newFiles(filepath.Join(o.output, selected.part.name), "raw", "logs", "timeline", "timeline.jsonl", "summary.md", "harm.svg", "spot.svg")
+	files, err := newFiles(filepath.Join(o.output, selected.part.name), "raw", "rescue", "logs", "timeline", "timeline.jsonl", "summary.md", "harm.svg", "spot.svg")
 	if err != nil {
 		return err
 	}
@@ -97,6 +98,11 @@ func runScenes(o options, selected harmOptions) error {
 
 func (h *harmRun) sleepUntil(period int) {
 	time.Sleep(time.Until(h.start.Add(time.Duration(period) * control.Period)))
+}
+
+// timeUntil is the time that is left before a second of the scenes.
+func (h *harmRun) timeUntil(second int) time.Duration {
+	return time.Duration(h.period(second))*control.Period - time.Since(h.start)
 }
 
 // deploy starts the new Services when metrics-server knows all other servers, and returns as soon as they are ready.
@@ -235,6 +241,9 @@ func (h *harmRun) writeSummary() string {
 	h.lock.Lock()
 	defer h.lock.Unlock()
 	text := harmSummary(h.harmOptions, h.timeline, slices.Sorted(slices.Values(h.notes)))
+	if h.forecast != nil {
+		text += h.forecast.table(h.harmOptions, h.timeline)
+	}
 	h.files.write("summary.md", text)
 	return text
 }

@@ -22,12 +22,17 @@ func (s scene) manifests() string {
 	if s.hasNoLimit {
 		limits = "{}"
 	}
+	autoscaler := ""
+	if s.isAutoscaled {
+		limits = fmt.Sprintf("{cpu: %dm}", burstableLimit*s.request())
+		autoscaler = s.autoscaler(autoscalerTarget)
+	}
 	affinity := "{}"
 	if s.isOnSpot {
 		terms := "[{matchExpressions: [{key: " + withoutSpot + ", operator: DoesNotExist}]}]"
 		affinity = "{nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: " + terms + "}}}"
 	}
-	return s.manifest(s.name) + fmt.Sprintf(`---
+	return s.manifest(s.name) + autoscaler + fmt.Sprintf(`---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: %[1]s}

@@ -47,7 +47,7 @@ const (
 	runSeconds = outage + 135
 	// rolloutLead is how long before a move a rollout starts, so that it ends about 20 s before it. A rollout takes 35 to 55 s.
 	rolloutLead = 65
-	// netLoss comes after five windows. A CPU target needs three of them to raise the threshold, which makes a loss harder.
+	// netLoss comes after five windows, in which zonewise measures the Services.
 	netLoss = 300
 	// spotLoss lies in the second round, which has fewer Services.
 	spotLoss = secondRound + 45
@@ -66,13 +66,9 @@ const (
 	spotService         = "spot"
 )
 
-const (
-	// safetyNet has the chart values with which the README opts in every Service that has PreferSameZone. The webhook's
-	// selector keeps them away from Kubernetes' own routers.
-	safetyNet = "trafficDistribution=Overlap,targetCpuUtilization=80%"
-	// noTarget gives a Service that opts in by an annotation the chart's default in place of the target of safetyNet.
-	noTarget = ", zonewise.dev/target-cpu-utilization: none"
-)
+// safetyNet is the chart value that covers every Service with PreferSameZone. The webhook's
+// selector keeps it away from Kubernetes' own routers.
+const safetyNet = "safetyNet.enabled=true"
 
 var (
 	evenClients = demand{1, 1, 1}
@@ -141,7 +137,7 @@ func lostPodScenes() []scene {
 	return []scene{
 		lostPod(service{name: spotControlService, title: "no hints", isKubernetes: true}, secondRound, spotLoss),
 		lostPod(service{name: spotSameZoneService, title: sameZone, isKubernetes: true, distribution: sameZone}, secondRound, spotLoss),
-		lostPod(service{name: spotService, title: "zonewise", annotations: kube.OverlapAsMode + noTarget}, secondRound, spotLoss),
+		lostPod(service{name: spotService, title: "zonewise", annotations: kube.OverlapAsMode}, secondRound, spotLoss),
 		lostPod(service{name: "net-spot", title: "the safety net, and a lost pod", distribution: sameZone}, 0, netLoss),
 		quiet,
 	}
@@ -150,7 +146,7 @@ func lostPodScenes() []scene {
 // scenes returns all rows, for the clients after a plain move, after a far one, and after one that nearly empties a zone.
 func scenes(plain, far, skewed demand) []scene {
 	optedIn := func(name, title string) service {
-		return service{name: name, title: title, pods: harmPods, annotations: kube.Overlap + noTarget}
+		return service{name: name, title: title, pods: harmPods, annotations: kube.Overlap}
 	}
 	firstSteps := []step{{0, busyLoad, evenClients}, {firstMove, busyLoad, plain}}
 	secondSteps := func(load float64, after demand) []step {
@@ -169,7 +165,7 @@ func scenes(plain, far, skewed demand) []scene {
 	pooled := optedIn("pool-1m", "zonewise, pools of one minute")
 	pooled.lifetime = 1
 	withAuto := optedIn("down-auto", "the same, with `topology-mode: Auto`")
-	withAuto.annotations = kube.OverlapBesideAuto + noTarget
+	withAuto.annotations = kube.OverlapBesideAuto
 
 	return append(lostPodScenes(), []scene{
 		{service: control, steps: slices.Concat(firstSteps, secondSteps(busyLoad, far)), actions: []action{rollout}, until: runSeconds},

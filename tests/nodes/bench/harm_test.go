@@ -203,7 +203,7 @@ func TestALostPodIsReplacedOnlyByAReadyPodInTheFirstZone(t *testing.T) {
 func TestTheSafetyNetReachesOnlyItsOwnServices(t *testing.T) {
 	for _, s := range parsed(t).harm.services {
 		manifest := s.manifest(s.name)
-		isExempt := strings.Contains(manifest, withoutZonewise) || strings.Contains(manifest, noTarget)
+		isExempt := strings.Contains(manifest, withoutZonewise) || !strings.Contains(manifest, "PreferSameZone")
 		if isExempt == strings.HasPrefix(s.name, "net-") {
 			t.Error(manifest)
 		}

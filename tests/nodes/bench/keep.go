@@ -41,7 +41,7 @@ func (f files) keepTheRest(raw string) {
 	leader, err := kube.Leader()
 	if err == nil {
 		f.keep(raw+"metrics.txt", "kubectl", "get", "--raw", "/api/v1/namespaces/zonewise/pods/"+leader+":8080/proxy/metrics")
-		err = f.keepSummary(raw+"summary.json", leader)
+		err = f.keepStatus(raw+"summary.json", leader, "summary")
 	}
 	if err != nil {
 		log.Print("the leader's summary: ", err)
@@ -62,8 +62,8 @@ func (f files) keepLeaderLog() {
 	f.keep("logs/leader.log", "kubectl", "-n", "zonewise", "logs", leader)
 }
 
-// keepSummary reads the status API, which listens only on the pod's loopback address.
-func (f files) keepSummary(file, pod string) error {
+// keepStatus reads a route of the status API, which listens only on the pod's loopback address.
+func (f files) keepStatus(file, pod, route string) error {
 	forward := exec.Command("kubectl", "-n", "zonewise", "port-forward", "--address", "127.0.0.1", pod, ":8081")
 	lines, err := forward.StdoutPipe()
 	if err != nil {
@@ -79,7 +79,7 @@ func (f files) keepSummary(file, pod string) error {
 		return fmt.Errorf("no port-forward to %s: %w", pod, err)
 	}
 	client := http.Client{Timeout: 10 * time.Second}
-	response, err := client.Get("http://" + address + "/api/v1/summary")
+	response, err := client.Get("http://" + address + "/api/v1/" + route)
 	if err != nil {
 		return err
 	}

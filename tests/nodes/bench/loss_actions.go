@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"zonewise.dev/nodes/kube"
-	"zonewise.dev/nodes/workload/control"
 )
 
 // lastNode is the only node of the last zone. The API server reaches webhooks through the first.
@@ -48,8 +47,7 @@ func (h *harmRun) loseLastZone(service string) (string, error) {
 
 // awaitReadyPods gives up at a second of the scenes, because a row shows nothing that happens after its end.
 func (h *harmRun) awaitReadyPods(service, wanted string, until int) error {
-	patience := time.Duration(h.period(until))*control.Period - time.Since(h.start)
-	return kube.Eventually(patience, func() error {
+	return kube.Eventually(h.timeUntil(until), func() error {
 		_, err := h.readyPods(service, wanted)
 		return err
 	})

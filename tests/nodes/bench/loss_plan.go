@@ -35,11 +35,11 @@ var lossPart = scenePart{
 	},
 	keepUntil: zoneLoss,
 	legend: func(harmOptions) string {
-		return fmt.Sprintf("Each row begins with its loss. The dark zone has %d other pods, and its clients do not count.", otherPods)
+		return fmt.Sprintf("Each row begins with its loss, or with the rise of its load. The dark zone has %d other pods, and its clients do not count.", otherPods)
 	},
 }
 
-// lossScenes returns the rows of a lost pod under uneven clients, and those of a dark zone.
+// lossScenes returns the rows of a lost pod under uneven clients, of a dark zone, and of an autoscaler.
 func lossScenes() []scene {
 	lost := scene{
 		steps: []step{{0, unevenLoad, unevenClients}}, millicores: quietMillicores,
@@ -49,7 +49,13 @@ func lossScenes() []scene {
 		steps: []step{{0, busyLoad, evenClients}}, goesDark: true,
 		actions: []action{{zoneLoss, "dark zone", (*harmRun).loseLastZone}}, from: zoneLoss, until: lossSeconds,
 	}
-	return slices.Concat(forEachRouter("lost", lost), forEachRouter("dark", dark))
+	rows := slices.Concat(forEachRouter("lost", lost), forEachRouter("dark", dark), autoscaledScenes())
+	for index, row := range rows {
+		if row.name == rescuedService {
+			rows[index].actions = slices.Concat(row.actions, rescueActions)
+		}
+	}
+	return rows
 }
 
 func forEachRouter(prefix string, row scene) []scene {
@@ -57,7 +63,7 @@ func forEachRouter(prefix string, row scene) []scene {
 	for _, router := range []service{
 		{name: prefix + "-no-hints", title: "no hints", isKubernetes: true},
 		{name: prefix + "-same-zone", title: "PreferSameZone", isKubernetes: true, distribution: "PreferSameZone"},
-		{name: prefix + "-opt-in", title: "the opt-in", annotations: kube.OverlapAsMode + noTarget},
+		{name: prefix + "-opt-in", title: "the opt-in", annotations: kube.OverlapAsMode},
 		{name: prefix + "-net", title: "the safety net", distribution: "PreferSameZone"},
 	} {
 		row.service = router

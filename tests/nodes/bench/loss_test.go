@@ -7,7 +7,7 @@ import (
 )
 
 func TestThePartLossRunsByDefaultOrAlone(t *testing.T) {
-	for flags, wanted := range map[string]int{"": 8, "-parts=loss": 8, "-parts=harm,balance": 0, "-services=new": 0, "-services=new,dark-net": 1} {
+	for flags, wanted := range map[string]int{"": 10, "-parts=loss": 10, "-parts=harm,balance": 0, "-services=new": 0, "-services=new,dark-net": 1} {
 		if found := len(parsed(t, strings.Fields(flags)...).loss.services); found != wanted {
 			t.Errorf("%q selects %d Services instead of %d", flags, found, wanted)
 		}
@@ -46,16 +46,30 @@ func TestOnlyTheRowsOfTheDarkZoneLeaveOutItsClients(t *testing.T) {
 	}
 }
 
-func TestEachLossHasOneServiceUnderTheSafetyNet(t *testing.T) {
+func TestEachSceneHasOneServiceUnderTheSafetyNet(t *testing.T) {
 	var found []string
 	for _, s := range lossScenes() {
 		manifest := s.manifest(s.name)
-		if !strings.Contains(manifest, withoutZonewise) && !strings.Contains(manifest, noTarget) {
+		if !strings.Contains(manifest, withoutZonewise) && strings.Contains(manifest, "PreferSameZone") {
 			found = append(found, s.name)
 		}
 	}
-	if !slices.Equal(found, []string{"lost-net", "dark-net"}) {
+	if !slices.Equal(found, []string{"lost-net", "dark-net", "scaled-net"}) {
 		t.Error(found)
+	}
+}
+
+func TestTheFullestPodCountsFailedRequestsWhileOnePodIsMissing(t *testing.T) {
+	period := func(ready, answers, failed int) moment {
+		m := moment{request: 25, tally: tally{timeouts: failed}, Pods: slices.Repeat([]sampledPod{{IsReady: true}}, ready)}
+		m.Pods[0].Name = "busiest"
+		m.Pods[0].Requests = map[string]int{"zone-a": answers}
+		return m
+	}
+	moments := []moment{period(6, 70, 0), period(5, 90, 0), period(5, 125, 20), period(5, 125, 30), period(4, 10, 0)}
+	expect(t, "the fullest pod", impliedFullest(moments), 1.2)
+	if found := impliedFullest(moments[:2]); found != nil {
+		t.Errorf("the period of the loss gives %v", *found)
 	}
 }
 

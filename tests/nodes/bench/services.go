@@ -92,7 +92,14 @@ func (s service) manifests(o options) string {
 	manifests := kube.Servers(s.deployment(), s.pods, s.cost(o)) + s.manifest(s.deployment())
 	if s.isAutoscaled {
 		// The autoscaler rounds each pod's millicores up. With one more as its target, it acts only when the requests grow.
-		manifests += fmt.Sprintf(`---
+		manifests += s.autoscaler(fmt.Sprintf("{type: AverageValue, averageValue: %dm}", int(o.millicores)+1))
+	}
+	return manifests
+}
+
+// autoscaler returns a HorizontalPodAutoscaler with a target for the CPU. It can double the pods.
+func (s service) autoscaler(target string) string {
+	return fmt.Sprintf(`---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata: {name: %[1]s}
@@ -100,8 +107,6 @@ spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: %[1]s}
   minReplicas: %[2]d
   maxReplicas: %[3]d
-  metrics: [{type: Resource, resource: {name: cpu, target: {type: AverageValue, averageValue: %[4]dm}}}]
-`, s.name, s.pods, 2*s.pods, int(o.millicores)+1)
-	}
-	return manifests
+  metrics: [{type: Resource, resource: {name: cpu, target: %[4]s}}]
+`, s.name, s.pods, 2*s.pods, target)
 }
