@@ -31,6 +31,12 @@ fn covered() -> Arc<LeaderApi> {
     api
 }
 
+fn annotate(api: &LeaderApi, key: &str, value: impl Into<Value>) {
+    let service = api.objects.get(Resource::Services, "shop/web");
+    api.objects
+        .put(Resource::Services, service.annotated(key, value));
+}
+
 /// Stores a write in which zone c has lost three of its four pods and borrows, or has them again.
 fn set_borrowing(api: &LeaderApi, borrows: bool) {
     let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
@@ -176,10 +182,39 @@ async fn without_the_permission_the_average_judges_until_a_capacity_is_annotated
         json!("shop/web"),
     )
     .await;
+    let why = "/load/overloaded/0/hold/reason";
+    shows(&serve, "summary", why, json!("UnknownCapacity")).await;
 
-    let mut service = api.objects.get(Resource::Services, "shop/web");
-    service["metadata"]["annotations"]["zonewise.dev/cpu-capacity"] = "1".into();
-    api.objects.put(Resource::Services, service);
+    annotate(&api, "zonewise.dev/cpu-capacity", "1");
     has_state(&serve, "Watching").await;
     shows(&serve, "summary", "/load/overloaded", json!([])).await;
+}
+
+#[tokio::test]
+async fn hints_that_outlast_a_fixed_spread_are_no_rescue() {
+    let api = covered();
+    set_limit(&api, "1");
+    report(&api, EVEN, "one");
+    annotate(&api, "zonewise.dev/spread", "50%");
+    set_borrowing(&api, true);
+    let serve = start(&api, &FLAGS).await;
+    has_state(&serve, "Borrowing").await;
+    more_lists(&api, 2).await;
+
+    annotate(&api, "zonewise.dev/spread", Value::Null);
+    more_lists(&api, 4).await;
+    assert_eq!((events(&api), rescues(&serve)), (vec![], vec![0.0]));
+}
+
+#[tokio::test]
+async fn under_a_cpu_target_a_cluster_without_a_metrics_api_is_unprotected_too() {
+    let api = covered();
+    annotate(&api, "zonewise.dev/safety-net", Value::Null);
+    api.set_metrics(|_| Fault::status(404, "NotFound"));
+    let flags = [
+        ("--weights-from", "load"),
+        ("--traffic-distribution", "Overlap"),
+        ("--target-cpu-utilization", "80%"),
+    ];
+    has_state(&start(&api, &flags).await, "Unprotected").await;
 }

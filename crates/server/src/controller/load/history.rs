@@ -249,12 +249,13 @@ impl ServiceHistory {
             proposal = self.propose(change, weights, read);
         }
 
+        let is_covered = Cover::of(&snapshot, &self.name, read.settings).is_some();
         let own_reason = match self.update_pause(read) {
             Some(pause) => Some(pause),
-            // These reasons are about the threshold that the loop plans with.
-            None if is_overloaded && limit.threshold == threshold => {
-                self.why_overload_stays(threshold, is_active)
+            None if is_overloaded && is_covered && utilization.is_none() => {
+                Some(HoldReason::UnknownCapacity)
             }
+            None if is_overloaded => self.why_overload_stays(limit.threshold, is_active),
             None => None,
         };
         // Nobody needs to act on an overload that the loop tolerates.
@@ -302,7 +303,7 @@ impl ServiceHistory {
             service: self.name.clone(),
             announces_hold,
             announces_busy_pods,
-            is_covered: Cover::of(&snapshot, &self.name, read.settings).is_some(),
+            is_covered,
             entry,
             proposal,
         }

@@ -5,7 +5,7 @@
 //! which ends once the Service has not borrowed for ten windows. Followers keep track too, so that
 //! a new leader repeats nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,9 +19,15 @@ use zonewise_core::settings::Settings;
 
 const QUIET_WINDOWS: u32 = 10;
 
-/// The rescues that have not ended, by `namespace/name`.
+/// Services are named as `namespace/name`.
 #[derive(Debug, Default)]
-pub(super) struct Rescues(BTreeMap<Arc<str>, Rescue>);
+pub(super) struct Rescues {
+    /// The rescues that have not ended.
+    open: BTreeMap<Arc<str>, Rescue>,
+    /// The Services that borrow for a fixed spread or an isolation. Their hints outlast that cause
+    /// for a while, which is no rescue either.
+    on_request: BTreeSet<Arc<str>>,
+}
 
 #[derive(Debug)]
 struct Rescue {
@@ -75,10 +81,10 @@ impl Rescues {
         window: Duration,
     ) -> Option<RescueChange> {
         // The Service was deleted, and perhaps created again.
-        if self.0.get(service).is_some_and(|it| it.uid != seen.uid) {
-            self.0.remove(service);
+        if self.open.get(service).is_some_and(|it| it.uid != seen.uid) {
+            self.open.remove(service);
         }
-        let Some(rescue) = self.0.get_mut(service) else {
+        let Some(rescue) = self.open.get_mut(service) else {
             return self.start(service, seen);
         };
         if seen.borrowing.is_some() {
@@ -90,7 +96,7 @@ impl Rescues {
         if seen.time < self.end(service, window)? {
             return None;
         }
-        self.0.remove(service);
+        self.open.remove(service);
         Some(RescueChange {
             is_start: false,
             time,
@@ -99,7 +105,17 @@ impl Rescues {
     }
 
     fn start(&mut self, service: &Arc<str>, seen: Sighting) -> Option<RescueChange> {
-        let borrowing = seen.borrowing.filter(|it| it.rescue)?;
+        let Some(borrowing) = seen.borrowing else {
+            self.on_request.remove(service);
+            return None;
+        };
+        if !borrowing.rescue {
+            self.on_request.insert(service.clone());
+        }
+        if self.on_request.contains(service) {
+            return None;
+        }
+
         let since = if seen.is_initial {
             None
         } else {
@@ -110,7 +126,7 @@ impl Rescues {
             since,
             quiet_since: None,
         };
-        self.0.insert(service.clone(), rescue);
+        self.open.insert(service.clone(), rescue);
         Some(RescueChange {
             is_start: true,
             time: since?,
@@ -120,16 +136,16 @@ impl Rescues {
 
     /// When the rescue ends, unless a zone borrows again.
     pub(super) fn end(&self, service: &str, window: Duration) -> Option<Timestamp> {
-        let quiet_since = self.0.get(service)?.quiet_since?;
+        let quiet_since = self.open.get(service)?.quiet_since?;
         quiet_since.checked_add(window * QUIET_WINDOWS).ok()
     }
 
     pub(super) fn since(&self, service: &str) -> Option<Timestamp> {
-        self.0.get(service)?.since
+        self.open.get(service)?.since
     }
 
     pub(super) fn is_borrowing(&self, service: &str) -> bool {
-        self.0
+        self.open
             .get(service)
             .is_some_and(|it| it.quiet_since.is_none())
     }

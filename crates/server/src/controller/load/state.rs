@@ -32,6 +32,8 @@ pub(super) enum HoldReason {
     WithinTolerance,
     /// The Service is overloaded, but its mode allows no writes.
     ModeObserve,
+    /// The Service is overloaded, but the safety net can't tell how full its pods are.
+    UnknownCapacity,
 }
 
 impl fmt::Display for HoldReason {
@@ -53,6 +55,9 @@ impl fmt::Display for HoldReason {
             Self::WithinTolerance => {
                 f.write_str("the lasting overload is within what the loop tolerates")
             }
+            Self::UnknownCapacity => {
+                f.write_str("the safety net does not know the pods' CPU capacity")
+            }
             Self::ModeObserve => f.write_str("mode Observe changes nothing"),
         }
     }
@@ -66,6 +71,7 @@ impl HoldReason {
             Self::Paused(_) | Self::Sparing(..) => "Paused",
             Self::Suspect => "Suspect",
             Self::WithinTolerance => "WithinTolerance",
+            Self::UnknownCapacity => "UnknownCapacity",
             Self::ModeObserve => "ModeObserve",
         }
     }
