@@ -26,6 +26,6 @@ pub use crate::report::slow_samples::SlowSamples;
 pub const SAFETY_NET: &str = crate::cluster::annotations::SAFETY_NET;
 pub use crate::load::overload_limit::OverloadLimit;
 pub use crate::report::full_record::{net_of_record, records_of_replica};
+pub use crate::report::net_totals::{NetCounts, NetReports};
 pub use crate::report::safety_net::borrowing::Borrowing;
-pub use crate::report::safety_net::totals::{NetCounts, NetReports};
 pub use crate::report::safety_net::{Lack, NetReport, NetState, ReplicaFacts};

@@ -12,7 +12,6 @@
 
 pub(crate) mod borrowing;
 mod obstacle;
-pub(crate) mod totals;
 
 use std::borrow::Cow;
 

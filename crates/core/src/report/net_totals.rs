@@ -5,8 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{NetReport, NetState};
-use crate::report::full_row::FullRow;
+use super::full_row::FullRow;
+use super::safety_net::{NetReport, NetState};
 
 /// The report of each covered Service, by `namespace/name`.
 #[derive(Debug, Default)]
