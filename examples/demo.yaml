@@ -1,8 +1,11 @@
 # The cluster of `zonewise demo`. It is sample data, not a real measurement.
+#   zonewise explain -f examples/demo.yaml --safety-net
 #   zonewise explain -f examples/demo.yaml --gains
 #
+# checkout     Its pods use 60 % of their limit. If one is lost, PreferSameZone fills the other in its zone.
+# catalog      It has PreferSameZone, and room for a lost pod.
 # search, web  PreferSameZone would overload a pod, and Kubernetes' Auto sets no hints. Overlap helps both.
-# payments     PreferSameZone overloads two pods.
+# payments     PreferSameZone overloads two pods. An annotation keeps the safety net from protecting it.
 # cart         64 % of its clients are in zone-a. The load loop has learned that, so zone-a borrows pods.
 apiVersion: v1
 kind: Node
@@ -60,7 +63,7 @@ endpoints:
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: payments, namespace: shop}
+metadata: {name: payments, namespace: shop, annotations: {zonewise.dev/weights-from: capacity}}
 spec: {clusterIP: 10.96.0.12, ports: [{name: http, port: 80}], trafficDistribution: PreferSameZone}
 ---
 apiVersion: discovery.k8s.io/v1
@@ -109,6 +112,45 @@ endpoints:
   hints: {forZones: [{name: zone-a}, {name: zone-c}]}}
 - {addresses: [10.1.3.6], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: cart-8f5b6d9c7-x8v6p},
   hints: {forZones: [{name: zone-a}, {name: zone-c}]}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: checkout, namespace: shop}
+spec: {clusterIP: 10.96.0.14, ports: [{name: http, port: 80}], trafficDistribution: PreferSameZone}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: checkout-v2n7d
+  namespace: shop
+  labels: {kubernetes.io/service-name: checkout, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}
+addressType: IPv4
+ports: [{name: http, port: 8080}]
+endpoints:
+- {addresses: [10.1.4.1], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: checkout-79c6d5f4b8-4hq8z}, hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.4.2], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: checkout-79c6d5f4b8-k7w2c}, hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.4.3], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: checkout-79c6d5f4b8-d9r5t}, hints: {forZones: [{name: zone-b}]}}
+- {addresses: [10.1.4.4], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: checkout-79c6d5f4b8-m2x6b}, hints: {forZones: [{name: zone-b}]}}
+- {addresses: [10.1.4.5], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: checkout-79c6d5f4b8-f8p4n}, hints: {forZones: [{name: zone-c}]}}
+- {addresses: [10.1.4.6], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: checkout-79c6d5f4b8-t5j9w}, hints: {forZones: [{name: zone-c}]}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: catalog, namespace: shop}
+spec: {clusterIP: 10.96.0.15, ports: [{name: http, port: 80}], trafficDistribution: PreferSameZone}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: catalog-c8z5m
+  namespace: shop
+  labels: {kubernetes.io/service-name: catalog, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}
+addressType: IPv4
+ports: [{name: http, port: 8080}]
+endpoints:
+- {addresses: [10.1.5.1], zone: zone-a, nodeName: node-a, targetRef: {kind: Pod, name: catalog-5b8d4c7f96-6gk2v}, hints: {forZones: [{name: zone-a}]}}
+- {addresses: [10.1.5.2], zone: zone-b, nodeName: node-b, targetRef: {kind: Pod, name: catalog-5b8d4c7f96-r9b4x}, hints: {forZones: [{name: zone-b}]}}
+- {addresses: [10.1.5.3], zone: zone-c, nodeName: node-c, targetRef: {kind: Pod, name: catalog-5b8d4c7f96-w3n7h}, hints: {forZones: [{name: zone-c}]}}
 ---
 apiVersion: metrics.k8s.io/v1beta1
 kind: PodMetricsList
@@ -161,3 +203,58 @@ items:
   timestamp: "2026-01-05T12:00:00Z"
   window: 15s
   containers: [{name: app, usage: {cpu: 235m}}]
+- metadata: {name: checkout-79c6d5f4b8-4hq8z, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 300m}}]
+- metadata: {name: checkout-79c6d5f4b8-k7w2c, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 300m}}]
+- metadata: {name: checkout-79c6d5f4b8-d9r5t, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 300m}}]
+- metadata: {name: checkout-79c6d5f4b8-m2x6b, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 300m}}]
+- metadata: {name: checkout-79c6d5f4b8-f8p4n, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 300m}}]
+- metadata: {name: checkout-79c6d5f4b8-t5j9w, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 300m}}]
+- metadata: {name: catalog-5b8d4c7f96-6gk2v, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 120m}}]
+- metadata: {name: catalog-5b8d4c7f96-r9b4x, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 120m}}]
+- metadata: {name: catalog-5b8d4c7f96-w3n7h, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 120m}}]
+---
+apiVersion: v1
+kind: PodList
+items:
+- {metadata: {name: checkout-79c6d5f4b8-4hq8z, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: checkout-79c6d5f4b8-k7w2c, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: checkout-79c6d5f4b8-d9r5t, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: checkout-79c6d5f4b8-m2x6b, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: checkout-79c6d5f4b8-f8p4n, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: checkout-79c6d5f4b8-t5j9w, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: catalog-5b8d4c7f96-6gk2v, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: catalog-5b8d4c7f96-r9b4x, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: catalog-5b8d4c7f96-w3n7h, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 500m}}}]}}
+- {metadata: {name: payments-6d9f7c5b8-9mbmx, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
+- {metadata: {name: payments-6d9f7c5b8-5m7vj, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
+- {metadata: {name: payments-6d9f7c5b8-rrzmr, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
+- {metadata: {name: payments-6d9f7c5b8-shkml, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
+- {metadata: {name: payments-6d9f7c5b8-98cdc, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
+- {metadata: {name: payments-6d9f7c5b8-s2lvw, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}

@@ -48,7 +48,7 @@ use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{FullRow, NetPreview};
+use zonewise_core::internal::{FullRow, NetReports};
 use zonewise_core::report::{Depth, Filter, Reporter, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 
@@ -367,15 +367,6 @@ async fn explain(
         None
     };
     let selected = || known.iter().filter(|name| filter.selects(&cluster, name));
-    let mut preview = None;
-    if is_preview {
-        preview = Some(NetPreview::assume(
-            &cluster,
-            &settings,
-            selected(),
-            sampling.as_ref(),
-        ));
-    }
     let mut source = match origin {
         Origin::Cluster { refusals, .. } => {
             let mut source = SourceObjects::new(objects);
@@ -389,8 +380,13 @@ async fn explain(
     view.detection.data_plane().add_to(&mut source);
     let decider = Reporter {
         source: Some(&source),
+        excludes: &|service, slice| scope::is_excluded(&view.scopes, &cluster, service, slice),
         ..plain
     };
+    let mut preview = None;
+    if is_preview {
+        preview = Some(preview::assume(&decider, selected(), sampling.as_ref()));
+    }
     let rows = selected().flat_map(|name| decider.rows(name));
     view.detection.announce(rows, args.wants_steps());
     let loads = measure_once(&cluster, &settings, sampling.as_ref());
@@ -399,7 +395,7 @@ async fn explain(
     let reporter = Reporter {
         traffic: traffic.as_ref(),
         source: Some(&source),
-        excludes: &|service, slice| scope::is_excluded(&view.scopes, &cluster, service, slice),
+        excludes: decider.excludes,
         loads: &|service| loads.get(service).cloned(),
         ..Reporter::new(&cluster, &settings, depth)
     };
@@ -411,6 +407,7 @@ async fn explain(
         bytes: status,
         mistakes: find_mistakes(args, files, objects, &cluster, &filter, &view.own_namespace),
         preview,
+        nets: NetReports::default(),
         lacks_settings: view.lacks_settings,
         has_zones: !capacity.zones.is_empty(),
         rewrites: count_rewrites(args, &filter, &reporter, origin),
@@ -434,6 +431,13 @@ fn answer(
     mut basis: Basis,
     is_observing: bool,
 ) -> Result<(), Failure> {
+    if args.fail_on.contains(&FailOn::Overload) {
+        let decider = Reporter {
+            depth: Depth::Decisions,
+            ..*reporter
+        };
+        basis.nets = NetReports::of(&FullRow::list(&decider, filter, args.sort()).services);
+    }
     let Some(preview) = &basis.preview else {
         let result = args.show(reporter, filter, if_empty, basis);
         args.offer_net(reporter, filter, is_observing)

@@ -80,11 +80,11 @@ test("the demo's page has the figures that it prints", async () => {
   const printed = run(["demo", "--once"]).replace(/\s+/g, " ");
   const [, inZone, shares] = printed.match(/by bytes: (\d+%) now, (.*?) Measured/);
   const [, cost, costs, saved] = printed.match(/Cost a month: (\S+) now, (.*?); present hints save (\S+)/);
-  await shows(".totals .value", [inZone, "1", "1 Service", cost]);
-  await shows(".totals > :not(:has(a)) p", [shares, "of 2 measured Services, in one sample", "The busiest pod is 102% above average.", costs, `Present hints save ${saved} against no hints.`,
-    "zonewise saves $75 against Kubernetes' own hints."]);
+  await shows(".totals .value", [inZone, "1", "2 Services", cost]);
+  await shows(".totals > :not(:has(a)) p", [shares, "of 4 measured Services, in one sample", "The busiest pod is 102% above average.", costs, `Present hints save ${saved} against no hints.`,
+    "zonewise saves $40 against Kubernetes' own hints."]);
   await shows(".gains a", ["shop/search", "shop/web"]);
-  await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average."]);
+  await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average. Full: the fullest pod's share of its CPU capacity."]);
   await shows("td.why", /^weights learned from load$/m);
   await audit();
   await click("shop/payments");
@@ -286,7 +286,7 @@ test("equal figures and zeros are left out, and the page says why nothing would 
   const stages = (figure) => ({ withoutHints: figure, now: figure, after: figure, possible: figure });
   const traffic = { ...totals.traffic, inZoneShare: stages(1), monthlyCost: stages(0), monthlySavingFromNow: 0, placementSaving: 0 };
   await answerWith({ totals: { ...totals, traffic, measured: { ...totals.measured, overloaded: 0 } }, traffic: { state: "Ok" } });
-  await shows(".totals .value", ["100%", "None", "1 Service", "$0"]);
+  await shows(".totals .value", ["100%", "None", "2 Services", "$0"]);
   assert.doesNotMatch((await texts(".totals, .basis")).join(), /\$0\.00|with pending hints|[Pp]ossible|without hints/);
 });
 
@@ -356,6 +356,15 @@ test("a problem of the source shows only on the page of a Service that it affect
   await shows(".notice", /^Measuring fails\..*shop\/blog/);
 });
 
+test("the demo's page has the three states of the safety net, and the rescue", async () => {
+  await open(priced);
+  await shows(".net", /3 Services: 1 watching, 1 borrowing, 1 unprotected/);
+  await click("shop/checkout");
+  await shows(".figures", /Fullest pod 84%/);
+  await shows(".history li", /^Hints In zone 73%.*\nHelp .*zone-c has 1 of 5 pods, and borrows 4[^\n]*$/);
+  await audit();
+});
+
 test("the demo's timeline shows a burst and the return", async () => {
   const { timeline, services: [record] } = await (await fetch(`${priced.url}api/v1/services/shop/cart`)).json();
   await open(priced, "services/shop/cart");
@@ -406,10 +415,10 @@ test("a timeline draws no share before it is known, breaks its lines at a gap, a
 test("the overview counts and lists the Services that needed help, and never gives an unknown count as none", async () => {
   const figure = ".totals > :nth-child(3)";
   await open(priced);
-  await shows(figure, /^Needed help 1 Service for full pods, since .*, when this leader began to measure$/);
-  await click("1 Service");
-  await shows(NAMES, ["shop/cart"]);
-  await shows(".tabs [aria-current]", ["Needed help (1)"]);
+  await shows(figure, /^Needed help 2 Services for full pods, since .*, when this leader began to measure$/);
+  await click("2 Services");
+  await shows(NAMES, ["shop/cart", "shop/checkout"]);
+  await shows(".tabs [aria-current]", ["Needed help (2)"]);
   await shows("td.why", /^last needed help at \d{4}-/);
   await click("All");
   await shows(NAMES, /search/);

@@ -11,10 +11,12 @@ use zonewise_core::files::Objects;
 use zonewise_core::report::{Price, TrafficTable};
 
 /// MB a second of each pod, by the start of its name.
-const MEGABYTES: [(&str, f64); 4] = [
+const MEGABYTES: [(&str, f64); 6] = [
     ("search-", 12.0),
     ("web-", 5.0),
     ("cart-", 2.0),
+    ("catalog-", 1.0),
+    ("checkout-", 1.0),
     ("payments-", 1.0),
 ];
 

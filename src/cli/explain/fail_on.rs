@@ -9,7 +9,7 @@ use super::rewrites::ClusterRewrites;
 use crate::cli::{Failure, warn};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::NetPreview;
+use zonewise_core::internal::{NetPreview, NetReports};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{Category, Savings, ServiceRow, Totals};
 use zonewise_core::words;
@@ -30,7 +30,7 @@ pub(super) enum FailOn {
 
 impl FailOn {
     /// Names the condition and its cause, if the row meets it.
-    fn cause(self, row: &ServiceRow) -> Option<String> {
+    fn cause(self, row: &ServiceRow, nets: &NetReports) -> Option<String> {
         let reason = row.reason.as_deref().unwrap_or_default();
         match self {
             Self::Strip if row.ready_endpoints == 0 => None,
@@ -47,7 +47,10 @@ impl FailOn {
                 Some("drift: its slices differ from the decision".to_owned())
             }
             Self::Overload if row.is_overloaded() => {
-                let load = words::busiest(row.measured_overload());
+                let load = match nets.get(&row.key()).and_then(|net| net.fullest) {
+                    None => words::busiest(row.measured_overload()),
+                    fullest => format!("{} of its CPU capacity", words::share(fullest)),
+                };
                 Some(format!("overload: its busiest pod is at {load}"))
             }
             // `add_invalid` handles Invalid, which also concerns Namespaces.
@@ -75,6 +78,8 @@ pub(super) struct Basis {
     pub rewrites: ClusterRewrites,
     /// `None` unless the user asks what the safety net would do.
     pub preview: Option<NetPreview>,
+    /// How full the pods of the covered Services are, if the output or a condition needs that.
+    pub nets: NetReports,
 }
 
 impl Basis {
@@ -130,7 +135,7 @@ pub(super) fn check<'a>(
     let mut unchecked = BTreeSet::new();
     for row in rows.clone() {
         for condition in conditions {
-            let Some(cause) = condition.cause(row) else {
+            let Some(cause) = condition.cause(row, &basis.nets) else {
                 continue;
             };
             if *condition == FailOn::Overload && unjudged.contains(&*row.key()) {

@@ -16,7 +16,7 @@ use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
-use zonewise_core::internal::FullRow;
+use zonewise_core::internal::{FullRow, NetReports};
 use zonewise_core::report::{
     Category, Filter, FullRecord, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow,
     Sort, Totals,
@@ -62,6 +62,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let basis = Basis {
         input: None,
         preview: None,
+        nets: NetReports::default(),
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
         mistakes: Vec::new(),
@@ -296,7 +297,7 @@ mod tests {
         assert_eq!(rows[1].measured_overload(), Some(0.1));
         let why = rows[0].measured.as_ref().and_then(|it| it.why.as_deref());
         let mut out = Vec::new();
-        render::rows(&mut out, &rows, 200).unwrap();
+        render::rows(&mut out, &rows, &NetReports::default(), 200).unwrap();
         let text = String::from_utf8(out).unwrap();
         let text = anstream::adapter::strip_str(&text).to_string();
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -3,14 +3,16 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::sync::Arc;
 
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::installed::is_given;
 use crate::cli::render::{self, Cell, Column, Table};
+use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{LossForecast, NetPreview, Risk, Unknown};
+use zonewise_core::internal::{FullRow, LossForecast, NetPreview, Protection, Risk, Unknown};
 use zonewise_core::load::Silence;
-use zonewise_core::report::Filter;
+use zonewise_core::report::{Filter, Reporter};
 use zonewise_core::settings::{Settings, WeightsFrom};
 use zonewise_core::words;
 
@@ -39,6 +41,39 @@ pub(super) fn with_load_loop(mut settings: Settings, cluster: &Cluster) -> Setti
         settings.weights_from = WeightsFrom::Load;
     }
     settings
+}
+
+/// Makes the preview of these `services`. The cluster of `decider` then has what the leader would
+/// have stored.
+pub(super) fn assume<'a>(
+    decider: &Reporter<'_>,
+    services: impl Iterator<Item = &'a Arc<str>>,
+    sampling: Option<&Sampling>,
+) -> NetPreview {
+    let protection = |service: &str| protection(decider, service);
+    NetPreview::assume(
+        decider.cluster,
+        decider.settings,
+        services,
+        sampling,
+        protection,
+    )
+}
+
+fn protection(decider: &Reporter<'_>, service: &str) -> Protection {
+    let rows = FullRow::of_service(decider, service);
+    for net in rows.iter().filter_map(|row| row.facts.safety_net.as_ref()) {
+        match net.reason.as_deref() {
+            // Whoever observes wants to know what mode Active would do.
+            None | Some("ModeObserve") => {}
+            Some("DataPlane") => return Protection::IgnoredHints,
+            Some(_) => {
+                let remedy = net.remedy.as_deref().unwrap_or_default();
+                return Protection::Prevented(format!("{} Fix: {remedy}.", net.message));
+            }
+        }
+    }
+    Protection::Possible
 }
 
 impl ExplainArgs {
@@ -164,33 +199,35 @@ fn print_table(out: &mut impl Write, rows: &[LossForecast]) -> io::Result<()> {
         .print(out, render::list_width())
 }
 
-/// One sentence for each thing that the figures don't say.
+/// One paragraph for each thing that the figures don't say.
 fn findings(all: &[LossForecast]) -> Vec<String> {
-    let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    // The key has the text before the names, and the text after them.
+    let mut groups: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
     for forecast in all {
-        let mut add = |text: &str| {
-            groups
-                .entry(text.to_owned())
-                .or_default()
-                .push(&forecast.service)
+        let mut add = |before, after| {
+            let names = groups.entry((before, after)).or_default();
+            names.push(&forecast.service);
         };
         match forecast.risk {
-            Risk::NeedsPods => add("Needs more pods, because one would be full even with the net"),
-            Risk::HotPod => {
-                add("One pod is full while its peers have room, which hints can't change")
-            }
+            Risk::NeedsPods => add("Needs more pods, even with the net", ""),
+            Risk::HotPod => add(
+                "One pod is full while its peers have room",
+                "Hints can't change that.",
+            ),
             Risk::None | Risk::NeedsNet | Risk::Unprotected => {}
         }
         if let Some(why) = &forecast.unprotected {
-            add(&format!("Unprotected ({why})"));
+            add("Unprotected", why);
         }
         if forecast.borrows_now {
-            add("Would borrow pods now");
+            add("Would borrow pods now", "");
         }
     }
-    let sentence =
-        |(text, names): (String, Vec<&str>)| format!("{text}: {}.", words::short_list(&names));
-    groups.into_iter().map(sentence).collect()
+    let mut paragraphs = Vec::new();
+    for ((before, after), names) in groups {
+        paragraphs.push(format!("{before}: {}. {after}", words::short_list(&names)));
+    }
+    paragraphs
 }
 
 /// Names the Services without a forecast, in one paragraph for each cause.
@@ -222,6 +259,7 @@ fn cause(unknown: &Unknown, is_from_files: bool) -> String {
             "pods or hints have just changed. Take another sample in two minutes"
         }
         Unknown::Load(silence) => return silence.to_string(),
+        Unknown::Routing => "the data plane ignores the hints",
         Unknown::Cpu => "a load query does not show the pods' CPU",
         Unknown::Resources if is_from_files => {
             "the pods' CPU limits are unknown. Add the output of `kubectl get pods -A -o yaml`"

@@ -109,7 +109,7 @@ impl ExplainArgs {
     ) -> Result<(), Failure> {
         let selected = report.services;
         let kept = selected.iter().filter(|row| filter.keeps(row));
-        let nets = NetReports::of(kept.clone());
+        basis.nets = NetReports::of(kept.clone());
         let kept: Vec<ServiceRow> = kept.map(|full| full.row.clone()).collect();
         let mut report = Report {
             schema_version: report.schema_version,
@@ -126,7 +126,8 @@ impl ExplainArgs {
         }
         let rest = self.services.cut(&mut report.services, |row| row);
 
-        print_list(&report, &nets, basis.savings(), if_empty, mode).or_else(ignore_closed_pipe)?;
+        print_list(&report, &basis.nets, basis.savings(), if_empty, mode)
+            .or_else(ignore_closed_pipe)?;
         let rows = selected.iter().map(|full| &full.row);
         render::losses(&mut anstream::stdout(), rows.clone()).or_else(ignore_closed_pipe)?;
         self.show_bytes(&report.totals, basis.bytes.as_ref())?;

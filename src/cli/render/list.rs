@@ -38,7 +38,7 @@ pub(in crate::cli) fn list(
     nets: &NetReports,
     savings: Savings,
 ) -> io::Result<()> {
-    rows_with_net(out, &report.services, nets, list_width())?;
+    rows(out, &report.services, nets, list_width())?;
     omitted(out, &report.totals, report.services.iter())?;
     totals(out, &report.totals, savings, list_width())?;
     safety_net::counts(out, nets, list_width())?;
@@ -92,15 +92,6 @@ pub(in crate::cli) fn losses<'a>(
 /// Prints the table. To leave space for the WHY column, it hides OPT-IN first and BUSIEST second. Then it moves bytes
 /// and cost into that column.
 pub(in crate::cli) fn rows(
-    out: &mut impl Write,
-    rows: &[ServiceRow],
-    width: usize,
-) -> io::Result<()> {
-    rows_with_net(out, rows, &NetReports::default(), width)
-}
-
-/// Like [`rows`], with the fullest pod of the Services that the safety net covers.
-pub(in crate::cli) fn rows_with_net(
     out: &mut impl Write,
     rows: &[ServiceRow],
     nets: &NetReports,
@@ -488,7 +479,7 @@ mod tests {
         let blog = reporter.rows("shop/blog");
         for width in [60, 80, 200] {
             let mut outs = [Vec::new(), Vec::new()];
-            rows(&mut outs[0], &blog, width).unwrap();
+            rows(&mut outs[0], &blog, &NetReports::default(), width).unwrap();
             gain_rows(&mut outs[1], &blog, Moves::All, width).unwrap();
             // Half of 12 MB/s would cost $315.36. Two thirds cross zones, and three eighths would after the command.
             for (out, amount) in outs.into_iter().zip(["$210", "$92"]) {

@@ -94,16 +94,17 @@ fn a_file_that_is_written_again_keeps_its_services_and_is_never_empty() {
     // Each round reads what the last one has built, and its patch applies to the original manifests. With the default
     // mode, nothing gains.
     for (selection, opted_in) in [
-        ("--default-mode Overlap", [true, false, false, false]),
-        ("shop/web", [true, false, false, true]),
-        ("-A", [true, false, true, true]),
-        ("-A", [true, false, true, true]),
+        ("--default-mode Overlap", "cart"),
+        ("shop/web", "cart web"),
+        ("-A", "cart search web"),
+        ("-A", "cart search web"),
     ] {
         let patch = explain(dir, &format!("--gains -o patch {selection} -f built.yaml"));
         write("hints.yaml", &patch);
         write("built.yaml", &kustomize(dir).unwrap());
         let all = services(dir, "-o json -f built.yaml");
-        let found: Vec<bool> = all.iter().map(|it| it["heuristic"] == "Overlap").collect();
-        assert_eq!(found, opted_in, "{patch}");
+        let found = all.iter().filter(|it| it["heuristic"] == "Overlap");
+        let names: Vec<&str> = found.map(|it| it["name"].as_str().unwrap()).collect();
+        assert_eq!(names.join(" "), opted_in, "{patch}");
     }
 }

@@ -62,6 +62,16 @@ fn the_readme_shows_rows_that_its_command_prints() {
     assert!(printed.starts_with(rows), "{rows}\nis not in\n{printed}");
 }
 
+#[test]
+fn the_manual_shows_the_preview_of_the_demo() {
+    let arguments = ["explain", "-A", "--safety-net", "-f", "examples/demo.yaml"];
+    let output = zonewise().args(arguments).output().unwrap();
+    let printed = String::from_utf8(output.stdout).unwrap();
+    let page = read("docs/safety-net.md");
+    let rows = block(&page, "text\n");
+    assert!(printed.starts_with(rows), "{rows}\nis not in\n{printed}");
+}
+
 /// `make test-nodes` runs those of the quickstart.
 #[test]
 fn the_readme_installs_with_commands_of_the_quickstart() {

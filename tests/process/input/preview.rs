@@ -2,10 +2,12 @@
 
 use serde_json::{Value, json};
 
+use crate::api_server::Fault;
+use crate::api_server::fixed::FixedServer;
 use crate::binary::{stderr, stdout};
 use crate::builders::{Build as _, endpoint, node, service};
 use crate::cluster::{ZONES, slice_of};
-use crate::dumps::{Folder, documents, list};
+use crate::dumps::{Folder, documents, list, raw};
 
 const EVEN_LOAD: &str = include_str!("cases/even-load-on-uneven-nodes.yaml");
 const NET: &str = "-A --traffic-distribution Overlap --target-cpu-utilization 80% -f a";
@@ -128,7 +130,7 @@ fn figures(preview: &Value) -> String {
 
 #[test]
 fn a_forecast_follows_from_the_load_of_each_zone() {
-    let cases: [(Loads, &str); 6] = [
+    let cases: [(Loads, &str); 7] = [
         // The net leaves pods with room alone.
         ([&[300, 300]; 3], "30 60 60 None"),
         ([&[0, 0]; 3], "0 0 0 None"),
@@ -136,6 +138,8 @@ fn a_forecast_follows_from_the_load_of_each_zone() {
         ([&[400]; 3], "40 60 60 None"),
         ([&[700, 700, 700], &[], &[]], "70 105 105 NeedsPods"),
         ([&[700]; 3], "70 105 105 NeedsPods"),
+        // Five pods can't do the work of 5.1.
+        ([&[850, 850]; 3], "85 170 102 NeedsPods"),
         (
             [&[1000, 100, 100, 100], &[100; 4], &[100; 4]],
             "100 100 100 HotPod",
@@ -207,6 +211,67 @@ fn a_service_that_the_net_cannot_protect_is_promised_no_help() {
         workload("web", HEALTHY),
     );
     assert_eq!(figures(&preview(objects)), "60 120 120 Unprotected");
+}
+
+#[test]
+fn hints_that_the_data_plane_ignores_get_no_forecast() {
+    let case = include_str!("../check/cases/overload-of-ignored-hints.yaml");
+    let cilium = case.lines().filter(|line| line.contains("kube-system"));
+    let mut objects = workload("web", HEALTHY);
+    objects.extend(cilium.map(|line| serde_json::from_str::<Value>(line).unwrap()));
+    assert_eq!(preview(objects)["notJudged"][0]["reason"], "IgnoredHints");
+}
+
+#[tokio::test]
+async fn a_cluster_needs_no_installation_but_the_permission_to_get_pods() {
+    let objects = workload("web", HEALTHY);
+    let of_kind = |kind| Vec::from_iter(objects.iter().filter(|it| it["kind"] == kind).cloned());
+    let mut metrics = of_kind("PodMetrics");
+    for item in &mut metrics {
+        item["timestamp"] = jiff::Timestamp::now().to_string().into();
+    }
+    let nodes = ZONES.map(|zone| node(format!("node-{zone}"), zone, 4));
+    let refusal =
+        json!({"kind": "Status", "status": "Failure", "reason": "Forbidden", "code": 403});
+    for (code, body, status, start) in [
+        (200, &of_kind("Pod")[0], 0, "1 of 1 Service"),
+        (403, &refusal, 2, "Not judged: shop/web"),
+    ] {
+        let mut server = FixedServer::new()
+            .with_list("/api/v1/nodes", &nodes)
+            .with_list("/api/v1/namespaces", &[])
+            .with_list("/api/v1/services", &of_kind("Service"))
+            .with_list(
+                "/apis/discovery.k8s.io/v1/endpointslices",
+                &of_kind("EndpointSlice"),
+            )
+            .with("/apis/metrics.k8s.io/v1beta1/pods", &raw(&metrics));
+        for number in 0..6 {
+            let path = format!("/api/v1/namespaces/shop/pods/web-{number}");
+            server = server.with_fault(&path, Fault::Answer(code, body.to_string()));
+        }
+        let server = server.start();
+        let port = server.port();
+        let line = format!("explain -A --safety-net --fail-on overload --server 127.0.0.1:{port}");
+        let mut command = crate::program::zonewise();
+        command
+            .env("KUBECONFIG", "no/such/file")
+            .args(line.split(' '));
+        let output = tokio::task::spawn_blocking(move || command.output().unwrap());
+        let output = output.await.unwrap();
+        assert_eq!(output.status.code(), Some(status), "{output:?}");
+        assert!(stdout(&output).starts_with(start), "{output:?}");
+    }
+}
+
+#[test]
+fn the_gate_says_how_full_a_pod_is() {
+    let folder = dump(&[workload("web", [&[950, 950]; 3])]);
+    let output = folder.run("explain --safety-net --fail-on overload -f a");
+    assert!(
+        stderr(&output).contains("95% of its CPU capacity"),
+        "{output:?}"
+    );
 }
 
 #[test]

@@ -416,32 +416,32 @@ fn narrow_list(arguments: &str) -> String {
 }
 
 #[test]
-fn the_demo_shows_the_list_of_explain_and_real_patches_on_one_page() {
-    let explained = narrow_list("-f examples/demo.yaml --sort gain");
-    let (rows, _) = explained.split_once("\n\n").unwrap();
+fn the_demo_begins_with_the_rescue_that_the_preview_forecasts() {
     let played = run(&["demo", "--once"]);
     let played = assert_success(&played);
-    assert!(played.contains(rows), "{rows}\nis not in\n{played}");
-    assert!(played.lines().count() <= 52, "{played}");
-    // The patch is that of shop/search, which has five pods.
-    assert_eq!(played.matches("add /endpoints/").count(), 5, "{played}");
-    // In its own zone, one of five pods would get a third of the traffic, and each of two in six half of 64%.
-    for (name, pods, own_zones) in [("search", "2/2/1", "+67%"), ("cart", "2/2/2", "+93%")] {
-        let row = format!("shop/{name} {pods} {own_zones} +1");
-        assert!(unwrapped(played).contains(&row), "{row} in {played}");
+    assert!(played.lines().count() <= 42, "{played}");
+    let (rescue, rest) = played.split_once("\n\n").unwrap();
+    let shares = Vec::from_iter(rescue.split(' ').filter(|word| word.ends_with('%')));
+    // zone-c spreads 120% over five pods, four of which have 60% of their own.
+    assert_eq!(shares, ["60%", "120%", "84%"], "{played}");
+    assert_eq!(rest.matches("replace /endpoints/").count(), 4, "{played}");
+    for state in ["watching", "borrowing", "unprotected"] {
+        assert!(rest.contains(state), "{state} in {played}");
     }
+
+    let preview = unwrapped(&narrow_list("-f examples/demo.yaml --safety-net"));
+    assert!(
+        preview.contains("shop/checkout 2/2/2 60% 120% in zone-c 84%"),
+        "{preview}"
+    );
 }
 
 #[test]
 fn the_demo_prices_its_sample_but_no_other_cluster() {
     let played = run(&["demo", "--once"]);
-    let (_, money) = assert_success(&played).split_once("SAVES/MO\n").unwrap();
-    // Half of 60 MB/s are 78,840 GB a month. 40% of them stop crossing zones, at $0.02 a GB.
-    let first = money.lines().next().unwrap();
-    assert!(
-        first.starts_with("shop/search ") && first.ends_with("$631"),
-        "{first}"
-    );
+    // Half of search's 60 MB/s are 78,840 GB a month. 40% of them stop crossing zones, which saves
+    // $631 at $0.02 a GB. web adds $146.
+    assert!(assert_success(&played).contains("Possible saving: $777"));
     let played = run(&["demo", "--once", "-f", "examples/cluster.yaml"]);
     assert!(!assert_success(&played).contains('$'));
 }

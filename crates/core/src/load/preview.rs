@@ -15,6 +15,7 @@ use serde::{Serialize, Serializer};
 use super::estimator::{Peers, Prior, estimate};
 use super::measurement::PodLoads;
 use super::namespace::NamespaceLoad;
+use super::overload_limit::fullest;
 use super::pods::{PodHistory, pods};
 use super::routing::{Routing, float, mean};
 use super::sampling::Moment;
@@ -28,7 +29,7 @@ use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::cluster::utilization::Basis;
 use crate::decide::headroom::cached_ready_pods;
-use crate::decide::policy::{Cover, Policy};
+use crate::decide::policy::Cover;
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::{Snapshot, decide_all};
 use crate::planner::counts::ROUNDING;
@@ -93,6 +94,17 @@ pub enum Risk {
     Unprotected,
 }
 
+/// Whether the hints of the safety net would reach a Service's clients.
+#[derive(Debug)]
+pub enum Protection {
+    /// They would.
+    Possible,
+    /// Only those of Kubernetes do. The text has the cause and the remedy.
+    Prevented(String),
+    /// The data plane ignores all of the Service's hints.
+    IgnoredHints,
+}
+
 /// A Service without a forecast.
 #[derive(Debug, Serialize)]
 pub struct Unjudged {
@@ -107,6 +119,8 @@ pub struct Unjudged {
 pub enum Unknown {
     /// The samples are absent, or can't be used.
     Load(Silence),
+    /// The traffic does not follow the hints.
+    Routing,
     /// The samples come from a load query.
     Cpu,
     /// The requests and limits could not be read.
@@ -125,6 +139,7 @@ impl Serialize for Unknown {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(match self {
             Self::Load(silence) => silence.as_str(),
+            Self::Routing => "IgnoredHints",
             Self::Cpu => "NoCpuSamples",
             Self::Resources => "UnknownResources",
             Self::Capacity => "UnknownCapacity",
@@ -141,19 +156,16 @@ impl NetPreview {
         settings: &Settings,
         services: impl Iterator<Item = &'a Arc<str>>,
         sampling: Option<&Sampling>,
+        protection: impl Fn(&str) -> Protection,
     ) -> Self {
         let mut preview = Self::default();
         let no_samples = Samples::default();
         let now = sampling.map(|it| it.now).unwrap_or_default();
         for name in services {
             let snapshot = Snapshot::take(cluster, Some(name));
-            let policy = Policy::of(&snapshot, name, settings);
-            let unprotected = match policy.cover {
-                None => continue,
-                Some(_) if policy.is_reserved => continue,
-                Some(Cover::Protected) => None,
-                Some(Cover::Unprotected(gap)) => Some(format!("{}; {}", gap.cause(), gap.remedy())),
-            };
+            if Cover::of(&snapshot, name, settings).is_none() {
+                continue;
+            }
             if cached_ready_pods(&snapshot, settings) < 2 {
                 preview.too_small.push(name.clone());
                 continue;
@@ -167,7 +179,7 @@ impl NetPreview {
                 cluster.assume_weights(name, &weights);
             }
 
-            match demand.and_then(|it| it.forecast(cluster, settings, name, unprotected)) {
+            match demand.and_then(|it| it.forecast(cluster, settings, name, protection(name))) {
                 Ok(forecast) => preview.services.push(forecast),
                 Err(reason) => preview.not_judged.push(Unjudged {
                     service: name.clone(),
@@ -206,11 +218,8 @@ impl Demand {
             .utilization(name, moment.now)
             .ok_or(Unknown::Resources)?;
         let factor = utilization.basis.capacity_factor();
-        let fullest = utilization.busiest / factor;
+        let fullest = fullest(utilization).ok_or(Unknown::Capacity)?;
         let is_capacity_assumed = !matches!(utilization.basis, Basis::Annotation | Basis::Limit);
-        if is_capacity_assumed && fullest > 1.0 {
-            return Err(Unknown::Capacity);
-        }
 
         let service = load.service(name, moment.now);
         let by_zone = match service.pod_loads(moment.steady_since, &PodHistory::default()) {
@@ -232,8 +241,13 @@ impl Demand {
         cluster: &Cluster,
         settings: &Settings,
         name: &Arc<str>,
-        unprotected: Option<String>,
+        protection: Protection,
     ) -> Result<LossForecast, Unknown> {
+        let unprotected = match protection {
+            Protection::Possible => None,
+            Protection::Prevented(why) => Some(why),
+            Protection::IgnoredHints => return Err(Unknown::Routing),
+        };
         let snapshot = Snapshot::take(cluster, Some(name));
         let by_zone = ready_pods_by_zone(&snapshot);
         let mut lost_in = None;
@@ -249,7 +263,11 @@ impl Demand {
                 alone = fullest;
                 lost_in = Some(zone.clone());
             }
-            helped = helped.max(self.fullest_under(&decided(&sent, name, settings), settings)?);
+            let stored = match unprotected {
+                None => decided(&sent, name, settings),
+                Some(_) => sent,
+            };
+            helped = helped.max(self.fullest_under(&stored, settings)?);
         }
 
         // The figures so far take pods with the same hints for equal. But a loss relieves no pod,
