@@ -121,7 +121,7 @@ async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timel
 }
 
 #[tokio::test]
-async fn a_new_leader_knows_of_a_rescue_and_does_not_repeat_its_event() {
+async fn a_restarted_leader_knows_of_a_rescue_and_does_not_repeat_its_event() {
     let api = covered();
     set_limit(&api, "300m");
     report(&api, EVEN, "one");
@@ -217,4 +217,19 @@ async fn under_a_cpu_target_a_cluster_without_a_metrics_api_is_unprotected_too()
         ("--target-cpu-utilization", "80%"),
     ];
     has_state(&start(&api, &flags).await, "Unprotected").await;
+}
+
+#[tokio::test]
+async fn a_new_service_is_not_unprotected_before_its_first_samples() {
+    let api = covered();
+    api.set_metrics(|_| super::list(&[]));
+    let serve = start(&api, &[("--load-window", "10m")]).await;
+    shows(
+        &serve,
+        "services",
+        "/services/0/measured/reason",
+        json!("MissingSamples"),
+    )
+    .await;
+    has_state(&serve, "Unknown").await;
 }

@@ -53,7 +53,7 @@ pub(super) fn keeps_kubernetes_hints(
 }
 
 /// Whether there are ready endpoints both inside and outside the isolated zones.
-fn is_split_by_isolation(snapshot: &Snapshot<'_>, slices: &[&SliceRecord]) -> bool {
+pub(crate) fn is_split_by_isolation(snapshot: &Snapshot<'_>, slices: &[&SliceRecord]) -> bool {
     let capacity = snapshot.capacity();
     if capacity.isolation.is_empty() {
         return false;

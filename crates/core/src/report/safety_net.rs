@@ -116,7 +116,8 @@ impl Evidence {
                 Err(Silence::UncountedZone) => facts.lack = Some(Lack::UncountedZone),
                 Err(Silence::Idle) => is_measured = true,
                 // A command that can't read pods does not know whether the leader can.
-                _ => is_measured |= !load.is_one_sample,
+                Ok(_) => is_measured |= !load.is_one_sample,
+                Err(_) => {}
             }
         }
         Self { facts, is_measured }

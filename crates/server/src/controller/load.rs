@@ -304,6 +304,7 @@ impl LoadLoop {
         for mut window in windows {
             self.act(&window);
             if has_source {
+                window.entry.is_source_at_fault = error.is_some() || defect.is_some();
                 window.entry.pods_problem = resources.as_ref().err().map(|error| error.cause);
                 self.loads.set_entry(&window.service, window.entry);
             } else if window.is_covered {

@@ -13,6 +13,7 @@ use crate::cluster::slice::{EndpointRecord, SliceRecord};
 use crate::decide::Snapshot;
 use crate::decide::policy::{Net, Policy};
 use crate::decide::removal::is_hinted_elsewhere;
+use crate::decide::safety_net::is_split_by_isolation;
 use crate::decide::traffic::by_port;
 use crate::planner::counts::ratio;
 use crate::planner::kube_proxy::RoutedEndpoint;
@@ -68,7 +69,7 @@ impl Borrowing {
             pods: pods.by_zone[zone],
             borrowed: pods.lent_to(zone).count(),
             from: lenders.into_iter().map(name_of).collect(),
-            rescue: !has_fixed_spread && capacity.isolation.is_empty(),
+            rescue: !has_fixed_spread && !is_split_by_isolation(snapshot, &slices),
             since: None,
             message: String::new(),
         };

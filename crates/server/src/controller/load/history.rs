@@ -286,6 +286,7 @@ impl ServiceHistory {
         let entry = Entry {
             slow_samples,
             pods_problem: None,
+            is_source_at_fault: false,
             lacks_samples: lacks_samples && self.has_pods,
             load: ServiceLoad {
                 measurement: observation.measurement,

@@ -14,6 +14,7 @@ use jiff::Timestamp;
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::decide::Snapshot;
+use zonewise_core::decide::removal::is_hinted_elsewhere;
 use zonewise_core::internal::Borrowing;
 use zonewise_core::settings::Settings;
 
@@ -24,8 +25,8 @@ const QUIET_WINDOWS: u32 = 10;
 pub(super) struct Rescues {
     /// The rescues that have not ended.
     open: BTreeMap<Arc<str>, Rescue>,
-    /// The Services that borrow for a fixed spread or an isolation. Their hints outlast that cause
-    /// for a while, which is no rescue either.
+    /// The Services that borrow for a fixed spread, an isolation or an opt-in. Their hints outlast
+    /// that cause for a while, which is no rescue either.
     on_request: BTreeSet<Arc<str>>,
 }
 
@@ -33,7 +34,7 @@ pub(super) struct Rescues {
 struct Rescue {
     uid: Option<NameHash>,
     /// `None` if it began before this replica did.
-    since: Option<Timestamp>,
+    start: Option<RescueChange>,
     /// Since when no zone borrows.
     quiet_since: Option<Timestamp>,
 }
@@ -42,7 +43,10 @@ struct Rescue {
 #[derive(Debug)]
 pub(crate) struct Sighting {
     uid: Option<NameHash>,
-    borrowing: Option<Borrowing>,
+    /// Whether a pod serves another zone, for whatever cause.
+    has_lent_pods: bool,
+    /// What the safety net has done, if that is the cause.
+    rescue: Option<String>,
     pub time: Timestamp,
     /// Whether the Service was like this when the replica started.
     pub is_initial: bool,
@@ -56,9 +60,17 @@ impl Sighting {
         time: Timestamp,
     ) -> Self {
         let snapshot = Snapshot::take(cluster, Some(service));
+        let slices = snapshot
+            .service()
+            .into_iter()
+            .flat_map(|it| it.slices.iter());
+        let mut endpoints = slices.flat_map(|slice| &slice.endpoints);
+        let has_lent_pods = endpoints.any(|it| it.ready && is_hinted_elsewhere(it));
+        let borrowing = Borrowing::of(&snapshot, service, settings);
         Self {
             uid: NameHash::of_present(snapshot.service().and_then(|it| it.uid.as_deref())),
-            borrowing: Borrowing::of(&snapshot, service, settings),
+            has_lent_pods,
+            rescue: borrowing.filter(|it| it.rescue).map(|it| it.message),
             time,
             is_initial: false,
         }
@@ -84,10 +96,15 @@ impl Rescues {
         if self.open.get(service).is_some_and(|it| it.uid != seen.uid) {
             self.open.remove(service);
         }
+        if !seen.has_lent_pods {
+            self.on_request.remove(service);
+        } else if seen.rescue.is_none() {
+            self.on_request.insert(service.clone());
+        }
         let Some(rescue) = self.open.get_mut(service) else {
             return self.start(service, seen);
         };
-        if seen.borrowing.is_some() {
+        if seen.rescue.is_some() {
             rescue.quiet_since = None;
             return None;
         }
@@ -100,38 +117,27 @@ impl Rescues {
         Some(RescueChange {
             is_start: false,
             time,
-            message: format!("The safety net has lent no pods since {time:.0}."),
+            message: format!("No zone has borrowed pods for lack of CPU since {time:.0}."),
         })
     }
 
     fn start(&mut self, service: &Arc<str>, seen: Sighting) -> Option<RescueChange> {
-        let Some(borrowing) = seen.borrowing else {
-            self.on_request.remove(service);
-            return None;
-        };
-        if !borrowing.rescue {
-            self.on_request.insert(service.clone());
-        }
         if self.on_request.contains(service) {
             return None;
         }
-
-        let since = if seen.is_initial {
-            None
-        } else {
-            Some(seen.time)
+        let change = RescueChange {
+            is_start: true,
+            time: seen.time,
+            message: seen.rescue?,
         };
+        let start = if seen.is_initial { None } else { Some(change) };
         let rescue = Rescue {
             uid: seen.uid,
-            since,
+            start: start.clone(),
             quiet_since: None,
         };
         self.open.insert(service.clone(), rescue);
-        Some(RescueChange {
-            is_start: true,
-            time: since?,
-            message: borrowing.message,
-        })
+        start
     }
 
     /// When the rescue ends, unless a zone borrows again.
@@ -140,8 +146,9 @@ impl Rescues {
         quiet_since.checked_add(window * QUIET_WINDOWS).ok()
     }
 
-    pub(super) fn since(&self, service: &str) -> Option<Timestamp> {
-        self.open.get(service)?.since
+    /// The start of the open rescue, if this replica saw it.
+    pub(super) fn start_of(&self, service: &str) -> Option<&RescueChange> {
+        self.open.get(service)?.start.as_ref()
     }
 
     pub(super) fn is_borrowing(&self, service: &str) -> bool {

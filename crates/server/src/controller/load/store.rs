@@ -63,6 +63,7 @@ pub(super) struct SourceReport {
 
 /// The last window of a Service.
 #[derive(Debug, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Entry {
     pub load: ServiceLoad,
     /// `None` unless the weights follow the load.
@@ -78,6 +79,8 @@ pub(super) struct Entry {
     pub pods_problem: Option<Cause>,
     /// Whether the samples of its pods are missing or stale.
     pub lacks_samples: bool,
+    /// Whether the source has a problem in its namespace. Otherwise, pods without samples are new.
+    pub is_source_at_fault: bool,
     pub slow_samples: Option<SlowSamples>,
     pub lasting_pressure: Option<Pressure>,
 }
@@ -89,7 +92,7 @@ impl Entry {
     }
 
     fn lack(&self) -> Option<Lack> {
-        if self.lacks_samples {
+        if self.lacks_samples && self.is_source_at_fault {
             return Some(Lack::NoMetrics);
         }
         if self.busiest_share.is_some() {
@@ -151,7 +154,15 @@ impl LoadStore {
             return;
         }
         let is_borrowing = loads.rescues.is_borrowing(service);
-        let start = || Box::new(Timeline::new(&reading));
+        let rescue = loads.rescues.start_of(service).cloned();
+        let start = || {
+            let mut timeline = Box::new(Timeline::new(&reading));
+            // A rescue can begin before this leader's first reading.
+            if let Some(rescue) = &rescue {
+                timeline.add_rescue(rescue.clone());
+            }
+            timeline
+        };
         let timeline = loads.timelines.entry(service.clone()).or_insert_with(start);
         if timeline.uid != reading.uid {
             *timeline = start();
@@ -203,7 +214,7 @@ impl LoadStore {
         }
         ReplicaFacts {
             lack,
-            borrowing_since: loads.rescues.since(service),
+            borrowing_since: loads.rescues.start_of(service).map(|it| it.time),
         }
     }
 
@@ -284,6 +295,7 @@ impl LoadStore {
             lacks_capacity: false,
             pods_problem: None,
             lacks_samples: false,
+            is_source_at_fault: false,
             slow_samples: None,
             lasting_pressure: None,
         };
