@@ -38,6 +38,9 @@ const SILENT_WINDOWS: usize = 2;
 /// A connection pool can keep one pod busy under even hints, but not for so many windows.
 const OWN_WORK_WINDOWS: usize = 10;
 
+/// Very long connections look the same, so after so many windows the pod gets another spread.
+const OWN_WORK_EXPIRY: usize = 180;
+
 /// Follows the pods of one Service from reading to reading.
 #[derive(Debug, Default)]
 pub(super) struct BusyWatch {
@@ -153,7 +156,7 @@ impl BusyWatch {
         let mut spinning = assessment.spinning.clone();
         let present = assessment.full_alone.map(|(container, _)| container);
         self.full_alone
-            .take_if(|(container, _)| present != Some(*container));
+            .take_if(|(container, _)| present != Some(*container) && !spinning.contains(container));
         if let Some((container, is_even)) = assessment.full_alone
             && is_even
         {
@@ -161,6 +164,10 @@ impl BusyWatch {
             if window - since >= OWN_WORK_WINDOWS {
                 spinning.push(container);
             }
+        }
+        let is_expired = |(_, since): &mut (ContainerId, usize)| window - *since > OWN_WORK_EXPIRY;
+        if let Some((container, _)) = self.full_alone.take_if(is_expired) {
+            spinning.retain(|it| *it != container);
         }
         self.spinning = spinning.into();
     }

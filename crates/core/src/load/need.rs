@@ -116,7 +116,7 @@ impl SizedPods<'_> {
             });
         }
 
-        let has_full_thread = settled(pods).any(|cpu| self.size.share_of_thread(cpu) > BUSY);
+        let has_full_thread = settled(pods).any(|cpu| self.share_of_thread(cpu) > BUSY);
         let has_pressure = self.assessment.is_some_and(Assessment::is_short_of_cpu);
         Some(MeasuredNeed {
             pods: of_mark * float(service.ready_pods()),
@@ -147,7 +147,7 @@ impl SizedPods<'_> {
             return of_target;
         }
 
-        let mut fullness = mean(settled(self.pods).map(|cpu| self.size.share_of_thread(cpu)));
+        let mut fullness = mean(settled(self.pods).map(|cpu| self.share_of_thread(cpu)));
         if let Some(Assessment { utilization, .. }) = self.assessment
             && (utilization.basis != Basis::Request || !self.size.is_request_too_small())
         {
@@ -158,10 +158,24 @@ impl SizedPods<'_> {
 
     /// The share of its capacity, or of one thread, of the pod's fullest container.
     fn fullness(&self, cpu: &PodCpu<'_>) -> f64 {
-        let of_thread = self.size.share_of_thread(cpu);
+        let of_thread = self.share_of_thread(cpu);
         self.telling(cpu)
             .map(Usage::fullness)
             .fold(of_thread, f64::max)
+    }
+
+    /// A thread that spins is not full because of traffic.
+    fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
+        let share = self.size.share_of_thread(cpu);
+        let Some(assessment) = self.assessment else {
+            return share;
+        };
+        let pod = PodId::of(&cpu.sample.pod);
+        let spins = |usage: &Usage| assessment.spinning.contains(&(pod, usage.container));
+        if cpu.usages.iter().any(|it| it.cores >= share && spins(it)) {
+            return 0.0;
+        }
+        share
     }
 
     /// The containers whose CPU says something about the pod's room.

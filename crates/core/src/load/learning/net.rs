@@ -23,6 +23,7 @@ use super::tuning::step_to;
 use super::weights::{Evidence, Streak, makes_pods_busy, return_to_start};
 use super::{Learner, ServiceReading};
 use crate::cluster::need::Need;
+use crate::decide::headroom::MARK;
 use crate::decide::policy::Net;
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
@@ -291,12 +292,13 @@ impl Learner {
         let Some(fullest) = self.fullest_without_help(service) else {
             return false;
         };
-        fullest < BUSY || blind_windows >= HOUR
+        let bearable = BUSY / service.mark().unwrap_or(MARK).max(MARK);
+        fullest < bearable || blind_windows >= HOUR
     }
 
-    /// The share of its size that the fullest pod would use under Kubernetes' hints.
+    /// The load of the fullest pod as a multiple of the mark, under Kubernetes' hints.
     fn fullest_without_help(&self, service: &CachedService<'_>) -> Option<f64> {
-        let mean = self.needs.upper_bound()? * service.mark()? / float(service.ready_pods());
+        let mean = self.needs.upper_bound()? / float(service.ready_pods());
         let demand = self.demand.shares();
         let planned = Comparison::new(service, &demand).with(None)?.quality()?;
         Some(mean * (1.0 + planned.worst_overload))

@@ -87,6 +87,14 @@ impl Learner {
         if service.net != Some(Net::Measured) || self.patience.windows_left(reading.window) > 0 {
             return None;
         }
+        // Pods that do no work understate the need. If that lasts, a pause ends the help.
+        if self.is_lagging() {
+            return None;
+        }
+        // Without usable loads, the need could not rise again. It then falls only to end a borrowing.
+        if reading.pod_loads.is_none() && service.has_kubernetes_hints() {
+            return None;
+        }
         let highest = self.needs.upper_bound()?;
         let traffic = self.traffic(service, reading, &self.demand.shares(), highest);
         let pods = Need::of(STEP * traffic.pods).pods();

@@ -322,6 +322,7 @@ fn a_pause_ends_useless_help_but_not_that_for_a_lost_pod() {
     assert!(matches!(case.world.stance(), Some(Stance::Paused { .. })));
 
     case.change_apps_in('b', |app| app.work = 1.0);
+    assert_eq!(case.send(3, &[2.6, 0.9, 0.9]), NOTHING);
     case.scale(&[2, 3, 3]);
     assert_eq!(case.send(10, &[2.6, 0.9, 0.9]).full, 0);
 }
@@ -342,11 +343,20 @@ fn help_ends_if_the_cpu_is_no_traffic() {
 }
 
 #[test]
+fn a_pod_that_fills_a_core_by_itself_lets_the_need_fall_and_is_tried_again() {
+    let mut case = Case::net(&[1, 1, 1], &[GUARANTEED]);
+    case.change_apps_in('c', |app| app.base = 0.9);
+    case.send(40, &[0.06; 3]);
+    assert_eq!(case.send(20, &[0.3, 0.06, 0.06]), NOTHING);
+    assert!(case.send(150, &[0.06; 3]).borrowing > 0);
+}
+
+#[test]
 fn a_pod_with_work_of_its_own_keeps_no_spread() {
     let cases = [
         Case::opted_in(&[1, 1, 1], &[app(Some(0.2), None)]),
         Case::net(&[1, 1, 1], &[app(Some(0.2), None)]).with_target(),
-        Case::net(&[1, 1, 1], &[app(Some(0.2), Some(0.32))]),
+        Case::net(&[1, 1, 1], &[app(Some(0.2), Some(0.28))]),
     ];
     for (number, mut case) in cases.into_iter().enumerate() {
         case.change_apps_in('c', |app| app.base = 0.25);
