@@ -12,7 +12,7 @@ use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::decide::Snapshot;
 use zonewise_core::internal::{Cover, Gap, SAFETY_NET};
 use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::Validation;
+use zonewise_core::settings::{Validation, WeightsFrom};
 use zonewise_core::webhook::validate::validate;
 
 use super::{Fixture, hinted, slice, slice_from};
@@ -118,6 +118,23 @@ fn the_switch_and_an_exclusion_override_the_flag_for_traffic_distributions() {
         env.options.safety_net = flag;
         env.settings.traffic_distribution = Some(Heuristic::Overlap);
         assert_eq!(env.changes_hints(EVEN), is_planned, "{own} {flag}");
+    }
+}
+
+#[test]
+fn without_the_switch_a_target_selects_the_net_unless_the_owner_asks_for_a_plan() {
+    const TARGET: &str = "zonewise.dev/target-cpu-utilization";
+    for (own, is_planned) in [
+        (json!({}), false),
+        (json!({"zonewise.dev/overload-threshold": "20%"}), true),
+        (json!({"zonewise.dev/zone-weights": "a=3,b=2,c=1"}), true),
+        (json!({TARGET: "none"}), true),
+    ] {
+        let mut env = net(&own, &json!({TARGET: "80%"}));
+        env.options.safety_net = false;
+        env.settings.traffic_distribution = Some(Heuristic::Overlap);
+        env.settings.weights_from = WeightsFrom::Load;
+        assert_eq!(env.changes_hints(EVEN), is_planned, "{own}");
     }
 }
 
