@@ -54,7 +54,12 @@ pub(super) fn counts(out: &mut impl Write, nets: &NetReports, width: usize) -> i
     let Some(counts) = nets.counts() else {
         return Ok(());
     };
-    lines(out, BOLD, &format!("Safety net: {counts}"), width)?;
+    lines(
+        out,
+        BOLD,
+        &format!("Of these, under the safety net: {counts}"),
+        width,
+    )?;
     if let Some((service, net)) = nets.in_state(NetState::Unprotected).next()
         && let Some(remedy) = &net.remedy
     {
