@@ -1,5 +1,12 @@
 //! Notices that the load of one zone's pods drops far below that of the others, and below its own baseline. Either these
 //! pods fail, or the zone's clients have left. One Service can't tell which.
+//!
+//! Other hints or pods explain a drop as far as they give the zone less of the same demand. So does
+//! a load that falls in all zones.
+//!
+//! Example: three pods use 300 millicores each. Zones b and c get a second pod, and all four also
+//! serve zone a. Its lone pod is now planned at a third of the average, and the average has fallen
+//! to 180. So 60 are expected of it, and it counts as idle below 20.
 
 use std::sync::Arc;
 
@@ -9,12 +16,13 @@ use super::failing::{LONGEST_HOLD, LoadDrop};
 use super::hold::Hold;
 use super::lag::NO_WORK;
 use super::lasting::WINDOWS;
-use super::measurement::PodLoads;
+use super::measurement::{PodLoads, ZoneLoad};
 use super::namespace::CachedService;
+use super::routing::{float, mean};
 use super::zone_means::{ZoneMean, quietest, zone_means};
 
-/// The load has dropped below this fraction of the zone's own baseline. So a zone that never had clients has no drop, and a
-/// surge elsewhere causes none either.
+/// The load has dropped below this fraction of what the zone's baseline leads to expect. So a zone
+/// that never had clients has no drop, and a surge elsewhere causes none either.
 const BELOW_BASELINE: f64 = 0.75;
 
 /// Below this fraction, it has fallen to idle.
@@ -29,21 +37,45 @@ const MOVING_WINDOWS: usize = 2;
 /// An exponential moving average of the mean load of each zone's pods. A new leader has none.
 #[derive(Debug)]
 pub(super) struct Baseline {
-    zones: Box<[(Arc<str>, f64)]>,
+    zones: Box<[ZoneBaseline]>,
+    /// The demand in the last window that moved the average.
+    demand: Box<[ZoneLoad]>,
     /// The window in which new hints last moved the load.
     moved_in: usize,
     /// The zone whose load had fallen to idle in the last window.
     pub idle_zone: Option<Arc<str>>,
-    /// When it fell, and what remained of it. `None` if new hints or a quieter Service explain the fall.
+    /// The least load that its pods have had since.
+    idle_load: f64,
+    /// When it fell, and what remained of it. `None` if new hints explain the fall.
     fall: Option<(Timestamp, f64)>,
+}
+
+#[derive(Debug)]
+struct ZoneBaseline {
+    name: Arc<str>,
+    load: f64,
+    /// What the hints of that time gave its pods, as a multiple of the average.
+    planned: f64,
+}
+
+/// The zone whose pods have far less load than all others.
+struct QuietZone {
+    number: usize,
+    load: f64,
+    /// Their load as a fraction of that of the next zone.
+    remaining: f64,
+    /// The same as a fraction of their baseline, without what the hints and the other zones explain.
+    of_expected: f64,
 }
 
 impl Baseline {
     pub(super) fn new(window: usize) -> Self {
         Self {
             zones: Box::default(),
+            demand: Box::default(),
             moved_in: window,
             idle_zone: None,
+            idle_load: 0.0,
             fall: None,
         }
     }
@@ -61,60 +93,46 @@ impl Baseline {
         window: usize,
     ) -> Option<LoadDrop> {
         let is_settled = window - self.moved_in >= WINDOWS;
-        let means = zone_means(pod_loads);
-        let name_of = |mean: &ZoneMean| service.zones()[mean.zone].name.clone();
-
         let mut load_drop = None;
         let was_idle = self.idle_zone.take();
         let earlier_fall = self.fall.take();
-        if let Some((quietest, remaining)) = quietest(&means)
-            && let zone = name_of(&quietest)
-            && let Some(baseline) = self.of(&zone)
-            && remaining < NO_WORK
-        {
-            if quietest.load < IDLE * baseline {
+        if let Some(quiet) = self.quiet_zone(service, pod_loads) {
+            let zone = service.zones()[quiet.number].name.clone();
+            let remaining = quiet.remaining;
+            let is_idle = quiet.of_expected < IDLE;
+            // More pods or less traffic lower what is expected, but not the CPU of broken pods. So
+            // pods that were idle must also show that they work, by doubling their load.
+            let has_risen = NO_WORK * quiet.load > self.idle_load;
+            if was_idle.as_ref() == Some(&zone) && (is_idle || !has_risen) {
+                self.idle_zone = was_idle;
+                self.idle_load = self.idle_load.min(quiet.load);
+                self.fall = earlier_fall;
+            } else if is_idle {
                 self.idle_zone = Some(zone.clone());
-                if self.idle_zone == was_idle {
-                    self.fall = earlier_fall;
-                } else if window - self.moved_in > MOVING_WINDOWS
-                    && quietest.load < IDLE * baseline * self.share_left(service, &means)
-                {
+                self.idle_load = quiet.load;
+                if window - self.moved_in > MOVING_WINDOWS {
                     self.fall = Some((service.now, remaining));
                 }
             }
+            let has_dropped = quiet.of_expected < BELOW_BASELINE || self.idle_zone.is_some();
             // The load of a zone that has borrowed pods also drops when its demand returns to normal.
-            if quietest.load < BELOW_BASELINE * baseline
-                && is_settled
-                && !service.has_borrowed(quietest.zone)
-            {
+            if has_dropped && is_settled && !service.has_borrowed(quiet.number) {
                 load_drop = Some(LoadDrop { zone, remaining });
             }
         }
 
-        // The zone with the drop keeps its baseline, so that the drop lasts until the load returns.
-        let dropped = load_drop.as_ref().map(|it| &it.zone);
-        let dropped = dropped.or(self.idle_zone.as_ref());
-        let smoothing = if is_settled { SMOOTHING } else { 1.0 };
-        let mut updated = Vec::with_capacity(means.len());
-        for mean in &means {
-            let name = name_of(mean);
-            let mut baseline = self.of(&name).unwrap_or(mean.load);
-            if dropped != Some(&name) {
-                baseline += smoothing * (mean.load - baseline);
-            }
-            updated.push((name, baseline));
+        // The baseline stays during a drop, so that the drop lasts until the load returns.
+        if load_drop.is_none() && self.idle_zone.is_none() {
+            let smoothing = if is_settled { SMOOTHING } else { 1.0 };
+            self.follow(service, pod_loads, smoothing);
         }
-        self.zones = updated.into();
         load_drop
     }
 
     /// Whether this sample shows the beginning of a drop. It changes nothing.
     pub(super) fn is_falling(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> bool {
-        let Some((quietest, remaining)) = quietest(&zone_means(pod_loads)) else {
-            return false;
-        };
-        let baseline = self.of(&service.zones()[quietest.zone].name);
-        remaining < NO_WORK && baseline.is_some_and(|it| quietest.load < BELOW_BASELINE * it)
+        let quiet = self.quiet_zone(service, pod_loads);
+        quiet.is_some_and(|it| it.of_expected < BELOW_BASELINE)
     }
 
     /// The hold for a zone that has fallen to idle, until its time is up.
@@ -127,17 +145,101 @@ impl Baseline {
         Some(Hold::ZoneCollapsed { zone, remaining })
     }
 
-    /// The largest fraction of its baseline that the load of any zone still has.
-    fn share_left(&self, service: &CachedService<'_>, means: &[ZoneMean]) -> f64 {
-        let shares = means.iter().filter_map(|mean| {
-            let baseline = self.of(&service.zones()[mean.zone].name)?;
-            Some(mean.load / baseline)
-        });
-        shares.fold(0.0, f64::max)
+    fn quiet_zone(
+        &self,
+        service: &CachedService<'_>,
+        pod_loads: &PodLoads<'_>,
+    ) -> Option<QuietZone> {
+        let means = zone_means(pod_loads);
+        let (quietest, remaining) = quietest(&means)?;
+        if remaining >= NO_WORK {
+            return None;
+        }
+        let plan = Plan::new(pod_loads, &self.demand);
+        let of_baseline = quietest.load / self.of(service, &quietest)?.least(plan.of(&quietest));
+
+        // The zone that has kept most of its load shows how far the whole Service has fallen.
+        let mut kept: f64 = 0.0;
+        for mean in &means {
+            if let Some(baseline) = self.of(service, mean) {
+                kept = kept.max(mean.load / baseline.under(plan.of(mean)));
+            }
+        }
+        Some(QuietZone {
+            number: quietest.zone,
+            load: quietest.load,
+            remaining,
+            of_expected: of_baseline / kept.min(1.0),
+        })
     }
 
-    fn of(&self, zone: &str) -> Option<f64> {
-        let (_, baseline) = self.zones.iter().find(|(name, _)| **name == *zone)?;
-        Some(*baseline)
+    /// Moves the average toward this window.
+    fn follow(&mut self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>, smoothing: f64) {
+        let by_old_demand = Plan::new(pod_loads, &self.demand);
+        let by_new_demand = Plan::new(pod_loads, &pod_loads.fit.zones);
+        let mut zones = Vec::new();
+        for mean in &zone_means(pod_loads) {
+            let before = match self.of(service, mean) {
+                Some(baseline) => baseline.least(by_old_demand.of(mean)),
+                None => mean.load,
+            };
+            zones.push(ZoneBaseline {
+                name: service.zones()[mean.zone].name.clone(),
+                load: before + smoothing * (mean.load - before),
+                planned: by_new_demand.of(mean),
+            });
+        }
+        self.zones = zones.into();
+        self.demand.clone_from(&pod_loads.fit.zones);
+    }
+
+    fn of(&self, service: &CachedService<'_>, mean: &ZoneMean) -> Option<&ZoneBaseline> {
+        let name = &service.zones()[mean.zone].name;
+        self.zones.iter().find(|zone| zone.name == *name)
+    }
+}
+
+impl ZoneBaseline {
+    /// The baseline under hints that give the zone's pods this multiple of the average.
+    fn under(&self, planned: f64) -> f64 {
+        if self.planned <= 0.0 {
+            return self.load;
+        }
+        self.load * planned / self.planned
+    }
+
+    /// Like [`Self::under`], but it expects no rise: open connections may not follow the hints.
+    fn least(&self, planned: f64) -> f64 {
+        self.under(planned).min(self.load)
+    }
+}
+
+/// What the present hints give each pod under some demand.
+struct Plan<'a> {
+    pod_loads: &'a PodLoads<'a>,
+    shares: Vec<f64>,
+}
+
+impl<'a> Plan<'a> {
+    /// A zone that is not in `demand` sends nothing.
+    fn new(pod_loads: &'a PodLoads<'a>, demand: &[ZoneLoad]) -> Self {
+        let share_of = |zone: &ZoneLoad| {
+            let known = demand.iter().find(|it| it.name == zone.name);
+            known.map_or(0.0, |it| it.share)
+        };
+        let demand: Vec<f64> = pod_loads.fit.zones.iter().map(share_of).collect();
+        let shares = pod_loads.routing.loads(&demand);
+        Self { pod_loads, shares }
+    }
+
+    /// The mean of the zone's sampled pods, as a multiple of the average.
+    fn of(&self, zone: &ZoneMean) -> f64 {
+        let PodLoads {
+            routing, by_pod, ..
+        } = self.pod_loads;
+        let counts =
+            |pod: &usize| routing.pods[*pod].zone == Some(zone.zone) && by_pod[*pod].is_some();
+        let pods = (0..by_pod.len()).filter(counts);
+        mean(pods.map(|pod| self.shares[pod])) * float(by_pod.len())
     }
 }

@@ -201,3 +201,86 @@ fn busy_pods_get_help_beside_an_idle_zone() {
     world.play(1, &[3.2, 1.5, 0.]);
     assert_eq!(world.spread(), 100);
 }
+
+/// Their plan gives the pod in zone a a third of the average.
+const LONE_POD: &str = "a b c b c";
+
+/// Three Services with room, whose `pods` have just become those of [`LONE_POD`].
+fn scaled_from(pods: &str) -> Cluster {
+    let mut cluster = Cluster::of(3, pods);
+    for service in &mut cluster.services {
+        service.idle = 0.02;
+        service.limit = Some(3.0);
+    }
+    cluster.play(8, 3, EVEN);
+    for (number, service) in cluster.services.iter_mut().enumerate() {
+        service.set_pods(LONE_POD);
+        service.rename_pods(number);
+    }
+    cluster
+}
+
+#[test]
+fn a_lone_pod_that_the_hints_relieve_is_no_failure_even_if_all_traffic_falls() {
+    // The first level keeps the total traffic as it was.
+    for (pods, level) in [("a b c", 0.6), ("a b c b c a", 1.2)] {
+        let mut cluster = scaled_from(pods);
+        for level in [[level; 8], [level / 4.0; 8]].concat() {
+            cluster.play(1, 3, &[level; 3]);
+            assert!(cluster.failing().is_empty(), "{pods} at {level}");
+            assert_eq!(cluster.services[0].last().hold, None, "{pods} at {level}");
+        }
+        assert!(cluster.services[0].received('a') < 0.07);
+    }
+}
+
+#[test]
+fn clients_that_move_after_a_scale_out_are_followed() {
+    let mut cluster = scaled_from("a b c");
+    cluster.play(8, 3, &[0.6; 3]);
+    cluster.play(10, 1, &[0.45, 1.08, 0.27]);
+    assert!(cluster.services[0].overload() <= 0.35);
+}
+
+#[test]
+fn a_zone_that_dies_during_a_scale_out_fails() {
+    for zone in ['a', 'b'] {
+        for level in [0.6, 1.0] {
+            let mut cluster = scaled_from("a b c");
+            cluster.set_dead(Some(zone));
+            cluster.play(5, 3, &[level; 3]);
+            assert_eq!(cluster.failing(), [zone.to_string()], "{level}");
+        }
+    }
+}
+
+#[test]
+fn an_idle_zone_stays_held_when_the_other_zones_grow_quiet() {
+    let mut world = with_room();
+    world.play(10, LEFT);
+    assert_eq!(world.play(20, &[0.08, 0.08, 0.]), 0);
+    assert!(matches!(
+        world.last().hold,
+        Some(Hold::ZoneCollapsed { .. })
+    ));
+}
+
+#[test]
+fn a_dead_zone_stays_held_under_hints_that_relieve_it_until_its_pod_works() {
+    let mut world = World::new("a b c");
+    world.idle = 0.15;
+    world.limit = Some(3.0);
+    world.play(8, EVEN);
+    world.dead = Some('a');
+    world.play(3, EVEN);
+    world.set_pods(LONE_POD);
+    world.play(10, EVEN);
+    assert!(matches!(
+        world.last().hold,
+        Some(Hold::ZoneCollapsed { .. })
+    ));
+
+    world.dead = None;
+    world.play(1, EVEN);
+    assert_eq!(world.last().hold, None);
+}
