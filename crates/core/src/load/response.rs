@@ -83,8 +83,20 @@ fn is_lower_bound_for(other: &Pod, pod: &Pod) -> bool {
 
 /// Tests the first learned weights: each pod's load must move as they plan. Each pod is compared with itself, so it does
 /// not matter that pods differ in their CPU.
+///
+/// No sample shows the demand of a zone that uses all pods. It may have no clients, and then its new
+/// hints move nothing. So the load lags only if it does so with and without the demand of such zones.
 #[derive(Debug, Default)]
 pub(super) struct StepTest {
+    estimated: Step,
+    without_unseen: Step,
+}
+
+/// The step test under one assumed demand.
+#[derive(Debug, Default)]
+struct Step {
+    /// Each zone's share. The same demand applies before and after, so only the hints plan a move.
+    demand: Vec<f64>,
     /// The pods under the starting weights, sorted.
     before: Vec<(PodId, Load)>,
 }
@@ -99,14 +111,14 @@ struct Load {
 impl StepTest {
     /// Adds a window under the starting weights to the mean of so many `windows`. `demand` has each zone's estimated share.
     pub(super) fn record(&mut self, pod_loads: &PodLoads<'_>, demand: &[f64], windows: usize) {
-        let mut pods = relative_loads(pod_loads, demand);
-        for (pod, load) in &mut pods {
-            if let Some(before) = self.before(*pod) {
-                load.measured =
-                    before.measured + (load.measured - before.measured) / float(windows);
+        let mut seen = demand.to_vec();
+        for (share, serving) in seen.iter_mut().zip(&pod_loads.routing.serving) {
+            if *serving == 0 {
+                *share = 0.0;
             }
         }
-        self.before = pods;
+        self.estimated.record(pod_loads, demand.to_vec(), windows);
+        self.without_unseen.record(pod_loads, seen, windows);
     }
 
     /// Like [`find_lag`], for a window under the learned weights. If the pods were replaced meanwhile, or their hints
@@ -119,8 +131,37 @@ impl StepTest {
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
     ) -> Option<Lag> {
+        if !self.estimated.lags(pod_loads) || !self.without_unseen.lags(pod_loads) {
+            return None;
+        }
+        let (quietest, remaining) = quietest(&zone_means(pod_loads))?;
+        Some(Lag {
+            zone: service.zones()[quietest.zone].name.clone(),
+            remaining,
+        })
+    }
+}
+
+impl Step {
+    fn record(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>, windows: usize) {
+        let mut pods = relative_loads(pod_loads, &demand);
+        for (pod, load) in &mut pods {
+            if let Some(before) = self.before(*pod) {
+                load.measured =
+                    before.measured + (load.measured - before.measured) / float(windows);
+            }
+        }
+        self.before = pods;
+        self.demand = demand;
+    }
+
+    fn lags(&self, pod_loads: &PodLoads<'_>) -> bool {
+        // If a zone has come or gone, the recorded demand belongs to other zones.
+        if self.demand.len() != pod_loads.routing.serving.len() {
+            return false;
+        }
         let mut moves = Vec::new();
-        for (pod, now) in relative_loads(pod_loads, &service.present) {
+        for (pod, now) in relative_loads(pod_loads, &self.demand) {
             if let Some(before) = self.before(pod) {
                 moves.push(Load {
                     measured: now.measured - before.measured,
@@ -138,15 +179,7 @@ impl StepTest {
             covariance += (pod.planned - mean_planned) * pod.measured;
             variance += (pod.planned - mean_planned).powi(2);
         }
-        if variance < LEAST_PLAN.powi(2) || covariance >= LEAST_EFFECT * variance {
-            return None;
-        }
-
-        let (quietest, remaining) = quietest(&zone_means(pod_loads))?;
-        Some(Lag {
-            zone: service.zones()[quietest.zone].name.clone(),
-            remaining,
-        })
+        variance >= LEAST_PLAN.powi(2) && covariance < LEAST_EFFECT * variance
     }
 
     fn before(&self, pod: PodId) -> Option<Load> {

@@ -85,3 +85,14 @@ fn pods_that_die_under_learned_weights_end_them_under_any_leader() {
     world.play(7, SKEWED);
     assert!(is_paused(&world) && !world.has_learned());
 }
+
+#[test]
+fn new_hints_for_a_zone_without_pods_or_clients_cause_no_pause() {
+    let mut world = World::new("b c");
+    world.idle = 0.12;
+    for _ in 0..30 {
+        world.play(1, &[0., 0.75, 2.25]);
+        assert!(!is_paused(&world));
+    }
+    assert!(world.overload() <= 0.35, "{}", world.overload());
+}
