@@ -291,7 +291,15 @@ impl Learner {
             return Ok(None);
         };
 
-        let limit = service.threshold().as_fraction() + tolerance(service);
+        // The guess of the idle CPU errs differently under other hints. So weights that were chosen
+        // for more traffic in zone can show a slight overload, and the earlier ones a gain again.
+        let is_for_locality = self.last_cause == Some(ChangeCause::Locality);
+        let tolerance = if is_for_locality {
+            TOLERANCE
+        } else {
+            tolerance(service)
+        };
+        let limit = service.threshold().as_fraction() + tolerance;
         let local = more_local_weights(service, &demand, reading);
         let verdict = if has_evidence && now.worst_overload > limit {
             Verdict::Overloaded

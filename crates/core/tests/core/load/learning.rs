@@ -3,7 +3,7 @@
 use serde_json::json;
 use zonewise_core::decide::weights::WeightsAction;
 use zonewise_core::decide::{Snapshot, decide_stored};
-use zonewise_core::load::{Hold, Silence, Stance};
+use zonewise_core::load::{ChangeCause, Hold, Silence, Stance};
 use zonewise_core::settings::{Settings, WeightsFrom};
 
 use super::world::{EVEN, NINE, SIX, World, annotations};
@@ -494,4 +494,28 @@ fn a_decision_uses_and_keeps_learned_weights_only_while_the_service_learns() {
     // A misspelt value must not lose what was learned.
     annotations(&mut scene.namespace)[FROM] = "laod".into();
     assert!(decide(&scene, WeightsFrom::Capacity).1);
+}
+
+/// Plays steady clients until the weights change for more traffic in zone.
+fn changed_for_locality(demand: &[f64]) -> World {
+    let mut world = World::new("a b c a b");
+    world.idle = 0.09;
+    for _ in 0..120 {
+        world.play(1, demand);
+        if world.tracker.last_cause() == Some(ChangeCause::Locality) {
+            return world;
+        }
+    }
+    panic!("the weights did not change for locality");
+}
+
+#[test]
+fn only_a_clear_overload_undoes_a_change_for_more_traffic_in_zone() {
+    let steady = [0.9, 1.53, 0.57];
+    let mut world = changed_for_locality(&steady);
+    assert_eq!(world.play(120, &steady), 0);
+    assert!(world.overload() <= 0.35, "{}", world.overload());
+
+    world.play(5, &[0.5, 2.0, 0.5]);
+    assert!(world.overload() <= 0.35, "{}", world.overload());
 }
