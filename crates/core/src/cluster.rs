@@ -60,6 +60,7 @@ pub mod provider;
 pub(crate) mod rewrite_limit;
 #[doc(hidden)]
 pub mod rewrites;
+pub(crate) mod routed;
 #[doc(hidden)]
 pub mod samples;
 #[doc(hidden)]

@@ -5,6 +5,7 @@
 
 pub use crate::cluster::data_plane::{DataPlane, IgnoringNodes, Requirement};
 pub use crate::cluster::rewrite_limit::{MAX_REWRITES, rewrite_delay, rewrite_warning};
+pub use crate::cluster::routed::routed_endpoints;
 pub use crate::cluster::service_facts::FullService;
 pub use crate::cluster::signs::routes::route_kinds;
 pub use crate::decide::policy::net::{Cover, Gap, NetSwitch};

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::samples::{Revision, Samples};
 use zonewise_core::cluster::store::Cluster;
+use zonewise_core::internal::routed_endpoints;
 
 /// The pods whose figures are wanted.
 #[derive(Debug, Default)]
@@ -33,8 +34,7 @@ impl WantedPods {
         if state.cpu_capacity().is_some() {
             return;
         }
-        let endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
-        let staying = endpoints.filter(|endpoint| !endpoint.terminating);
+        let staying = routed_endpoints(&state).filter(|endpoint| !endpoint.terminating);
         let pods: Vec<PodId> = staying.filter_map(|endpoint| endpoint.pod).collect();
         for sample in pods.iter().filter_map(|pod| samples.of(*pod)) {
             let template = sample.template();

@@ -15,6 +15,7 @@ use super::silence::Silence;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::pod_id::PodId;
+use crate::cluster::routed::routed_endpoints;
 use crate::cluster::samples::{Sample, Samples};
 use crate::cluster::slice::{EndpointRecord, Location};
 use crate::cluster::split;
@@ -143,12 +144,7 @@ fn shares(snapshot: &Snapshot<'_>, params: Option<&PlanParams>) -> Vec<f64> {
 /// Each zone's share of the ready endpoints; `None` without any.
 fn shares_of_pods(snapshot: &Snapshot<'_>) -> Option<Vec<f64>> {
     let mut pods = vec![0.0; snapshot.capacity().weights.len()];
-    for endpoint in snapshot
-        .service()?
-        .slices
-        .iter()
-        .flat_map(|it| &it.endpoints)
-    {
+    for endpoint in routed_endpoints(snapshot.service()?) {
         if endpoint.ready
             && let Some(zone) = snapshot.zone_of(endpoint).counted()
         {
@@ -240,11 +236,10 @@ impl<'a> CachedService<'a> {
         self.load.samples
     }
 
-    /// The endpoints of all slices, ready or not.
+    /// The endpoints that have a port, ready or not.
     pub(super) fn endpoints(&self) -> impl Iterator<Item = &EndpointRecord> {
         let state = self.snapshot.service().into_iter();
-        let slices = state.flat_map(|state| state.slices.iter());
-        slices.flat_map(|slice| &slice.endpoints)
+        state.flat_map(|state| routed_endpoints(state))
     }
 
     pub(super) fn has_endpoint_in(&self, zone: &str) -> bool {

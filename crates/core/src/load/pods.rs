@@ -9,6 +9,7 @@ use std::sync::{Arc, Weak};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::cluster::pod_id::PodId;
+use crate::cluster::routed::routed_endpoints;
 use crate::cluster::samples::Sample;
 use crate::cluster::slice::EndpointRecord;
 use crate::cluster::store::ServiceState;
@@ -172,11 +173,11 @@ fn count_ready(pods: &[(PodId, State)]) -> usize {
     ready.count()
 }
 
-/// The pods, ready or not, sorted. A pod has an endpoint for each address type, and the first stands for it.
+/// The pods that have a port, ready or not, sorted. A pod has an endpoint for each address type,
+/// and the first stands for it.
 pub(super) fn pods<'a>(snapshot: &'a Snapshot<'_>) -> Vec<(PodId, &'a EndpointRecord)> {
     let state = snapshot.service().into_iter();
-    let slices = state.flat_map(|state| state.slices.iter());
-    let endpoints = slices.flat_map(|slice| &slice.endpoints);
+    let endpoints = state.flat_map(|state| routed_endpoints(state));
     let mut pods: Vec<_> = endpoints.filter_map(|it| Some((it.pod?, it))).collect();
     pods.sort_by_key(|(pod, _)| *pod);
     pods.dedup_by_key(|(pod, _)| *pod);

@@ -11,6 +11,7 @@ mod readiness;
 mod response;
 mod safety_net;
 mod scoreboard;
+mod workers;
 mod world;
 
 use std::path::Path;
