@@ -9,7 +9,7 @@ use super::rewrites::ClusterRewrites;
 use crate::cli::{Failure, warn};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{NetPreview, NetReports};
+use zonewise_core::internal::{NetPreview, NetReports, Unknown};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{Category, Savings, ServiceRow, Totals};
 use zonewise_core::words;
@@ -130,15 +130,17 @@ pub(super) fn check<'a>(
         return Err(failure_of(&failures).unwrap_or(incomplete));
     }
 
+    // Without the pods' resources, a load above the average says nothing of the room that they have.
     let unjudged = basis.preview.iter().flat_map(|it| &it.not_judged);
-    let unjudged: BTreeSet<&str> = unjudged.map(|it| &*it.service).collect();
+    let unread = unjudged.filter(|it| it.reason == Unknown::Resources);
+    let unread: BTreeSet<&str> = unread.map(|it| &*it.service).collect();
     let mut unchecked = BTreeSet::new();
     for row in rows.clone() {
         for condition in conditions {
             let Some(cause) = condition.cause(row, &basis.nets) else {
                 continue;
             };
-            if *condition == FailOn::Overload && unjudged.contains(&*row.key()) {
+            if *condition == FailOn::Overload && unread.contains(&*row.key()) {
                 continue;
             }
             if *condition == FailOn::Drift && basis.lacks_settings {
@@ -175,7 +177,7 @@ pub(super) fn check<'a>(
     }
     if let Some(preview) = &basis.preview
         && preview.services.is_empty()
-        && !unjudged.is_empty()
+        && !preview.not_judged.is_empty()
     {
         return Err(Failure::usage(
             "--fail-on overload can't be checked, because the preview could judge none of its Services",

@@ -66,7 +66,7 @@ fn protection(decider: &Reporter<'_>, service: &str) -> Protection {
         match net.reason.as_deref() {
             // Whoever observes wants to know what mode Active would do.
             None | Some("ModeObserve") => {}
-            Some("DataPlane") => return Protection::IgnoredHints,
+            Some("DataPlane" | "IstioMesh") => return Protection::IgnoredHints,
             Some(_) => {
                 let remedy = net.remedy.as_deref().unwrap_or_default();
                 return Protection::Prevented(format!("{} Fix: {remedy}.", net.message));
@@ -183,10 +183,12 @@ fn print_table(out: &mut impl Write, rows: &[LossForecast]) -> io::Result<()> {
                 Risk::None => render::PLAIN,
                 _ => render::RED,
             };
-            Cell::styled(
-                style,
-                format!("{} in {}", share(row.if_pod_lost), row.lost_in),
-            )
+            let mut text = share(row.if_pod_lost);
+            // Otherwise, the fullest pod is as full without any loss.
+            if row.if_pod_lost > row.fullest_now {
+                text = format!("{text} in {}", row.lost_in);
+            }
+            Cell::styled(style, text)
         })
         .with(Column::left("WITH THE NET"), |row| {
             let style = match row.risk {

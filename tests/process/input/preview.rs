@@ -219,7 +219,14 @@ fn hints_that_the_data_plane_ignores_get_no_forecast() {
     let cilium = case.lines().filter(|line| line.contains("kube-system"));
     let mut objects = workload("web", HEALTHY);
     objects.extend(cilium.map(|line| serde_json::from_str::<Value>(line).unwrap()));
-    assert_eq!(preview(objects)["notJudged"][0]["reason"], "IgnoredHints");
+    let folder = dump(&[objects]);
+    for mode in ["Active", "Observe"] {
+        let report = folder.report(&format!("--safety-net --mode {mode} -f a"));
+        assert_eq!(
+            report["safetyNetPreview"]["notJudged"][0]["reason"],
+            "IgnoredHints"
+        );
+    }
 }
 
 #[tokio::test]
@@ -262,6 +269,17 @@ async fn a_cluster_needs_no_installation_but_the_permission_to_get_pods() {
         assert_eq!(output.status.code(), Some(status), "{output:?}");
         assert!(stdout(&output).starts_with(start), "{output:?}");
     }
+}
+
+#[test]
+fn a_pod_beyond_its_guessed_capacity_is_held_against_the_average() {
+    let uneven = workload("uneven", [&[500; 3], &[500; 2], &[3000]]);
+    let uneven = with_resources(&json!({"requests": {"cpu": "1"}}), uneven);
+    let folder = dump(&[uneven, workload("web", HEALTHY)]);
+    assert_eq!(
+        folder.status("explain --safety-net --fail-on overload -f a"),
+        1
+    );
 }
 
 #[test]

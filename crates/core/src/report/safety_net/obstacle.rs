@@ -30,10 +30,12 @@ impl Obstacle {
         }
         Self::in_installation(run)
             .or_else(|| Self::in_data_plane(run, is_in_mesh))
+            .or_else(|| Self::in_mode(run))
             .or_else(|| lack.map(Self::in_samples))
     }
 
-    fn in_installation(run: &DryRun<'_>) -> Option<Self> {
+    /// The preview looks past mode Observe, so the mode must not hide another setting.
+    fn in_mode(run: &DryRun<'_>) -> Option<Self> {
         if run.overall.mode != Mode::Active {
             let (name, cause) = match run.overall.mode {
                 Mode::Off => ("ModeOff", "the mode is Off"),
@@ -48,6 +50,10 @@ impl Obstacle {
                 remedy,
             });
         }
+        None
+    }
+
+    fn in_installation(run: &DryRun<'_>) -> Option<Self> {
         if run.is_excluded {
             return Some(Self {
                 name: "Excluded",
