@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use super::stages::stages;
 use super::{BOLD, PLAIN, RED, lines, measured, traffic};
+use zonewise_core::load::MARGIN;
 use zonewise_core::report::{Category, MeasuredTotals, Savings, Stages, Totals};
 use zonewise_core::words::{self, share};
 
@@ -68,6 +69,10 @@ fn overloads(measured: MeasuredTotals) -> String {
     let source = measured::source(measured.one_sample);
     match measured.overloaded {
         0 => format!("Measured overloads: none of {all}, in {source}"),
+        // Under the safety net, pods that are all nearly full are overloaded too.
+        some if measured.worst_overload < MARGIN => {
+            format!("Measured overloads: {some} of {all}, in {source}")
+        }
         some => format!(
             "Measured overloads: {some} of {all}, up to {} above average, in {source}",
             share(Some(measured.worst_overload))

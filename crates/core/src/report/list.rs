@@ -117,7 +117,9 @@ impl Sort {
                     .then_with(|| ascending(|row| Some(-row.saved_bytes()?.round())))
                     .then_with(|| ascending(|row| Some(-row.score()?)))
             }
-            Self::Overload => ascending(|row| Some(-row.measured_overload()?)),
+            // Under the safety net, a pod far above the average may have room, and an average one may not.
+            Self::Overload => (b.is_overloaded().cmp(&a.is_overloaded()))
+                .then_with(|| ascending(|row| Some(-row.measured_overload()?))),
         };
         order.then_with(|| {
             (&a.namespace, &a.name, &a.address_type).cmp(&(&b.namespace, &b.name, &b.address_type))
