@@ -99,7 +99,7 @@ fn a_borrowing_zone_is_named_with_the_load_that_it_would_have_had() {
     let mut objects = objects(LENT);
     objects[1] = objects[1].take().annotations(&json!({
         "zonewise.dev/weights": format!("{TIME} a=33.33,b=33.33,c=33.33"),
-        "zonewise.dev/tuning": format!("{TIME} need=4.5"),
+        "zonewise.dev/tuning": format!("{TIME} need=4.95"),
     }));
     let net = record(&objects)["safetyNet"].take();
     assert_eq!(net["state"], "Borrowing");

@@ -1,4 +1,4 @@
-//! How many pods the traffic of a Service needs at its CPU target.
+//! How many pods the traffic of a Service needs at its CPU target, or at the safety net's mark.
 //!
 //! Unlike a threshold, this stays true when pods come and go. Example: the traffic needs three pods. Of six, the busiest may
 //! then be 100 % above the average, and of four, 33 %.
@@ -8,6 +8,10 @@ use std::num::NonZeroU32;
 
 use crate::planner::allocation::Threshold;
 use crate::planner::counts::ROUNDING;
+
+/// A stored need is this multiple of the measured one, and is outdated once it is off by as much.
+/// So noise causes no write.
+pub(crate) const RESERVE: f64 = 1.1;
 
 /// In hundredths of a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

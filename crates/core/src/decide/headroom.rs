@@ -6,7 +6,7 @@
 use super::dead_pods::DeadPods;
 use super::siblings::{is_eligible, with_siblings};
 use super::snapshot::Snapshot;
-use crate::cluster::need::Need;
+use crate::cluster::need::{Need, RESERVE};
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::tuning::MAX_RAISED;
 use crate::planner::allocation::Threshold;
@@ -15,6 +15,9 @@ use crate::settings::Settings;
 /// The share of its CPU capacity under which the safety net keeps the fullest container, unless the
 /// Service has a CPU target.
 pub(crate) const MARK: f64 = 0.8;
+
+/// Pods differ by this much under an even load, so the safety net begins no help below it.
+pub(crate) const EARLIEST: Threshold = Threshold::from_millionths(100_000);
 
 /// A tighter plan would share nearly all pods, for less than their own differences in CPU.
 const TIGHTEST: Threshold = Threshold::from_millionths(50_000);
@@ -30,25 +33,31 @@ pub(crate) struct Headroom {
 }
 
 impl Headroom {
+    /// Under the safety net, help begins above this threshold.
     pub fn threshold(self, need: Need, ready: usize) -> Threshold {
-        let highest = if self.is_net {
-            Threshold::MAX
-        } else {
-            MAX_RAISED
-        };
-        need.threshold(ready).min(highest).max(self.configured)
+        if !self.is_net {
+            return need.threshold(ready).min(MAX_RAISED).max(self.configured);
+        }
+        let bearable = self.below_full(need.pods() / RESERVE, ready, EARLIEST);
+        need.threshold(ready).clamp(bearable, Threshold::MAX)
     }
 
-    /// The threshold of a plan. The safety net goes below the configured one if that would fill a pod.
-    ///
-    /// Example: the traffic needs 5.5 pods at a mark of 80 %, and so fills 4.4. One of five pods
-    /// can then bear 13 % more than the average.
-    pub fn threshold_of_plan(mut self, need: Need, ready: usize) -> Threshold {
-        if self.is_net {
-            let full = Need::of(need.pods() * self.mark).threshold(ready);
-            self.configured = self.configured.min(full.max(TIGHTEST));
+    /// Once it helps, the safety net also keeps the reserve free.
+    pub fn threshold_of_plan(self, need: Need, ready: usize) -> Threshold {
+        if !self.is_net {
+            return self.threshold(need, ready);
         }
-        self.threshold(need, ready)
+        let bearable = self.below_full(need.pods(), ready, TIGHTEST);
+        need.threshold(ready).clamp(bearable, Threshold::MAX)
+    }
+
+    /// The configured threshold. If that would fill a pod, it is lowered, but not under `least`.
+    ///
+    /// Example: the traffic needs 5.5 `pods` at a mark of 80 %, and so fills 4.4. One of five
+    /// `ready` pods can then bear 13 % more than the average.
+    fn below_full(self, pods: f64, ready: usize, least: Threshold) -> Threshold {
+        let full = Need::of(pods * self.mark).threshold(ready);
+        self.configured.min(full.max(least))
     }
 }
 

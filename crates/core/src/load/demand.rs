@@ -38,6 +38,10 @@ const MAX_RESIDUAL: f64 = 0.5;
 /// is, and the usual weight would drown these differences.
 const PRIOR_PODS_IN_DOUBT: f64 = 0.05;
 
+/// Pods that serve several zones show a move of the demand only faintly. With the usual weight, a
+/// borrowing would long outlast its cause.
+const PRIOR_PODS_IF_SHARED: f64 = 0.5;
+
 /// A share up to this is near any starting share, also one of zero.
 const NEGLIGIBLE_SHARE: f64 = 0.02;
 
@@ -52,10 +56,12 @@ const MIN_SHARE: f64 = 1e-6;
 /// How a sample moves the estimate.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Learning {
-    /// Whether all CPU counts as demand, except under a spread.
+    /// Whether all CPU counts as demand.
     pub counts_idle_cpu: bool,
     /// Whether the last estimate weighs almost nothing.
     pub starts_anew: bool,
+    /// Whether it weighs little, because most pods serve several zones.
+    pub shares_pods: bool,
 }
 
 /// Each zone's estimated share of the traffic, in zone order.
@@ -159,10 +165,10 @@ impl DemandEstimate {
         let has_spread = service.tuning().spread > 0;
         let routing = pod_loads.routing;
         let shares = self.shares();
-        let fractions = if has_spread {
-            &IDLE_FRACTIONS[..]
-        } else if how.counts_idle_cpu {
+        let fractions = if how.counts_idle_cpu {
             &[0.0]
+        } else if has_spread {
+            &IDLE_FRACTIONS[..]
         } else {
             &IDLE_FRACTIONS[..1]
         };
@@ -170,6 +176,8 @@ impl DemandEstimate {
 
         let prior_pods = if has_spread || how.starts_anew || residual > MAX_RESIDUAL {
             PRIOR_PODS_IN_DOUBT
+        } else if how.shares_pods {
+            PRIOR_PODS_IF_SHARED
         } else {
             PRIOR_PODS
         };

@@ -18,11 +18,11 @@
 mod need;
 
 use super::help::restore_hints;
-use super::target::{FALL_WINDOWS, STEP};
+use super::target::FALL_WINDOWS;
 use super::tuning::step_to;
 use super::weights::{Evidence, Streak, makes_pods_busy, return_to_start};
 use super::{Learner, ServiceReading};
-use crate::cluster::need::Need;
+use crate::cluster::need::{Need, RESERVE};
 use crate::decide::headroom::MARK;
 use crate::decide::policy::Net;
 use crate::load::cause::ChangeCause;
@@ -176,6 +176,7 @@ impl Learner {
         let is_first = !service.is_learned() || self.net.is_estimate_void;
         Learning {
             counts_idle_cpu: true,
+            shares_pods: !service.has_kubernetes_hints(),
             starts_anew: is_first || reading.busy.need.is_some(),
         }
     }
@@ -218,7 +219,7 @@ impl Learner {
         // The need must cover the pods that were added since the spread began.
         let mut need = service.tuning().need;
         if let Some(measured) = &reading.busy.measured_need {
-            need = need.max(Some(Need::of(STEP * measured.pods)));
+            need = need.max(Some(Need::of(RESERVE * measured.pods)));
         }
         let steps = spread::steps_below(service.tuning().spread);
         for step in steps.filter(|step| *step != spread::NARROWEST) {

@@ -8,7 +8,7 @@
 
 use super::weights::{TOLERANCE, tolerance};
 use super::{Learner, ServiceReading};
-use crate::cluster::need::Need;
+use crate::cluster::need::{Need, RESERVE};
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::measurement::is_overload;
@@ -16,9 +16,6 @@ use crate::load::namespace::CachedService;
 
 /// The need falls to the highest of so many windows in a row.
 pub(crate) const FALL_WINDOWS: usize = 3;
-
-/// A stored need is this multiple of the measured one, and is outdated once it is off by as much. So noise causes no write.
-pub(super) const STEP: f64 = 1.1;
 
 /// A need that does not affect the hints stays until it is this multiple of what would be stored now.
 const SURPLUS: f64 = 2.0;
@@ -105,7 +102,7 @@ impl Learner {
         if service.tuning().need >= Some(Need::of(measured.pods)) {
             return None;
         }
-        let mut need = Some(Need::of(STEP * measured.pods));
+        let mut need = Some(Need::of(RESERVE * measured.pods));
         need.take_if(|need| service.threshold_for(*need) == service.configured_threshold());
         let update = lower_threshold(service, demand, need, ChangeCause::NoSpareCpu)?;
         if update.cause == ChangeCause::Measured
@@ -119,10 +116,10 @@ impl Learner {
 
     /// The update to a lower need, once it is due.
     pub(super) fn lower_need(&self, service: &CachedService<'_>) -> Option<WeightsUpdate> {
-        let need = Need::of(STEP * self.needs.upper_bound()?);
+        let need = Need::of(RESERVE * self.needs.upper_bound()?);
         let is_due = match service.tuning().need {
             Some(stored) => {
-                STEP * need.pods() < stored.pods()
+                RESERVE * need.pods() < stored.pods()
                     && service.threshold_for(need) > service.threshold()
             }
             // The loop tolerates this much anyway.
@@ -150,7 +147,7 @@ impl Learner {
 /// Whether a higher need is worth a write although it changes no hint. A small need gets the
 /// margin of a whole pod.
 pub(super) fn has_outgrown(stored: f64, measured: f64) -> bool {
-    measured > stored + (STEP - 1.0) * stored.max(1.0)
+    measured > stored + (RESERVE - 1.0) * stored.max(1.0)
 }
 
 /// Whether a lower need of so many `pods` is worth a write although it changes no hint.
@@ -162,7 +159,7 @@ pub(super) fn is_far_too_high(service: &CachedService<'_>, demand: &[f64], pods:
         return true;
     }
     // Reports judge the load by the stored need, and must not call a load within the mark an overload.
-    STEP * pods < stored && misses_mark(service, &Comparison::new(service, demand), stored)
+    RESERVE * pods < stored && misses_mark(service, &Comparison::new(service, demand), stored)
 }
 
 /// Whether the stored hints take a pod beyond the mark, if the traffic needs so many `pods`.

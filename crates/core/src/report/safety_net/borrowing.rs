@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster::need::RESERVE;
 use crate::cluster::slice::{EndpointRecord, SliceRecord};
 use crate::decide::Snapshot;
 use crate::decide::policy::{Net, Policy};
@@ -82,7 +83,7 @@ impl Borrowing {
         } else if net == Net::Measured
             && let Some(need) = snapshot.tuning().need
         {
-            let of_mark = need.pods() * pods.share_without_help(zone);
+            let of_mark = need.pods() / RESERVE * pods.share_without_help(zone);
             let has_target = snapshot.cpu_target(name).is_some();
             sentences.extend(borrowing.estimate(of_mark, mark, has_target));
         }

@@ -1,10 +1,11 @@
 //! Rules 2 to 4 of the safety net: when it stores a higher or a lower need, with the zones' shares.
 
-use crate::cluster::need::Need;
+use crate::cluster::need::{Need, RESERVE};
+use crate::decide::headroom::EARLIEST;
 use crate::decide::policy::Net;
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
-use crate::load::learning::target::{STEP, has_outgrown, is_far_too_high, misses_mark};
+use crate::load::learning::target::{has_outgrown, is_far_too_high, misses_mark};
 use crate::load::learning::{Learner, ServiceReading};
 use crate::load::namespace::CachedService;
 use crate::load::need::MeasuredNeed;
@@ -58,7 +59,7 @@ impl Learner {
         let traffic = self.traffic(service, reading, demand, measured.pods);
         let comparison = Comparison::new(service, &traffic.shares);
         let recent = stored_need(service).min(self.needs.highest());
-        let wanted = recent.max(STEP * traffic.pods);
+        let wanted = recent.max(RESERVE * traffic.pods);
         let harmless = highest_need_for_hints(service, &comparison)?;
 
         // A full thread hides a part of an overload, so the usual tolerance does not apply to it.
@@ -97,7 +98,7 @@ impl Learner {
         }
         let highest = self.needs.upper_bound()?;
         let traffic = self.traffic(service, reading, &self.demand.shares(), highest);
-        let pods = Need::of(STEP * traffic.pods).pods();
+        let pods = Need::of(RESERVE * traffic.pods).pods();
         let is_due = is_far_too_high(service, &traffic.shares, pods);
         if !is_due && service.has_kubernetes_hints() {
             return None;
@@ -129,7 +130,7 @@ impl Learner {
             && pods > 0.0
         {
             let mut needs: Vec<f64> = demand.iter().map(|share| share * pods).collect();
-            needs[idle] = needs[idle].max(service.present[idle] * stored_need(service) / STEP);
+            needs[idle] = needs[idle].max(service.present[idle] * stored_need(service) / RESERVE);
             traffic.shares = normalize(needs.iter().copied());
             traffic.pods = needs.iter().sum();
             traffic.idle_zone = Some(idle);
@@ -215,8 +216,13 @@ fn stored_need(service: &CachedService<'_>) -> f64 {
 /// traffic. It is within the mark up to a need of four pods.
 fn highest_need_for_hints(service: &CachedService<'_>, comparison: &Comparison<'_>) -> Option<f64> {
     let overload = comparison.now()?.worst_overload;
-    if overload < service.configured_threshold().as_fraction() {
-        return Some(f64::INFINITY);
+    let within_mark = float(service.ready_pods()) / (1.0 + overload) / ROUNDED;
+    if overload >= service.configured_threshold().as_fraction() {
+        return Some(within_mark);
     }
-    Some(float(service.ready_pods()) / (1.0 + overload) / ROUNDED)
+    // Within the configured threshold, only a pod that would be full gets help.
+    if overload >= EARLIEST.as_fraction() {
+        return Some(within_mark * RESERVE / service.mark()?);
+    }
+    Some(f64::INFINITY)
 }

@@ -216,6 +216,14 @@ fn help_plans_no_full_pod_that_an_even_load_avoids() {
 }
 
 #[test]
+fn a_loss_that_would_fill_pods_gets_help_even_within_the_threshold() {
+    let mut case = Case::net(&[4, 3, 1], &[GUARANTEED]);
+    case.send(4, &[3.32, 2.04, 0.79]);
+    case.scale(&[4, 2, 1]);
+    assert_eq!(case.send(3, &[3.32, 2.04, 0.79]).full, 0);
+}
+
+#[test]
 fn without_a_plan_all_pods_are_shared_and_that_ends_by_itself() {
     let mut case = Case::net(&[1, 1], &[GUARANTEED]);
     case.send(3, &[0.6; 2]);
@@ -361,6 +369,6 @@ fn a_pod_with_work_of_its_own_keeps_no_spread() {
     for (number, mut case) in cases.into_iter().enumerate() {
         case.change_apps_in('c', |app| app.base = 0.25);
         case.send(24, &[0.06; 3]);
-        assert_eq!(case.send(60, &[0.06; 3]), NOTHING, "{number}");
+        assert_eq!(case.send(60, &[0.06; 3]).borrowing, 0, "{number}");
     }
 }
