@@ -243,12 +243,16 @@ fn show_services(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<(
     // The bytes would leave too little room for the column WHY.
     let rows = report.services.iter().map(|row| row.with_traffic(None));
     let nets = NetReports::of(&report.services);
-    render::rows(out, &Vec::from_iter(rows), &nets, render::width())?;
+    render::rows(out, &rows.collect::<Vec<_>>(), &nets, render::width())?;
     render::totals(out, &report.totals, Savings::default(), render::width())
 }
 
 fn show_gains(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<()> {
-    let mut rows = Vec::from_iter(report.services.iter().map(|full| full.row.clone()));
+    let mut rows: Vec<_> = report
+        .services
+        .iter()
+        .map(|full| full.row.clone())
+        .collect();
     rows.retain(ServiceRow::would_gain);
     if rows.is_empty() {
         return Ok(());

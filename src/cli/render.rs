@@ -457,6 +457,7 @@ mod tests {
     use serde::de::DeserializeOwned;
     use zonewise_core::cluster::store::StoreRules;
     use zonewise_core::files::{Objects, expand};
+    use zonewise_core::internal::NetReports;
     use zonewise_core::report::{Depth, Filter, Reporter, Sort};
     use zonewise_core::settings::Settings;
 
@@ -485,9 +486,12 @@ mod tests {
             let cluster = writer.cluster();
             let settings = Settings::default();
             let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
-            assert_round_trip(&reporter.full(&Filter::default(), Sort::Name), wide);
+            let records = reporter.full_record_list(&Filter::default(), Sort::Name, true);
+            assert_round_trip(&records, wide);
             let rows = reporter.list(&Filter::default(), Sort::Problems);
-            assert_round_trip(&rows, list);
+            assert_round_trip(&rows, |out, rows, savings| {
+                list(out, rows, &NetReports::default(), savings)
+            });
             assert_round_trip(&rows, gain_totals);
             assert_round_trip(&rows, |out, rows, _| gains(out, rows, Moves::All));
         }

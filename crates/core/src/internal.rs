@@ -14,7 +14,9 @@ pub use crate::files::data_plane::{CILIUM_CONFIG, DataPlaneObjects};
 pub use crate::files::input::DataPlaneEvidence;
 pub use crate::helm_test::HELM_TEST_MANAGER;
 pub use crate::load::driver::{Driven, Driver, Due, Glance};
-pub use crate::load::preview::{LossForecast, NetPreview, Protection, Risk, Unjudged, Unknown};
+pub use crate::load::preview::{
+    Caveat, LossForecast, NetPreview, Protection, Risk, Unjudged, Unknown,
+};
 pub use crate::planner::entries::rounded_weights;
 pub use crate::report::facts::{AddedRewrites, Flaw, RowFacts};
 pub use crate::report::full_row::{

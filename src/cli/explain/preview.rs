@@ -86,16 +86,17 @@ impl ExplainArgs {
 
     /// Prints the preview as text. Other formats get only the warnings.
     pub(super) fn show_preview(&self, preview: &NetPreview, is_alone: bool) -> io::Result<()> {
-        let unjudged = unjudged(preview, !self.files.is_empty());
+        let mut warnings = unjudged(preview, !self.files.is_empty());
+        warnings.extend(caveats(preview));
         if !self.is_text() {
-            for warning in &unjudged {
+            for warning in &warnings {
                 crate::cli::warn(warning);
             }
             return Ok(());
         }
 
         let out = &mut anstream::stdout().lock();
-        if preview.services.is_empty() && unjudged.is_empty() && preview.too_small.is_empty() {
+        if preview.services.is_empty() && warnings.is_empty() && preview.too_small.is_empty() {
             if !is_alone {
                 return Ok(());
             }
@@ -104,7 +105,7 @@ impl ExplainArgs {
             return render::wrapped(out, render::PLAIN, text);
         }
         let rows = self.services.limit().unwrap_or(ROWS);
-        print(out, preview, &unjudged, rows)?;
+        print(out, preview, &warnings, rows)?;
         if !is_alone {
             writeln!(out)?;
         }
@@ -115,7 +116,7 @@ impl ExplainArgs {
 fn print(
     out: &mut impl Write,
     preview: &NetPreview,
-    unjudged: &[String],
+    warnings: &[String],
     rows: usize,
 ) -> io::Result<()> {
     let all = &preview.services;
@@ -134,7 +135,7 @@ fn print(
         }
         writeln!(out)?;
     }
-    for text in findings(all).iter().chain(unjudged) {
+    for text in findings(all).iter().chain(warnings) {
         render::wrapped(out, render::YELLOW, text)?;
     }
     if !preview.too_small.is_empty() {
@@ -172,7 +173,11 @@ fn print_table(out: &mut impl Write, rows: &[LossForecast]) -> io::Result<()> {
     Table::of(rows)
         .with(Column::left("NAMESPACE/NAME"), |row| &*row.service)
         .with(Column::left("PODS"), |row| {
-            Vec::from_iter(row.pods.values().map(usize::to_string)).join("/")
+            row.pods
+                .values()
+                .map(usize::to_string)
+                .collect::<Vec<_>>()
+                .join("/")
         })
         .with(Column::left("FULLEST NOW"), |row| {
             let mark = if row.capacity_assumed { "*" } else { "" };
@@ -246,6 +251,22 @@ fn unjudged(preview: &NetPreview, is_from_files: bool) -> Vec<String> {
         )
     };
     groups.into_iter().map(sentence).collect()
+}
+
+/// One paragraph for each kind of caveat.
+fn caveats(preview: &NetPreview) -> Vec<String> {
+    let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for caveat in &preview.caveats {
+        groups
+            .entry(caveat.message)
+            .or_default()
+            .push(&caveat.service);
+    }
+    let mut paragraphs = Vec::new();
+    for (message, names) in groups {
+        paragraphs.push(format!("Check {}. {message}", words::short_list(&names)));
+    }
+    paragraphs
 }
 
 /// The cause, and the remedy if there is one.

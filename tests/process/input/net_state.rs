@@ -62,7 +62,10 @@ fn record(objects: &[Value]) -> Value {
 
 fn text(objects: &[Value], selection: &str) -> String {
     let output = Folder::with("a", documents(objects)).run(&format!("explain -f a {selection}"));
-    Vec::from_iter(stdout(&output).split_whitespace()).join(" ")
+    stdout(&output)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 #[test]
@@ -107,6 +110,11 @@ fn a_borrowing_zone_is_named_with_the_load_that_it_would_have_had() {
     assert_eq!(json!(facts), json!(["c", 1, 3, ["a"], true]));
     assert!(text(&objects, "shop/web").contains("about 120%"), "{net}");
     assert!(text(&objects, "-A").contains("c is borrowing"));
+    let observed = text(&objects, "shop/web --mode Observe");
+    assert!(
+        observed.contains("no further help") && observed.contains("borrows 3"),
+        "{observed}"
+    );
 
     let with_target = annotated(
         objects.clone(),

@@ -108,7 +108,10 @@ fn dump(workloads: &[Vec<Value>]) -> Folder {
 fn text(folder: &Folder, arguments: &str) -> String {
     let output = folder.run(&format!("explain {arguments}"));
     assert!(output.status.success(), "{output:?}");
-    Vec::from_iter(stdout(&output).split_whitespace()).join(" ")
+    stdout(&output)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 fn preview(objects: Vec<Value>) -> Value {
@@ -126,6 +129,47 @@ fn figures(preview: &Value) -> String {
         figures.join(" "),
         forecast["risk"].as_str().unwrap()
     )
+}
+
+#[test]
+fn what_makes_a_service_look_too_safe_is_named() {
+    let web = || workload("web", HEALTHY);
+    assert_eq!(preview(web())["caveats"], json!([]));
+
+    let mut resized = web();
+    resized[2]["spec"]["containers"][0]["resources"]["limits"]["cpu"] = "4".into();
+    let mut with_full_proxies = web();
+    let cpu = json!({"cpu": "100m"});
+    let proxy = json!({"name": "proxy", "usage": cpu, "resources": {"limits": cpu}});
+    for object in &mut with_full_proxies {
+        for path in ["/containers", "/spec/containers"] {
+            if let Some(Value::Array(containers)) = object.pointer_mut(path) {
+                containers.push(proxy.clone());
+            }
+        }
+    }
+    for (objects, word) in [
+        (resized, "differ"),
+        (with_full_proxies, "omit"),
+        (
+            annotated("zonewise.dev/cpu-capacity", "2", web()),
+            "above the CPU limit",
+        ),
+        (
+            annotated("zonewise.dev/cpu-capacity", "much", web()),
+            "invalid",
+        ),
+        (
+            annotated("zonewise.dev/safety-net", "ture", web()),
+            "invalid",
+        ),
+    ] {
+        let text = text(&dump(&[objects]), "-A --safety-net -f a");
+        assert!(
+            text.contains("Check shop/web.") && text.contains(word),
+            "{text}"
+        );
+    }
 }
 
 #[test]
@@ -171,7 +215,9 @@ fn the_forecast_with_the_net_is_what_explain_decides_after_the_loss() {
 
 #[test]
 fn the_answer_fits_one_screen_with_the_worst_first() {
-    let mut all = Vec::from_iter((0..12).map(|it| workload(&format!("quiet-{it}"), QUIET)));
+    let mut all: Vec<_> = (0..12)
+        .map(|it| workload(&format!("quiet-{it}"), QUIET))
+        .collect();
     all.extend([
         workload("web", [&[200, 200], &[550, 550], &[200, 200]]),
         workload("worst", [&[850, 850]; 3]),
@@ -232,7 +278,13 @@ fn hints_that_the_data_plane_ignores_get_no_forecast() {
 #[tokio::test]
 async fn a_cluster_needs_no_installation_but_the_permission_to_get_pods() {
     let objects = workload("web", HEALTHY);
-    let of_kind = |kind| Vec::from_iter(objects.iter().filter(|it| it["kind"] == kind).cloned());
+    let of_kind = |kind| {
+        objects
+            .iter()
+            .filter(|it| it["kind"] == kind)
+            .cloned()
+            .collect::<Vec<_>>()
+    };
     let mut metrics = of_kind("PodMetrics");
     for item in &mut metrics {
         item["timestamp"] = jiff::Timestamp::now().to_string().into();
@@ -338,7 +390,7 @@ fn the_gate_fails_for_a_full_pod_and_has_no_answer_if_nothing_is_judged() {
 fn pods_may_be_in_a_list_of_their_own_and_only_their_cpu_is_kept() {
     let mut pods = with_resources(&json!({"limits": {"cpu": 0.5}}), workload("web", QUIET));
     pods.retain(|object| object["kind"] == "Pod");
-    let items = Vec::from_iter(pods.into_iter().map(|pod| pod.without("/kind")));
+    let items: Vec<_> = pods.into_iter().map(|pod| pod.without("/kind")).collect();
     let folder = dump(&[without("Pod", workload("web", QUIET))]);
     folder.add("more/pods.json", list("PodList", &items).to_string());
     let report = folder.report("--safety-net -f a -f more");

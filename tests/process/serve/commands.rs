@@ -421,7 +421,10 @@ fn the_demo_begins_with_the_rescue_that_the_preview_forecasts() {
     let played = assert_success(&played);
     assert!(played.lines().count() <= 42, "{played}");
     let (rescue, rest) = played.split_once("\n\n").unwrap();
-    let shares = Vec::from_iter(rescue.split(' ').filter(|word| word.ends_with('%')));
+    let shares: Vec<_> = rescue
+        .split(' ')
+        .filter(|word| word.ends_with('%'))
+        .collect();
     // zone-c spreads 120% over five pods, four of which have 60% of their own.
     assert_eq!(shares, ["60%", "120%", "84%"], "{played}");
     assert_eq!(rest.matches("replace /endpoints/").count(), 4, "{played}");

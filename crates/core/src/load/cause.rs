@@ -103,14 +103,14 @@ impl fmt::Display for ChangeCause {
             Self::Busy => "pods were busy while others had room",
             Self::Calm => "the load has been steady",
             Self::SpareCpu => "the pods have had CPU to spare",
-            Self::NoSpareCpu => "the CPU target no longer allows so uneven a load",
+            Self::NoSpareCpu => "the pods lack the spare CPU for so uneven a load",
             Self::Unmeasured => "the load is not measured",
             Self::Unready => "several pods of one zone lost readiness under load",
             Self::IdlePods => "the pods of one zone do no work",
             Self::LendAgain => "the pods that were not lent may work again",
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",
-            Self::Measured => "the traffic was measured against the CPU target",
+            Self::Measured => "the traffic was measured against the pods' CPU",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })
     }

@@ -77,7 +77,7 @@ pub(super) struct Assessment<'a> {
     /// A container that is nearly full in just one pod, and whether all pods got the same traffic.
     pub full_alone: Option<(ContainerId, bool)>,
     /// The containers whose CPU says nothing about the room of any pod.
-    ignored: Vec<Option<NameHash>>,
+    pub ignored: Vec<Option<NameHash>>,
 }
 
 impl Assessment<'_> {

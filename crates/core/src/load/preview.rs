@@ -7,11 +7,14 @@
 //!
 //! The forecast takes all CPU for traffic, and assumes that the clients stay where they are.
 
+mod caveats;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Serialize, Serializer};
 
+pub use self::caveats::Caveat;
 use super::estimator::{Peers, Prior, estimate};
 use super::measurement::PodLoads;
 use super::namespace::NamespaceLoad;
@@ -27,7 +30,6 @@ use crate::cluster::sampling::Sampling;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
-use crate::cluster::utilization::Basis;
 use crate::decide::headroom::cached_ready_pods;
 use crate::decide::policy::Cover;
 use crate::decide::removal::with_kubernetes_hints;
@@ -51,6 +53,8 @@ pub struct NetPreview {
     pub not_judged: Vec<Unjudged>,
     /// The Services with fewer than two ready pods. A loss would leave no pod to judge.
     pub too_small: Vec<Arc<str>>,
+    /// What the figures may hide.
+    pub caveats: Vec<Caveat>,
 }
 
 /// The figures are those of the fullest pod, as shares of its CPU capacity.
@@ -163,7 +167,11 @@ impl NetPreview {
         let now = sampling.map(|it| it.now).unwrap_or_default();
         for name in services {
             let snapshot = Snapshot::take(cluster, Some(name));
-            if Cover::of(&snapshot, name, settings).is_none() {
+            let is_covered = Cover::of(&snapshot, name, settings).is_some();
+            let inherited = cluster.inherited_cpu(name);
+            let mistyped = caveats::of_annotations(&snapshot, inherited.as_deref(), is_covered);
+            preview.add_caveat(name, mistyped);
+            if !is_covered {
                 continue;
             }
             if cached_ready_pods(&snapshot, settings) < 2 {
@@ -173,6 +181,7 @@ impl NetPreview {
 
             let samples = sampling.and_then(|it| it.samples.get(split(name).0));
             let load = NamespaceLoad::new(cluster, settings, &[], samples.unwrap_or(&no_samples));
+            preview.add_caveat(name, caveats::of_pods(&load.service(name, now)));
             let steady_since = sampling.and_then(|it| it.steady_since(name));
             let demand = Demand::measure(&load, name, Moment { now, steady_since });
             for (_, weights) in Tracker::default().observe(&load, name, now).writes {
@@ -191,6 +200,13 @@ impl NetPreview {
             .services
             .sort_by(|one, other| other.if_pod_lost.total_cmp(&one.if_pod_lost));
         preview
+    }
+
+    fn add_caveat(&mut self, service: &Arc<str>, message: Option<&'static str>) {
+        if let Some(message) = message {
+            let service = service.clone();
+            self.caveats.push(Caveat { service, message });
+        }
     }
 }
 
@@ -219,7 +235,7 @@ impl Demand {
             .ok_or(Unknown::Resources)?;
         let factor = utilization.basis.capacity_factor();
         let fullest = fullest(utilization).ok_or(Unknown::Capacity)?;
-        let is_capacity_assumed = !matches!(utilization.basis, Basis::Annotation | Basis::Limit);
+        let is_capacity_assumed = utilization.basis.is_guess();
 
         let service = load.service(name, moment.now);
         let by_zone = match service.pod_loads(moment.steady_since, &PodHistory::default()) {
@@ -331,7 +347,7 @@ fn fit(loads: &PodLoads<'_>, present: &[f64], mean_fullness: f64) -> Vec<f64> {
         shares: present,
         strength: PRIOR_STRENGTH,
     };
-    let cores = estimate(routing, &Vec::from_iter(peers), prior);
+    let cores = estimate(routing, &peers.collect::<Vec<_>>(), prior);
 
     let mut regions: BTreeMap<Option<u16>, Vec<f64>> = BTreeMap::new();
     for (pod, load) in routing.pods.iter().zip(routing.loads(&cores)) {

@@ -158,7 +158,14 @@ impl NetReport {
         } else if let Some(obstacle) = Obstacle::of(run, cover, is_in_mesh(), evidence.facts.lack) {
             report.state = NetState::Unprotected;
             report.reason = Some(obstacle.name.into());
-            report.message = format!("Full pods get no help: {}.", obstacle.cause).into();
+            report.message = match &report.borrowing {
+                Some(it) => format!(
+                    "Full pods get no further help: {}. {}",
+                    obstacle.cause, it.message
+                )
+                .into(),
+                None => format!("Full pods get no help: {}.", obstacle.cause).into(),
+            };
             report.remedy = Some(obstacle.remedy.into());
         } else if let Some(borrowing) = &report.borrowing {
             report.state = NetState::Borrowing;
@@ -190,7 +197,10 @@ impl NetReport {
     /// The state in a few words, for a row.
     pub(super) fn brief(&self) -> String {
         match (self.state, &self.reason, &self.borrowing) {
-            (_, Some(reason), _) => format!("unprotected ({reason})"),
+            (_, Some(reason), Some(it)) => {
+                format!("unprotected ({reason}), {} is borrowing", it.zone)
+            }
+            (_, Some(reason), None) => format!("unprotected ({reason})"),
             (NetState::Borrowing, _, Some(borrowing)) => format!("{} is borrowing", borrowing.zone),
             (NetState::Watching, ..) => "watching".into(),
             _ => "protection unknown".into(),

@@ -69,7 +69,7 @@ impl Case {
                 .pods
                 .iter_mut()
                 .filter(|it| it.zone == zone && it.is_ready);
-            let mut own = Vec::from_iter(own);
+            let mut own: Vec<_> = own.collect();
             own.iter_mut().skip(count).for_each(|pod| pod.terminate());
             for _ in own.len()..count {
                 world.start_pod(zone, zone.into());
@@ -120,7 +120,7 @@ impl Case {
             println!(
                 "{} {:?} {stored:?} {:?}",
                 self.ticks,
-                Vec::from_iter(hints),
+                hints.collect::<Vec<_>>(),
                 self.world.stance()
             );
         }

@@ -11,6 +11,7 @@ pub struct Recording {
     pub moments: Vec<Moment>,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Moment {
     pub phase: &'static str,
     /// The time in a trace.

@@ -46,11 +46,11 @@ fn row(scene: &Scene, scrapes: Scrapes, seeds: &Range<u64>) -> Row {
         }
         match (scene.way_in, router) {
             (WayIn::OptIn, Router::Zonewise) if has_bounds(scrapes) => {
-                misses = scene.misses(&scores)
+                misses = scene.misses(&scores);
             }
             (WayIn::SafetyNet, Router::Zonewise) => own_scores = scores,
             (WayIn::SafetyNet, Router::PreferSameZone) => {
-                misses = misses_of_net(&own_scores, &scores)
+                misses = misses_of_net(&own_scores, &scores);
             }
             _ => {}
         }

@@ -1,0 +1,76 @@
+//! What can make a Service look safer in the preview than it is.
+
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use crate::cluster::cpu_annotations::CpuAnnotations;
+use crate::decide::Snapshot;
+use crate::load::fullness::assess;
+use crate::load::namespace::CachedService;
+use crate::load::pods::{PodHistory, pods};
+use crate::planner::counts::ROUNDING;
+
+/// A reason to distrust what the preview says about a Service, or that it omits one.
+#[derive(Debug, Serialize)]
+pub struct Caveat {
+    /// `namespace/name`.
+    pub service: Arc<str>,
+    /// One or more sentences.
+    pub message: &'static str,
+}
+
+const MISTYPED: &str = "An annotation is invalid. It is ignored, or excludes the Service if it is \
+                        zonewise.dev/safety-net. --fail-on invalid names it.";
+const ABOVE_LIMIT: &str =
+    "zonewise.dev/cpu-capacity is above the CPU limit, so the pods are fuller than shown.";
+const MIXED_LIMITS: &str =
+    "The pods differ in their CPU limit, so the smaller ones fill sooner than shown.";
+const IGNORED_CONTAINER: &str = "The figures omit a container that is near its limit or above its \
+                                 request in most pods. If requests pass through it, give it more CPU.";
+
+/// Also applies to a Service that the net does not cover, because a typo can be the cause of that.
+pub(super) fn of_annotations(
+    snapshot: &Snapshot<'_>,
+    inherited: Option<&CpuAnnotations>,
+    is_covered: bool,
+) -> Option<&'static str> {
+    let is_mistyped = |it: &CpuAnnotations| {
+        let has_bad_size = matches!(it.capacity, Some(Err(_))) || matches!(it.target, Some(Err(_)));
+        if is_covered {
+            return has_bad_size;
+        }
+        matches!(it.safety_net, Some(Err(_)))
+    };
+    if is_mistyped(&snapshot.cpu()) || inherited.is_some_and(is_mistyped) {
+        return Some(MISTYPED);
+    }
+    None
+}
+
+pub(super) fn of_pods(service: &CachedService<'_>) -> Option<&'static str> {
+    let limit_of = |pod| {
+        service
+            .samples()
+            .resources(service.current_sample(pod)?)?
+            .limit()
+    };
+    let all = pods(&service.snapshot);
+    let limits = all.iter().filter_map(|(pod, _)| limit_of(*pod));
+    let least = limits.clone().fold(f64::INFINITY, f64::min);
+
+    if let Some(annotated) = service.snapshot.service()?.cpu_capacity() {
+        if annotated > least + ROUNDING {
+            return Some(ABOVE_LIMIT);
+        }
+    } else if limits.fold(0.0, f64::max) > least + ROUNDING {
+        return Some(MIXED_LIMITS);
+    }
+
+    let ignores_requests = false;
+    let assessment = assess(service, &PodHistory::default(), &[], ignores_requests)?;
+    if assessment.ignored.is_empty() {
+        return None;
+    }
+    Some(IGNORED_CONTAINER)
+}
