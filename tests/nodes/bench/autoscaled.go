@@ -12,8 +12,8 @@ const (
 	burstableLimit = 2
 	// loadRise is the second from which the clients send risenLoad.
 	loadRise = 60
-	// risenLoad needs eight pods, so one zone keeps two. Those then run near their request, but at
-	// less than half of their limit, and need no help.
+	// risenLoad needs seven or eight pods, so a zone keeps two. Those run near their request, but
+	// at less than half of their limit, and need no help.
 	risenLoad = 0.85
 	// poolWindows is so long that a new pod stays nearly idle for its first samples.
 	poolWindows = 5
