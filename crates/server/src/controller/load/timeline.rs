@@ -36,7 +36,7 @@ pub(super) struct Timeline {
     /// The oldest first.
     changes: Vec<LoopChange>,
     /// The oldest first. They are apart, so that the loop's changes do not evict them.
-    rescues: Vec<RescueChange>,
+    rescues: Box<[RescueChange]>,
     /// The busiest pod in the last reading.
     cpu: Percent,
     /// The busiest pod since the start of each recent window, the newest first.
@@ -64,7 +64,7 @@ impl Timeline {
             since,
             points: Points::new(since, first.window),
             changes: Vec::new(),
-            rescues: Vec::new(),
+            rescues: Box::default(),
             cpu: Percent::UNKNOWN,
             peaks: [Percent::UNKNOWN; _],
             spread: None,
@@ -106,10 +106,12 @@ impl Timeline {
 
     pub(super) fn add_rescue(&mut self, change: RescueChange) {
         self.note_need(change.time);
-        if self.rescues.len() == MAX_CHANGES {
-            self.rescues.remove(0);
+        let mut rescues = std::mem::take(&mut self.rescues).into_vec();
+        if rescues.len() == MAX_CHANGES {
+            rescues.remove(0);
         }
-        self.rescues.push(change);
+        rescues.push(change);
+        self.rescues = rescues.into();
     }
 
     /// The rescues and the loop's changes, the newest first.
