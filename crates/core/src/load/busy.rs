@@ -108,10 +108,13 @@ impl BusyWatch {
         let busy = assessment.map(|it| it.busy).unwrap_or_default();
 
         self.needy_zone = None;
-        if let Some(pod) = busy
-            .iter()
-            .max_by(|one, other| one.share.total_cmp(&other.share))
-        {
+        // Full pods have equal shares, and their order differs from process to process.
+        let by_share = |one: &&PodUsage<'_>, other: &&PodUsage<'_>| {
+            one.share
+                .total_cmp(&other.share)
+                .then(one.pod.cmp(&other.pod))
+        };
+        if let Some(pod) = busy.iter().max_by(by_share) {
             self.fullest = Some((pod.sample.pod.clone(), pod.share));
             self.needy_zone = pod.zone;
         }

@@ -53,7 +53,7 @@ pub(super) enum Response {
     Paused {
         since: usize,
         lag: Lag,
-        /// The mean load of the zone's pods, if a spread had lent them in vain.
+        /// The mean load of the zone's pods, if the next spread must spare them.
         idle_load: Option<f64>,
     },
     Sparing {

@@ -16,7 +16,7 @@ use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::cluster::utilization::Basis;
 
-/// Nothing shows how much room pods have that run above a guessed size. They count as being at
+/// Nothing shows how much room pods have that run above a guessed size. They count as at most
 /// this fraction of the mark, so that the configured threshold applies.
 const ROOM_UNKNOWN: f64 = 0.9;
 
@@ -129,15 +129,15 @@ impl SizedPods<'_> {
 
     /// The mean load as a fraction of the safety net's `mark`.
     fn mean_of_mark(&self, mark: f64) -> f64 {
-        let with_guesses = self.mean_share(|cpu| self.fullness(cpu));
-        if with_guesses <= DISPROVED {
-            return with_guesses / mark;
+        let with_guesses = self.mean_share(|cpu| self.fullness(cpu)) / mark;
+        if settled(self.pods).all(|cpu| self.fullness(cpu) <= DISPROVED) {
+            return with_guesses;
         }
         let without_guesses = self.mean_share(|cpu| {
             let known = self.telling(cpu).filter(|it| !it.basis.is_guess());
             known.map(Usage::fullness).fold(0.0, f64::max)
         });
-        (without_guesses / mark).max(ROOM_UNKNOWN)
+        (without_guesses / mark).max(with_guesses.min(ROOM_UNKNOWN))
     }
 
     /// The mean load as a fraction of a CPU `target`.

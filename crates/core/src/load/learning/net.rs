@@ -31,11 +31,13 @@ use crate::load::demand::{DemandEstimate, Learning, is_near};
 use crate::load::fullness::BUSY;
 use crate::load::hold::Hold;
 use crate::load::lag::Response;
+use crate::load::measurement::PodLoads;
 use crate::load::namespace::CachedService;
 use crate::load::pods::pods;
 use crate::load::response::find_lag;
 use crate::load::routing::float;
 use crate::load::spread::{self, HOUR, SpreadWait};
+use crate::load::zone_means::mean_load;
 
 /// What only the safety net remembers about a Service.
 #[derive(Debug)]
@@ -140,6 +142,7 @@ impl Learner {
         if let Evidence::Measured(pod_loads) = evidence {
             let was_help_needed = true;
             self.check_response(service, pod_loads, reading, was_help_needed);
+            self.remember_broken_pods(service, pod_loads);
         }
         if let Some(update) = self.net_pause(service) {
             return Ok(Some(update));
@@ -167,6 +170,23 @@ impl Learner {
         match self.idle_hold(service, reading) {
             Some(hold) if !matches!(evidence, Evidence::ZoneFails(_)) => Err(hold),
             _ => Ok(None),
+        }
+    }
+
+    /// If pods that were lent in vain have also lost their own load, the next spread spares them.
+    fn remember_broken_pods(&mut self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) {
+        let load_drop = self
+            .last_report
+            .as_ref()
+            .and_then(|it| it.load_drop.as_ref());
+        let fallen = load_drop
+            .map(|it| &it.zone)
+            .or(self.baseline.idle_zone.as_ref());
+        if let Response::Paused { lag, idle_load, .. } = &mut self.response
+            && fallen == Some(&lag.zone)
+            && let Some(zone) = service.zone_number(&lag.zone)
+        {
+            *idle_load = mean_load(pod_loads, zone);
         }
     }
 

@@ -336,6 +336,23 @@ fn a_pause_ends_useless_help_but_not_that_for_a_lost_pod() {
 }
 
 #[test]
+fn pods_that_broke_while_they_were_lent_are_not_lent_again() {
+    let mut case = Case::net(&[2, 5, 1], &[GUARANTEED]);
+    case.send(10, &[1.0, 1.2, 1.1]);
+    assert!(case.borrows());
+    case.change_apps_in('b', |app| app.work = 0.0);
+    while !matches!(case.world.stance(), Some(Stance::Paused { .. })) {
+        case.send(1, &[1.0, 0.0, 1.1]);
+        assert!(case.ticks < 30 * TICKS_IN_WINDOW);
+    }
+    for _ in 0..5 {
+        case.send(1, &[1.0, 0.0, 1.1]);
+        assert!(case.world.received('b') < 0.001);
+    }
+    assert_eq!(case.send(5, &[1.0, 0.0, 1.1]).full, 0);
+}
+
+#[test]
 fn help_ends_if_the_cpu_is_no_traffic() {
     let mut case = Case::net(
         &[2, 2, 2],
