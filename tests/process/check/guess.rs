@@ -217,7 +217,8 @@ async fn the_data_plane_sees_what_commands_and_patches_set() {
             assert_eq!(remedy["command"], command);
         }
         let patch = case.explain_files(&["media/thumbs", "-o", "patch"]);
-        for (key, value) in command.split(' ').filter_map(|word| word.split_once('=')) {
+        let words = command.split(' ').filter(|word| !word.starts_with("--"));
+        for (key, value) in words.filter_map(|word| word.split_once('=')) {
             assert!(stdout(&patch).contains(&format!("{key}: \"{value}\"")));
             case = case.annotated("Service", key, value);
         }
