@@ -138,6 +138,8 @@ fn what_makes_a_service_look_too_safe_is_named() {
 
     let mut resized = web();
     resized[2]["spec"]["containers"][0]["resources"]["limits"]["cpu"] = "4".into();
+    let mut unlimited = web();
+    unlimited[2]["spec"]["containers"][0]["resources"] = json!({});
     let mut with_full_proxies = web();
     let cpu = json!({"cpu": "100m"});
     let proxy = json!({"name": "proxy", "usage": cpu, "resources": {"limits": cpu}});
@@ -150,6 +152,7 @@ fn what_makes_a_service_look_too_safe_is_named() {
     }
     for (objects, word) in [
         (resized, "differ"),
+        (unlimited, "differ"),
         (with_full_proxies, "omit"),
         (
             annotated("zonewise.dev/cpu-capacity", "2", web()),

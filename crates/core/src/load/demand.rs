@@ -60,7 +60,7 @@ pub(super) struct Learning {
     pub counts_idle_cpu: bool,
     /// Whether the last estimate weighs almost nothing.
     pub starts_anew: bool,
-    /// Whether it weighs little, because most pods serve several zones.
+    /// Whether it weighs little, because pods serve several zones.
     pub shares_pods: bool,
 }
 

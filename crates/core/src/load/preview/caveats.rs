@@ -50,10 +50,8 @@ pub(super) fn of_annotations(
 
 pub(super) fn of_pods(service: &CachedService<'_>) -> Option<&'static str> {
     let limit_of = |pod| {
-        service
-            .samples()
-            .resources(service.current_sample(pod)?)?
-            .limit()
+        let resources = service.samples().resources(service.current_sample(pod)?)?;
+        Some(resources.limit().unwrap_or(f64::INFINITY))
     };
     let all = pods(&service.snapshot);
     let limits = all.iter().filter_map(|(pod, _)| limit_of(*pod));
