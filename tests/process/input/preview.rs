@@ -166,12 +166,24 @@ fn what_makes_a_service_look_too_safe_is_named() {
             annotated("zonewise.dev/safety-net", "ture", web()),
             "invalid",
         ),
+        (
+            annotated("zonewise.dev/heuristic", "Overlab", web()),
+            "does not cover",
+        ),
     ] {
         let text = text(&dump(&[objects]), "-A --safety-net -f a");
         assert!(
             text.contains("Check shop/web.") && text.contains(word),
             "{text}"
         );
+    }
+}
+
+#[test]
+fn a_typo_is_no_caveat_for_a_service_without_prefer_same_zone() {
+    for key in ["zonewise.dev/safety-net", "zonewise.dev/heuristic"] {
+        let objects = vec![service("web").annotated(key, "ture")];
+        assert_eq!(preview(objects)["caveats"], json!([]), "{key}");
     }
 }
 

@@ -169,7 +169,8 @@ impl NetPreview {
             let snapshot = Snapshot::take(cluster, Some(name));
             let is_covered = Cover::of(&snapshot, name, settings).is_some();
             let inherited = cluster.inherited_cpu(name);
-            let mistyped = caveats::of_annotations(&snapshot, inherited.as_deref(), is_covered);
+            let mistyped =
+                caveats::of_annotations(&snapshot, inherited.as_deref(), is_covered, settings);
             preview.add_caveat(name, mistyped);
             if !is_covered {
                 continue;

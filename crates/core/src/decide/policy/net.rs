@@ -7,7 +7,9 @@
 //! Without the switch, `--traffic-distribution` and a CPU target select the net too. But that flag
 //! is an opt-in, so there a Service that the net can't protect is planned from the nodes.
 
-use super::{OptIn, OptInSource, Owner, PlanParams, Policy, by_annotation, read_threshold};
+use super::{
+    OptIn, OptInSource, Owner, PlanParams, Policy, by_annotation, read_threshold, read_under,
+};
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
@@ -205,6 +207,15 @@ pub(super) fn is_selected_by_target(
         && !is_opted_in_by_namespace(service, snapshot.namespace())
         && snapshot.cpu_target(name).is_some()
         && Gap::find(snapshot, settings, Manager::is_foreign).is_none()
+}
+
+/// Whether the switch can't cover the Service, because its opt-in or that of its Namespace is mistyped.
+pub(crate) fn has_invalid_opt_in(
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> bool {
+    read_under(NetSwitch::On, service, namespace, settings).is_err()
 }
 
 /// Whether the Namespace would opt the Service in without `--traffic-distribution`.

@@ -5,11 +5,14 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use crate::cluster::cpu_annotations::CpuAnnotations;
+use crate::cluster::service::TrafficDistribution;
 use crate::decide::Snapshot;
+use crate::decide::policy::net::has_invalid_opt_in;
 use crate::load::fullness::assess;
 use crate::load::namespace::CachedService;
 use crate::load::pods::{PodHistory, pods};
 use crate::planner::counts::ROUNDING;
+use crate::settings::Settings;
 
 /// A reason to distrust what the preview says about a Service, or that it omits one.
 #[derive(Debug, Serialize)]
@@ -22,6 +25,8 @@ pub struct Caveat {
 
 const MISTYPED: &str = "An annotation is invalid. It is ignored, or excludes the Service if it is \
                         zonewise.dev/safety-net. --fail-on invalid names it.";
+const MISTYPED_OPT_IN: &str = "An opt-in annotation is invalid, so the safety net does not cover \
+                               the Service. --fail-on invalid names it.";
 const ABOVE_LIMIT: &str =
     "zonewise.dev/cpu-capacity is above the CPU limit, so the pods are fuller than shown.";
 const MIXED_LIMITS: &str =
@@ -34,7 +39,16 @@ pub(super) fn of_annotations(
     snapshot: &Snapshot<'_>,
     inherited: Option<&CpuAnnotations>,
     is_covered: bool,
+    settings: &Settings,
 ) -> Option<&'static str> {
+    let service = snapshot.service()?.service.as_deref()?;
+    if service.traffic_distribution != Some(TrafficDistribution::SameZone) {
+        return None;
+    }
+    if !is_covered && has_invalid_opt_in(service, snapshot.namespace(), settings) {
+        return Some(MISTYPED_OPT_IN);
+    }
+
     let is_mistyped = |it: &CpuAnnotations| {
         let has_bad_size = matches!(it.capacity, Some(Err(_))) || matches!(it.target, Some(Err(_)));
         if is_covered {
