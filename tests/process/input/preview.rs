@@ -170,6 +170,10 @@ fn what_makes_a_service_look_too_safe_is_named() {
             annotated("zonewise.dev/heuristic", "Overlab", web()),
             "does not cover",
         ),
+        (
+            annotated("service.kubernetes.io/topology-mode", "Overlap", web()),
+            "does not cover",
+        ),
     ] {
         let text = text(&dump(&[objects]), "-A --safety-net -f a");
         assert!(

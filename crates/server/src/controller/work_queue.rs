@@ -78,7 +78,8 @@ type Position = (Priority, u64);
 #[derive(Debug)]
 pub(crate) struct WorkQueue {
     delays: Delays,
-    /// The entries are large, and the table keeps its size after a busy time. With boxes, an empty slot takes little memory.
+    /// The entries are large, and the table keeps its size after a busy time. With boxes, an empty
+    /// slot takes little memory.
     services: HashMap<Arc<str>, Box<ServiceEntry>>,
     schedule: BTreeSet<(Instant, Arc<str>)>,
     /// Services that await a resync and are not in `services` yet. [`Self::next_due`] adds them one at a time, to save

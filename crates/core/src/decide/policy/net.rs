@@ -209,13 +209,15 @@ pub(super) fn is_selected_by_target(
         && Gap::find(snapshot, settings, Manager::is_foreign).is_none()
 }
 
-/// Whether the switch can't cover the Service, because its opt-in or that of its Namespace is mistyped.
-pub(crate) fn has_invalid_opt_in(
+/// Whether an opt-in that zonewise does not know keeps the switch from covering the Service. It can
+/// be a typo, or belong to another implementation.
+pub(crate) fn has_unknown_opt_in(
     service: &ServiceRecord,
     namespace: Option<&NamespaceRecord>,
     settings: &Settings,
 ) -> bool {
-    read_under(NetSwitch::On, service, namespace, settings).is_err()
+    let opt_in = read_under(NetSwitch::On, service, namespace, settings);
+    matches!(opt_in, Err(_) | Ok(OptIn::Other(_)))
 }
 
 /// Whether the Namespace would opt the Service in without `--traffic-distribution`.

@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::service::TrafficDistribution;
 use crate::decide::Snapshot;
-use crate::decide::policy::net::has_invalid_opt_in;
+use crate::decide::policy::net::has_unknown_opt_in;
 use crate::load::fullness::assess;
 use crate::load::namespace::CachedService;
 use crate::load::pods::{PodHistory, pods};
@@ -25,8 +25,8 @@ pub struct Caveat {
 
 const MISTYPED: &str = "An annotation is invalid. It is ignored, or excludes the Service if it is \
                         zonewise.dev/safety-net. --fail-on invalid names it.";
-const MISTYPED_OPT_IN: &str = "An opt-in annotation is invalid, so the safety net does not cover \
-                               the Service. --fail-on invalid names it.";
+const UNKNOWN_OPT_IN: &str = "The safety net does not cover a Service with an unknown heuristic \
+                              or topology-mode. If that is a typo, --fail-on invalid names it.";
 const ABOVE_LIMIT: &str =
     "zonewise.dev/cpu-capacity is above the CPU limit, so the pods are fuller than shown.";
 const MIXED_LIMITS: &str =
@@ -45,8 +45,8 @@ pub(super) fn of_annotations(
     if service.traffic_distribution != Some(TrafficDistribution::SameZone) {
         return None;
     }
-    if !is_covered && has_invalid_opt_in(service, snapshot.namespace(), settings) {
-        return Some(MISTYPED_OPT_IN);
+    if !is_covered && has_unknown_opt_in(service, snapshot.namespace(), settings) {
+        return Some(UNKNOWN_OPT_IN);
     }
 
     let is_mistyped = |it: &CpuAnnotations| {
