@@ -115,7 +115,12 @@ impl Released {
     /// A temporary folder with the files that the release's calls read.
     pub fn inputs(&self) -> TempDir {
         let inputs = folder();
-        for file in ["cluster.yaml", "measured-load.yaml", "trace.jsonl"] {
+        for file in [
+            "cluster.yaml",
+            "measured-load.yaml",
+            "demo.yaml",
+            "trace.jsonl",
+        ] {
             if let Some(path) = self.find(file) {
                 fs::copy(path, inputs.path().join(file)).expect("the file can be copied");
             }

@@ -11,7 +11,7 @@ use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in a folder with the inputs of the release.
-const CALLS: [&str; 32] = [
+const CALLS: [&str; 34] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
     "explain -A -f cluster.yaml -o slices",
@@ -44,6 +44,8 @@ const CALLS: [&str; 32] = [
     "simulate --demand lost-zone --services 4 --windows 20 -o json",
     "simulate --demand together --connection-minutes 5 --services 4 --windows 20 -o json",
     "simulate --demand together --utilization 0.5 --services 4 --windows 20 -o json",
+    "explain -A -f demo.yaml --safety-net -o json",
+    "explain -A -f demo.yaml --safety-net --fail-on overload",
 ];
 
 #[test]
@@ -63,7 +65,7 @@ fn released_calls_keep_their_exit_code_and_json_keys() {
     });
 }
 
-const ROUTES: [&str; 17] = [
+const ROUTES: [&str; 18] = [
     "webhook POST /mutate",
     "webhook POST /validate",
     "webhook GET /healthz",
@@ -81,6 +83,7 @@ const ROUTES: [&str; 17] = [
     "status GET /api/v1/services?namespace=shop&names=web&sort=name&after=shop/a&detail=full",
     "status GET /api/v1/services?sort=overload",
     "status GET /api/v1/services?detail=fallbacks",
+    "status GET /api/v1/services?unprotected=true",
 ];
 
 #[test]

@@ -99,7 +99,7 @@ const _: fn() = || {
     let Objects { nodes, namespaces, services, slices } = any::<Objects>();
     items!(Objects: read add_text load apply);
     variants!(Problem: BrokenFile, OtherVersion, NoNodes, NoServices, NoSlices, NoCallerSlices, Masked, Unquoted, Repeated, BadMetrics,
-        Malformed, MisspeltKind, FailedRequest, FutureMetrics, ForbiddenCaller; _);
+        Malformed, MisspeltKind, FailedRequest, FutureMetrics, ForbiddenCaller, BadPod; _);
     items!(Problem: is_gap sentence);
     variants!(Retention: Rows, Records, Whole, Manifests; _);
     let Skipped { files, folders } = any::<Skipped>();
@@ -265,7 +265,7 @@ const _: fn() = || {
     use zonewise_core::cluster::store::{Cluster, ClusterOptions, MeasuredCapacity, Resource, ServiceState, StoreRules, Writer};
     items!(Cluster: options shared_name capacity invalid_isolation kubernetes_capacity rewrites service service_matches namespace
         utilizations namespace_labels has_zone service_names zone_of_node changes has_synced all_synced unreadable_objects);
-    let ClusterOptions { store, cpu_target, lacks_cpu_samples, .. } = any::<ClusterOptions>();
+    let ClusterOptions { store, cpu_target, lacks_cpu_samples, safety_net, .. } = any::<ClusterOptions>();
     items!(ClusterOptions: new);
     let MeasuredCapacity { capacity, weights, frozen, isolation, .. } = any::<MeasuredCapacity>();
     items!(MeasuredCapacity: with_isolation regions region_of zone_hash zone_number);
@@ -289,7 +289,7 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::cluster::utilization::{Basis, Pressure, Utilization, Utilizations};
-    variants!(Basis: Annotation, Limit, Request; _);
+    variants!(Basis: Annotation, Limit, Request, Assumed; _);
     items!(Basis: noun);
     variants!(Pressure: Busy, Full; _);
     let Utilization { busiest, mean, mean_of_request, basis, pressure, .. } = any::<Utilization>();
