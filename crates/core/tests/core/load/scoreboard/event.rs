@@ -1,5 +1,7 @@
 //! What can happen in a random scene.
 
+use std::f64::consts::TAU;
+
 use super::super::world::{TICKS_IN_WINDOW, World, float};
 use super::scene::Scene;
 use crate::builders::node;
@@ -48,6 +50,8 @@ pub enum Event {
     SamplesReturn,
     ClientsMove(Vec<u32>),
     TrafficTimes(f64),
+    /// Within 24 hours, the traffic rises to 160 %, falls to 40 % and returns. It is never drawn.
+    Day,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -168,6 +172,7 @@ impl Event {
             Self::SamplesReturn => scene.phase("samples return").then(|it| it.is_sampled = true).wait(3),
             Self::ClientsMove(ref shares) => scene.phase("clients move").clients(shares).wait(AFTERMATH),
             Self::TrafficTimes(factor) => scene.phase("traffic changes").traffic_times(factor).wait(AFTERMATH),
+            Self::Day => add_day(scene.phase("a day")),
         }
     }
 }
@@ -208,6 +213,16 @@ impl Clients {
             }
         }
     }
+}
+
+fn add_day(mut scene: Scene) -> Scene {
+    let minutes = 24 * 60;
+    let level = |minute| 1.0 + 0.6 * (TAU * float(minute) / float(minutes)).sin();
+    for minute in 0..minutes {
+        let factor = level(minute + 1) / level(minute);
+        scene = scene.traffic_times(factor).wait(1);
+    }
+    scene
 }
 
 fn end_a_pod(world: &mut World) {

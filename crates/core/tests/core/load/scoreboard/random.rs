@@ -51,6 +51,11 @@ impl Cpu {
         self.limit.is_some() || self.useful_request().is_some()
     }
 
+    /// Whether the pod can use at least twice its request.
+    pub fn has_room(self) -> bool {
+        self.request.is_some_and(|it| self.full_at >= 2.0 * it)
+    }
+
     /// Up to here, a pod is clearly within 80 % of its capacity, even if it has only one thread.
     pub fn quiet_cores(self) -> f64 {
         0.6 * self.full_at.min(1.0)
@@ -123,6 +128,15 @@ impl RandomScene {
             variability: Variability::draw(dice),
             minutes_at_rest: dice.pick(&[6, 10, 15]),
             events: Event::draw_some(dice, zones),
+        }
+    }
+
+    /// The same Service on a day without incidents.
+    pub fn on_an_ordinary_day(self) -> Self {
+        Self {
+            minutes_at_rest: 0,
+            events: vec![Event::Day],
+            ..self
         }
     }
 
