@@ -49,8 +49,10 @@ const (
 	rolloutLead = 65
 	// netLoss comes after five windows, in which zonewise measures the Services.
 	netLoss = 300
+	// beforeLoss is how long every scene of a lost pod has had traffic, at least.
+	beforeLoss = 45
 	// spotLoss lies in the second round, which has fewer Services.
-	spotLoss = secondRound + 45
+	spotLoss = secondRound + beforeLoss
 	// afterLoss is how long a scene goes on after it has lost a pod.
 	afterLoss = 255
 )
@@ -64,6 +66,7 @@ const (
 	spotControlService  = "spot-no-hints"
 	spotSameZoneService = "spot-same-zone"
 	spotService         = "spot"
+	netSpotService      = "net-spot"
 )
 
 // safetyNet is the chart value that covers every Service with PreferSameZone. The webhook's
@@ -137,8 +140,8 @@ func lostPodScenes() []scene {
 	return []scene{
 		lostPod(service{name: spotControlService, title: "no hints", isKubernetes: true}, secondRound, spotLoss),
 		lostPod(service{name: spotSameZoneService, title: sameZone, isKubernetes: true, distribution: sameZone}, secondRound, spotLoss),
-		lostPod(service{name: spotService, title: "zonewise", annotations: kube.OverlapAsMode}, secondRound, spotLoss),
-		lostPod(service{name: "net-spot", title: "the safety net, and a lost pod", distribution: sameZone}, 0, netLoss),
+		lostPod(service{name: spotService, title: "the opt-in", annotations: kube.OverlapAsMode}, secondRound, spotLoss),
+		lostPod(service{name: netSpotService, title: "with the safety net", distribution: sameZone}, 0, netLoss),
 		quiet,
 	}
 }

@@ -161,15 +161,15 @@ func TestARowCountsOnlyItsOwnSeconds(t *testing.T) {
 func TestTheSummaryAndThePictureOfSpotCountFromTheLoss(t *testing.T) {
 	o := parsed(t, "-services=spot,net-spot").harm
 	moments := make([]moment, o.periods())
-	for period := o.period(secondRound); period < len(moments); period++ {
+	for period := range moments {
 		moments[period] = moment{Load: busyLoad, tally: answered(map[int]int{2: 100})}
-		if period >= o.period(spotLoss) {
+		if period >= o.period(netLoss) {
 			moments[period].tally.answersInZone = 84
 		}
 	}
-	moments[o.period(spotLoss)-1].tally.timeouts = 50
-	moments[o.period(spotLoss)].tally.timeouts = 7
-	timeline := map[string][]moment{spotService: moments}
+	moments[o.period(netLoss)-1].tally.timeouts = 50
+	moments[o.period(netLoss)].tally.timeouts = 7
+	timeline := map[string][]moment{netSpotService: moments}
 	if summary := harmSummary(o, timeline, nil); !strings.Contains(summary, "| 255 s | 5 s | 7 | 84 % | 84 % |\n") {
 		t.Error(summary)
 	}

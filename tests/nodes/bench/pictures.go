@@ -81,10 +81,10 @@ func harmChart(o harmOptions, timeline map[string][]moment) chart {
 	return c
 }
 
-// spotChart shows the three routers of the scene spot. Its figures are those of the summary, which begin with the loss.
+// spotChart shows a lost pod under Kubernetes' two routers and under the safety net. Each panel
+// has the time around its own loss. The figures are those of the summary, which begin with it.
 func spotChart(o harmOptions, timeline map[string][]moment) chart {
-	start := o.period(secondRound)
-	loss := o.period(spotLoss) - start
+	loss := o.period(beforeLoss)
 	c := chart{
 		title:       "One of six pods is lost, and is replaced in another zone",
 		description: fmt.Sprintf("Measured on real nodes, with even clients and pods at %s of their CPU limit.", spacedPercent(new(busyLoad))),
@@ -93,7 +93,7 @@ func spotChart(o harmOptions, timeline map[string][]moment) chart {
 			{"harm", fmt.Sprintf("harm: over %d %% of the requests take more than %d s or fail", harmfulPercent, slowMilliseconds/1000)},
 		},
 		columns: 3, plotHeight: 110, step: 0.5, top: 1,
-		periods: o.period(spotLoss+afterLoss) - start,
+		periods: o.period(beforeLoss + afterLoss),
 		ticks:   map[int]string{loss: "pod lost"},
 		moves:   []int{loss},
 	}
@@ -101,10 +101,10 @@ func spotChart(o harmOptions, timeline map[string][]moment) chart {
 		c.ticks[period] = fmt.Sprintf("%d min", (period-loss)/endPeriods)
 	}
 	for _, s := range o.services {
-		if !slices.Contains([]string{spotControlService, spotSameZoneService, spotService}, s.name) {
+		if !slices.Contains([]string{spotControlService, spotSameZoneService, netSpotService}, s.name) {
 			continue
 		}
-		p := harmPanel(s.title, o.counted(scene{from: secondRound, until: s.until}, timeline[s.name]))
+		p := harmPanel(s.title, o.counted(scene{from: s.from - beforeLoss, until: s.until}, timeline[s.name]))
 		p.note = ""
 		p.results = spotResults(o.counted(s, timeline[s.name]))
 		c.panels = append(c.panels, p)
