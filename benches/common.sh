@@ -115,16 +115,10 @@ header() {
   echo
 }
 
-# verdict NAME RESULT 'at least'|'at most' LIMIT
-verdict() {
-  case $3 in 'at least') met="$2 >= $4" ;; *) met="$2 <= $4" ;; esac
-  row "$1" "$3 $4" "$2" "$(awk "BEGIN {print ($met ? \"yes\" : \"**no**\")}")"
-}
-
 # Prints the report and saves it as $1. `set -e` misses errors in its substitutions, so any message counts as a failure.
 publish() {
   report 2>"$bench/errors" | tee "$bench/$1"
-  [ ! -s "$bench/errors" ] || fail "the tables are incomplete: $(head -n 1 "$bench/errors")"
+  [ ! -s "$bench/errors" ] || fail "$1 reports a failure: $(head "$bench/errors")"
 }
 
 machine() {

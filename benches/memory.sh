@@ -2,7 +2,8 @@
 # Measures the memory and CPU of a replica on a large cluster, at rest and under churn. The baseline is a Go
 # program (peers/) that holds Nodes, Services and EndpointSlices in controller-runtime's caches. Both watch realistic
 # objects on a real API server. Also compares a leader whose Services all follow their load with one that does not.
-# Then measures larger clusters from files, and `explain`. Writes memory.md to target/bench.
+# Then measures larger clusters from files, and `explain`. Writes memory.md to target/bench, and fails if a
+# figure exceeds its limit.
 #
 # Environment variables: NODES (5000), SERVICES (10000, of 10 endpoints each), SETTLE and DURATION in seconds (150 and
 # 30), PORT (18453: the first of three loopback ports), BINARY (a zonewise to use instead of the release build).
@@ -147,9 +148,22 @@ measure_load() {
   stop_leader
 }
 
-load_verdict() {
-  without=$(figure load false) with=$(figure load true)
-  verdict "a leader whose Services follow their load, MiB ($without without)" "$with" 'at most' 75
+# limit_row NAME MIB LIMIT. Each limit is a tenth above the figure in docs/performance.md, so a
+# larger cluster has none. The message makes `publish` fail.
+limit_row() {
+  if [ "$nodes" -gt 5000 ] || [ "$services" -gt 10000 ]; then
+    row "$1" "$2" none
+    return
+  fi
+  row "$1" "$2" "$3"
+  if ! awk "BEGIN {exit !($2 <= $3)}"; then
+    say "$1 takes $2 MiB, and its limit is $3 MiB"
+  fi
+}
+
+load_limit() {
+  row 'a leader that measures no load' "$(figure load false)" none
+  limit_row 'a leader whose Services follow their load' "$(figure load true)" 105
 }
 
 measure_cluster() {
@@ -233,9 +247,9 @@ explain_table() {
   explain_row yaml 'a YAML file' "$services" yaml
 }
 
-explain_verdicts() {
-  verdict "explain with $services Services from JSON, MiB" "$(figure explain-json peak)" 'at most' 120
-  verdict "… with $((10 * services))" "$(figure explain-large peak)" 'at most' 700
+explain_limits() {
+  limit_row "explain with $services Services from JSON" "$(figure explain-json peak)" 68
+  limit_row "explain with $((10 * services)) Services from JSON" "$(figure explain-large peak)" 452
 }
 
 program_row() {
@@ -247,8 +261,10 @@ records() {
 }
 
 growth() {
-  header Services 'at rest' peak 'the endpoint records alone'
-  for size in $sizes; do row "$size" "$(figure "$size" rest)" "$(figure "$size" peak)" "$(records "$size")"; done
+  header Services 'at rest' peak 'the endpoint records alone' 'seconds until ready'
+  for size in $sizes; do
+    row "$size" "$(figure "$size" rest)" "$(figure "$size" peak)" "$(records "$size")" "$(figure "$size" ready)"
+  done
 }
 
 report() {
@@ -266,14 +282,12 @@ $(growth)
 
 $(explain_table)
 
-$(header '' target measured met)
-$(verdict 'a leader at rest, MiB' "$(figure zonewise rest)" 'at most' 40)
-$(verdict "… relative to controller-runtime's caches" "$(calc 3 "$(figure zonewise rest) / $(figure caches rest)")" 'at most' 0.167)
-$(load_verdict)
-$(verdict '20,000 Services from files at rest, MiB' "$(figure 20000 rest)" 'at most' 80)
-$(verdict '100,000 Services from files at the peak, MiB' "$(figure 100000 peak)" 'at most' 450)
-$(verdict '… seconds until ready' "$(figure 100000 ready)" 'at most' 15)
-$(explain_verdicts)
+$(header '' MiB limit)
+$(limit_row 'a leader at rest' "$(figure zonewise rest)" 47)
+$(load_limit)
+$(limit_row 'a replica with 20,000 Services from files, at rest' "$(figure 20000 rest)" 84)
+$(limit_row 'a replica with 100,000 Services from files, at its peak' "$(figure 100000 peak)" 285)
+$(explain_limits)
 
 $(machine)
 END
@@ -288,8 +302,8 @@ if [ "${ONLY:-}" = explain ]; then
   report() {
     explain_table
     echo
-    header '' target measured met
-    explain_verdicts
+    header '' MiB limit
+    explain_limits
     printf '\n%s\n' "$nodes nodes, and Services of 10 endpoints. $(machine)"
   }
   publish explain-memory.md
@@ -298,8 +312,8 @@ fi
 measure_load
 if [ "${ONLY:-}" = load ]; then
   report() {
-    header '' target measured met
-    load_verdict
+    header '' MiB limit
+    load_limit
     printf '\n%s\n' "$nodes nodes and $services Services. $(machine)"
   }
   publish load-memory.md

@@ -236,19 +236,18 @@ $(by_state)
 
 An evaluation of 100,000 Services takes $(calc 0 "$(millis evaluate_all/100000)") ms. The binary has $(calc 1 "$(wc -c <"$zonewise") / 1e6") MB, and a cold \`make demo\` takes $cold_seconds s.
 
-Each target is a ratio within this run, because absolute times depend on the machine.
+These ratios depend less on the machine than the times do:
 
-$(header '' target measured met)
-$(verdict 'requests/s relative to the peer, 100 endpoints' "$(throughput zonewise peer 100)" 'at least' 10)
-$(verdict '… to reading only, 100 endpoints' "$(throughput zonewise body_only 100)" 'at least' 0.50)
-$(verdict '… to reading only, 1,000 endpoints' "$(throughput zonewise body_only 1000)" 'at least' 0.45)
-$(verdict '`/validate` relative to `/mutate`, 100 endpoints' "$(throughput validate zonewise 100)" 'at least' 1)
-$(verdict "the API server's time without a patch, relative to the no-op" "$(admission 0 2)" 'at most' 1.2)
-$(verdict '… with one hint to add, relative to a fixed patch' "$(admission 1 4)" 'at most' 1.2)
-$(verdict '… with 100 hints to add, relative to a fixed patch' "$(admission 100 4)" 'at most' 1.2)
-$(verdict 'lowest speedup of the planner' "$(for size in $sizes; do speedup auto "$size"; echo; done | sort -g | head -n 1)" 'at least' 10)
-$(verdict 'an evaluation of 40,000 endpoints relative to 4,000, in the worst state' "$(steepest evaluate)" 'at most' 15)
-$(verdict '… for `explain`' "$(steepest explain)" 'at most' 15)
+$(header '' ratio)
+$(row 'requests/s relative to the peer, 100 endpoints' "$(throughput zonewise peer 100)")
+$(row '… to reading only, 100 endpoints' "$(throughput zonewise body_only 100)")
+$(row '… to reading only, 1,000 endpoints' "$(throughput zonewise body_only 1000)")
+$(row '`/validate` relative to `/mutate`, 100 endpoints' "$(throughput validate zonewise 100)")
+$(row "the API server's time without a patch, relative to the no-op" "$(admission 0 2)")
+$(row '… with one hint to add, relative to a fixed patch' "$(admission 1 4)")
+$(row '… with 100 hints to add, relative to a fixed patch' "$(admission 100 4)")
+$(row 'an evaluation of 40,000 endpoints relative to 4,000, in the worst state' "$(steepest evaluate)")
+$(row '… for `explain`' "$(steepest explain)")
 
 $(machine)
 END

@@ -156,3 +156,9 @@ fi
 "$bench/peers" replay --trace "$traces" --slice-size "$slice_size" >"$bench/simulate-kubernetes.json"
 report | tee "$bench/simulate.md"
 say "These tables are in $bench/simulate.md."
+# The targets are those of the default settings.
+settings=$flags${SEEDS:-}${FIRST_SEED:-}${EVENTS:-}${SLICE_SIZE:-}
+if [ -z "$settings" ] && grep -q '| no |$' "$bench/simulate.md"; then
+  say 'A target is missed.'
+  exit 1
+fi
