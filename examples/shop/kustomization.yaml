@@ -1,2 +1,2 @@
 # The sample of docs/quickstart.md.
-resources: [web.yaml]
+resources: [web.yaml, checkout.yaml]

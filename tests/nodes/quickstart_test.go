@@ -1,9 +1,12 @@
 package nodes
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
+
+	"zonewise.dev/nodes/kube"
 )
 
 // step is a command of the quickstart, and the lines that the page shows of its output.
@@ -41,41 +44,65 @@ func hasLine(output, wanted string) bool {
 }
 
 func theQuickstartWorksAsPrinted(t *testing.T) {
+	// The slices must meet each condition after the command that is its key.
+	conditions := map[string]func(*testing.T) error{
+		"zonewise explain --live shop/checkout": checkoutHasOwnZoneHints,
+		"kubectl apply -k .":                    webHasHints,
+		"helm -n zonewise uninstall zonewise":   onlyKubernetesHintsAreLeft,
+	}
 	terminal := newTerminal(t)
-	hadHints := false
 	for _, step := range quickstartSteps(t) {
-		t.Log("$", step.command)
-		if step.shown == nil {
-			_, err := terminal.run(step.command)
-			check(t, err)
-			continue
+		step.run(t, terminal)
+		if condition, ok := conditions[step.command]; ok {
+			eventually(t, func() error { return condition(t) })
+			delete(conditions, step.command)
 		}
-		// A reader is slower than the controllers.
-		eventually(t, func() error {
-			output, err := terminal.run(step.command)
-			for _, line := range step.shown {
-				if err == nil && !hasLine(output, line) {
-					return fmt.Errorf("the page shows %q, but the command prints:\n%s", line, output)
-				}
-			}
-			return err
-		})
-		hadHints = servesAllZones(t, "web")
 	}
-	if !hadHints {
-		t.Error("web had no hints when the page showed its result")
+	for command := range conditions {
+		t.Errorf("the page lacks %q", command)
 	}
+}
+
+func (s step) run(t *testing.T, terminal terminal) {
+	t.Log("$", s.command)
+	if s.shown == nil {
+		_, err := terminal.run(s.command)
+		check(t, err)
+		return
+	}
+	// The page tells its reader to wait for samples and for the controllers.
 	eventually(t, func() error {
-		for _, zone := range zones {
-			if serving(endpointsOf(t, "web"), zone) > 0 {
-				return fmt.Errorf("web still has hints for %s", zone)
+		output, err := terminal.run(s.command)
+		for _, line := range s.shown {
+			if err == nil && !hasLine(output, line) {
+				return fmt.Errorf("the page shows %q, but the command prints:\n%s", line, output)
 			}
 		}
-		return nil
+		return err
 	})
-	if service := run(t, "kubectl", "-n", shop, "get", "service", "web", "-o", "yaml"); strings.Contains(service, "zonewise.dev") {
-		t.Errorf("web is still opted in:\n%s", service)
+}
+
+func checkoutHasOwnZoneHints(t *testing.T) error {
+	if hints := kube.Hints(endpointsOf(t, "checkout")); hints != "a:a,a b:b,b c:c,c" {
+		return fmt.Errorf("checkout has the hints %s", hints)
 	}
+	return nil
+}
+
+func webHasHints(t *testing.T) error {
+	if !servesAllZones(t, "web") {
+		return errors.New("web lacks hints for a zone")
+	}
+	return nil
+}
+
+func onlyKubernetesHintsAreLeft(t *testing.T) error {
+	for _, zone := range zones {
+		if serving(endpointsOf(t, "web"), zone) > 0 {
+			return fmt.Errorf("web still has hints for %s", zone)
+		}
+	}
+	return checkoutHasOwnZoneHints(t)
 }
 
 func servesAllZones(t *testing.T, service string) bool {
