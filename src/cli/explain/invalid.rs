@@ -127,7 +127,9 @@ fn mistake_in_domain(mode: &str) -> Option<&'static str> {
         return None;
     }
     let Some((domain, _)) = mode.split_once('/') else {
-        return Some("expected Auto, Disabled, or a heuristic with a domain");
+        return Some(
+            "expected Auto, Disabled, or a heuristic with a domain, such as zonewise.dev/Overlap",
+        );
     };
     if domain.split('.').any(|label| is_close("zonewise", label)) {
         return Some("the domain of zonewise's heuristics is zonewise.dev");

@@ -1,7 +1,7 @@
 //! The preview of the safety net: `explain --safety-net`, or `--traffic-distribution` with a CPU
 //! target.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::sync::Arc;
 
@@ -140,7 +140,7 @@ fn print(
     }
     if !preview.too_small.is_empty() {
         let names = words::short_list(&preview.too_small);
-        let text = format!("Fewer than two ready pods, so no hints can help: {names}.");
+        let text = format!("Fewer than two ready pods, or no EndpointSlices: {names}.");
         render::wrapped(out, render::PLAIN, &text)?;
     }
     if shown.iter().any(|it| it.capacity_assumed) {
@@ -162,10 +162,20 @@ fn headline(preview: &NetPreview) -> String {
         at_risk.count(),
         words::count(preview.services.len(), "Service")
     );
-    match preview.not_judged.len() {
+    match preview.not_judged.len() + uncovered(preview) {
         0 => answer,
         more => format!("{answer} {more} more could not be judged."),
     }
+}
+
+/// Counts the Services that only a caveat names, because an annotation keeps the net from them.
+fn uncovered(preview: &NetPreview) -> usize {
+    let mut covered = BTreeSet::new();
+    covered.extend(preview.services.iter().map(|it| &it.service));
+    covered.extend(preview.not_judged.iter().map(|it| &it.service));
+    covered.extend(&preview.too_small);
+    let named = preview.caveats.iter().map(|it| &it.service);
+    named.filter(|name| !covered.contains(name)).count()
 }
 
 fn print_table(out: &mut impl Write, rows: &[LossForecast]) -> io::Result<()> {

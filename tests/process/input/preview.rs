@@ -184,6 +184,14 @@ fn what_makes_a_service_look_too_safe_is_named() {
 }
 
 #[test]
+fn a_typo_does_not_make_the_headline_look_safer() {
+    let mistyped = annotated("zonewise.dev/safety-net", "ture", workload("web", HEALTHY));
+    let covered = annotated("zonewise.dev/cpu-capacity", "much", workload("api", QUIET));
+    let text = text(&dump(&[mistyped, covered]), "-A --safety-net -f a");
+    assert!(text.contains("lost. 1 more could not be judged."), "{text}");
+}
+
+#[test]
 fn a_typo_is_no_caveat_for_a_service_without_prefer_same_zone() {
     for key in ["zonewise.dev/safety-net", "zonewise.dev/heuristic"] {
         let objects = vec![service("web").annotated(key, "ture")];
