@@ -151,6 +151,10 @@ measure_load() {
 # limit_row NAME MIB LIMIT. Each limit is a tenth above the figure in docs/performance.md, so a
 # larger cluster has none. The message makes `publish` fail.
 limit_row() {
+  case $2 in
+    [1-9]*) ;;
+    *) fail "$1 has no figure" ;;
+  esac
   if [ "$nodes" -gt 5000 ] || [ "$services" -gt 10000 ]; then
     row "$1" "$2" none
     return
