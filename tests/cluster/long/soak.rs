@@ -64,7 +64,7 @@ async fn soak(minutes: u32) {
     let (watched, csv) = (replicas.clone(), folder.join("samples.csv"));
     let recorder = tokio::task::spawn_blocking(move || usage::record(&watched, &probe, time, &csv));
     let samples = async { recorder.await.expect("both replicas run to the end") };
-    let busy = load.busy_during(churn.run(time));
+    let busy = load.busy_during(churn.run(time, &replicas));
     let ((rates, windows), samples) = tokio::join!(busy, samples);
     report.churn(&rates, &replicas);
     report.load(windows, &samples, &replicas);

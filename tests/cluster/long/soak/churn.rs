@@ -19,6 +19,7 @@ use crate::support::dice::Dice;
 use crate::support::endpoint::{self, With as _};
 use crate::support::env::say;
 use crate::support::objects::{self, TOPOLOGY_MODE, ZONES, from_json};
+use crate::support::replica::Replica;
 
 pub const NODES: u32 = 1000;
 pub const SERVICES: u32 = 2000;
@@ -29,6 +30,7 @@ pub const SPEEDUP: u32 = 10;
 
 const SLICE_SIZE: usize = 100;
 const CONCURRENT_CHANGES: usize = 32;
+const HISTORY_TRIES: usize = 5;
 
 /// How often one kind of change happened.
 pub struct ChurnRate {
@@ -111,7 +113,7 @@ impl<'e> Churn<'e> {
         idle.iter().map(|it| it.name.clone()).collect()
     }
 
-    pub async fn run(&self, time: Duration) -> [ChurnRate; 4] {
+    pub async fn run(&self, time: Duration, replicas: &[Replica; 2]) -> [ChurnRate; 4] {
         tokio::join!(
             repeat("nodes replaced", NODES, time, |number| self
                 .replace_node(number)),
@@ -119,7 +121,7 @@ impl<'e> Churn<'e> {
             repeat("opt-ins rewritten", SERVICES, time, |_| self
                 .rewrite_opt_in()),
             repeat("Services replaced", SERVICES, time, |_| self
-                .replace_service()),
+                .replace_service(replicas)),
         )
         .into()
     }
@@ -158,21 +160,32 @@ impl<'e> Churn<'e> {
     }
 
     /// The new Service gets a full history too. Otherwise the heap would shrink, which could hide a leak.
-    async fn replace_service(&self) {
+    async fn replace_service(&self, replicas: &[Replica; 2]) {
         let (old, params) = (self.take(&self.idle), DeleteParams::default());
         self.count(self.env.api::<Service>().delete(&old.name, &params).await);
         for (name, _) in old.slices() {
             self.count(self.env.api::<EndpointSlice>().delete(&name, &params).await);
         }
         let new = self.add_service(old.endpoints.len()).await;
-        for mode in [Some("Disabled"), None].repeat(histories::ENTRIES / 2) {
-            let patch = json!({"metadata": {"annotations": {TOPOLOGY_MODE: mode}}});
-            self.patch_service(&new.name, patch).await;
-            // The status API skips a decision that lasts only for a moment.
-            sleep(Duration::from_secs(1)).await;
-        }
+        self.fill_history(&new.name, replicas).await;
         self.patch_service(&new.name, self.opt_in()).await;
         self.idle.borrow_mut().push(new);
+    }
+
+    /// The status API skips the decisions that pass while it updates all rows for a changed node.
+    /// That can take seconds, so one round of changes may not be enough.
+    async fn fill_history(&self, name: &str, replicas: &[Replica; 2]) {
+        for _ in 0..HISTORY_TRIES {
+            for mode in [Some("Disabled"), None].repeat(histories::ENTRIES / 2) {
+                let patch = json!({"metadata": {"annotations": {TOPOLOGY_MODE: mode}}});
+                self.patch_service(name, patch).await;
+                sleep(Duration::from_secs(1)).await;
+            }
+            let is_full = |replica| histories::is_full(name, self.env, replica);
+            if replicas.iter().all(is_full) {
+                return;
+            }
+        }
     }
 
     async fn rewrite_opt_in(&self) {

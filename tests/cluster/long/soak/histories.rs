@@ -55,12 +55,16 @@ pub fn full_percent(services: &[String], env: &CertEnv, replicas: &[Replica; 2])
     let (mut full, mut all) = (0_u32, 0_u32);
     for name in services.iter().step_by(20) {
         for replica in replicas {
-            let path = format!("/api/v1/services/{}/{name}", env.name);
-            let (_, text) = http::get(replica.status_port, &path).unwrap_or_default();
-            let record: Value = serde_json::from_str(&text).unwrap_or_default();
-            full += u32::from(record["history"].as_array().map(Vec::len) == Some(ENTRIES));
+            full += u32::from(is_full(name, env, replica));
             all += 1;
         }
     }
     (100 * full / all).into()
+}
+
+pub fn is_full(service: &str, env: &CertEnv, replica: &Replica) -> bool {
+    let path = format!("/api/v1/services/{}/{service}", env.name);
+    let (_, text) = http::get(replica.status_port, &path).unwrap_or_default();
+    let record: Value = serde_json::from_str(&text).unwrap_or_default();
+    record["history"].as_array().map(Vec::len) == Some(ENTRIES)
 }
