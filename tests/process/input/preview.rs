@@ -266,7 +266,7 @@ fn the_answer_fits_one_screen_with_the_worst_first() {
         "--limit 14 shows all",
         "even with the net: shop/worst.",
         "Not judged: shop/silent,",
-        "can help: shop/single.",
+        "Fewer than two ready pods, or no EndpointSlices: shop/single.",
     ] {
         assert!(answer.contains(part), "{part} in {answer}");
     }
