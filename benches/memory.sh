@@ -148,7 +148,7 @@ measure_load() {
   stop_leader
 }
 
-# limit_row NAME MIB LIMIT. Each limit is a tenth above the figure in docs/performance.md, so a
+# limit_row NAME MIB LIMIT. Each limit is a tenth above what 0.1.5 takes at the default size, so a
 # larger cluster has none. The message makes `publish` fail.
 limit_row() {
   case $2 in
