@@ -83,7 +83,7 @@ func (s step) run(t *testing.T, terminal terminal) {
 }
 
 func checkoutHasOwnZoneHints(t *testing.T) error {
-	if hints := kube.Hints(endpointsOf(t, "checkout")); hints != "a:a,a b:b,b c:c,c" {
+	if hints := kube.Hints(endpointsOf(t, "checkout")); hints != inZone {
 		return fmt.Errorf("checkout has the hints %s", hints)
 	}
 	return nil
