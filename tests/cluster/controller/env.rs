@@ -128,12 +128,17 @@ impl ControllerEnv {
 
     /// Adds `counts` nodes per zone, numbered from `first`, and waits until they are Ready.
     pub async fn add_nodes(&self, counts: [usize; 3], first: usize) {
+        self.add_nodes_with(counts, first, &[]).await;
+    }
+
+    /// Like [`Self::add_nodes`], with the merge patches in `changes` applied.
+    pub async fn add_nodes_with(&self, counts: [usize; 3], first: usize, changes: &[Value]) {
         let mut added = Vec::new();
         for (index, zone) in ZONES.into_iter().enumerate() {
             for number in first..first + counts[index] {
                 let network = format!("10.{}.{number}.0/24", index + 1);
                 let name = node_name(zone, number);
-                added.push(objects::node(&name, zone, CPUS, &[&network], &[]));
+                added.push(objects::node(&name, zone, CPUS, &[&network], changes));
             }
         }
         self.plane().create_nodes(&added).await;
@@ -148,7 +153,7 @@ impl ControllerEnv {
         patched.expect("the node is patched");
     }
 
-    /// Sets a node's Ready condition.
+    /// Sets the Ready condition of an unmanaged node.
     pub async fn node_is_ready(&self, name: &str, status: &str) {
         // Without a recent heartbeat, Kubernetes would change the status to Unknown.
         let condition = json!({

@@ -11,7 +11,7 @@ use super::env::{ControllerEnv, metric_is, node_name};
 use crate::check::command::{CommandOutput, check_as, run};
 use crate::support::objects::{self, from_json};
 use crate::support::wait::eventually;
-use crate::support::{plane, slices};
+use crate::support::{plane, slices, unmanaged};
 
 pub const OWN_SERVICE: (&str, &str) = ("--own-service", "default/zonewise");
 
@@ -50,8 +50,8 @@ async fn lends(env: &ControllerEnv, count: usize) {
 }
 
 /// Pods 1/1/4, so each other zone borrows one pod of zone-c.
-async fn start(nodes: usize) -> ControllerEnv {
-    let env = ControllerEnv::start([nodes; 3]).await;
+async fn start() -> ControllerEnv {
+    let env = ControllerEnv::start([1; 3]).await;
     env.services_by_hand(&["web".to_owned()], [1, 1, 4]).await;
     env
 }
@@ -66,7 +66,7 @@ fn kubectl_annotate(env: &ControllerEnv, namespace: &str, value: &str) {
 }
 
 pub async fn an_isolation_starts_ends_and_expires() {
-    let mut env = start(1).await;
+    let mut env = start().await;
     let replicas = ["z-1", "z-2"].map(|name| env.replica(name).with(OWN_SERVICE.0, OWN_SERVICE.1));
     for replica in &replicas {
         env.launch(replica).await;
@@ -137,7 +137,9 @@ pub async fn an_isolation_starts_ends_and_expires() {
 }
 
 pub async fn an_isolation_waits_for_no_freeze_and_no_rate_limit() {
-    let mut env = start(3).await;
+    let mut env = start().await;
+    env.add_nodes_with([2; 3], 1, &[unmanaged::ready()]).await;
+    let _heartbeats = unmanaged::heartbeats(&env.client);
     // The leader has only one write. So another replica answers the webhook before the leader starts.
     let follower = env.replica("z-2").with(OWN_SERVICE.0, OWN_SERVICE.1);
     let follower = follower.with("--controller", "false");
@@ -152,13 +154,7 @@ pub async fn an_isolation_waits_for_no_freeze_and_no_rate_limit() {
     env.disconnect(&follower);
     for zone in objects::ZONES {
         for number in 1..3 {
-            let node = node_name(zone, number);
-            env.patch_node(
-                &node,
-                &json!({"metadata": {"labels": {objects::UNMANAGED: ""}}}),
-            )
-            .await;
-            env.node_is_ready(&node, "False").await;
+            env.node_is_ready(&node_name(zone, number), "False").await;
         }
     }
     metric_is(&replica, "zonewise_frozen", &[], 1.0).await;
@@ -167,7 +163,7 @@ pub async fn an_isolation_waits_for_no_freeze_and_no_rate_limit() {
 }
 
 pub async fn the_preview_uses_the_flags_of_the_pods() {
-    let env = start(1).await;
+    let env = start().await;
     assert_eq!(succeeds(&env, "zone-c --dry-run").await["writes"], 1);
     let pod: Pod = from_json(json!({
         "metadata": {"name": "z", "labels": {"app.kubernetes.io/name": "zonewise"}},

@@ -7,8 +7,9 @@ use serde_json::json;
 use super::env::{ControllerEnv, metric_is, names, node_name};
 use super::ledger::Ledger;
 use crate::support::env::say;
-use crate::support::objects::{self, UNMANAGED, ZONES};
+use crate::support::objects::{self, ZONES};
 use crate::support::replica::Replica;
+use crate::support::unmanaged;
 use crate::support::wait::eventually;
 
 const ENABLED: &str = "TopologyAwareHintsEnabled";
@@ -88,7 +89,10 @@ async fn last_event_is(env: &ControllerEnv, services: &[String], reason: &str) {
 }
 
 pub async fn new_nodes_and_a_freeze() {
-    let mut env = ControllerEnv::start([4, 4, 10]).await;
+    let mut env = ControllerEnv::start([1, 1, 7]).await;
+    // These nodes fail later. With them, the zones have 4, 4 and 10.
+    env.add_nodes_with([3; 3], 7, &[unmanaged::ready()]).await;
+    let _heartbeats = unmanaged::heartbeats(&env.client);
     // No grace period ends during the test.
     let replica = env
         .replica("z-1")
@@ -112,17 +116,12 @@ pub async fn new_nodes_and_a_freeze() {
 
     // The freeze begins with the 21st node. In this order, the hints meet the ceiling until then.
     let new = (0..20).rev().map(|number| format!("new-{number}"));
-    let old = (1..4).flat_map(|number| ZONES.map(|zone| node_name(zone, number)));
+    let old = (7..10).flat_map(|number| ZONES.map(|zone| node_name(zone, number)));
     let gone: Vec<String> = new.chain(old).collect();
     ready(&env, &gone, "False").await;
     metric_is(&replica, "zonewise_frozen", &[], 1.0).await;
     // During a freeze, the leader repairs no witness, so this waits for longer than the debounce for capacity changes.
-    // KWOK can miss that it has lost a node, and make it Ready with one more heartbeat. On a busy machine, that can come after
-    // more than 30 s, so this undoes it twice.
-    for _ in 0..2 {
-        tokio::time::sleep(Duration::from_secs(30)).await;
-        ready(&env, &gone, "False").await;
-    }
+    tokio::time::sleep(Duration::from_secs(30)).await;
     metric_is(&replica, "zonewise_frozen", &[], 1.0).await;
     let back: Vec<String> = gone.into_iter().rev().collect();
     ready(&env, &back, "True").await;
@@ -145,7 +144,8 @@ async fn twenty_nodes_that_get_their_zones_late(env: &ControllerEnv, replica: &R
         .map(|number| {
             let network = format!("10.9.{number}.0/24");
             let no_zone = json!({"metadata": {"labels": {"topology.kubernetes.io/zone": null}}});
-            objects::node(&name(number), "", 4, &[&network], &[no_zone])
+            let changes = [unmanaged::ready(), no_zone];
+            objects::node(&name(number), "", 4, &[&network], &changes)
         })
         .collect();
     env.plane().create_nodes(&nodes).await;
@@ -161,12 +161,8 @@ async fn twenty_nodes_that_get_their_zones_late(env: &ControllerEnv, replica: &R
     }
 }
 
-/// Takes these nodes from KWOK and sets their Ready condition.
+/// Sets the Ready condition of these nodes, in their order.
 async fn ready(env: &ControllerEnv, nodes: &[String], status: &str) {
-    for node in nodes {
-        let unmanaged = json!({"metadata": {"labels": {UNMANAGED: "true"}}});
-        env.patch_node(node, &unmanaged).await;
-    }
     for node in nodes {
         env.node_is_ready(node, status).await;
     }

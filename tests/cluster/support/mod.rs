@@ -25,6 +25,7 @@ mod reset;
 pub mod resource_metrics;
 pub mod rollout;
 pub mod slices;
+pub mod unmanaged;
 pub mod webhook;
 
 pub use zonewise_test_support::{

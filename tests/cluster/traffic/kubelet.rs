@@ -3,10 +3,9 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{Node, Pod};
-use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt as _};
 use serde_json::json;
 use tokio_util::task::AbortOnDropHandle;
@@ -16,6 +15,7 @@ use super::network::Network;
 use super::workload::{PodGroup, PodState};
 use crate::controller::env::node_name;
 use crate::support::objects::{self, ZONES, from_json};
+use crate::support::unmanaged;
 
 pub struct RunningPod {
     pub name: String,
@@ -34,12 +34,11 @@ pub struct Kubelet {
 
 impl Kubelet {
     pub fn new(client: &Client, network: Arc<Network>) -> Self {
-        let heartbeats = tokio::spawn(send_heartbeats(Api::all(client.clone())));
         Self {
             pods: Api::default_namespaced(client.clone()),
             network,
             next_address: AtomicU16::new(1),
-            _heartbeats: AbortOnDropHandle::new(heartbeats),
+            _heartbeats: unmanaged::heartbeats(client),
         }
     }
 
@@ -95,25 +94,5 @@ impl Kubelet {
         let parameters = DeleteParams::default().grace_period(grace_seconds);
         let deleted = self.pods.delete(&pod.name, &parameters).await;
         deleted.expect("the pod is deleted");
-    }
-}
-
-/// Without heartbeats, Kubernetes marks a node as lost after 50 s.
-async fn send_heartbeats(nodes: Api<Node>) {
-    loop {
-        tokio::time::sleep(Duration::from_secs(10)).await;
-        let condition =
-            json!({"type": "Ready", "lastHeartbeatTime": jiff::Timestamp::now().to_string()});
-        let patch = Patch::Strategic(json!({"status": {"conditions": [condition]}}));
-        for node in nodes
-            .list(&ListParams::default())
-            .await
-            .into_iter()
-            .flatten()
-        {
-            let _ = nodes
-                .patch_status(&node.name_any(), &PatchParams::default(), &patch)
-                .await;
-        }
     }
 }
