@@ -61,6 +61,11 @@ func warningsAbout(t *testing.T, pods []string) []string {
 	check(t, err)
 	var warnings []string
 	for _, event := range events.Items {
+		// The kubelet probes readiness until it has also stopped the pod's sandbox, so one probe can follow the exit.
+		isRefused := strings.HasPrefix(event.Message, "Readiness probe") && strings.HasSuffix(event.Message, "connection refused")
+		if isRefused && event.Count == 1 {
+			continue
+		}
 		if slices.Contains(pods, event.InvolvedObject.Name) {
 			warnings = append(warnings, fmt.Sprintf("%s, %d times: %s", event.Reason, event.Count, event.Message))
 		}
