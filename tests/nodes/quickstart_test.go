@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"zonewise.dev/nodes/kube"
 )
 
 // step is a command of the quickstart, and the lines that the page shows of its output.
@@ -83,10 +81,7 @@ func (s step) run(t *testing.T, terminal terminal) {
 }
 
 func checkoutHasOwnZoneHints(t *testing.T) error {
-	if hints := kube.Hints(endpointsOf(t, "checkout")); hints != inZone {
-		return fmt.Errorf("checkout has the hints %s", hints)
-	}
-	return nil
+	return hasHints(t, "checkout", inZone)
 }
 
 func webHasHints(t *testing.T) error {

@@ -61,12 +61,14 @@ func endpointsOf(t *testing.T, service string) []kube.Endpoint {
 
 func awaitHints(t *testing.T, service, wanted string) {
 	t.Helper()
-	eventually(t, func() error {
-		if hints := kube.Hints(endpointsOf(t, service)); hints != wanted {
-			return fmt.Errorf("%s has the hints %q instead of %q", service, hints, wanted)
-		}
-		return nil
-	})
+	eventually(t, func() error { return hasHints(t, service, wanted) })
+}
+
+func hasHints(t *testing.T, service, wanted string) error {
+	if hints := kube.Hints(endpointsOf(t, service)); hints != wanted {
+		return fmt.Errorf("%s has the hints %q instead of %q", service, hints, wanted)
+	}
+	return nil
 }
 
 // serving counts the endpoints whose hints name a zone.
