@@ -50,6 +50,7 @@ func checkWaitsInVainUntilTheRollback(t *testing.T) {
 }
 
 // warningsAbout lists the Warning Events of some replicas, with their counts.
+// It leaves out a readiness probe that was refused only once.
 func warningsAbout(t *testing.T, pods []string) []string {
 	type event struct {
 		InvolvedObject  struct{ Name string }
@@ -61,7 +62,8 @@ func warningsAbout(t *testing.T, pods []string) []string {
 	check(t, err)
 	var warnings []string
 	for _, event := range events.Items {
-		// The kubelet probes readiness until it has also stopped the pod's sandbox, so one probe can follow the exit.
+		// The kubelet probes readiness until it has also stopped the pod's sandbox,
+		// so one probe can follow the exit.
 		isRefused := strings.HasPrefix(event.Message, "Readiness probe") && strings.HasSuffix(event.Message, "connection refused")
 		if isRefused && event.Count == 1 {
 			continue

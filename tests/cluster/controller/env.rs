@@ -132,6 +132,7 @@ impl ControllerEnv {
     }
 
     /// Like [`Self::add_nodes`], with the merge patches in `changes` applied.
+    /// It does not wait for unmanaged nodes.
     pub async fn add_nodes_with(&self, counts: [usize; 3], first: usize, changes: &[Value]) {
         let mut added = Vec::new();
         for (index, zone) in ZONES.into_iter().enumerate() {

@@ -1,5 +1,5 @@
-//! Nodes whose status a test writes. They must be unmanaged from their creation: on a busy machine, KWOK learns late that
-//! it has lost a node, and makes it Ready again.
+//! Nodes whose status a test writes. They must be unmanaged from their creation: on a busy
+//! machine, KWOK sees a new label late, and makes the node Ready again.
 
 use std::time::Duration;
 
@@ -20,8 +20,8 @@ pub fn ready() -> Value {
     })
 }
 
-/// Sends heartbeats for all unmanaged nodes until the handle is dropped. Without them, Kubernetes marks a node as lost
-/// after 50 s.
+/// Sends heartbeats for all unmanaged nodes until the handle is dropped. Without them,
+/// Kubernetes marks a node as lost after 50 s.
 pub fn heartbeats(client: &Client) -> AbortOnDropHandle<()> {
     AbortOnDropHandle::new(tokio::spawn(send_heartbeats(Api::all(client.clone()))))
 }
