@@ -18,12 +18,13 @@ use super::netns::Netns;
 use super::network::{Network, node_address};
 use super::workload::{BalancedPort, PodGroup, Variant, WITHOUT_ZONEWISE, Workload, caller_name};
 use crate::controller::env::{ControllerEnv, node_name};
-use crate::support::objects::{self, UNMANAGED, ZONES};
+use crate::support::objects::{self, ZONES};
 use crate::support::plane;
 use crate::support::plane::Plane;
 use crate::support::program::{folder, unconfigured};
 use crate::support::proxy::Proxy;
 use crate::support::replica::Replica;
+use crate::support::unmanaged;
 use crate::support::wait::eventually;
 
 /// Field order matters: fields are dropped from top to bottom.
@@ -105,11 +106,11 @@ impl TrafficEnv {
         for (index, zone) in ZONES.into_iter().enumerate() {
             let (old, new) = (before[index] as usize, counts[index] as usize);
             let changes = [
-                json!({"metadata": {"labels": {UNMANAGED: "", "topology.kubernetes.io/region": regions[index]}}}),
+                json!({"metadata": {"labels": {"topology.kubernetes.io/region": regions[index]}}}),
                 json!({"status": {
-                    "conditions": [{"type": "Ready", "status": "True"}],
                     "addresses": [{"type": "InternalIP", "address": node_address(index)}],
                 }}),
+                unmanaged::ready(),
             ];
             self.cluster.delete_nodes(zone, new..old).await;
             for number in 0..old.min(new) {
