@@ -29,7 +29,7 @@ CARGO_DENY := $(CACHE)/cargo-deny/0.22.3/bin/cargo-deny
 CARGO_AUDIT := $(CACHE)/cargo-audit/0.23.0/bin/cargo-audit
 SEMVER_CHECKS := $(CACHE)/cargo-semver-checks/0.51.0/bin/cargo-semver-checks
 # The commit of the latest release.
-RELEASED := 251541ebce1edd76470950e1dac4ffc5336494dc
+RELEASED := 49f0376a738445841fef03781e108892114d1d1b
 # Tools of the chart. Helm 4.2 can wait without end for the deletion of a hook, so 4.3 is worth a build where no package has it.
 HELM := $(CACHE)/helm/v4.3.1/helm
 HELM_3 := $(CACHE)/helm/v3.19.0/helm
