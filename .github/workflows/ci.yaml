@@ -43,7 +43,7 @@ jobs:
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: .cache
-          key: checks-tools-${{ hashFiles('Makefile', 'tests/controlplane/**') }}
+          key: checks-tools-${{ hashFiles('Makefile', 'make/**', 'tests/controlplane/**') }}
           restore-keys: checks-tools-
       # The builds take about as much disk as a runner guarantees, 14 GB.
       - run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
@@ -76,7 +76,7 @@ jobs:
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: .cache
-          key: audit-tools-${{ hashFiles('Makefile') }}
+          key: audit-tools-${{ hashFiles('Makefile', 'make/**') }}
           restore-keys: audit-tools-
       - run: make audit
 

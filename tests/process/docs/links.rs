@@ -8,7 +8,7 @@ use super::repository::{files, read, word};
 const PUBLISHED: &str = "https://github.com/zonewise/zonewise/blob/main/";
 
 /// The folders and files that may hold pages, or name them.
-const PLACES: [&str; 16] = [
+const PLACES: [&str; 17] = [
     ".ci",
     ".github",
     "CHANGELOG.md",
@@ -23,6 +23,7 @@ const PLACES: [&str; 16] = [
     "docs",
     "examples",
     "fuzz",
+    "make",
     "src",
     "tests",
 ];

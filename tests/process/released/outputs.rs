@@ -150,9 +150,18 @@ fn released_metrics_count_rejections() {
     assert_kept("rejections.txt", &["/metrics"], |_, _| rejections());
 }
 
+/// The Makefile, and the files that it includes.
+fn whole_makefile() -> String {
+    let mut text = std::fs::read_to_string("Makefile").unwrap();
+    for file in std::fs::read_dir("make").unwrap() {
+        text += &std::fs::read_to_string(file.unwrap().path()).unwrap();
+    }
+    text
+}
+
 #[test]
 fn released_make_targets_exist() {
-    let makefile = std::fs::read_to_string("Makefile").unwrap();
+    let makefile = whole_makefile();
     let rules = makefile.lines().filter_map(|line| line.split_once(':'));
     let targets: Vec<&str> = rules.map(|(target, _)| target).collect();
     for release in releases() {
@@ -165,7 +174,7 @@ fn released_make_targets_exist() {
 /// A recording takes the targets that have a description, so `make help` must show exactly those.
 #[test]
 fn make_help_lists_each_described_target_once() {
-    let makefile = std::fs::read_to_string("Makefile").unwrap();
+    let makefile = whole_makefile();
     let rules = makefile.lines().filter(|line| line.contains(" ## "));
     let rules = rules.filter_map(|line| line.split_once(':'));
     let mut described: Vec<&str> = rules.map(|(target, _)| target).collect();
