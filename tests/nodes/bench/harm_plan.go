@@ -199,7 +199,7 @@ func scenes(plain, far, skewed demand) []scene {
 	}...)
 }
 
-// scenePart has what differs between the parts harm and loss, apart from their scenes.
+// scenePart has what differs between the parts harm, calm and loss, apart from their scenes.
 type scenePart struct {
 	name string
 	// controls are the Services that only a busy machine can harm.
@@ -245,7 +245,7 @@ type harmOptions struct {
 func harmFlags(flags *flag.FlagSet) func() (harmOptions, error) {
 	o := harmOptions{part: harmPart}
 	shares := flags.String("harm-demands", "60:20:20 10:10:80 60:30:10", "harm: the zones' shares after a plain, a far and a skewed move")
-	flags.Float64Var(&o.scale, "scale", 1, "harm and loss: a factor for the length of the scenes; zonewise's window stays")
+	flags.Float64Var(&o.scale, "scale", 1, "harm, calm and loss: a factor for the length of the scenes; zonewise's window stays")
 	flags.StringVar(&o.spread, "spread", "", "harm: the spread of far-spread, such as 70% (default: what explain gives)")
 	return func() (harmOptions, error) {
 		demands, err := parseDemands(words(*shares))

@@ -1,5 +1,6 @@
-// Command bench lets real clients call real servers behind each router, side by side. It has three parts: harm
-// measures latency and timeouts under a CPU limit, balance counts each pod's requests, and loss takes away a pod and a zone.
+// Command bench lets real clients call real servers behind each router, side by side. It has four parts: harm
+// measures latency and timeouts under a CPU limit, balance counts each pod's requests, calm watches the
+// safety net long after a loss, and loss takes away a pod and a zone.
 // `make bench-nodes` runs it. README.md lists the files that it writes.
 package main
 
@@ -38,6 +39,9 @@ func run(o options) error {
 	}
 	if len(o.services) > 0 {
 		parts = append(parts, func() error { return runBalance(o) })
+	}
+	if len(o.calm.services) > 0 {
+		parts = append(parts, func() error { return runScenes(o, o.calm) })
 	}
 	// This part comes last, because it ends a node for good.
 	if len(o.loss.services) > 0 {

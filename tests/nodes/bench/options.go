@@ -13,7 +13,7 @@ import (
 
 var zones = []string{"zone-a", "zone-b", "zone-c"}
 
-const allParts = "harm balance loss"
+const allParts = "harm balance calm loss"
 
 // runMinutes is what all phases share by default. With the start of the cluster, a run then stays under 40 minutes.
 const runMinutes = 36
@@ -42,6 +42,7 @@ type options struct {
 	// onlyCheck ends the program before it needs a cluster.
 	onlyCheck bool
 	harm      harmOptions
+	calm      harmOptions
 	loss      harmOptions
 
 	// The other fields belong to the part balance. A part without Services does not run.
@@ -83,6 +84,7 @@ func parseOptions(arguments []string, usage io.Writer) (options, error) {
 	if o.harm, err = parseHarm(); err != nil {
 		return o, err
 	}
+	o.calm = harmOptions{part: calmPart, services: calmScenes(), scale: o.harm.scale}
 	o.loss = harmOptions{part: lossPart, services: lossScenes(), scale: o.harm.scale}
 	if err := checkWindow(o.window); err != nil {
 		return o, err
@@ -131,7 +133,7 @@ func (o *options) selectServices(parts, names []string) error {
 		}
 		return len(names) == 0 || slices.Contains(names, name)
 	}
-	for _, it := range []*harmOptions{&o.harm, &o.loss} {
+	for _, it := range []*harmOptions{&o.harm, &o.calm, &o.loss} {
 		it.services = slices.DeleteFunc(it.services, func(s scene) bool {
 			return !slices.Contains(parts, it.part.name) || !isSelected(s.name)
 		})
