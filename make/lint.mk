@@ -30,10 +30,15 @@ lint-page: $(PAGE_MODULES)
 	@tests/page/node_modules/.bin/eslint --config tests/page/eslint.config.js --max-warnings 0 crates/server/src/page tests/page
 	@tests/page/node_modules/.bin/tsc --project tests/page
 
-# Each crate is checked alone, because a workspace build hides a feature that only another crate turns on.
 .PHONY: lint-rust
 lint-rust: need-rust
 	$(call step,lint: Rust)
+	@cargo clippy --workspace --all-targets -- -D warnings
+
+# A workspace build hides a feature that only another crate turns on. That matters once the crates are packaged.
+.PHONY: lint-crates
+lint-crates: need-rust
+	$(call step,lint: each crate alone)
 	@for crate in $(CRATES); do cargo clippy --package $$crate --all-targets -- -D warnings; done
 
 .PHONY: lint-layers

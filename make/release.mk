@@ -1,7 +1,7 @@
 # Builds, checks and records a release.
 
 # With the stores, the process tests try each query on all of them.
-RELEASE_STEPS := test-image test-api prometheus-tools stores test-process test-alerts fuzz-build test-panic test-install test-traffic test-load-loop test-opt-in
+RELEASE_STEPS := lint-crates test-image test-api prometheus-tools stores test-process test-alerts fuzz-build test-panic test-install test-traffic test-load-loop test-opt-in
 PANIC_TEST := serve::answers::a_panic_in_a_decision_affects_only_its_request
 
 .PHONY: release-check
