@@ -37,11 +37,12 @@ test-process: need-rust
 	@ulimit -Sn 4096 || true; cargo test --workspace --test process --no-fail-fast -- --test-threads 12
 
 # These tests take minutes, so the first `make test` in a checkout leaves them out, even if helm is installed.
+# `make ci` adds those with helm 3, promtool and helm-docs. In one run, all tests share what helm has rendered.
 .PHONY: test-chart
 test-chart: need-rust
 	$(call step,the chart)
 	@if [ -x $(HELM) ]; then \
-		ZONEWISE_HELM=$(abspath $(HELM)) cargo test --workspace --test chart --no-fail-fast; \
+		$(CHART_ENV) cargo test --workspace --test chart --no-fail-fast $(if $(IN_CI),-- --include-ignored); \
 		else echo 'SKIPPED: the chart (run `make chart-tools` first)'; fi
 
 # tests/count repeats these in the last line of `make test`. `make ci` runs the first three in other steps.
@@ -55,9 +56,9 @@ endif
 	@printf 'SKIPPED: %s\n' 'the public API (`make test-api`)' 'real nodes (`make test-nodes`)'
 
 .PHONY: test-ignored
-test-ignored: need-rust $(CHART_TOOLS)
-	$(call step,the chart with helm 3 and promtool and helm-docs; inputs at the limit of their size)
-	@$(CHART_ENV) cargo test --workspace --test chart --test process --no-fail-fast -- --ignored
+test-ignored: need-rust
+	$(call step,inputs at the limit of their size)
+	@cargo test --workspace --test process --no-fail-fast -- --ignored
 
 .PHONY: test-page
 test-page: page-tools ## Test the status page in a browser (needs Node.js, Chromium and chromedriver)
