@@ -81,10 +81,11 @@ chart-test: need-rust $(CONTROLPLANE) $(CHART_TOOLS) ## Test only the chart, wit
 	@$(CHART_ENV) cargo test --workspace --test chart -- --include-ignored
 	@$(CLUSTER_ENV) cargo test --workspace --test cluster chart:: -- --include-ignored $(TEST_THREADS)
 
+# lint-go vets this module. go test would analyze all its dependencies again, because it passes other flags.
 .PHONY: test-peers
 test-peers: need-go
 	$(call step,the Go peer that benchmarks compare with)
-	@cd benches/peers && $(call fast_go,test) ./...
+	@cd benches/peers && $(call fast_go,test) -vet=off ./...
 
 .PHONY: quantities
 quantities: need-go ## Check the CPU vectors against apimachinery's parser
