@@ -30,13 +30,19 @@ LINT_STEPS := format-check lint-scripts lint-image lint-page lint-rust lint-laye
 lint: need-rust-and-go ## Fail on code that is not formatted, and on warnings
 	@$(run_steps) $(LINT_STEPS)
 
-# lint-layers reuses the build of the tests. The steps that compile Kubernetes come late, so that its build in the
-# background has done most of their work.
-CI_STEPS := prometheus-tools chart-tools $(filter-out lint-layers lint-go,$(LINT_STEPS)) docs test lint-layers test-ignored \
-	test-page quantities test-peers lint-go test-cluster-ci
+# Tests often wait, and many builds use only one core. The idle time builds the control plane, and then runs these steps
+# without output. They run again at the end, where their caches answer at once and any failure shows.
+IDLE_STEPS := lint-rust docs test-peers lint-go
+# lint-layers reuses the build of the tests.
+CI_STEPS := prometheus-tools chart-tools $(filter-out lint-layers $(IDLE_STEPS),$(LINT_STEPS)) test lint-layers test-ignored \
+	test-page quantities test-cluster-ci $(IDLE_STEPS)
 
-# Many steps leave a core idle, which builds the control plane meanwhile. If that fails, the step that needs it shows why.
+# Cargo locks its folder, so these steps would hold up the tests.
+ifdef IN_CI
+lint-rust docs: export CARGO_TARGET_DIR := $(TARGET)/lint
+endif
+
 .PHONY: ci
 ci: need-rust-and-go ## Run all checks that a change must pass
-	@nice -n 19 $(MAKE) $(CONTROLPLANE) >/dev/null 2>&1 & trap 'kill $$! 2>/dev/null || true' EXIT; \
-		IN_CI=1 $(run_steps) $(CI_STEPS)
+	@export IN_CI=1; nice -n 19 $(MAKE) --keep-going $(CONTROLPLANE) $(IDLE_STEPS) >/dev/null 2>&1 & \
+		trap 'kill $$! 2>/dev/null || true' EXIT; $(run_steps) $(CI_STEPS)
