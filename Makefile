@@ -8,9 +8,12 @@ SHELL := /bin/bash -euo pipefail
 include make/common.mk make/tools.mk
 include $(patsubst %,make/%.mk,test lint long nodes bench generate release help)
 
+# With --examples, of which there are none, cargo gives the dependencies the features that the tests need. So `make test`
+# reuses this whole build.
 .PHONY: demo
 demo: need-rust ## Run the demo, without a cluster (ARGS=--once exits when done)
-	@cargo run -- demo $(ARGS)
+	@cargo build --bins --examples --target-dir '$(TARGET)'
+	@'$(TARGET)/debug/zonewise' demo $(ARGS)
 
 .PHONY: test-core
 test-core: need-rust ## Test only the rules (crates/core), without building the server's dependencies
