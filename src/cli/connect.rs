@@ -3,10 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::installed::is_given;
 use super::{Failure, values, warn};
 use zonewise_client::api::{self, ApiError};
 pub(super) use zonewise_client::connect::ApiConnection;
 use zonewise_client::connect::{Selection, advice_for};
+use zonewise_client::docs::doc_link;
 
 /// The flags of `serve`. Its own `--request-timeout` concerns the webhook's requests.
 #[derive(clap::Args)]
@@ -160,11 +162,29 @@ pub(super) fn list_failure(connection: &ApiConnection, plural: &str, error: &Api
         ApiError::Setup(_) | ApiError::Redirect(_) => {
             format!("can't list {plural} from {server}: {error}")
         }
-        ApiError::Forbidden(_) => format!(
-            "{server} refuses to list {plural}: {error}; explain needs permission to list nodes, and to list services and \
-                 endpointslices.discovery.k8s.io in the namespace of -n; for several namespaces, it lists these and \
-                 namespaces in the whole cluster; without that, use --live"
-        ),
+        ApiError::Forbidden(_) => {
+            let advice = missing_permission(plural);
+            format!("{server} refuses to list {plural}: {error}; {advice}")
+        }
         error => format!("{server} refuses to list {plural}: {error}{advice}"),
     })
+}
+
+/// What to do if RBAC refuses `explain` a list.
+fn missing_permission(plural: &str) -> String {
+    let scope = match plural {
+        "nodes" => ", which the role view lacks",
+        "namespaces" => ", unless -n names one",
+        _ => " in the whole cluster, or in the namespace of -n",
+    };
+    // A replica gives no preview.
+    let alternative = if is_given("safety_net") {
+        "read a dump with -f"
+    } else {
+        "use --live"
+    };
+    format!(
+        "explain needs permission to list {plural}{scope}; ask for the role in {}, or {alternative}",
+        doc_link!("security.md#the-preview")
+    )
 }
