@@ -378,7 +378,8 @@ mod tests {
                 "{text}"
             );
         }
-        let no_object = "not a Kubernetes object; zonewise reads the output of kubectl get with -o yaml or -o json";
+        let no_object = "not a Kubernetes object; zonewise reads -o yaml or -o json, as from \
+            `kubectl get nodes,namespaces,services,endpointslices,pods,podmetrics -A -o json`";
         assert_eq!(
             error("kind: List\nitems:\n- x\n"),
             format!("cluster.yaml:3: document 1: {no_object}")

@@ -455,7 +455,8 @@ impl<T: FromObject> Contents<T> {
         error: &dyn Fn(&Trail, &str) -> ContentError,
     ) -> Result<(), ContentError> {
         const NO_KIND: &str = "not a Kubernetes object: kind is missing";
-        const NO_OBJECT: &str = "not a Kubernetes object; zonewise reads the output of kubectl get with -o yaml or -o json";
+        const NO_OBJECT: &str = "not a Kubernetes object; zonewise reads -o yaml or -o json, as from \
+            `kubectl get nodes,namespaces,services,endpointslices,pods,podmetrics -A -o json`";
 
         // kubectl prints a list's kind after its items, so an item can inherit it only now.
         let entry = match entry {
