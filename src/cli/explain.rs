@@ -95,7 +95,8 @@ pub(super) struct ExplainArgs {
     cluster: ClusterArgs,
     #[command(flatten)]
     files: FileArgs,
-    /// How long to wait for the metrics API. Without an answer, no load is measured
+    /// How long to wait for the metrics API. Without an answer, no load is measured. With
+    /// --safety-net, the default is 1m
     #[arg(long, default_value = "5s", value_parser = values::duration, value_name = "DURATION")]
     #[arg(conflicts_with_all = ["files", "live"])]
     metrics_timeout: Duration,
@@ -539,6 +540,6 @@ fn load_source(
         return None;
     };
     let client = connection.client.clone();
-    let api = MetricsApi::new(client, args.metrics_timeout);
+    let api = MetricsApi::new(client, metrics::timeout(args.metrics_timeout));
     Some(Box::new(api.with_signs()))
 }

@@ -12,6 +12,7 @@ mod metrics;
 mod net_state;
 mod patch;
 mod preview;
+mod remote;
 
 use serde_json::{Value, json};
 

@@ -3,6 +3,7 @@
 
 mod list;
 pub mod loader;
+mod progress;
 
 use std::borrow::Cow;
 use std::error::Error;
@@ -19,6 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tower::BoxError;
 
 pub use self::list::{Pager, for_each};
+pub use self::progress::Progress;
 use crate::duration::HumanDuration;
 use zonewise_core::cluster::wire::{Metadata, Wire};
 use zonewise_core::words::{for_log, with_causes};

@@ -3,5 +3,6 @@
 mod item_stream;
 pub mod metrics_api;
 mod pods;
+pub mod pods_once;
 pub mod source;
 pub mod wanted_pods;

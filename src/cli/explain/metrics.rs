@@ -1,13 +1,16 @@
 //! Reads one sample of each pod from the cluster. If that fails, `explain` says why and works without it.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
 
+use super::preview;
+use crate::cli::installed::is_given;
+use zonewise_client::api::{ApiError, PAGE_TIMEOUT, Progress};
+use zonewise_client::samples::pods_once::add_resources;
 use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace};
-use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
@@ -15,6 +18,7 @@ use zonewise_core::decide::Snapshot;
 use zonewise_core::internal::Cover;
 use zonewise_core::report::Filter;
 use zonewise_core::settings::Settings;
+use zonewise_core::words;
 
 /// For more namespaces, one list of all namespaces is faster.
 const MAX_LISTS: usize = 3;
@@ -33,7 +37,7 @@ pub(super) async fn read(
     let names = cluster.service_names();
     let selected = names.iter().filter(|name| filter.selects(cluster, name));
     let measurable = selected.filter(|name| has_pods_or_hints(cluster, name));
-    let mut measurable: Vec<&Arc<str>> = measurable.collect();
+    let mut measurable: Vec<&str> = measurable.map(|name| &**name).collect();
     let needed: BTreeSet<&str> = measurable.iter().map(|name| split(name).0).collect();
     if needed.is_empty() {
         return None;
@@ -45,7 +49,12 @@ pub(super) async fn read(
     } else {
         needed.into_iter().map(Some).collect()
     };
-    let lists = try_join_all(scopes.into_iter().map(|scope| source.read(scope))).await;
+    let lists = try_join_all(scopes.into_iter().map(|scope| source.read(scope)));
+    let lists = Progress::start()
+        .during(lists, "reading the pods' metrics")
+        .await;
+    // Reading the pods can take minutes, which must not make the samples look stale.
+    let read_at = Timestamp::now();
     let samples = lists.map(|lists| lists.into_iter().flatten().collect::<SamplesByNamespace>());
     let problem = match samples {
         Ok(mut samples) if !samples.is_empty() => {
@@ -54,39 +63,68 @@ pub(super) async fn read(
                     Cover::of(&Snapshot::take(cluster, Some(name)), name, settings).is_some()
                 });
             }
-            add_resources(source, cluster, &measurable, &mut samples).await;
-            return Some(Sampling::new(samples, Timestamp::now(), slices));
+            match source.pod_client() {
+                Ok(client) => {
+                    let unread = add_resources(client, cluster, &measurable, &mut samples).await;
+                    warn_of_unread(&unread, preview::is_asked(settings, cluster));
+                }
+                Err(error) => crate::cli::warn(&format!("busy pods may go unnoticed: {error}")),
+            }
+            return Some(Sampling::new(samples, read_at, slices));
         }
         Ok(_) => "the metrics API lists no pods; if metrics-server has just started, try again in a minute".into(),
+        Err(error) if error.cause == Cause::Slow && source.pod_client().is_ok() => {
+            format!("{error}, or raise --metrics-timeout")
+        }
         Err(error) => error.to_string(),
     };
     crate::cli::warn(&format!("no load is measured: {problem}"));
     None
 }
 
-/// Adds the requests and limits of the pods of `services`, which are sorted.
-async fn add_resources(
-    source: &dyn SampleSource,
-    cluster: &Cluster,
-    services: &[&Arc<str>],
-    all: &mut SamplesByNamespace,
-) {
-    for services in services.chunk_by(|one, other| split(one).0 == split(other).0) {
-        let (namespace, _) = split(services[0]);
-        let Some(samples) = all.get_mut(namespace) else {
-            continue;
+/// How long to wait for the metrics API, where `flag` is the value of `--metrics-timeout`.
+pub(super) fn timeout(flag: Duration) -> Duration {
+    // The preview has no answer without metrics, so it waits as long as for any other list.
+    if is_given("safety_net") && !is_given("metrics_timeout") {
+        return PAGE_TIMEOUT;
+    }
+    flag
+}
+
+/// Names the Services whose pods could not be read, in one warning for each kind of cause.
+fn warn_of_unread(unread: &BTreeMap<&str, ApiError>, is_preview: bool) {
+    let mut refused = Vec::new();
+    let mut ended = Vec::new();
+    let mut failed = Vec::new();
+    for (&service, error) in unread {
+        match error {
+            ApiError::Forbidden(_) => refused.push(service),
+            ApiError::NotFound(_) => ended.push(service),
+            _ => failed.push(service),
+        }
+    }
+    let warn = |services: &[&str], cause: &str| {
+        if !services.is_empty() {
+            let names = words::short_list(services);
+            crate::cli::warn(&format!("the CPU limits of {names} are unknown: {cause}"));
+        }
+    };
+    if let Some(first) = failed.first() {
+        let error = &unread[first];
+        let remedy = match error {
+            ApiError::Transport(_) => "; try again, or raise --request-timeout",
+            ApiError::Busy { .. } | ApiError::Status(500.., _) => "; try again",
+            _ => "",
         };
-        let mut wanted = WantedPods::default();
-        for service in services {
-            wanted.add(cluster, service, samples, false);
-        }
-        if let Err(error) = source.add_resources(namespace, &wanted, samples).await {
-            // Many users may not read pods.
-            if error.cause != Cause::Forbidden {
-                crate::cli::warn(&format!("busy pods may go unnoticed: {error}"));
-            }
-            return;
-        }
+        warn(&failed, &format!("reading a pod failed: {error}{remedy}"));
+    }
+    // Many users may not read pods, and only the preview depends on them.
+    if is_preview {
+        warn(&ended, "a pod has just ended; try again");
+        warn(
+            &refused,
+            "you need the permission to get pods, or zonewise.dev/cpu-capacity",
+        );
     }
 }
 

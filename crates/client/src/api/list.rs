@@ -2,20 +2,15 @@
 
 use std::collections::HashSet;
 use std::fmt::Debug;
-use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressFinish};
 use kube::api::{ListParams, ObjectList};
 use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 
-use super::{ApiError, GONE, PAGE_TIMEOUT, call_within, request_timeout_or};
+use super::{ApiError, GONE, PAGE_TIMEOUT, Progress, call_within, request_timeout_or};
 
 /// Objects per page for commands, as in kubectl.
 const PAGE_SIZE: u32 = 500;
-
-/// A list that takes longer shows its progress, and updates it this often.
-const PROGRESS_PERIOD: Duration = Duration::from_secs(1);
 
 /// A list in progress. After a failure, the next call asks for the same page.
 #[derive(Debug)]
@@ -91,24 +86,14 @@ where
     K: Resource + Clone + Debug + DeserializeOwned,
 {
     let plural = api.resource_url().rsplit('/').next().unwrap_or_default();
-    let progress = ProgressBar::new_spinner().with_finish(ProgressFinish::AndClear);
-    let mut ticks = tokio::time::interval_at(
-        tokio::time::Instant::now() + PROGRESS_PERIOD,
-        PROGRESS_PERIOD,
-    );
+    let mut progress = Progress::start();
     let mut pager = Pager::new(parameters, PAGE_SIZE);
     // A list that starts again repeats objects. Their names are kept, so that `each` sees none twice.
     let mut seen = HashSet::new();
     let mut of_total = String::new();
     loop {
-        // The request is created outside `select!`, so that a tick does not cancel it.
-        let mut next = std::pin::pin!(pager.next(api));
-        let page = loop {
-            tokio::select! {
-                page = &mut next => break page?,
-                _ = ticks.tick() => progress.set_message(format!("listing {plural}: {}{of_total}", seen.len())),
-            }
-        };
+        let message = format!("listing {plural}: {}{of_total}", seen.len());
+        let page = progress.during(pager.next(api), &message).await?;
 
         for object in page.list.items {
             let metadata = object.meta();

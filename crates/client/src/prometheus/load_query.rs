@@ -158,6 +158,14 @@ fn ambiguous(namespace: &str, pod: &str) -> SourceError {
     )
 }
 
+fn not_cpu() -> SourceError {
+    SourceError::new(
+        Cause::Absent,
+        "the load comes from --load-query, which need not be CPU",
+        "use the metrics API",
+    )
+}
+
 impl SampleSource for LoadQuery {
     fn read<'a>(
         &'a self,
@@ -172,12 +180,11 @@ impl SampleSource for LoadQuery {
         _: &'a WantedPods,
         _: &'a mut Samples,
     ) -> BoxFuture<'a, Result<(), SourceError>> {
-        let error = SourceError::new(
-            Cause::Absent,
-            "the load comes from --load-query, which need not be CPU",
-            "use the metrics API",
-        );
-        Box::pin(std::future::ready(Err(error)))
+        Box::pin(std::future::ready(Err(not_cpu())))
+    }
+
+    fn pod_client(&self) -> Result<&kube::Client, SourceError> {
+        Err(not_cpu())
     }
 
     fn reads_by_namespace(&self) -> bool {

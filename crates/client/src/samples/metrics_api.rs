@@ -146,6 +146,10 @@ impl SampleSource for MetricsApi {
         self.pods.complete(namespace, wanted, samples).boxed()
     }
 
+    fn pod_client(&self) -> Result<&Client, SourceError> {
+        Ok(&self.client)
+    }
+
     fn reads_by_namespace(&self) -> bool {
         true
     }

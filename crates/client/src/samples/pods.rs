@@ -1,4 +1,5 @@
-//! Reads the CPU requests and limits of pods: one pod of each template, by name. It neither lists nor watches pods.
+//! Reads the CPU requests and limits of pods for the leader: one pod of each template, by name.
+//! It neither lists nor watches pods.
 //!
 //! A pod can be resized while its template stays the same. So a pod that stands out is read too.
 //!
@@ -183,7 +184,7 @@ impl PodReader {
 
         let deadline = Instant::now() + BUDGET;
         let reads = stream::iter(due).map(|(template, pod)| async move {
-            let result = self.read(namespace, &pod).await;
+            let result = read_pod(&self.client, namespace, &pod).await;
             (template, result)
         });
         let mut reads = reads.buffer_unordered(CONCURRENT_READS);
@@ -210,18 +211,22 @@ impl PodReader {
         }
         Ok(())
     }
+}
 
-    async fn read(&self, namespace: &str, pod: &str) -> Result<PodResources, ApiError> {
-        // The name comes from the metrics API, so it must not be able to name another path.
-        let name = utf8_percent_encode(pod, UNSAFE_IN_NAMES).to_string();
-        let pods = kube::core::Request::new(format!("/api/v1/namespaces/{namespace}/pods"));
-        let request = pods.get(&name, &GetParams::default());
-        let request = request.map_err(kube::Error::BuildRequest)?;
-        let text = call(self.client.request_text(request)).await?;
-        // kube would log an answer that it can't parse. Such a pod has no figures.
-        let pod: Value = serde_json::from_str(&text).unwrap_or_default();
-        Ok(PodResources::read(&pod))
-    }
+pub(super) async fn read_pod(
+    client: &Client,
+    namespace: &str,
+    pod: &str,
+) -> Result<PodResources, ApiError> {
+    // The name comes from the metrics API, so it must not be able to name another path.
+    let name = utf8_percent_encode(pod, UNSAFE_IN_NAMES).to_string();
+    let pods = kube::core::Request::new(format!("/api/v1/namespaces/{namespace}/pods"));
+    let request = pods.get(&name, &GetParams::default());
+    let request = request.map_err(kube::Error::BuildRequest)?;
+    let text = call(client.request_text(request)).await?;
+    // kube would log an answer that it can't parse. Such a pod has no figures.
+    let pod: Value = serde_json::from_str(&text).unwrap_or_default();
+    Ok(PodResources::read(&pod))
 }
 
 fn forbidden() -> SourceError {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use kube::Client;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
 
@@ -29,6 +30,10 @@ pub trait SampleSource: Send + Sync {
         wanted: &'a WantedPods,
         samples: &'a mut Samples,
     ) -> BoxFuture<'a, Result<(), SourceError>>;
+
+    /// The client with which a command [reads the pods itself](super::pods_once). An error says why
+    /// their requests and limits do not apply to these samples.
+    fn pod_client(&self) -> Result<&Client, SourceError>;
 
     /// Whether reading one namespace costs less than reading all. If not, callers read all of them once.
     fn reads_by_namespace(&self) -> bool;
