@@ -18,10 +18,10 @@ const MATCH_CONDITIONS: Version = Version(1, 30);
 
 /// From this version, the API server keeps `spec.trafficDistribution` and kube-proxy follows hints for Services that
 /// set it.
-pub(super) const TRAFFIC_DISTRIBUTION: Version = Version(1, 31);
+pub(crate) const TRAFFIC_DISTRIBUTION: Version = Version(1, 31);
 
 /// From this version, the API server accepts `PreferSameZone` and `PreferSameNode` by default.
-const PREFER_SAME: Version = Version(1, 34);
+pub(crate) const PREFER_SAME: Version = Version(1, 34);
 
 impl Version {
     /// Parses a version such as `v1.37.2` or `1.30+`. Returns `None` for 0.0, which unversioned builds report.

@@ -28,6 +28,8 @@ use self::data_plane::Detection;
 use self::fail_on::{Basis, FailOn};
 use self::input::InputReport;
 use self::listing::Listing;
+use self::offer::Offer;
+use self::preview::{Candidates, InstalledNet, Platform};
 use self::refusals::Refusals;
 use self::repeat::Invocation;
 use self::rewrites::ClusterRewrites;
@@ -60,9 +62,10 @@ use zonewise_core::settings::Settings;
 /// are the defaults of the decision flags, except for --mode.
 ///
 /// --safety-net shows which Services with PreferSameZone would have a full pod if one pod were lost, and what the safety net
-/// would make of that. It needs no installation.
+/// would make of that. It also lists the Services that have room for PreferSameZone, and with -o patch sets it for them.
+/// With --prometheus-url, it judges the week's peak. It needs no installation.
 ///
-/// -o patch writes the wanted annotations for Kustomize. The file has each gain, and repeats the opt-ins that the selected
+/// With --gains or names, -o patch writes the wanted annotations for Kustomize. The file has each gain, and repeats the opt-ins that the selected
 /// Services have already, so it can replace an earlier file. An uncertain gain, or a change that keeps less traffic in its zone,
 /// is included only if you name the Service. If the file removes an annotation, remove it from your manifest too.
 ///
@@ -72,6 +75,7 @@ use zonewise_core::settings::Settings;
 #[command(after_help = "Examples:
   zonewise explain -A
   zonewise explain -A --safety-net
+  zonewise explain -A --safety-net -o patch > same-zone.yaml
   zonewise explain shop/web
   zonewise explain -A --gains
   zonewise explain -A --gains --limit 5 --prometheus-url monitoring/prometheus-operated:9090
@@ -139,7 +143,7 @@ enum ExplainOutput {
     Yaml,
     /// The EndpointSlices as they would be stored, in YAML
     Slices,
-    /// With --gains or names: the wanted annotations of each Service, in a patch file for Kustomize
+    /// A patch file for Kustomize: annotations with --gains or names, and else trafficDistribution with --safety-net
     Patch,
 }
 
@@ -166,9 +170,9 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     let names = args.files.take_names(services::is_name);
     args.services.add_names(names);
     let args = &args;
-    if matches!(args.output, ExplainOutput::Patch) && !args.services.selects_patches() {
+    if args.wants_candidate_patch() && !args.decisions.cluster_options().safety_net {
         return Err(Failure::usage(
-            "-o patch prints the gains; add --gains, or name a Service",
+            "-o patch prints the gains; add --gains or --safety-net, or name a Service",
         ));
     }
     // clap would drop a requirement of `--live` beside any flag that conflicts with it.
@@ -200,9 +204,13 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     let cluster = writer.cluster();
     drop(writer);
     let steady = std::mem::take(&mut input.steady);
-    let detection = Detection::of_files(&mut input).await;
+    let (detection, kubelet) = Detection::of_files(&mut input).await;
     let settings = preview::with_load_loop(args.decisions.settings(), &cluster);
     let view = View {
+        platform: Platform {
+            field: detection.same_zone_field(kubelet),
+            installed: None,
+        },
         detection,
         origin: Origin::Files(&input),
         own_namespace,
@@ -213,7 +221,6 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
         settings,
         scopes: Vec::new(),
         lacks_settings: false,
-        is_observing: false,
     };
     explain(args, view, sources).await
 }
@@ -265,8 +272,11 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         settings = preview::with_load_loop(settings, &cluster);
     }
     let scopes = discovery.scopes_or_warn(&connection.client, None).await;
-    let mode = discovery.installed().and_then(|it| it.flag("mode"));
     let view = View {
+        platform: Platform {
+            field: detection.same_zone_field(kubelet),
+            installed: discovery.installed().map(InstalledNet::of),
+        },
         detection,
         origin: Origin::Cluster {
             connection: &connection,
@@ -279,7 +289,6 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         steady: listing.steady,
         settings,
         lacks_settings: discovery.lacks_settings(&scopes),
-        is_observing: mode.is_some_and(|mode| mode.eq_ignore_ascii_case("Observe")),
         scopes,
     };
     explain(args, view, Ok(sources)).await
@@ -298,8 +307,7 @@ struct View<'a> {
     /// The webhook's selectors; empty if they are unknown.
     scopes: Vec<Scope>,
     lacks_settings: bool,
-    /// Whether the installation has mode Observe.
-    is_observing: bool,
+    platform: Platform,
 }
 
 /// Where the objects come from.
@@ -316,7 +324,7 @@ enum Origin<'a> {
 async fn explain(
     args: &ExplainArgs,
     view: View<'_>,
-    sources: Result<Option<Sources>, SourceError>,
+    mut sources: Result<Option<Sources>, SourceError>,
 ) -> Result<(), Failure> {
     let View {
         origin,
@@ -386,7 +394,12 @@ async fn explain(
     };
     let mut preview = None;
     if is_preview {
-        preview = Some(preview::assume(&decider, selected(), sampling.as_ref()));
+        let sampling = sampling.as_ref();
+        preview = Some(preview::assume(&decider, &filter, sampling, &sources, view.platform).await);
+    }
+    // The preview shows no bytes.
+    if args.wants_only_preview(&cluster, &filter) {
+        sources = Ok(None);
     }
     let rows = selected().flat_map(|name| decider.rows(name));
     view.detection.announce(rows, args.wants_steps());
@@ -408,19 +421,13 @@ async fn explain(
         bytes: status,
         mistakes: find_mistakes(args, files, objects, &cluster, &filter, &view.own_namespace),
         preview,
+        offer: Offer::default(),
         nets: NetReports::default(),
         lacks_settings: view.lacks_settings,
         has_zones: !capacity.zones.is_empty(),
         rewrites: count_rewrites(args, &filter, &reporter, origin),
     };
-    answer(
-        args,
-        &reporter,
-        &filter,
-        &if_empty,
-        basis,
-        view.is_observing,
-    )
+    answer(args, &reporter, &filter, &if_empty, basis, view.platform)
 }
 
 /// Prints the preview, the report or both, and checks `--fail-on`.
@@ -430,7 +437,7 @@ fn answer(
     filter: &Filter,
     if_empty: &str,
     mut basis: Basis,
-    is_observing: bool,
+    platform: Platform,
 ) -> Result<(), Failure> {
     if args.fail_on.contains(&FailOn::Overload) {
         let decider = Reporter {
@@ -440,14 +447,30 @@ fn answer(
         basis.nets = NetReports::of(&FullRow::list(&decider, filter, args.sort()).services);
     }
     let Some(preview) = &basis.preview else {
+        let offer = args.offer_net(reporter, filter, platform, basis.has_samples);
+        // The gains end with their own command, so they print the offer themselves.
+        if filter.gains {
+            return args.show(reporter, filter, if_empty, Basis { offer, ..basis });
+        }
         let result = args.show(reporter, filter, if_empty, basis);
-        args.offer_net(reporter, filter, is_observing)
+        offer
+            .print(&mut anstream::stdout())
             .or_else(super::ignore_closed_pipe)?;
         return result;
     };
     let is_alone = args.wants_only_preview(reporter.cluster, filter);
-    args.show_preview(preview, is_alone)
-        .or_else(super::ignore_closed_pipe)?;
+    let candidates = Candidates {
+        args,
+        reporter,
+        preview,
+        platform,
+    };
+    let printed = if args.wants_candidate_patch() {
+        candidates.print_patch(filter)
+    } else {
+        args.show_preview(&candidates, is_alone)
+    };
+    printed.or_else(super::ignore_closed_pipe)?;
     if !is_alone {
         return args.show(reporter, filter, if_empty, basis);
     }

@@ -11,6 +11,7 @@
 //! | `traffic`, `cadvisor` | bytes a second, from the operator's query or from the pods' counters |
 //! | `counters` | the PromQL for those counters |
 //! | `workload`, `average` | which pods replace each other, and who gets the bytes of those that ended |
+//! | `peaks` | the daily peaks of each workload's CPU |
 //! | `load_query` | samples of the pods' load, from the operator's query |
 //!
 //! No message of these modules quotes a credential.
@@ -23,6 +24,7 @@ mod cadvisor;
 mod counters;
 pub mod load_query;
 mod lookback;
+pub mod peaks;
 mod problem;
 pub mod query;
 pub mod traffic;

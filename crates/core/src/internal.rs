@@ -15,7 +15,9 @@ pub use crate::files::input::DataPlaneEvidence;
 pub use crate::helm_test::HELM_TEST_MANAGER;
 pub use crate::load::driver::{Driven, Driver, Due, Glance};
 pub use crate::load::preview::{
-    Caveat, LossForecast, NetPreview, Protection, Risk, Unjudged, Unknown,
+    Candidate, Caveat, History, InZoneGain, LossForecast, NetPreview, NoHistory, Outlook,
+    PreviewInput, Protection, Risk, Unjudged, Unknown, WithoutHistory, may_be_candidate,
+    traffic_distribution,
 };
 pub use crate::planner::entries::rounded_weights;
 pub use crate::report::facts::{AddedRewrites, Flaw, RowFacts};
@@ -23,6 +25,7 @@ pub use crate::report::full_row::{
     FullRow, has_doubted_gain, has_unseen_opt_in, ignored_hints_doubt, is_about_data_plane,
     lends_a_pod,
 };
+pub use crate::report::net_outlook::net_outlook;
 pub use crate::report::slow_samples::SlowSamples;
 
 /// The annotation that turns the safety net on or off for a Service or a Namespace.

@@ -19,6 +19,7 @@ mod gaps;
 mod isolation;
 mod list;
 mod measured;
+pub(crate) mod net_outlook;
 pub(crate) mod net_totals;
 mod node_notes;
 mod notes;

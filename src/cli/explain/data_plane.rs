@@ -25,11 +25,13 @@ const PATIENCE: Duration = Duration::from_secs(10);
 pub(super) struct Detection(Result<Guess, ApiError>);
 
 impl Detection {
-    pub(super) async fn of_files(input: &mut Input) -> Self {
+    /// Also returns the version of the oldest kubelet.
+    pub(super) async fn of_files(input: &mut Input) -> (Self, Option<Version>) {
         let evidence = DataPlaneEvidence::take(input);
         let kubelets = evidence.kubelet_versions.iter();
         let kubelet = kubelets.filter_map(|text| Version::read(text)).min();
-        Self(data_plane::guess(Source::Files(&evidence.objects), async || kubelet).await)
+        let guess = data_plane::guess(Source::Files(&evidence.objects), async || kubelet).await;
+        (Self(guess), kubelet)
     }
 
     pub(super) async fn of_cluster(
@@ -73,6 +75,22 @@ impl Detection {
             data_plane.ignoring = IgnoringNodes::Unknown;
         }
         data_plane
+    }
+
+    /// The value of `trafficDistribution` that keeps traffic in its zone, if there is one. No API
+    /// server is older than the oldest `kubelet`. All that know the field accept its older name.
+    pub(super) fn same_zone_field(&self, kubelet: Option<Version>) -> Option<&'static str> {
+        // A guess has advice if it found no data plane that it knows.
+        let is_kube_proxy = self.0.as_ref().is_ok_and(|guess| {
+            !guess.is_replacement && guess.unread.is_none() && guess.finding.advice.is_none()
+        });
+        match kubelet {
+            Some(version) if version < versions::TRAFFIC_DISTRIBUTION => None,
+            Some(version) if version >= versions::PREFER_SAME && is_kube_proxy => {
+                Some("PreferSameZone")
+            }
+            _ => Some("PreferClose"),
+        }
     }
 
     /// It reads the `rows` only if the data plane needs a setting on each Service. Only a user who `wants_steps` hears of a

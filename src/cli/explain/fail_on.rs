@@ -78,6 +78,8 @@ pub(super) struct Basis {
     pub rewrites: ClusterRewrites,
     /// `None` unless the user asks what the safety net would do.
     pub preview: Option<NetPreview>,
+    /// The way to the preview, for a list of gains.
+    pub offer: super::Offer,
     /// How full the pods of the covered Services are, if the output or a condition needs that.
     pub nets: NetReports,
 }

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use super::ExplainArgs;
 use super::fail_on::Basis;
-use super::repeat::{PATCH_FILE, unused_patch_file};
+use super::repeat::{PATCH_FILE, unused_file};
 use super::rewrites::Forecast;
 use super::services::cut;
 use super::show::{explain_absent, print_mode};
@@ -57,6 +57,7 @@ impl ExplainArgs {
         let mut others = selected.to_vec();
         others.retain(|row| !filter.keeps(row));
         explain_absent(&others, &report.capacity, false)?;
+        basis.offer.print(out).or_else(ignore_closed_pipe)?;
         self.print_patch_command(&forecast, selected)
             .or_else(ignore_closed_pipe)
     }
@@ -94,7 +95,7 @@ impl ExplainArgs {
         if let Some(note) = self.invocation.note() {
             render::wrapped(out, render::YELLOW, &note)?;
         }
-        let file = unused_patch_file();
+        let file = unused_file(PATCH_FILE);
         if file != PATCH_FILE {
             let text = format!(
                 "{PATCH_FILE} exists, so the patch goes to {file}. Compare the two before you replace it."

@@ -62,6 +62,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let basis = Basis {
         input: None,
         preview: None,
+        offer: super::Offer::default(),
         nets: NetReports::default(),
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),

@@ -15,7 +15,7 @@ use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::Cover;
+use zonewise_core::internal::{Cover, may_be_candidate};
 use zonewise_core::report::Filter;
 use zonewise_core::settings::Settings;
 use zonewise_core::words;
@@ -23,7 +23,7 @@ use zonewise_core::words;
 /// For more namespaces, one list of all namespaces is faster.
 const MAX_LISTS: usize = 3;
 
-/// For more Services, pods are read only under the safety net: each workload takes a call.
+/// For more Services, pods are read only for the safety net: each workload takes a call.
 const MAX_WITH_RESOURCES: usize = 50;
 
 /// Reads the namespaces of the selected Services that have pods or hints. `None` if there are no samples.
@@ -56,17 +56,18 @@ pub(super) async fn read(
     // Reading the pods can take minutes, which must not make the samples look stale.
     let read_at = Timestamp::now();
     let samples = lists.map(|lists| lists.into_iter().flatten().collect::<SamplesByNamespace>());
+    let is_preview = preview::is_asked(settings, cluster);
     let problem = match samples {
         Ok(mut samples) if !samples.is_empty() => {
             if measurable.len() > MAX_WITH_RESOURCES {
                 measurable.retain(|name| {
-                    Cover::of(&Snapshot::take(cluster, Some(name)), name, settings).is_some()
+                    Cover::of(&Snapshot::take(cluster, Some(name)), name, settings).is_some() || (is_preview && may_be_candidate(cluster, name, settings))
                 });
             }
             match source.pod_client() {
                 Ok(client) => {
                     let unread = add_resources(client, cluster, &measurable, &mut samples).await;
-                    warn_of_unread(&unread, preview::is_asked(settings, cluster));
+                    warn_of_unread(&unread, is_preview);
                 }
                 Err(error) => crate::cli::warn(&format!("busy pods may go unnoticed: {error}")),
             }

@@ -172,19 +172,29 @@ impl<'a> PatchFile<'a> {
     }
 }
 
-/// Prints the YAML document for one Service, with comments on what it changes.
-fn manifest(out: &mut impl Write, entry: &Entry<'_>) -> io::Result<()> {
-    let row = &entry.patch.row;
+/// Prints the `comments` on a Service, and the fields that identify it. `metadata` comes last.
+pub(super) fn start_document(
+    out: &mut impl Write,
+    namespace: &str,
+    name: &str,
+    comments: &[String],
+) -> io::Result<()> {
     writeln!(out, "---")?;
-    for comment in comments(row, entry.step) {
+    for comment in comments {
         // YAML also ends a comment at Unicode's line separators.
-        let comment = printable(&comment).replace(['\u{2028}', '\u{2029}'], " ");
+        let comment = printable(comment).replace(['\u{2028}', '\u{2029}'], " ");
         writeln!(out, "# {comment}")?;
     }
     // JSON's strings are valid YAML, and no parser takes them for numbers or booleans.
     writeln!(out, "apiVersion: v1\nkind: Service\nmetadata:")?;
-    writeln!(out, "  name: {}", json!(row.name))?;
-    writeln!(out, "  namespace: {}", json!(row.namespace))?;
+    writeln!(out, "  name: {}", json!(name))?;
+    writeln!(out, "  namespace: {}", json!(namespace))
+}
+
+/// Prints the YAML document for one Service, with comments on what it changes.
+fn manifest(out: &mut impl Write, entry: &Entry<'_>) -> io::Result<()> {
+    let row = &entry.patch.row;
+    start_document(out, &row.namespace, &row.name, &comments(row, entry.step))?;
     let annotations = entry.annotations();
     if !annotations.is_empty() {
         writeln!(out, "  annotations:")?;

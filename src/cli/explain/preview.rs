@@ -1,23 +1,62 @@
 //! The preview of the safety net: `explain --safety-net`, or `--traffic-distribution` with a CPU
 //! target.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
-use std::sync::Arc;
+mod candidates;
+mod history;
+mod risks;
 
+use std::collections::{BTreeMap, HashMap};
+use std::io::{self, Write};
+
+pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::installed::is_given;
-use crate::cli::render::{self, Cell, Column, Table};
+use crate::cli::prometheus::Sources;
+use crate::cli::render;
+use crate::replicas::installed::Installed;
+use zonewise_client::samples::source::SourceError;
 use zonewise_core::cluster::sampling::Sampling;
+use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{FullRow, LossForecast, NetPreview, Protection, Risk, Unknown};
+use zonewise_core::internal::{NetPreview, PreviewInput, Unjudged, Unknown, net_outlook};
 use zonewise_core::load::Silence;
 use zonewise_core::report::{Filter, Reporter};
-use zonewise_core::settings::{Settings, WeightsFrom};
+use zonewise_core::settings::{Mode, Settings, WeightsFrom};
 use zonewise_core::words;
 
-/// With so many rows, the answer fits on one screen.
-const ROWS: usize = 10;
+/// The table of risks gives up rows, so that the answer fits on a screen with so many lines.
+const SCREEN: usize = 24;
+const MOST_ROWS: usize = 10;
+const FEWEST_ROWS: usize = 5;
+
+/// What is known about a cluster beyond its Services.
+#[derive(Clone, Copy)]
+pub(super) struct Platform {
+    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
+    pub field: Option<&'static str>,
+    pub installed: Option<InstalledNet>,
+}
+
+/// The settings of the installation that the flags of a preview hide.
+#[derive(Clone, Copy)]
+pub(super) struct InstalledNet {
+    pub mode: Mode,
+    pub has_net: bool,
+}
+
+impl InstalledNet {
+    pub(super) fn of(installed: &Installed) -> Self {
+        let mode = installed.flag("mode").map(str::to_lowercase);
+        Self {
+            mode: match mode.as_deref() {
+                Some("observe") => Mode::Observe,
+                Some("off") => Mode::Off,
+                _ => Mode::Active,
+            },
+            has_net: matches!(installed.flag("safety-net"), Some("" | "true")),
+        }
+    }
+}
 
 /// Whether the user asks what the safety net would do, and not what an installation does.
 pub(super) fn is_asked(settings: &Settings, cluster: &Cluster) -> bool {
@@ -43,51 +82,60 @@ pub(super) fn with_load_loop(mut settings: Settings, cluster: &Cluster) -> Setti
     settings
 }
 
-/// Makes the preview of these `services`. The cluster of `decider` then has what the leader would
-/// have stored.
-pub(super) fn assume<'a>(
+/// Makes the preview of the selected Services. The cluster of `decider` then has what the leader
+/// would have stored.
+pub(super) async fn assume(
     decider: &Reporter<'_>,
-    services: impl Iterator<Item = &'a Arc<str>>,
+    filter: &Filter,
     sampling: Option<&Sampling>,
+    sources: &Result<Option<Sources>, SourceError>,
+    platform: Platform,
 ) -> NetPreview {
-    let protection = |service: &str| protection(decider, service);
-    NetPreview::assume(
-        decider.cluster,
-        decider.settings,
-        services,
-        sampling,
-        protection,
-    )
-}
+    let cluster = decider.cluster;
+    let mut services = cluster.service_names();
+    services.retain(|name| filter.selects(cluster, name));
+    let mut only_namespace = services.first().map(|name| split(name).0);
+    only_namespace.take_if(|first| services.iter().any(|name| split(name).0 != *first));
+    let history = history::read(sources, only_namespace, sampling).await;
 
-fn protection(decider: &Reporter<'_>, service: &str) -> Protection {
-    let rows = FullRow::of_service(decider, service);
-    for net in rows.iter().filter_map(|row| row.facts.safety_net.as_ref()) {
-        match net.reason.as_deref() {
-            // Whoever observes wants to know what mode Active would do.
-            None | Some("ModeObserve") => {}
-            Some("DataPlane" | "IstioMesh") => return Protection::IgnoredHints,
-            Some(_) => {
-                let remedy = net.remedy.as_deref().unwrap_or_default();
-                return Protection::Prevented(format!("{} Fix: {remedy}.", net.message));
-            }
-        }
-    }
-    Protection::Possible
+    let input = PreviewInput {
+        cluster,
+        settings: decider.settings,
+        sampling,
+        history: history.as_ref().ok().and_then(Option::as_ref),
+        outlook: &|service| net_outlook(decider, service),
+        seeks_candidates: is_asked_by_switch(cluster) && platform.field.is_some(),
+    };
+    let mut preview = NetPreview::assume(&input, &services);
+    preview.history_problem = history.err().map(|problem| problem.to_string());
+    preview
 }
 
 impl ExplainArgs {
-    /// Whether the preview is the whole answer, because no argument asks for the usual report.
+    /// Whether the preview or its patch is the whole answer, because no argument asks for the usual
+    /// report.
     pub(super) fn wants_only_preview(&self, cluster: &Cluster, filter: &Filter) -> bool {
         let wants_list = filter.problems || filter.gains || self.services.sort().is_some();
         let is_table = matches!(self.output, ExplainOutput::Table) && self.is_list();
-        is_asked_by_switch(cluster) && is_table && !wants_list
+        self.wants_candidate_patch() || (is_asked_by_switch(cluster) && is_table && !wants_list)
     }
 
     /// Prints the preview as text. Other formats get only the warnings.
-    pub(super) fn show_preview(&self, preview: &NetPreview, is_alone: bool) -> io::Result<()> {
-        let mut warnings = unjudged(preview, !self.files.is_empty());
+    pub(super) fn show_preview(
+        &self,
+        candidates: &Candidates<'_>,
+        is_alone: bool,
+    ) -> io::Result<()> {
+        let preview = candidates.preview;
+        let mut warnings = unjudged("Not judged", &preview.not_judged, !self.files.is_empty());
         warnings.extend(caveats(preview));
+        warnings.extend(without_effect(preview));
+        warnings.extend(history::warnings(preview));
+        if matches!(self.output, ExplainOutput::Patch) && !preview.candidates.is_empty() {
+            let text = "with names or --gains, the patch is an opt-in; to set PreferSameZone, \
+                        select the Services with -A, -n or -l alone";
+            warnings.push(text.to_owned());
+        }
         if !self.is_text() {
             for warning in &warnings {
                 crate::cli::warn(warning);
@@ -95,188 +143,122 @@ impl ExplainArgs {
             return Ok(());
         }
 
-        let out = &mut anstream::stdout().lock();
-        if preview.services.is_empty() && warnings.is_empty() && preview.too_small.is_empty() {
-            if !is_alone {
-                return Ok(());
+        let mut below = Vec::new();
+        candidates.print(&mut below, is_alone)?;
+        let with_rows = |rows| -> io::Result<String> {
+            let mut text = Vec::new();
+            if is_alone && has_no_field(preview) {
+                let none =
+                    "No selected Service has PreferSameZone, unless it is opted in or excluded.";
+                render::wrapped(&mut text, render::PLAIN, none)?;
             }
-            let text = "The safety net would cover none of the selected Services. It covers those with \
-                        PreferSameZone or PreferClose, unless they are opted in or excluded.";
-            return render::wrapped(out, render::PLAIN, text);
-        }
-        let rows = self.services.limit().unwrap_or(ROWS);
-        print(out, preview, &warnings, rows)?;
-        if !is_alone {
-            writeln!(out)?;
-        }
-        Ok(())
-    }
-}
-
-fn print(
-    out: &mut impl Write,
-    preview: &NetPreview,
-    warnings: &[String],
-    rows: usize,
-) -> io::Result<()> {
-    let all = &preview.services;
-    let (shown, rest) = all.split_at(rows.min(all.len()));
-    if !all.is_empty() {
-        render::wrapped(out, render::BOLD, &headline(preview))?;
-        writeln!(out)?;
-        print_table(out, shown)?;
-        if !rest.is_empty() {
-            let text = format!(
-                "… and {} more; --limit {} shows all.",
-                rest.len(),
-                all.len()
-            );
-            render::wrapped(out, render::DIM, &text)?;
-        }
-        writeln!(out)?;
-    }
-    for text in findings(all).iter().chain(warnings) {
-        render::wrapped(out, render::YELLOW, text)?;
-    }
-    if !preview.too_small.is_empty() {
-        let names = words::short_list(&preview.too_small);
-        let text = format!("Fewer than two ready pods, or no EndpointSlices: {names}.");
-        render::wrapped(out, render::PLAIN, &text)?;
-    }
-    if shown.iter().any(|it| it.capacity_assumed) {
-        let text = "* No CPU limit, so the capacity is a guess. zonewise.dev/cpu-capacity sets it.";
-        render::wrapped(out, render::DIM, text)?;
-    }
-    if !all.is_empty() {
-        let text = "Each figure is the fullest pod's share of its CPU capacity. The forecasts come from one \
-                    sample, which is best taken at the peak.";
-        render::wrapped(out, render::DIM, text)?;
-    }
-    Ok(())
-}
-
-fn headline(preview: &NetPreview) -> String {
-    let at_risk = preview.services.iter().filter(|it| it.risk != Risk::None);
-    let answer = format!(
-        "{} of {} with PreferSameZone would have a full pod if one pod were lost.",
-        at_risk.count(),
-        words::count(preview.services.len(), "Service")
-    );
-    match preview.not_judged.len() + uncovered(preview) {
-        0 => answer,
-        more => format!("{answer} {more} more could not be judged."),
-    }
-}
-
-/// Counts the Services that only a caveat names, because an annotation keeps the net from them.
-fn uncovered(preview: &NetPreview) -> usize {
-    let mut covered = BTreeSet::new();
-    covered.extend(preview.services.iter().map(|it| &it.service));
-    covered.extend(preview.not_judged.iter().map(|it| &it.service));
-    covered.extend(&preview.too_small);
-    let named = preview.caveats.iter().map(|it| &it.service);
-    named.filter(|name| !covered.contains(name)).count()
-}
-
-fn print_table(out: &mut impl Write, rows: &[LossForecast]) -> io::Result<()> {
-    let share = |share| words::share(Some(share));
-    Table::of(rows)
-        .with(Column::left("NAMESPACE/NAME"), |row| &*row.service)
-        .with(Column::left("PODS"), |row| {
-            row.pods
-                .values()
-                .map(usize::to_string)
-                .collect::<Vec<_>>()
-                .join("/")
-        })
-        .with(Column::left("FULLEST NOW"), |row| {
-            let mark = if row.capacity_assumed { "*" } else { "" };
-            format!("{}{mark}", share(row.fullest_now))
-        })
-        .with(Column::left("IF ONE POD IS LOST"), |row| {
-            let style = match row.risk {
-                Risk::None => render::PLAIN,
-                _ => render::RED,
-            };
-            let mut text = share(row.if_pod_lost);
-            // Otherwise, the fullest pod is as full without any loss.
-            if row.if_pod_lost > row.fullest_now {
-                text = format!("{text} in {}", row.lost_in);
+            risks::print(&mut text, preview, &warnings, rows)?;
+            render::wrapped(&mut text, render::DIM, method(preview))?;
+            if !text.is_empty() && !below.is_empty() {
+                writeln!(text)?;
             }
-            Cell::styled(style, text)
-        })
-        .with(Column::left("WITH THE NET"), |row| {
-            let style = match row.risk {
-                Risk::None => render::PLAIN,
-                Risk::NeedsNet => render::GREEN,
-                Risk::NeedsPods | Risk::HotPod | Risk::Unprotected => render::RED,
-            };
-            Cell::styled(style, share(row.with_net))
-        })
-        .print(out, render::list_width())
-}
-
-/// One paragraph for each thing that the figures don't say.
-fn findings(all: &[LossForecast]) -> Vec<String> {
-    // The key has the text before the names, and the text after them.
-    let mut groups: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
-    for forecast in all {
-        let mut add = |before, after| {
-            let names = groups.entry((before, after)).or_default();
-            names.push(&forecast.service);
+            text.extend(&below);
+            Ok(String::from_utf8_lossy(&text).into_owned())
         };
-        match forecast.risk {
-            Risk::NeedsPods => add("Needs more pods, even with the net", ""),
-            Risk::HotPod => add(
-                "One pod is full while its peers have room",
-                "Hints can't change that.",
-            ),
-            Risk::None | Risk::NeedsNet | Risk::Unprotected => {}
+        let limit = self.services.limit();
+        let mut rows = limit.unwrap_or(MOST_ROWS);
+        let mut text = with_rows(rows)?;
+        while limit.is_none() && rows > FEWEST_ROWS && text.lines().count() > SCREEN {
+            rows -= 1;
+            text = with_rows(rows)?;
         }
-        if let Some(why) = &forecast.unprotected {
-            add("Unprotected", why);
+        if !is_alone && !text.is_empty() {
+            text.push('\n');
         }
-        if forecast.borrows_now {
-            add("Would borrow pods now", "");
-        }
+        anstream::stdout().write_all(text.as_bytes())
     }
-    let mut paragraphs = Vec::new();
-    for ((before, after), names) in groups {
-        paragraphs.push(format!("{before}: {}. {after}", words::short_list(&names)));
-    }
-    paragraphs
 }
 
-/// Names the Services without a forecast, in one paragraph for each cause.
-fn unjudged(preview: &NetPreview, is_from_files: bool) -> Vec<String> {
-    let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for unjudged in &preview.not_judged {
-        let names = groups.entry(cause(&unjudged.reason, is_from_files));
-        names.or_default().push(&unjudged.service);
-    }
-    let sentence = |(cause, names): (String, Vec<&str>)| {
-        format!(
-            "Not judged: {}, because {cause}.",
-            words::short_list(&names)
-        )
-    };
-    groups.into_iter().map(sentence).collect()
+/// Whether the preview names no Service with `PreferSameZone`.
+fn has_no_field(preview: &NetPreview) -> bool {
+    preview.services.is_empty()
+        && preview.not_judged.is_empty()
+        && preview.too_small.is_empty()
+        && preview.caveats.is_empty()
+        && preview.without_effect.is_empty()
 }
 
-/// One paragraph for each kind of caveat.
+/// What the figures rest on. It is empty without any.
+fn method(preview: &NetPreview) -> &'static str {
+    if preview
+        .services
+        .iter()
+        .any(|it| it.if_pod_lost_at_peak.is_some())
+    {
+        "Figures are shares of a pod's CPU capacity. PEAK LOSS is without the net, at the \
+         third-highest daily peak, and assumes today's number of pods."
+    } else if !preview.services.is_empty() {
+        "Figures are shares of a pod's CPU capacity in one sample. Take it at the peak."
+    } else if preview.candidates.is_empty() {
+        ""
+    } else if preview.has_history {
+        "History judges the third-highest daily peak, and assumes today's number of pods."
+    } else {
+        "One sample judges the pods' room. Take it at the peak, or pass --prometheus-url."
+    }
+}
+
+/// Each text once, with a short list of the Services that have it.
+fn by_text<'a, T: Ord>(
+    all: impl IntoIterator<Item = (T, &'a str)>,
+) -> impl Iterator<Item = (T, String)> {
+    let mut groups: BTreeMap<T, Vec<&str>> = BTreeMap::new();
+    for (text, service) in all {
+        groups.entry(text).or_default().push(service);
+    }
+    groups
+        .into_iter()
+        .map(|(text, names)| (text, words::short_list(&names)))
+}
+
+/// Names the Services after a `label`, in one paragraph for each cause.
+fn unjudged(label: &str, all: &[Unjudged], is_from_files: bool) -> Vec<String> {
+    let causes = all
+        .iter()
+        .map(|it| (cause(&it.reason, is_from_files), &*it.service));
+    by_text(causes)
+        .map(|(cause, names)| format!("{label}: {names}, because {cause}."))
+        .collect()
+}
+
+/// One paragraph for each kind of caveat. Its names begin with those at the top of the table.
 fn caveats(preview: &NetPreview) -> Vec<String> {
-    let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for caveat in &preview.caveats {
-        groups
-            .entry(caveat.message)
-            .or_default()
-            .push(&caveat.service);
-    }
+    let rows: HashMap<_, usize> = preview
+        .services
+        .iter()
+        .map(|it| &it.service)
+        .zip(0..)
+        .collect();
+    let mut all = Vec::from_iter(&preview.caveats);
+    all.sort_by_key(|it| rows.get(&it.service));
+
+    let texts = all
+        .iter()
+        .map(|it| ((it.is_doubt, &it.message), &*it.service));
     let mut paragraphs = Vec::new();
-    for (message, names) in groups {
-        paragraphs.push(format!("Check {}. {message}", words::short_list(&names)));
+    for ((is_doubt, message), names) in by_text(texts) {
+        if is_doubt {
+            paragraphs.push(format!("? {names}: {message}."));
+        } else {
+            paragraphs.push(format!("Check {names}. {message}"));
+        }
     }
     paragraphs
+}
+
+fn without_effect(preview: &NetPreview) -> Option<String> {
+    let causes = preview
+        .without_effect
+        .iter()
+        .map(|it| (&it.message, &*it.service));
+    let groups = by_text(causes).map(|(cause, names)| format!("{names} ({cause})"));
+    let names = groups.reduce(|all, next| format!("{all} and {next}"))?;
+    Some(format!("PreferSameZone does nothing on {names}."))
 }
 
 /// The cause, and the remedy if there is one.

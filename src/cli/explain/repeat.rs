@@ -15,8 +15,8 @@ pub(super) const PATCH_FILE: &str = "hints.yaml";
 
 /// A name for the patch that no file has. The shell would empty an existing file, which may be an input or the patch of other
 /// Services.
-pub(super) fn unused_patch_file() -> String {
-    let mut file = PATCH_FILE.to_owned();
+pub(super) fn unused_file(name: &str) -> String {
+    let mut file = name.to_owned();
     while Path::new(&file).exists() {
         file.insert_str(0, "new-");
     }
@@ -71,7 +71,9 @@ impl Invocation {
             Some(short) => format!("-{short}"),
             None => format!("--{long}"),
         };
-        if !flag.get_action().takes_values() {
+        // A switch such as `--safety-net` may stand without its value.
+        let is_switched_on = flag.is_require_equals_set() && values == ["true"];
+        if is_switched_on || !flag.get_action().takes_values() {
             self.words.push(name);
             return;
         }
@@ -109,7 +111,7 @@ impl Invocation {
             // clap counts a Service that follows a file as another file.
             if words.last() == Some(&"-f") && names.contains(word) {
                 words.pop();
-            } else if !word.starts_with("--safety-net") {
+            } else if !word.starts_with("--safety-net") && word != "--gains" {
                 words.push(word);
             }
         }

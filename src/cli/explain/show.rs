@@ -135,6 +135,10 @@ impl ExplainArgs {
         let mut others = selected;
         others.retain(|row| !filter.keeps(row));
         explain_absent(&others, &report.capacity, filter.gains)?;
+        basis
+            .offer
+            .print(&mut anstream::stderr())
+            .or_else(ignore_closed_pipe)?;
         fail_on::check(&self.fail_on, report.services.iter().chain(&rest), &basis)
     }
 

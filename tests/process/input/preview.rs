@@ -1,5 +1,9 @@
 //! The preview of the safety net, and that of `--traffic-distribution`.
 
+mod candidates;
+mod history;
+mod promises;
+
 use serde_json::{Value, json};
 
 use crate::api_server::Fault;
@@ -99,6 +103,43 @@ fn annotated(key: &str, value: &str, mut objects: Vec<Value>) -> Vec<Value> {
     objects
 }
 
+fn with_spec(spec: &Value, mut objects: Vec<Value>) -> Vec<Value> {
+    objects[0] = objects[0].take().merged(&json!({"spec": spec}));
+    objects
+}
+
+fn with_sidecar(usage: &str, limit: &str, mut objects: Vec<Value>) -> Vec<Value> {
+    let proxy =
+        json!({"name": "proxy", "usage": {"cpu": usage}, "resources": {"limits": {"cpu": limit}}});
+    for object in &mut objects {
+        for path in ["/containers", "/spec/containers"] {
+            if let Some(Value::Array(containers)) = object.pointer_mut(path) {
+                containers.push(proxy.clone());
+            }
+        }
+    }
+    objects
+}
+
+/// A [`workload`] without the field and its hints.
+fn unhinted(name: &str, loads: Loads) -> Vec<Value> {
+    let mut objects = workload(name, loads);
+    objects[0] = service(name);
+    for endpoint in objects.last_mut().unwrap()["endpoints"]
+        .as_array_mut()
+        .unwrap()
+    {
+        *endpoint = endpoint.take().without("/hints");
+    }
+    objects
+}
+
+fn percent(share: &Value) -> String {
+    share
+        .as_f64()
+        .map_or("-".into(), |it| format!("{:.0}", 100.0 * it))
+}
+
 fn dump(workloads: &[Vec<Value>]) -> Folder {
     let nodes = ZONES.map(|zone| node(format!("node-{zone}"), zone, 4));
     Folder::with("a", documents(&[&nodes[..], &workloads.concat()].concat()))
@@ -122,8 +163,7 @@ fn preview(objects: Vec<Value>) -> Value {
 fn figures(preview: &Value) -> String {
     let forecast = &preview["services"][0];
     assert!(forecast.is_object(), "{preview}");
-    let percent = |key| format!("{:.0}", 100.0 * forecast[key].as_f64().unwrap());
-    let figures = ["fullestNow", "ifPodLost", "withNet"].map(percent);
+    let figures = ["fullestNow", "ifPodLost", "withNet"].map(|key| percent(&forecast[key]));
     format!(
         "{} {}",
         figures.join(" "),
@@ -140,20 +180,10 @@ fn what_makes_a_service_look_too_safe_is_named() {
     resized[2]["spec"]["containers"][0]["resources"]["limits"]["cpu"] = "4".into();
     let mut unlimited = web();
     unlimited[2]["spec"]["containers"][0]["resources"] = json!({});
-    let mut with_full_proxies = web();
-    let cpu = json!({"cpu": "100m"});
-    let proxy = json!({"name": "proxy", "usage": cpu, "resources": {"limits": cpu}});
-    for object in &mut with_full_proxies {
-        for path in ["/containers", "/spec/containers"] {
-            if let Some(Value::Array(containers)) = object.pointer_mut(path) {
-                containers.push(proxy.clone());
-            }
-        }
-    }
     for (objects, word) in [
         (resized, "differ"),
         (unlimited, "differ"),
-        (with_full_proxies, "omit"),
+        (with_sidecar("100m", "100m", web()), "omit"),
         (
             annotated("zonewise.dev/cpu-capacity", "2", web()),
             "above the CPU limit",
@@ -302,9 +332,8 @@ fn hints_that_the_data_plane_ignores_get_no_forecast() {
     }
 }
 
-#[tokio::test]
-async fn a_cluster_needs_no_installation_but_the_permission_to_get_pods() {
-    let objects = workload("web", HEALTHY);
+/// An API server with all `objects` except the Pods.
+fn serving(objects: &[Value]) -> FixedServer {
     let of_kind = |kind| {
         objects
             .iter()
@@ -317,34 +346,44 @@ async fn a_cluster_needs_no_installation_but_the_permission_to_get_pods() {
         item["timestamp"] = jiff::Timestamp::now().to_string().into();
     }
     let nodes = ZONES.map(|zone| node(format!("node-{zone}"), zone, 4));
+    FixedServer::new()
+        .with_list("/api/v1/nodes", &nodes)
+        .with_list("/api/v1/namespaces", &[])
+        .with_list("/api/v1/services", &of_kind("Service"))
+        .with_list(
+            "/apis/discovery.k8s.io/v1/endpointslices",
+            &of_kind("EndpointSlice"),
+        )
+        .with("/apis/metrics.k8s.io/v1beta1/pods", &raw(&metrics))
+}
+
+async fn ask(server: FixedServer, flags: &str) -> std::process::Output {
+    let server = server.start();
+    let port = server.port();
+    let line = format!("explain -A --safety-net {flags} --server 127.0.0.1:{port}");
+    let mut command = crate::program::zonewise();
+    command
+        .env("KUBECONFIG", "no/such/file")
+        .args(line.split(' '));
+    let output = tokio::task::spawn_blocking(move || command.output().unwrap());
+    output.await.unwrap()
+}
+
+#[tokio::test]
+async fn a_cluster_needs_no_installation_but_the_permission_to_get_pods() {
+    let objects = workload("web", HEALTHY);
     let refusal =
         json!({"kind": "Status", "status": "Failure", "reason": "Forbidden", "code": 403});
     for (code, body, status, start) in [
-        (200, &of_kind("Pod")[0], 0, "1 of 1 Service"),
+        (200, &objects[2], 0, "1 of 1 Service"),
         (403, &refusal, 2, "Not judged: shop/web"),
     ] {
-        let mut server = FixedServer::new()
-            .with_list("/api/v1/nodes", &nodes)
-            .with_list("/api/v1/namespaces", &[])
-            .with_list("/api/v1/services", &of_kind("Service"))
-            .with_list(
-                "/apis/discovery.k8s.io/v1/endpointslices",
-                &of_kind("EndpointSlice"),
-            )
-            .with("/apis/metrics.k8s.io/v1beta1/pods", &raw(&metrics));
+        let mut server = serving(&objects);
         for number in 0..6 {
             let path = format!("/api/v1/namespaces/shop/pods/web-{number}");
             server = server.with_fault(&path, Fault::Answer(code, body.to_string()));
         }
-        let server = server.start();
-        let port = server.port();
-        let line = format!("explain -A --safety-net --fail-on overload --server 127.0.0.1:{port}");
-        let mut command = crate::program::zonewise();
-        command
-            .env("KUBECONFIG", "no/such/file")
-            .args(line.split(' '));
-        let output = tokio::task::spawn_blocking(move || command.output().unwrap());
-        let output = output.await.unwrap();
+        let output = ask(server, "--fail-on overload").await;
         assert_eq!(output.status.code(), Some(status), "{output:?}");
         assert!(stdout(&output).starts_with(start), "{output:?}");
     }
@@ -460,12 +499,13 @@ fn follow_offer(objects: Vec<Value>, arguments: &str) -> Option<String> {
 }
 
 #[test]
-fn a_plain_report_offers_the_net_to_an_overloaded_service() {
+fn a_plain_report_offers_the_preview_unless_the_service_is_excluded() {
     for arguments in ["-A -f a", "-f a web", "shop/web -o wide -f a"] {
         let answer = follow_offer(workload("web", ONE_FULL), arguments).unwrap();
         assert!(answer.starts_with("1 of 1 Service"), "{answer}");
     }
-    assert_eq!(follow_offer(workload("web", HEALTHY), "-f a"), None);
+    let at_risk = follow_offer(workload("web", HEALTHY), "-f a").unwrap();
+    assert!(at_risk.starts_with("1 of 1 Service"), "{at_risk}");
     let excluded = annotated(
         "zonewise.dev/safety-net",
         "false",
@@ -479,5 +519,5 @@ fn mode_observe_points_to_the_preview_which_forecasts_the_help() {
     let pilot = || annotated("zonewise.dev/safety-net", "true", workload("web", HEALTHY));
     let active = text(&dump(&[pilot()]), "--safety-net -f a");
     assert_eq!(follow_offer(pilot(), "--mode Observe -f a"), Some(active));
-    assert_eq!(follow_offer(pilot(), "-f a"), None);
+    assert_eq!(follow_offer(pilot(), "web -f a"), None);
 }

@@ -31,7 +31,7 @@ use zonewise_core::report::ServingPods;
 use zonewise_core::words::short_list;
 
 /// The labels that usually name the cluster in a shared store.
-const CLUSTER_LABELS: [&str; 5] = [
+pub(super) const CLUSTER_LABELS: [&str; 5] = [
     "cluster",
     "cluster_id",
     "cluster_name",
@@ -95,7 +95,7 @@ struct Reader<'a> {
 
 /// What the newest series of each cluster shows.
 #[derive(Default)]
-struct Survey {
+pub(super) struct Survey {
     /// In seconds since 1970.
     time: f64,
     clusters: BTreeMap<&'static str, BTreeSet<String>>,
@@ -104,7 +104,7 @@ struct Survey {
 }
 
 impl Survey {
-    fn add(&mut self, labels: &Labels<'_>, time: f64) {
+    pub(super) fn add(&mut self, labels: &Labels<'_>, time: f64) {
         self.time = self.time.max(time);
         for name in CLUSTER_LABELS {
             let cluster = labels.get(name);
@@ -124,7 +124,7 @@ impl Survey {
         }
     }
 
-    fn several_clusters(&self) -> Option<SourceError> {
+    pub(super) fn several_clusters(&self) -> Option<SourceError> {
         let (label, values) = self.clusters.iter().find(|(_, values)| values.len() > 1)?;
         let values = Vec::from_iter(values);
         Some(SourceError::new(

@@ -6,7 +6,7 @@ use hyper::StatusCode;
 use tower::BoxError;
 
 use super::Prometheus;
-use super::query::Query;
+use super::query::{Query, Subject};
 use crate::api::ApiError;
 use crate::connect::web::WebError;
 use crate::duration::HumanDuration;
@@ -92,10 +92,19 @@ impl Context<'_> {
     fn describe(&self, problem: &Problem) -> SourceError {
         use Cause::{Absent, Failed, Forbidden, Partial, Slow};
         let server = format!("Prometheus at {}", self.prometheus.address());
-        let query = self.query.flag.unwrap_or("the query for the pods' bytes");
-        let ask_less = match self.query.flag {
-            Some(flag) => format!("let {flag} read fewer series or a shorter range"),
-            None => "shorten --prometheus-window, select fewer pods with --prometheus-match".into(),
+        let (query, ask_less) = match (self.query.flag, self.query.subject) {
+            (Some(flag), _) => (
+                flag,
+                format!("let {flag} read fewer series or a shorter range"),
+            ),
+            (None, Subject::Bytes) => (
+                "the query for the pods' bytes",
+                "shorten --prometheus-window, select fewer pods with --prometheus-match".into(),
+            ),
+            (None, Subject::Peaks) => (
+                "the query for the daily peaks",
+                "select fewer pods with -n or --prometheus-match".into(),
+            ),
         };
 
         // An answer is still of use if only some of its series are not.

@@ -23,7 +23,15 @@ pub struct Query {
     text: String,
     /// The flag that gave the query. `None` for zonewise's own.
     pub(super) flag: Option<&'static str>,
+    pub(super) subject: Subject,
     pub(super) has_matchers: bool,
+}
+
+/// What one of zonewise's own queries asks for.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Subject {
+    Bytes,
+    Peaks,
 }
 
 impl Query {
@@ -59,6 +67,7 @@ impl Query {
         Self {
             text,
             flag: None,
+            subject: Subject::Bytes,
             has_matchers: !matchers.is_empty(),
         }
     }

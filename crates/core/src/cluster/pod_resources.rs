@@ -75,6 +75,11 @@ impl Usage {
         self.cores / self.size
     }
 
+    /// The cores that fill it.
+    pub(crate) fn capacity(&self) -> f64 {
+        self.size * self.basis.capacity_factor()
+    }
+
     /// The share of the capacity.
     pub(crate) fn fullness(&self) -> f64 {
         self.share() / self.basis.capacity_factor()

@@ -13,7 +13,7 @@ use super::slice::SliceRecord;
 use super::wire::{Metadata, Service, ServicePort, ServiceSpec, ServiceStatus, Wire};
 
 /// What only advice needs to know about a Service. Services with the same facts share one copy.
-#[derive(Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct ServiceFacts {
     /// Whether a load balancer sends to the pods' addresses.
     pub has_pod_targets: bool,

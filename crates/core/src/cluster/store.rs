@@ -172,6 +172,22 @@ impl Cluster {
         });
     }
 
+    /// Answers "what if": while `ask` runs, the Service `namespace/name` has this `change`.
+    pub(crate) fn assuming(
+        &self,
+        name: &Arc<str>,
+        change: fn(&ServiceState) -> ServiceState,
+        ask: impl FnOnce(),
+    ) {
+        if let Some(state) = self.service(name) {
+            self.services
+                .pin()
+                .insert(name.clone(), Arc::new(change(&state)));
+            ask();
+            self.services.pin().insert(name.clone(), state);
+        }
+    }
+
     /// Whether the Service `namespace/name` exists and its labels match `selector`.
     pub fn service_matches(&self, key: &str, selector: &Selector) -> bool {
         let all = self.service_labels.pin();

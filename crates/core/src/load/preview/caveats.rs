@@ -4,9 +4,12 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use super::LossForecast;
 use crate::cluster::cpu_annotations::CpuAnnotations;
-use crate::cluster::service::TrafficDistribution;
+use crate::cluster::service::{HintsUnused, TrafficDistribution};
+use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
+use crate::decide::policy::Cover;
 use crate::decide::policy::net::has_unknown_opt_in;
 use crate::load::fullness::assess;
 use crate::load::namespace::CachedService;
@@ -19,9 +22,33 @@ use crate::settings::Settings;
 pub struct Caveat {
     /// `namespace/name`.
     pub service: Arc<str>,
-    /// One or more sentences.
-    pub message: &'static str,
+    /// One or more sentences, or a lowercase clause for a doubt or a cause.
+    pub message: String,
+    /// Whether it says why hints may not move the traffic.
+    #[serde(skip)]
+    pub is_doubt: bool,
 }
+
+impl Caveat {
+    pub(super) fn new(service: &Arc<str>, message: &str) -> Self {
+        Self {
+            service: service.clone(),
+            message: message.into(),
+            is_doubt: false,
+        }
+    }
+
+    /// `clause` keeps the words that the list has for the doubt.
+    pub(super) fn of_doubt(service: &Arc<str>, clause: &str) -> Self {
+        Self {
+            is_doubt: true,
+            ..Self::new(service, clause)
+        }
+    }
+}
+
+/// The sample of a throttled pod can be a little below its limit.
+const THROTTLED: f64 = 0.97;
 
 const MISTYPED: &str = "An annotation is invalid. It is ignored, or excludes the Service if it is \
                         zonewise.dev/safety-net. --fail-on invalid names it.";
@@ -33,18 +60,46 @@ const MIXED_LIMITS: &str =
     "The pods differ in their CPU limit, so the smaller ones fill sooner than shown.";
 const IGNORED_CONTAINER: &str = "The figures omit a container that is near its limit or above its \
                                  request in most pods. If requests pass through it, give it more CPU.";
+const FULL_NOW: &str = "A pod is full now, so the forecasts are lower bounds.";
+const ONE_THREAD: &str = "The net would lend early, in case the pods have one thread. \
+                          zonewise.dev/cpu-capacity ends that.";
 
-/// Also applies to a Service that the net does not cover, because a typo can be the cause of that.
-pub(super) fn of_annotations(
-    snapshot: &Snapshot<'_>,
-    inherited: Option<&CpuAnnotations>,
-    is_covered: bool,
-    settings: &Settings,
-) -> Option<&'static str> {
+/// Why kube-proxy ignores the `PreferSameZone` of a Service, if it has that.
+pub(super) fn without_effect(snapshot: &Snapshot<'_>) -> Option<&'static str> {
     let service = snapshot.service()?.service.as_deref()?;
     if service.traffic_distribution != Some(TrafficDistribution::SameZone) {
         return None;
     }
+    Some(match service.hints_unused? {
+        HintsUnused::Headless => "no cluster IP",
+        HintsUnused::OtherServiceProxy => "not served by kube-proxy",
+        HintsUnused::InternalTrafficPolicyLocal => "internalTrafficPolicy: Local",
+    })
+}
+
+pub(super) fn of_forecast(forecast: &LossForecast) -> Vec<&'static str> {
+    let mut caveats = Vec::new();
+    if forecast.fullest_now >= THROTTLED {
+        caveats.push(FULL_NOW);
+    }
+    if forecast.lends_for_thread {
+        caveats.push(ONE_THREAD);
+    }
+    caveats
+}
+
+/// Also applies to a Service that the net does not cover, because a typo can be the cause of that.
+pub(super) fn of_annotations(
+    cluster: &Cluster,
+    name: &str,
+    settings: &Settings,
+) -> Option<&'static str> {
+    let snapshot = Snapshot::take(cluster, Some(name));
+    let service = snapshot.service()?.service.as_deref()?;
+    if service.traffic_distribution != Some(TrafficDistribution::SameZone) {
+        return None;
+    }
+    let is_covered = Cover::of(&snapshot, name, settings).is_some();
     if !is_covered && has_unknown_opt_in(service, snapshot.namespace(), settings) {
         return Some(UNKNOWN_OPT_IN);
     }
@@ -56,7 +111,8 @@ pub(super) fn of_annotations(
         }
         matches!(it.safety_net, Some(Err(_)))
     };
-    if is_mistyped(&snapshot.cpu()) || inherited.is_some_and(is_mistyped) {
+    let inherited = cluster.inherited_cpu(name);
+    if is_mistyped(&snapshot.cpu()) || inherited.as_deref().is_some_and(is_mistyped) {
         return Some(MISTYPED);
     }
     None

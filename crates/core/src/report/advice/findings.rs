@@ -127,6 +127,7 @@ pub(super) const FAILING_ZONE: &str = "FailingZone";
 pub(in crate::report) const DATA_PLANE: &str = "DataPlane";
 pub(in crate::report) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
 pub(in crate::report) const LENT_POD: &str = "LentPod";
+pub(super) const BOTH_POLICIES_LOCAL: &str = "BothPoliciesLocal";
 pub(super) const ONE_MORE_POD: &str = "OneMorePod";
 pub(super) const OPEN_CONNECTIONS: &str = "OpenConnections";
 pub(super) const METRICS_PORTS: &str = "MetricsPorts";
@@ -153,7 +154,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
     rule(Blocker, "InvalidAnnotation", "an annotation is invalid", invalid_annotation),
     rule(Blocker, "IstioMesh", "Istio ignores hints", bypass::istio_mesh),
-    rule(Blocker, "BothPoliciesLocal", "both traffic policies are Local", bypass::both_policies_local),
+    rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
     rule(Blocker, "PodsOnNotReadyNodes", "pods on NotReady nodes are still marked ready", nodes::pods_on_not_ready_nodes),
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),

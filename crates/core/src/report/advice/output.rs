@@ -277,6 +277,15 @@ impl DoubtReport {
         findings::severity(&self.kind) == Some(Severity::Bypass)
     }
 
+    pub(in crate::report) fn is_blocker(&self) -> bool {
+        findings::severity(&self.kind) == Some(Severity::Blocker)
+    }
+
+    /// Whether some or all of the traffic may not follow the hints of the safety net.
+    pub(in crate::report) fn limits_help(&self) -> bool {
+        self.is_about_bypass() || self.kind == findings::BOTH_POLICIES_LOCAL
+    }
+
     /// Whether it only explains why the remedy with a higher threshold is not advised.
     pub fn is_about_threshold(&self) -> bool {
         self.kind == findings::UNMEASURED_THRESHOLD

@@ -1,0 +1,209 @@
+//! What one sample shows of a Service: how much each zone's clients need of each container.
+//!
+//! A pod is as full as its fullest container, so each is fitted by itself. In the CPU of the whole
+//! pod, a steady sidecar would flatten the zones' shares.
+
+use std::collections::BTreeMap;
+
+use super::Unknown;
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::pod_id::PodId;
+use crate::cluster::pod_resources::Usage;
+use crate::decide::Snapshot;
+use crate::decide::headroom::cached_ready_pods;
+use crate::load::estimator::{Peers, Prior, estimate};
+use crate::load::fullness::assess;
+use crate::load::measurement::PodLoads;
+use crate::load::namespace::{CachedService, NamespaceLoad};
+use crate::load::overload_limit::fullest;
+use crate::load::pods::{PodHistory, pods};
+use crate::load::routing::{Routing, float, mean};
+use crate::load::sampling::Moment;
+use crate::load::silence::Silence;
+use crate::load::size::{PodCpu, PodSize};
+use crate::settings::Settings;
+
+/// The weights only settle the share of a zone without pods. Elsewhere, the samples decide.
+const PRIOR_STRENGTH: f64 = 1e-3;
+
+pub(super) struct Demand {
+    /// Those whose CPU says something about the pods' room.
+    pub containers: Vec<Container>,
+    /// The fullest pod's share of its capacity.
+    pub fullest: f64,
+    /// What the average pod uses.
+    pub mean_cores: f64,
+    /// Whether the busiest pod is far above the others with the same hints.
+    pub has_hot_pod: bool,
+    pub is_capacity_assumed: bool,
+    pub is_idle: bool,
+}
+
+/// The same container in all pods.
+pub(super) struct Container {
+    /// `None` if the capacity is that of the whole pod.
+    pub name: Option<NameHash>,
+    /// What it uses in the average pod.
+    pub mean_cores: f64,
+    /// What it uses in the busiest pod.
+    pub most_cores: f64,
+    /// The cores that fill it.
+    pub capacity: f64,
+    /// The same for the need, which gives a program with one thread at most one core.
+    pub counted_capacity: f64,
+    /// The cores that each zone's clients need.
+    by_zone: Vec<f64>,
+}
+
+impl Demand {
+    pub(super) fn measure(
+        load: &NamespaceLoad<'_>,
+        name: &str,
+        moment: Moment,
+    ) -> Result<Self, Unknown> {
+        let has_hot_pod = match load.measure(name, moment) {
+            Ok(fit) => fit.hottest.is_outlier,
+            Err(Silence::Idle) => false,
+            Err(silence) => return Err(silence.into()),
+        };
+        if !load.samples.is_cpu() {
+            return Err(Unknown::Cpu);
+        }
+        let service = load.service(name, moment.now);
+        let history = PodHistory::default();
+        let ignores_requests = false;
+        let assessment = assess(&service, &history, &[], ignores_requests);
+        let assessment = assessment.ok_or(Unknown::Resources)?;
+        let mut fullest = fullest(assessment.utilization).ok_or(Unknown::Capacity)?;
+        let mut is_capacity_assumed = assessment.utilization.basis.is_guess();
+
+        let ready = ready_pods(&service);
+        let mut usages: BTreeMap<Option<NameHash>, BTreeMap<PodId, Usage>> = BTreeMap::new();
+        for cpu in &ready {
+            let pod = PodId::of(&cpu.sample.pod);
+            for usage in &cpu.usages {
+                if !assessment.is_telling((pod, usage.container)) {
+                    continue;
+                }
+                usages
+                    .entry(usage.container)
+                    .or_default()
+                    .insert(pod, *usage);
+                if usage.fullness() > fullest {
+                    fullest = usage.fullness();
+                    is_capacity_assumed = usage.basis.is_guess();
+                }
+            }
+        }
+
+        let mut size = PodSize::default();
+        size.observe(ready.iter(), 0);
+        let has_one_thread = ready.iter().any(|cpu| size.share_of_thread(cpu) > 0.0);
+        // Only idle pods have no loads here, and their CPU is no traffic.
+        let loads = service.pod_loads(moment.steady_since, &history).ok();
+        let mut containers = Vec::new();
+        for (name, usages) in usages {
+            let by_zone = match &loads {
+                Some(loads) => fit(loads, &usages, &service.present),
+                None => vec![0.0; service.present.len()],
+            };
+            let cores = usages.values().map(|it| it.cores);
+            // With the harmonic mean, the smaller of unequal pods count more.
+            let capacity = mean(usages.values().map(|it| it.capacity().recip())).recip();
+            containers.push(Container {
+                name,
+                mean_cores: mean(cores.clone()),
+                most_cores: cores.fold(0.0, f64::max),
+                capacity,
+                counted_capacity: if has_one_thread {
+                    capacity.min(1.0)
+                } else {
+                    capacity
+                },
+                by_zone,
+            });
+        }
+        Ok(Self {
+            containers,
+            fullest,
+            mean_cores: mean(ready.iter().map(|cpu| cpu.sample.load)),
+            has_hot_pod,
+            is_capacity_assumed,
+            is_idle: loads.is_none(),
+        })
+    }
+
+    /// The highest `figure` of any container.
+    pub(super) fn highest(&self, figure: impl Fn(&Container) -> f64) -> f64 {
+        self.containers.iter().map(figure).fold(0.0, f64::max)
+    }
+}
+
+fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
+    let ready = pods(&service.snapshot)
+        .into_iter()
+        .filter(|(_, it)| it.ready);
+    ready
+        .filter_map(|(pod, _)| PodCpu::of(service, pod))
+        .collect()
+}
+
+/// How the traffic reaches the pods under some hints.
+pub(super) enum Routes {
+    Hinted(Vec<Routing>),
+    Even { pods: usize },
+}
+
+impl Routes {
+    pub(super) fn of(snapshot: &Snapshot<'_>, settings: &Settings) -> Result<Self, Silence> {
+        match Routing::all(snapshot) {
+            Ok(routings) => Ok(Self::Hinted(routings)),
+            Err(Silence::NoHints) => Ok(Self::Even {
+                pods: cached_ready_pods(snapshot, settings),
+            }),
+            Err(silence) => Err(silence),
+        }
+    }
+
+    /// The cores that the `container` needs in the busiest pod.
+    pub(super) fn cores(&self, container: &Container) -> f64 {
+        match self {
+            Self::Hinted(routings) => {
+                let loads = routings.iter().flat_map(|it| it.loads(&container.by_zone));
+                loads.fold(0.0, f64::max)
+            }
+            Self::Even { pods } => container.by_zone.iter().sum::<f64>() / float(*pods),
+        }
+    }
+
+    /// The fullest pod's share of its capacity.
+    pub(super) fn fullest(&self, demand: &Demand) -> f64 {
+        demand.highest(|it| self.cores(it) / it.capacity)
+    }
+}
+
+/// Each zone's demand on one container, in cores. Outliers count, because a lost pod's connections
+/// go to the others.
+fn fit(loads: &PodLoads<'_>, usages: &BTreeMap<PodId, Usage>, present: &[f64]) -> Vec<f64> {
+    let routing = loads.routing;
+    let usual = mean(usages.values().map(|it| it.cores));
+    let mut by_pod = Vec::new();
+    for (pod, load) in routing.pods.iter().zip(&loads.by_pod) {
+        // The pods of another workload can lack this container.
+        let usage = pod.id.and_then(|id| usages.get(&id));
+        by_pod.push(load.map(|_| usage.map_or(usual, |it| it.cores)));
+    }
+    if by_pod.iter().flatten().all(|cores| *cores <= 0.0) {
+        return vec![0.0; present.len()];
+    }
+
+    let peers = routing.by_peers(&by_pod).map(|loads| Peers {
+        sampled: loads.iter().flatten().count(),
+        load: mean(loads.iter().flatten().copied()),
+    });
+    let prior = Prior {
+        shares: present,
+        strength: PRIOR_STRENGTH,
+    };
+    estimate(routing, &peers.collect::<Vec<_>>(), prior)
+}

@@ -1,0 +1,203 @@
+//! Tries the loss of a pod and of a node in each zone, with and without the safety net.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::demand::{Container, Demand, Routes};
+use super::history::Peaks;
+use super::{FULL, LossForecast, Outlook, Protection, Risk, Unknown};
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::pod_id::PodId;
+use crate::cluster::slice::SliceRecord;
+use crate::decide::headroom::MARK;
+use crate::decide::removal::with_kubernetes_hints;
+use crate::decide::{Snapshot, decide_all};
+use crate::load::pods::pods;
+use crate::load::silence::Silence;
+use crate::planner::counts::ROUNDING;
+use crate::settings::Settings;
+
+/// A covered Service, after the load loop has seen its sample.
+pub(super) struct Losses<'a> {
+    pub name: &'a Arc<str>,
+    pub snapshot: Snapshot<'a>,
+    pub settings: &'a Settings,
+    pub demand: &'a Demand,
+}
+
+impl Losses<'_> {
+    pub(super) fn forecast(
+        &self,
+        outlook: &Outlook,
+        peaks: Option<&Peaks>,
+    ) -> Result<LossForecast, Unknown> {
+        let unprotected = match &outlook.protection {
+            Protection::Possible => None,
+            Protection::Prevented(why) => Some(why.clone()),
+            Protection::IgnoredHints => return Err(Unknown::Routing),
+        };
+        let demand = self.demand;
+        let borrows_now = unprotected.is_none() && borrows(&self.decided(&self.snapshot));
+        let mut lends_for_thread = borrows_now && self.fills_only_a_thread(|it| it.most_cores);
+
+        let zones = ZonePods::all(&self.snapshot);
+        let mut lost_in = None;
+        let mut alone = 0.0;
+        let mut helped: f64 = 0.0;
+        let mut at_peak: f64 = 0.0;
+        for zone in &zones {
+            let Some(&pod) = zone.pods.last() else {
+                continue;
+            };
+            let sent = without_pods(&self.snapshot, &[pod]);
+            let routes = Routes::of(&sent, self.settings)?;
+            let fullest = routes.fullest(demand);
+            if fullest > alone - ROUNDING {
+                alone = fullest;
+                lost_in = Some(zone.name.clone());
+            }
+            if let Some(peaks) = peaks {
+                at_peak = at_peak.max(demand.highest(|it| {
+                    routes.cores(it).max(it.most_cores) * peaks.growth(it) / it.capacity
+                }));
+            }
+
+            let stored = match unprotected {
+                None => self.decided(&sent),
+                Some(_) => sent,
+            };
+            helped = helped.max(Routes::of(&stored, self.settings)?.fullest(demand));
+            lends_for_thread |= borrows(&stored) && self.fills_only_a_thread(|it| routes.cores(it));
+        }
+
+        // The figures so far take pods with the same hints for equal. But a loss relieves no pod,
+        // and no hints move what one pod does on top of its peers.
+        let if_pod_lost = demand.fullest.max(alone);
+        let mut with_net = helped;
+        if demand.has_hot_pod || helped > alone - ROUNDING {
+            with_net = with_net.max(demand.fullest);
+        }
+        let risk = if if_pod_lost < FULL {
+            Risk::None
+        } else if unprotected.is_some() {
+            Risk::Unprotected
+        } else if helped >= FULL {
+            Risk::NeedsPods
+        } else if with_net >= FULL {
+            Risk::HotPod
+        } else {
+            Risk::NeedsNet
+        };
+        Ok(LossForecast {
+            service: self.name.clone(),
+            pods: ZonePods::counts(&zones),
+            fullest_now: demand.fullest,
+            if_pod_lost,
+            if_pod_lost_at_peak: peaks.map(|_| at_peak.max(if_pod_lost)),
+            if_node_lost: self.if_node_lost(&zones).map(|it| it.max(if_pod_lost)),
+            lost_in: lost_in.ok_or(Silence::UncountedZone)?,
+            with_net,
+            risk,
+            doubted: !outlook.doubts.is_empty(),
+            borrows_now,
+            capacity_assumed: demand.is_capacity_assumed,
+            unprotected,
+            lends_for_thread,
+        })
+    }
+
+    /// The worst loss of a node with several pods. `None` if that leaves no pod.
+    fn if_node_lost(&self, zones: &[ZonePods]) -> Option<f64> {
+        let mut worst: f64 = 0.0;
+        for zone in zones {
+            if let Some(pods) = zone.by_node.values().max_by_key(|pods| pods.len())
+                && pods.len() > 1
+            {
+                let routes = Routes::of(&without_pods(&self.snapshot, pods), self.settings).ok()?;
+                worst = worst.max(routes.fullest(self.demand));
+            }
+        }
+        Some(worst)
+    }
+
+    /// Whether these `cores` leave room, except by the rule for one thread.
+    fn fills_only_a_thread(&self, cores: impl Fn(&Container) -> f64) -> bool {
+        let shown = self.demand.highest(|it| cores(it) / it.capacity);
+        let counted = self.demand.highest(|it| cores(it) / it.counted_capacity);
+        shown < MARK && counted > shown + ROUNDING
+    }
+
+    /// The Service with the hints that zonewise gives it, and else with those of Kubernetes.
+    fn decided<'a>(&self, snapshot: &Snapshot<'a>) -> Snapshot<'a> {
+        let decisions = decide_all(snapshot, Some(self.name), self.settings);
+        let mut planned = Vec::new();
+        for (slice, decision) in slices(snapshot).zip(decisions) {
+            planned.push(Arc::new(decision.apply(&with_kubernetes_hints(slice))));
+        }
+        snapshot.with_slices(planned)
+    }
+}
+
+/// The ready pods of one zone.
+#[derive(Default)]
+pub(super) struct ZonePods {
+    name: Arc<str>,
+    pods: Vec<PodId>,
+    by_node: BTreeMap<NameHash, Vec<PodId>>,
+}
+
+impl ZonePods {
+    pub(super) fn all(snapshot: &Snapshot<'_>) -> Vec<Self> {
+        let zones = snapshot.capacity().capacity.zones.iter();
+        let zones = zones.map(|zone| Self {
+            name: zone.name.clone(),
+            ..Self::default()
+        });
+        let mut zones: Vec<Self> = zones.collect();
+        for (pod, endpoint) in pods(snapshot) {
+            if endpoint.ready
+                && let Some(zone) = snapshot.zone_of(endpoint).counted()
+            {
+                let zone = &mut zones[usize::from(zone)];
+                zone.pods.push(pod);
+                if let Some(node) = endpoint.node {
+                    zone.by_node.entry(node).or_default().push(pod);
+                }
+            }
+        }
+        zones
+    }
+
+    pub(super) fn counts(zones: &[Self]) -> BTreeMap<Arc<str>, usize> {
+        let counts = zones.iter().map(|it| (it.name.clone(), it.pods.len()));
+        counts.collect()
+    }
+}
+
+fn slices<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a Arc<SliceRecord>> {
+    snapshot
+        .service()
+        .into_iter()
+        .flat_map(|it| it.slices.iter())
+}
+
+/// The Service as Kubernetes writes it once the `lost` pods are gone.
+fn without_pods<'a>(snapshot: &Snapshot<'a>, lost: &[PodId]) -> Snapshot<'a> {
+    let mut sent = Vec::new();
+    for slice in slices(snapshot) {
+        let mut slice = with_kubernetes_hints(slice);
+        let all = slice.endpoints.iter();
+        let others = all.filter(|it| it.pod.is_none_or(|pod| !lost.contains(&pod)));
+        slice.endpoints = others.cloned().collect();
+        sent.push(Arc::new(slice));
+    }
+    snapshot.with_slices(sent)
+}
+
+fn borrows(snapshot: &Snapshot<'_>) -> bool {
+    slices(snapshot).any(|slice| {
+        let own = with_kubernetes_hints(slice);
+        let mut endpoints = own.endpoints.iter().zip(&slice.endpoints);
+        endpoints.any(|(own, planned)| own.ready && own.hints != planned.hints)
+    })
+}

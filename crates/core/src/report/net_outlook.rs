@@ -1,0 +1,69 @@
+//! What the rows of a covered Service tell the preview: whether hints can help it at all.
+
+use super::advice::judge::MIN_CHANGE;
+use super::advice::output::DoubtReport;
+use super::full_row::FullRow;
+use super::{Depth, Reporter};
+use crate::load::preview::{InZoneGain, Outlook, Protection};
+
+/// For the Service `namespace/name`, which the safety net covers.
+pub fn net_outlook(reporter: &Reporter<'_>, service: &str) -> Outlook {
+    // A lower depth finds only some of the doubts.
+    let reporter = Reporter {
+        depth: Depth::Remedies,
+        ..*reporter
+    };
+    let rows = FullRow::of_service(&reporter, service);
+
+    let mut doubts = Vec::new();
+    for doubt in rows.iter().flat_map(|row| &row.doubts) {
+        if doubt.limits_help() && !doubts.contains(&doubt.summary) {
+            doubts.push(doubt.summary.clone());
+        }
+    }
+    // A row has the first of these only beside advice, and words the second for an opt-in.
+    let state = reporter.cluster.service(service).unwrap_or_default();
+    if state
+        .slices
+        .iter()
+        .any(|it| state.facts.open_port(it).is_some())
+    {
+        doubts.push("connections may stay open, and hints can't move them".into());
+    }
+    if state.service.as_ref().is_some_and(|it| it.policies.sticky) {
+        doubts.push("session affinity keeps clients on their pod".into());
+    }
+
+    Outlook {
+        protection: protection(&rows),
+        doubts,
+        gain: rows.iter().find_map(gain),
+    }
+}
+
+fn gain(row: &FullRow) -> Option<InZoneGain> {
+    let in_zone_now = row.without_hints.in_zone_share?;
+    let in_zone_after = row.after.in_zone_share?;
+    if in_zone_after - in_zone_now < MIN_CHANGE || row.doubts.iter().any(DoubtReport::is_blocker) {
+        return None;
+    }
+    Some(InZoneGain {
+        in_zone_now,
+        in_zone_after,
+    })
+}
+
+fn protection(rows: &[FullRow]) -> Protection {
+    for net in rows.iter().filter_map(|row| row.facts.safety_net.as_ref()) {
+        match net.reason.as_deref() {
+            // Whoever observes wants to know what mode Active would do.
+            None | Some("ModeObserve") => {}
+            Some("DataPlane" | "IstioMesh") => return Protection::IgnoredHints,
+            Some(_) => {
+                let remedy = net.remedy.as_deref().unwrap_or_default();
+                return Protection::Prevented(format!("{} Fix: {remedy}.", net.message));
+            }
+        }
+    }
+    Protection::Possible
+}

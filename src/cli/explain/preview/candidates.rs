@@ -1,0 +1,215 @@
+//! The Services that can take `PreferSameZone`: their list, the next steps, and their patch.
+
+use std::io::{self, Write};
+
+use serde_json::json;
+
+use super::risks::pods;
+use super::{Platform, unjudged};
+use crate::cli::explain::repeat::unused_file;
+use crate::cli::explain::{ExplainArgs, ExplainOutput, patch};
+use crate::cli::render::{self, Column, Table};
+use crate::cli::warn;
+use zonewise_core::cluster::split;
+use zonewise_core::internal::{Candidate, NetPreview, NetSwitch, traffic_distribution};
+use zonewise_core::report::{Filter, Reporter};
+use zonewise_core::settings::Mode;
+use zonewise_core::words;
+
+const ROWS: usize = 3;
+const FILE: &str = "same-zone.yaml";
+
+/// Under a manager that owns other fields, a server-side apply would remove those.
+const APPLY: &str = "kubectl apply --server-side --field-manager=zonewise-same-zone -f";
+
+const HEADING: &str = "\
+# For Kustomize, each Service below must be in the kustomization. Narrow the selection with -n or -l.
+# If the manifest of a Service has no namespace, Kustomize needs its patch without that line too.
+# To undo the patch of a Service, delete its spec, and apply the file again.
+";
+
+const TOO_OLD: &str = "No Service can take PreferSameZone before Kubernetes 1.31.";
+const NONE: &str = "Found no candidate for PreferSameZone.";
+const OPT_IN_WINS: &str =
+    "An opt-in of a Service or its Namespace overrides the field and the net.";
+
+pub(in crate::cli::explain) struct Candidates<'a> {
+    pub args: &'a ExplainArgs,
+    pub reporter: &'a Reporter<'a>,
+    pub preview: &'a NetPreview,
+    pub platform: Platform,
+}
+
+impl ExplainArgs {
+    /// Whether `-o patch` lacks the arguments that ask for annotations.
+    pub(in crate::cli::explain) fn wants_candidate_patch(&self) -> bool {
+        matches!(self.output, ExplainOutput::Patch) && !self.services.selects_patches()
+    }
+}
+
+impl Candidates<'_> {
+    /// Prints the largest candidates. If the preview `is_alone`, the next steps follow.
+    pub(super) fn print(&self, out: &mut impl Write, is_alone: bool) -> io::Result<()> {
+        let all = &self.preview.candidates;
+        if !all.is_empty() {
+            self.print_list(out)?;
+        }
+        if !is_alone {
+            return Ok(());
+        }
+        for text in self.unjudged() {
+            render::wrapped(out, render::YELLOW, &text)?;
+        }
+        if all.is_empty() {
+            let text = format!("{} For the opt-in, see explain --gains.", self.why_none());
+            return render::wrapped(out, render::PLAIN, &text);
+        }
+
+        let start = if all.iter().all(|it| self.is_net_on(it)) {
+            "Write"
+        } else {
+            "First run zonewise with safetyNet.enabled=true. Then write"
+        };
+        let text = format!(
+            "{start} their patch, for Kustomize or kubectl. For the other Services, see explain --gains."
+        );
+        render::wrapped(out, render::PLAIN, &text)?;
+        let invocation = &self.args.invocation;
+        if let Some(note) = invocation.note() {
+            render::wrapped(out, render::YELLOW, &note)?;
+        }
+        let file = unused_file(FILE);
+        for command in [
+            invocation.patch_command(None, &file),
+            format!("{APPLY} {file}"),
+        ] {
+            render::command(out, "  ", &command, render::list_width())?;
+        }
+        self.args.cluster.warn_about_commands();
+        Ok(())
+    }
+
+    fn print_list(&self, out: &mut impl Write) -> io::Result<()> {
+        let all = &self.preview.candidates;
+        let shown = self.largest(ROWS);
+        let count = words::count(all.len(), "Service");
+        let end = if shown.len() < all.len() {
+            ". The largest:"
+        } else {
+            ":"
+        };
+        let text = format!("{count} can take PreferSameZone, wherever the clients are{end}");
+        render::wrapped(out, render::BOLD, &text)?;
+        Table::of(shown)
+            .with(Column::left("NAMESPACE/NAME"), |row| &*row.service)
+            .with(Column::left("PODS"), |row| pods(&row.pods))
+            .with(Column::left("IN ZONE"), in_zone)
+            .print(out, render::list_width())
+    }
+
+    /// Standard output is the patch file, so all explanations go to standard error.
+    pub(in crate::cli::explain) fn print_patch(&self, filter: &Filter) -> io::Result<()> {
+        let chosen = self.largest(usize::MAX);
+        self.explain_patch(chosen);
+
+        let mut entries = Vec::new();
+        for candidate in chosen {
+            let comment = format!("in zone {}", in_zone(candidate));
+            entries.push((&candidate.service, comment, self.platform.field));
+        }
+        // The file replaces an earlier one, so it must not drop the field where that has set it.
+        let cluster = self.reporter.cluster;
+        let mut selected = cluster.service_names();
+        selected.retain(|name| filter.selects(cluster, name));
+        for name in &selected {
+            if let Some(value) = traffic_distribution(cluster, name) {
+                entries.push((name, "no change".into(), Some(value)));
+            }
+        }
+        // Kustomize refuses an empty file.
+        if entries.is_empty() {
+            let Some(name) = selected.first() else {
+                return Ok(());
+            };
+            entries.push((name, "no change".into(), None));
+        }
+
+        let out = &mut io::stdout().lock();
+        out.write_all(HEADING.as_bytes())?;
+        for (service, comment, value) in entries {
+            let (namespace, name) = split(service);
+            patch::start_document(out, namespace, name, &[format!("{service}: {comment}")])?;
+            if let Some(value) = value {
+                writeln!(out, "spec:\n  trafficDistribution: {}", json!(value))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn explain_patch(&self, chosen: &[Candidate]) {
+        for text in self
+            .unjudged()
+            .iter()
+            .chain(&super::history::warnings(self.preview))
+        {
+            warn(text);
+        }
+        if chosen.is_empty() {
+            anstream::eprintln!("{} The patch changes nothing.", self.why_none());
+            return;
+        }
+        let exposed = chosen.iter().filter(|it| !self.is_net_on(it));
+        let exposed: Vec<&str> = exposed.map(|it| &*it.service).collect();
+        if !exposed.is_empty() {
+            warn(&format!(
+                "the safety net is not known to be on for {}, so a peak or a lost pod can fill \
+                 pods. Before you apply the patch, run zonewise with the chart values \
+                 safetyNet.enabled=true and mode=Active",
+                words::short_list(&exposed)
+            ));
+        }
+        anstream::eprintln!("{OPT_IN_WINS}");
+    }
+
+    /// As many as `--limit` says, or else `default`.
+    fn largest(&self, default: usize) -> &[Candidate] {
+        let all = &self.preview.candidates;
+        &all[..self.args.services.limit().unwrap_or(default).min(all.len())]
+    }
+
+    fn unjudged(&self) -> Vec<String> {
+        let all = &self.preview.candidates_not_judged;
+        unjudged("Room unknown", all, !self.args.files.is_empty())
+    }
+
+    fn why_none(&self) -> &'static str {
+        match self.platform.field {
+            Some(_) => NONE,
+            None => TOO_OLD,
+        }
+    }
+
+    /// By the installation's own settings, whatever the flags of this run say.
+    fn is_net_on(&self, candidate: &Candidate) -> bool {
+        let Some(installed) = self.platform.installed else {
+            return false;
+        };
+        let cluster = self.reporter.cluster;
+        let name = &candidate.service;
+        let Some(service) = cluster.service(name).and_then(|it| it.service.clone()) else {
+            return false;
+        };
+        let mut settings = self.reporter.settings.clone();
+        settings.mode = installed.mode;
+        let namespace = cluster.namespace(split(name).0);
+        let switch = NetSwitch::cached(cluster, name, installed.has_net);
+        let policy = switch.policy(name, &service, namespace.as_deref(), &settings);
+        switch == NetSwitch::On && policy.mode == Mode::Active
+    }
+}
+
+fn in_zone(candidate: &Candidate) -> String {
+    let now = words::share(Some(candidate.gain.in_zone_now));
+    let after = words::share(Some(candidate.gain.in_zone_after));
+    format!("{now} → {after}")
+}

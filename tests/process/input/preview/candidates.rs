@@ -1,0 +1,219 @@
+//! Which Services can take `PreferSameZone`, and their patch.
+
+use super::*;
+
+fn is_candidate(objects: Vec<Value>) -> bool {
+    preview(objects)["candidates"] != json!([])
+}
+
+/// `name=value` for each Service of a patch.
+fn fields(patch: &str) -> Vec<String> {
+    let field = |document: &str| {
+        let service: Value = serde_saphyr::from_str(document).unwrap();
+        let value = service["spec"]["trafficDistribution"]
+            .as_str()
+            .unwrap_or_default();
+        format!("{}={value}", service["metadata"]["name"].as_str().unwrap())
+    };
+    patch.split("---\n").skip(1).map(field).collect()
+}
+
+#[test]
+fn the_smallest_zone_must_be_able_to_carry_all_traffic() {
+    let cases: [(Loads, bool); 8] = [
+        ([&[0, 0]; 3], true),
+        ([&[330, 330]; 3], true),
+        ([&[340, 340]; 3], false),
+        ([&[140; 3], &[140; 3], &[140]], true),
+        ([&[150; 3], &[150; 3], &[150]], false),
+        ([&[450, 450], &[450, 450], &[]], true),
+        // Nothing would gain.
+        ([&[10, 10], &[], &[]], false),
+        ([&[1000, 10, 10], &[10; 3], &[10; 3]], false),
+    ];
+    for (loads, expected) in cases {
+        assert_eq!(is_candidate(unhinted("web", loads)), expected, "{loads:?}");
+    }
+}
+
+#[test]
+fn room_is_counted_as_the_need_counts_it() {
+    let resources = json!({"requests": {"cpu": "500m"}, "limits": {"cpu": "4"}});
+    let large = || with_resources(&resources, unhinted("web", HEALTHY));
+    assert!(!is_candidate(large()));
+    assert!(is_candidate(annotated(
+        "zonewise.dev/cpu-capacity",
+        "4",
+        large()
+    )));
+    assert!(!is_candidate(with_sidecar(
+        "40m",
+        "100m",
+        unhinted("web", QUIET)
+    )));
+}
+
+#[test]
+fn a_setting_or_a_doubt_rules_a_service_out() {
+    let web = || unhinted("web", QUIET);
+    let mut all = promises::doubted(|name| unhinted(name, QUIET));
+    for (key, value) in [
+        ("service.kubernetes.io/topology-mode", "Auto"),
+        ("service.kubernetes.io/topology-mode", "Disabled"),
+        ("zonewise.dev/heuristic", "Overlap"),
+        ("zonewise.dev/safety-net", "false"),
+        ("zonewise.dev/weights-from", "capacity"),
+        ("zonewise.dev/cpu-capacity", "much"),
+        ("zonewise.dev/cpu-capacity", "8"),
+        ("zonewise.dev/spread", "100%"),
+    ] {
+        all.push(annotated(key, value, web()));
+    }
+    let namespace =
+        || json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
+    for namespace in [
+        namespace().labelled("istio-injection", "enabled"),
+        namespace().mode("zonewise.dev/Overlap"),
+        namespace().annotated("zonewise.dev/mode", "Off"),
+    ] {
+        all.push([vec![namespace], web()].concat());
+    }
+    all.extend([
+        with_spec(&json!({"clusterIP": "None"}), web()),
+        with_spec(&json!({"trafficDistribution": "PreferSameNode"}), web()),
+        with_spec(
+            &json!({"trafficDistribution": null}),
+            workload("web", QUIET),
+        ),
+    ]);
+    for objects in all {
+        assert!(!is_candidate(objects.clone()), "{}", objects[0]);
+    }
+}
+
+#[test]
+fn unknown_room_is_named() {
+    for kind in ["Pod", "PodMetrics"] {
+        let preview = preview(without(kind, unhinted("web", QUIET)));
+        assert_eq!(preview["candidates"], json!([]));
+        assert_eq!(preview["notJudged"], json!([]));
+        assert_eq!(preview["candidatesNotJudged"][0]["service"], "shop/web");
+    }
+}
+
+#[test]
+fn trying_the_field_changes_no_other_report() {
+    let folder = dump(&[unhinted("web", QUIET)]);
+    assert_eq!(
+        folder.report("--safety-net -f a")["services"],
+        folder.report("-f a")["services"]
+    );
+}
+
+#[test]
+fn the_printed_command_patches_the_candidates_and_repeats_present_fields() {
+    let folder = dump(&[
+        unhinted("busy", HEALTHY),
+        unhinted("small", QUIET),
+        unhinted("web", [&[300, 300]; 3]),
+        workload("new", HEALTHY),
+        with_spec(
+            &json!({"trafficDistribution": "PreferClose"}),
+            workload("old", QUIET),
+        ),
+    ]);
+    let answer = text(&folder, "-A --safety-net -f a");
+    assert!(
+        answer.contains("ZONE shop/web 2/2/2 33% → 100% shop/small"),
+        "{answer}"
+    );
+    let start = answer.rfind("explain -A").unwrap();
+    let (command, _) = answer[start..].split_once(" > ").unwrap();
+    let output = folder.run(command);
+    let mut expected = vec![
+        "web=PreferClose",
+        "small=PreferClose",
+        "new=PreferSameZone",
+        "old=PreferClose",
+    ];
+    assert_eq!(fields(stdout(&output)), expected);
+    assert!(stderr(&output).contains("safetyNet.enabled"), "{output:?}");
+
+    expected.remove(1);
+    assert_eq!(
+        fields(stdout(&folder.run(&format!("{command} --limit 1")))),
+        expected
+    );
+    assert_eq!(folder.status("explain --safety-net=false -o patch -f a"), 2);
+}
+
+#[test]
+fn the_value_suits_the_version_and_the_data_plane() {
+    let case = include_str!("../../check/cases/overload-of-ignored-hints.yaml");
+    let cilium = case.lines().filter(|line| line.contains("kube-system"));
+    let cilium: Vec<Value> = cilium.map(|it| serde_json::from_str(it).unwrap()).collect();
+    let kube_proxy = vec![json!({
+        "apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "kube-proxy", "namespace": "kube-system"},
+    })];
+    let mut deaf = cilium.clone();
+    deaf[1]["data"] = json!({"enable-service-topology": "false"});
+    for (version, data_plane, expected) in [
+        ("v1.34.0", &kube_proxy, "web=PreferSameZone"),
+        ("v1.31.0", &kube_proxy, "web=PreferClose"),
+        ("", &kube_proxy, "web=PreferClose"),
+        ("v1.34.0", &Vec::new(), "web=PreferClose"),
+        ("v1.34.0", &cilium, "web=PreferClose"),
+        ("v1.34.0", &deaf, "web="),
+        ("v1.30.9", &cilium, "web="),
+    ] {
+        let node = node("extra", "zone-a", 1).with("/status/nodeInfo/kubeletVersion", version);
+        let folder = dump(&[vec![node], data_plane.clone(), unhinted("web", QUIET)]);
+        let output = folder.run("explain --safety-net -o patch -f a");
+        assert_eq!(fields(stdout(&output)), [expected], "{version} {output:?}");
+    }
+}
+
+#[test]
+fn the_list_and_the_gains_point_to_the_preview() {
+    let folder = dump(&[unhinted("web", QUIET)]);
+    for command in ["explain -A -f a", "explain -A --gains -f a"] {
+        let output = folder.run(command);
+        let offer = stdout(&output)
+            .lines()
+            .find_map(|it| it.split_once("Preview it: zonewise explain "));
+        assert_eq!(offer.unwrap().1, "-A -f a --safety-net");
+    }
+}
+
+/// Beyond 50 Services, a plain report reads no pods.
+#[tokio::test]
+async fn the_patch_of_a_large_cluster_warns_unless_the_installed_net_is_on() {
+    let objects: Vec<_> = (0..51)
+        .flat_map(|it| unhinted(&format!("web{it}"), [&[100]; 3]))
+        .collect();
+    for (flags, warns) in [
+        (&["serve"][..], true),
+        (&["serve", "--safety-net", "--mode=Observe"], true),
+        (&["serve", "--safety-net"], false),
+    ] {
+        let deployment = json!({
+            "metadata": {"namespace": "zonewise", "name": "zonewise"},
+            "spec": {"selector": {}, "template": {"spec": {"containers": [{"name": "zonewise", "args": flags}]}}},
+        });
+        let mut server = serving(&objects).with_list(
+            "/apis/apps/v1/namespaces/zonewise/deployments",
+            &[deployment],
+        );
+        for pod in objects.iter().filter(|it| it["kind"] == "Pod") {
+            let name = pod["metadata"]["name"].as_str().unwrap();
+            server = server.with(&format!("/api/v1/namespaces/shop/pods/{name}"), pod);
+        }
+        let output = ask(server, "-o patch").await;
+        assert_eq!(fields(stdout(&output)).len(), 51, "{}", stderr(&output));
+        assert_eq!(
+            stderr(&output).contains("safetyNet.enabled"),
+            warns,
+            "{flags:?}"
+        );
+    }
+}

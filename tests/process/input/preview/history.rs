@@ -1,0 +1,180 @@
+//! The week's peak, from a real Prometheus.
+
+use super::*;
+use crate::prometheus_server::{FUTURE, HOUR, Prometheus, Series};
+
+const DAY: i32 = 24 * HOUR;
+
+/// The third-highest is 0.6.
+const WEEK: [f64; 7] = [0.3, 1.0, 0.2, 0.6, 0.9, 0.2, 0.4];
+
+fn cpu(pod: &str, cores: f64) -> Series {
+    let labels = [("namespace", "shop"), ("pod", pod), ("container", "app")];
+    Series::counter("container_cpu_usage_seconds_total", &labels, cores).scraped_every(120)
+}
+
+/// A pod with one busy hour a day. The last of the `peaks` is today's.
+fn days(pod: &str, peaks: &[f64]) -> Series {
+    let mut start = DAY * i32::try_from(peaks.len()).unwrap();
+    let mut series = cpu(pod, 0.05).between(start, FUTURE);
+    for peak in peaks {
+        series = series
+            .rate_from(start - 15 * HOUR, *peak)
+            .rate_from(start - 16 * HOUR, 0.05);
+        start -= DAY;
+    }
+    series
+}
+
+fn with_history(folder: &Folder, server: &Prometheus, more: &str) -> Value {
+    let arguments = format!("--safety-net -f a --prometheus-url {}{more}", server.url());
+    folder.report(&arguments)["safetyNetPreview"].take()
+}
+
+/// `service=value` for each item.
+fn list_of(items: &Value, value: impl Fn(&Value) -> String) -> String {
+    let name = |it: &Value| it["service"].as_str().unwrap().replace("shop/", "");
+    let items = items.as_array().unwrap().iter();
+    let items: Vec<_> = items
+        .map(|it| format!("{}={}", name(it), value(it)))
+        .collect();
+    items.join(" ")
+}
+
+fn peaks(preview: &Value) -> String {
+    list_of(&preview["services"], |it| percent(&it["ifPodLostAtPeak"]))
+}
+
+#[test]
+fn the_third_highest_daily_peak_scales_the_loss() {
+    let mut series = vec![
+        // A rollout has replaced this pod.
+        days("web-5c9f8d7b6-qwz4m", &WEEK),
+        days("calm-0", &[0.2; 7]),
+        days("three-0", &[0.9, 0.3, 0.9]),
+        days("meshed-0", &[0.55; 7]),
+        days("meshed-0", &[0.05; 7]).label("container", "proxy"),
+        days("sized-0", &[0.2; 7]),
+        days("sized-0", &[0.05; 7]).label("container", "proxy"),
+        // cAdvisor also has a series for the whole pod.
+        days("sized-0", &[0.25; 7]).label("container", ""),
+    ];
+    // Pods that start are busy for a few minutes. One of each day's meets a step of the query.
+    for (day, minute) in (1..=3).flat_map(|day| [0, 4, 8, 12].map(|minute| (day, minute))) {
+        let start = day * DAY - HOUR - 60 * minute;
+        let pod = cpu(&format!("calm-{day}{minute}"), 1.0).between(start, start - HOUR);
+        series.push(pod.rate_from(start - 240, 0.05));
+    }
+    let web = json!(workload("web", QUIET))
+        .to_string()
+        .replace("web-", "web-7d4b9c8f6d-x2k9");
+    let folder = dump(&[
+        serde_json::from_str(&web).unwrap(),
+        workload("calm", [&[350, 350]; 3]),
+        workload("three", QUIET),
+        with_sidecar("50m", "200m", workload("meshed", QUIET)),
+        annotated(
+            "zonewise.dev/cpu-capacity",
+            "1",
+            with_sidecar("50m", "200m", workload("sized", QUIET)),
+        ),
+    ]);
+    for server in Prometheus::each_kind(&series) {
+        let url = server.url();
+        let answer = text(
+            &folder,
+            &format!("--safety-net --fail-on overload -f a --prometheus-url {url}"),
+        );
+        println!("{answer}");
+        assert!(answer.starts_with("2 of 5 Services"), "{answer}");
+        if server.counts_queries() {
+            assert_eq!(server.queries(), 7);
+        }
+        let preview = with_history(&folder, &server, "");
+        assert_eq!(
+            peaks(&preview),
+            "web=120 meshed=110 calm=70 three=60 sized=50"
+        );
+        assert_eq!(figures(&preview), "10 20 20 None");
+    }
+}
+
+#[test]
+fn a_history_that_does_not_apply_leaves_the_sample_and_says_why() {
+    let series = [
+        days("young-0", &[0.9; 3]).between(2 * DAY + 12 * HOUR, FUTURE),
+        days("idle-0", &WEEK),
+        days("part-0", &WEEK),
+    ];
+    let mut part = workload("part", QUIET);
+    part.push(part[1].clone().with("/metadata/name", "part-9"));
+    let folder = dump(&[
+        workload("young", QUIET),
+        workload("idle", [&[0, 0]; 3]),
+        part,
+    ]);
+    for server in Prometheus::each_kind(&series) {
+        let preview = with_history(&folder, &server, "");
+        assert_eq!(
+            preview["services"],
+            folder.report("--safety-net -f a")["safetyNetPreview"]["services"]
+        );
+        let reasons = list_of(&preview["withoutHistory"], |it| {
+            it["reason"].as_str().unwrap().into()
+        });
+        assert_eq!(reasons, "idle=Idle part=PartOfWorkload young=TooShort");
+    }
+}
+
+#[test]
+fn history_only_removes_candidates() {
+    let series = [
+        days("calm-0", &[0.3; 7]),
+        days("peaky-0", &WEEK),
+        days("asleep-0", &WEEK),
+        days("busy-0", &[0.1; 7]),
+    ];
+    let folder = dump(&[
+        unhinted("calm", QUIET),
+        unhinted("peaky", QUIET),
+        unhinted("asleep", [&[0, 0]; 3]),
+        unhinted("busy", HEALTHY),
+        unhinted("new", QUIET),
+    ]);
+    for server in Prometheus::each_kind(&series) {
+        let preview = with_history(&folder, &server, "");
+        let found = list_of(&preview["candidates"], |it| percent(&it["inZoneAfter"]));
+        assert_eq!(found, "calm=100 new=100");
+    }
+}
+
+#[test]
+fn several_clusters_or_a_failure_leave_the_sample() {
+    let series = [
+        days("web-0", &WEEK).label("cluster", "prod"),
+        days("web-0", &[1.0; 7]).label("cluster", "test"),
+    ];
+    let folder = dump(&[workload("web", QUIET)]);
+    let assert_fails = |server: &Prometheus, more, word| {
+        let preview = with_history(&folder, server, more);
+        assert_eq!(peaks(&preview), "web=-");
+        assert!(
+            preview["historyProblem"].as_str().unwrap().contains(word),
+            "{preview}"
+        );
+    };
+    for mut server in Prometheus::each_kind(&series) {
+        assert_fails(&server, "", "--prometheus-match cluster=");
+        assert_eq!(
+            peaks(&with_history(
+                &folder,
+                &server,
+                " --prometheus-match cluster=prod"
+            )),
+            "web=120"
+        );
+        assert_fails(&server, " --prometheus-match cluster=none", "no whole day");
+        server.stop();
+        assert_fails(&server, "", "127.0.0.1");
+    }
+}
