@@ -47,6 +47,7 @@ pub mod name_hash;
 #[doc(hidden)]
 pub mod namespace;
 pub(crate) mod need;
+pub(crate) mod net_reading;
 pub mod node;
 pub(crate) mod open_connections;
 #[doc(hidden)]

@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::loose::{Loose, WireText};
 use super::name_hash::NameHash;
 use super::pod_id::PodId;
-use super::samples::{Revision, Sample, Samples};
+use super::samples::{ContainerNames, Revision, Sample, Samples};
 use super::signs::PodSign;
 use super::wire::{Metadata, NamedPodMetrics, PodMetrics, Resources};
 use crate::planner::quantity::parse_cores;
@@ -24,6 +24,7 @@ pub struct Usages {
     pub signs: Vec<(PodId, PodSign)>,
     /// The containers of each of the first `samples`.
     containers: Vec<Containers>,
+    names: ContainerNames,
 }
 
 /// The cores that each container of a pod uses.
@@ -36,6 +37,7 @@ pub struct PodSample {
     /// The CPU of all containers.
     pub sample: Sample,
     containers: Containers,
+    names: ContainerNames,
 }
 
 impl PodSample {
@@ -43,14 +45,23 @@ impl PodSample {
     /// timestamp.
     pub fn read<T: WireText>(wire: &NamedPodMetrics<T>) -> Option<Self> {
         let mut containers = Vec::new();
+        let mut names = ContainerNames::new();
         for container in wire.containers.items() {
             let container = container.get()?;
-            let name = NameHash::of(container.name.text().unwrap_or_default());
-            containers.push((name, cores(&container.usage)?));
+            let name = container.name.text().unwrap_or_default();
+            let hash = NameHash::of(name);
+            containers.push((hash, cores(&container.usage)?));
+            if wire.containers.items().len() > 1 {
+                names.insert(hash, name.into());
+            }
         }
         let cores = containers.iter().map(|(_, cores)| Some(*cores));
         let sample = sum(&wire.metadata, &wire.timestamp, &wire.window, cores)?;
-        Some(Self { sample, containers })
+        Some(Self {
+            sample,
+            containers,
+            names,
+        })
     }
 }
 
@@ -60,6 +71,7 @@ impl Usages {
         self.containers.resize(self.samples.len(), Vec::new());
         self.samples.push(usage.sample);
         self.containers.push(usage.containers);
+        self.names.extend(usage.names);
     }
 
     /// The container that uses the most CPU in each revision, among those that at least half of its pods report.
@@ -108,7 +120,7 @@ impl From<Usages> for Samples {
         }
         Self::new(samples, IDLE_CORES)
             .with_signs(usages.signs)
-            .with_containers(by_container)
+            .with_containers(by_container, usages.names)
     }
 }
 

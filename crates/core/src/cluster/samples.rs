@@ -70,6 +70,9 @@ impl Revision {
     }
 }
 
+/// The names of the containers in pods that have several.
+pub(super) type ContainerNames = BTreeMap<NameHash, Arc<str>>;
+
 /// The newest sample of each pod in one namespace.
 #[derive(Debug, Clone, Default)]
 pub struct Samples {
@@ -79,6 +82,7 @@ pub struct Samples {
     signs: Box<[(PodId, PodSign)]>,
     /// The cores that each container uses, sorted by pod.
     containers: Box<[(PodId, NameHash, f64)]>,
+    container_names: ContainerNames,
     /// By [`Sample::template`].
     resources: BTreeMap<Revision, Arc<PodResources>>,
     /// Pods with a lower average load are nearly idle. It is 0 if the load is pure work, such as requests, and not CPU.
@@ -114,7 +118,12 @@ impl Samples {
         self
     }
 
-    pub(super) fn with_containers(mut self, mut containers: Vec<(PodId, NameHash, f64)>) -> Self {
+    pub(super) fn with_containers(
+        mut self,
+        mut containers: Vec<(PodId, NameHash, f64)>,
+        names: ContainerNames,
+    ) -> Self {
+        self.container_names = names;
         containers.sort_unstable_by_key(|(pod, ..)| *pod);
         self.containers = containers.into();
         self
@@ -127,6 +136,10 @@ impl Samples {
             .iter()
             .take_while(move |(other, ..)| *other == pod);
         own.map(|(_, name, cores)| (*name, *cores))
+    }
+
+    pub(crate) fn container_name(&self, container: NameHash) -> Option<Arc<str>> {
+        self.container_names.get(&container).cloned()
     }
 
     /// Records the requests and limits of the pods with this [`Sample::template`] or [`Sample::own_template`].

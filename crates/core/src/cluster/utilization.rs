@@ -1,8 +1,10 @@
 //! How much of their CPU capacity the pods of each Service use.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use super::name_hash::NameHash;
+use super::net_reading::NetReading;
 
 /// Where a pod's CPU capacity comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,6 +80,8 @@ pub struct Utilization {
     pub basis: Basis,
     /// `None` if pods have room and none is busy.
     pub pressure: Option<Pressure>,
+    /// The container behind these shares, if it uses less CPU than the rest of its pod.
+    pub(crate) sidecar: Option<NameHash>,
     /// The seconds that the average sample covers.
     pub(crate) sample_seconds: f64,
 }
@@ -97,26 +101,46 @@ impl Utilization {
 ///
 /// The released [`Reporter`](crate::report::Reporter) can't take another input, so it reads this from the cluster.
 #[derive(Debug, Default)]
-pub struct Utilizations(papaya::HashMap<NameHash, Utilization, foldhash::fast::RandomState>);
+pub struct Utilizations {
+    pods: ByService<Utilization>,
+    nets: ByService<Arc<NetReading>>,
+}
+
+type ByService<T> = papaya::HashMap<NameHash, T, foldhash::fast::RandomState>;
 
 impl Utilizations {
     /// `None` if the Service is not measured, or the capacity of its pods is unknown.
     pub fn get(&self, service: &str) -> Option<Utilization> {
-        self.0.pin().get(&NameHash::of(service)).copied()
+        self.pods.pin().get(&NameHash::of(service)).copied()
     }
 
     /// Replaces or forgets what is known about a Service.
     pub fn set(&self, service: &str, utilization: Option<Utilization>) {
-        let all = self.0.pin();
-        match utilization {
-            Some(utilization) => all.insert(NameHash::of(service), utilization),
-            None => all.remove(&NameHash::of(service)),
-        };
+        replace(&self.pods, service, utilization);
+    }
+
+    /// Empty unless the Service is measured.
+    pub(crate) fn net_reading(&self, service: &str) -> Arc<NetReading> {
+        let all = self.nets.pin();
+        all.get(&NameHash::of(service)).cloned().unwrap_or_default()
+    }
+
+    pub(crate) fn set_net_reading(&self, service: &str, reading: Option<Arc<NetReading>>) {
+        replace(&self.nets, service, reading);
     }
 
     /// Forgets all other Services.
     pub fn keep_only<'a>(&self, services: impl Iterator<Item = &'a str>) {
         let kept: HashSet<NameHash> = services.map(NameHash::of).collect();
-        self.0.pin().retain(|service, _| kept.contains(service));
+        self.pods.pin().retain(|service, _| kept.contains(service));
+        self.nets.pin().retain(|service, _| kept.contains(service));
     }
+}
+
+fn replace<T>(all: &ByService<T>, service: &str, value: Option<T>) {
+    let all = all.pin();
+    match value {
+        Some(value) => all.insert(NameHash::of(service), value),
+        None => all.remove(&NameHash::of(service)),
+    };
 }

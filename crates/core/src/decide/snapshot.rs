@@ -14,7 +14,7 @@ use crate::cluster::weights::StoredWeights;
 /// The cluster state for the decisions on one Service.
 #[derive(Debug, Clone)]
 pub struct Snapshot<'a> {
-    pub(super) cluster: &'a Cluster,
+    pub(crate) cluster: &'a Cluster,
     pub(super) capacity: Arc<MeasuredCapacity>,
     pub(super) service: Option<Arc<ServiceState>>,
     namespace: Option<Arc<NamespaceRecord>>,

@@ -16,6 +16,7 @@ use super::fullness::{Assessment, ContainerId, PodUsage, assess};
 use super::lasting::WINDOWS;
 use super::namespace::CachedService;
 use super::need::{MeasuredNeed, SizedPods, ready_pods, settled};
+use super::pod_shares::PodShares;
 use super::pods::{PodHistory, pods};
 use super::sampling::is_new;
 use super::size::PodSize;
@@ -24,7 +25,7 @@ use crate::cluster::utilization::{Pressure, Utilization};
 use crate::planner::counts::ROUNDING;
 
 /// Chance does not bring several pods to this share of their capacity at once.
-const FULL: f64 = 0.95;
+pub(super) const FULL: f64 = 0.95;
 
 /// Above this mean share, a move of the clients can fill pods.
 const WATCHED: f64 = 0.4;
@@ -77,13 +78,13 @@ struct BusyPod {
 }
 
 impl BusyWatch {
-    /// Adds a reading, at the end of `window` or during it.
+    /// Adds a reading, at the end of `window` or during it. Returns what the safety net reports.
     pub(super) fn observe(
         &mut self,
         service: &CachedService<'_>,
         history: &PodHistory,
         window: usize,
-    ) {
+    ) -> BTreeMap<PodId, PodShares> {
         let ready = ready_pods(service, history);
         self.size.observe(settled(&ready), window);
         let assessment = assess(
@@ -102,6 +103,7 @@ impl BusyWatch {
             assessment: assessment.as_ref(),
         };
         self.measured_need = pods.need(service, history);
+        let shares = PodShares::all(service, &pods);
         self.fullest = assessment
             .as_ref()
             .map(|it| (it.busiest.into(), it.utilization.busiest));
@@ -151,6 +153,7 @@ impl BusyWatch {
         if silent != self.silent.map(|(zone, _)| zone) {
             self.silent = silent.map(|zone| (zone, window));
         }
+        shares
     }
 
     /// One pod that stays full under even hints has work of its own, as a leader does. It then

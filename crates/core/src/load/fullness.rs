@@ -134,12 +134,17 @@ pub(super) fn assess<'a>(
         pressure = Some(Pressure::Full);
     }
     let seconds = |it: &PodUsage<'_>| it.sample.to.duration_since(it.sample.from).as_secs_f64();
+    let mut sidecar = None;
+    if busiest.usage.cores < busiest.rest() {
+        sidecar = name;
+    }
     let utilization = Utilization {
         busiest: busiest.usage.share(),
         mean: mean(shown.pods.iter().map(|it| it.usage.share())),
         mean_of_request: mean_of_request(service, &all),
         basis: busiest.usage.basis,
         pressure,
+        sidecar,
         sample_seconds: mean(all.iter().map(seconds)),
     };
     let ignored = containers.iter().filter(|it| !it.is_telling);

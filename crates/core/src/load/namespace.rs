@@ -34,7 +34,7 @@ use crate::settings::Settings;
 /// The samples of a namespace, ready to measure its Services.
 #[derive(Debug)]
 pub struct NamespaceLoad<'a> {
-    cluster: &'a Cluster,
+    pub(super) cluster: &'a Cluster,
     settings: &'a Settings,
     pub(super) samples: &'a Samples,
     zones: Option<&'a ZoneWatch>,

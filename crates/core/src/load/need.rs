@@ -21,7 +21,7 @@ use crate::cluster::utilization::Basis;
 const ROOM_UNKNOWN: f64 = 0.9;
 
 /// Whatever a target allows, no container may get beyond this share of its capacity.
-const NEARLY_BUSY: f64 = BUSY - MARGIN;
+pub(super) const NEARLY_BUSY: f64 = BUSY - MARGIN;
 
 /// What one reading shows.
 #[derive(Debug)]
@@ -165,7 +165,7 @@ impl SizedPods<'_> {
     }
 
     /// A thread that spins is not full because of traffic.
-    fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
+    pub(super) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
         let share = self.size.share_of_thread(cpu);
         let Some(assessment) = self.assessment else {
             return share;
@@ -179,7 +179,7 @@ impl SizedPods<'_> {
     }
 
     /// The containers whose CPU says something about the pod's room.
-    fn telling<'b>(&self, cpu: &'b PodCpu<'_>) -> impl Iterator<Item = &'b Usage> {
+    pub(super) fn telling<'b>(&self, cpu: &'b PodCpu<'_>) -> impl Iterator<Item = &'b Usage> {
         let pod = PodId::of(&cpu.sample.pod);
         cpu.usages.iter().filter(move |usage| {
             self.assessment

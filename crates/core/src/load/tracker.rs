@@ -16,6 +16,7 @@ use super::lasting::OverloadedPods;
 use super::learning::{Learner, ServiceReading};
 use super::measurement::{Measurement, PodLoads};
 use super::namespace::{CachedService, NamespaceLoad};
+use super::net_meter::{MeterInput, NetMeter};
 use super::overload_limit::OverloadLimit;
 use super::pods::PodHistory;
 use super::sampling::is_new;
@@ -47,6 +48,7 @@ pub struct Tracker {
     has_new_samples: bool,
     overloaded: OverloadedPods,
     busy: BusyWatch,
+    meter: NetMeter,
     lasting_pressure: Option<Pressure>,
     /// The busiest pod and its share of its capacity, when the last change was made.
     last_trigger: Option<(Box<str>, f64)>,
@@ -85,10 +87,18 @@ impl Tracker {
 
         let window = self.window;
         self.window += 1;
-        self.busy.observe(&service, &self.pods, window);
+        let shares = self.busy.observe(&service, &self.pods, window);
         self.lasting_pressure = self.busy.end_window(window);
 
         let pod_loads = self.pod_loads(&service);
+        let input = MeterInput {
+            window,
+            pod_loads: pod_loads.as_ref(),
+            shares: &shares,
+            busy: &self.busy,
+            pods: &self.pods,
+        };
+        self.meter.observe(&service, input);
         if let Ok(pod_loads) = &pod_loads {
             self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
             if self.has_new_samples {
@@ -157,12 +167,20 @@ impl Tracker {
     ) -> Option<(Change, StoredWeights)> {
         let service = load.service(name, now);
         self.look(&service);
-        self.busy.observe(&service, &self.pods, self.window);
+        let shares = self.busy.observe(&service, &self.pods, self.window);
 
-        let pod_loads = self.pod_loads(&service).ok();
-        let reading = ServiceReading {
+        let pod_loads = self.pod_loads(&service);
+        let input = MeterInput {
             window: self.window,
             pod_loads: pod_loads.as_ref(),
+            shares: &shares,
+            busy: &self.busy,
+            pods: &self.pods,
+        };
+        self.meter.observe(&service, input);
+        let reading = ServiceReading {
+            window: self.window,
+            pod_loads: pod_loads.as_ref().ok(),
             is_new: false,
             busy: &self.busy,
             pods: &self.pods,
@@ -208,6 +226,13 @@ impl Tracker {
     /// How much of their capacity the pods used in the last reading, if it is known.
     pub fn utilization(&self) -> Option<Utilization> {
         self.busy.utilization
+    }
+
+    /// Lets the reports on `cluster` know the last reading.
+    pub(super) fn publish(&self, cluster: &Cluster, name: &str) {
+        let all = cluster.utilizations();
+        all.set(name, self.utilization());
+        all.set_net_reading(name, self.meter.reading.clone());
     }
 
     /// The busiest pod and its share of its capacity, when this tracker returned its last change.

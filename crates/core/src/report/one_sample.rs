@@ -8,6 +8,8 @@ use super::split;
 use crate::cluster::samples::Samples;
 use crate::cluster::sampling::Sampling;
 use crate::cluster::store::Cluster;
+use crate::decide::Snapshot;
+use crate::decide::policy::Cover;
 use crate::load::{Moment, NamespaceLoad};
 use crate::settings::Settings;
 
@@ -46,6 +48,11 @@ pub fn measure_once(
             };
             let utilization = namespace.utilization(service, sampling.now);
             cluster.utilizations().set(service, utilization);
+            let mut reading = None;
+            if Cover::of(&Snapshot::take(cluster, Some(service)), service, settings).is_some() {
+                reading = namespace.net_reading(service, moment.steady_since, moment.now);
+            }
+            cluster.utilizations().set_net_reading(service, reading);
             loads.insert(service.clone(), load);
         }
     }

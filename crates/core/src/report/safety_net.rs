@@ -12,6 +12,8 @@
 
 pub(crate) mod borrowing;
 mod obstacle;
+pub(super) mod pods;
+pub(crate) mod rescues;
 
 use std::borrow::Cow;
 

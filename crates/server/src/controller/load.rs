@@ -17,7 +17,6 @@ pub(crate) mod metrics;
 mod notices;
 pub(crate) mod proposals;
 pub(crate) mod replay;
-pub(crate) mod rescues;
 mod state;
 pub(crate) mod store;
 mod summary;

@@ -1,25 +1,40 @@
 //! Reads from the stored hints which zone borrows pods, whoever wrote them.
 //!
-//! The estimate comes from what the load loop has stored, because samples show only the load with
-//! the help. Example: the traffic needs 4.5 pods at 80 % of their CPU, which is 3.6 full pods. A
-//! zone that sends a third of it and has one pod would have needed 120 % of that pod.
+//! The figure comes from the last measurement before the help. Example: a zone's two pods used 60 %
+//! of their CPU. The one that is left would have needed 120 %.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::need::RESERVE;
+use super::pods::Pods;
+use crate::cluster::net_reading::{NetReading, Scale};
 use crate::cluster::slice::{EndpointRecord, SliceRecord};
 use crate::decide::Snapshot;
-use crate::decide::policy::{Net, Policy};
+use crate::decide::policy::Policy;
 use crate::decide::removal::is_hinted_elsewhere;
 use crate::decide::safety_net::is_split_by_isolation;
 use crate::decide::traffic::by_port;
 use crate::planner::counts::ratio;
-use crate::planner::kube_proxy::RoutedEndpoint;
 use crate::settings::Settings;
 use crate::words::{count, share, short_list};
+
+/// A figure is withdrawn once newer samples differ from it by more than this fraction.
+const TOLERANCE: f64 = 0.1;
+
+/// Why a zone borrows.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Cause {
+    FixedSpread,
+    Isolation,
+    /// By the newest measurement, every pod would be under the mark without the help.
+    Precaution,
+    /// By that measurement, a pod would be beyond the mark.
+    Shortage,
+    #[default]
+    Unmeasured,
+}
 
 /// Of the zones that borrow, the one whose own pods would be fullest without that.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -33,12 +48,17 @@ pub struct Borrowing {
     pub borrowed: usize,
     /// The zones of those pods.
     pub from: Vec<Arc<str>>,
-    /// False if a fixed spread or an isolation asks for the hints.
+    /// False if a fixed spread or an isolation asks for the hints, or if the pods have room without them.
     pub rescue: bool,
     /// When the rescue began, in RFC 3339. `None` unless a replica saw that.
     pub since: Option<String>,
     /// All but the time, as sentences.
     pub message: String,
+    /// The figure of the message before it is rounded, where 1 is 100 %.
+    #[serde(skip)]
+    pub would_need: Option<f64>,
+    #[serde(skip)]
+    pub(super) cause: Cause,
 }
 
 impl Borrowing {
@@ -48,8 +68,7 @@ impl Borrowing {
         let is_lent = |it: &EndpointRecord| it.ready && is_hinted_elsewhere(it);
         let first = all.iter().find(|it| it.endpoints.iter().any(is_lent))?;
         let policy = Policy::of(snapshot, name, settings);
-        let net = policy.net?;
-        let mark = policy.headroom?.mark;
+        policy.net?;
         let has_fixed_spread = policy.spread > 0;
         let capacity = snapshot.capacity();
         let weights = policy.params()?.zones(capacity).weights;
@@ -57,35 +76,56 @@ impl Borrowing {
         let mut slices: Vec<&SliceRecord> = all.iter().map(Arc::as_ref).collect();
         slices.retain(|slice| slice.address_type == first.address_type);
         let ports = by_port(snapshot, &slices, &weights);
-        let (pods, zone) = ports.iter().find_map(|port| {
-            let pods = Pods::new(&port.endpoints, &weights);
-            let zone = pods.neediest_borrower()?;
-            Some((pods, zone))
-        })?;
+        let zones = &capacity.capacity.zones;
+        let mut by_port = ports.iter().map(|port| Pods::new(port, zones));
+        let pods = by_port.find(|pods| pods.borrowers().next().is_some())?;
 
-        let name_of = |zone: usize| capacity.capacity.zones[zone].name.clone();
+        let reading = snapshot.cluster.utilizations().net_reading(name);
+        let loads = if let Some(demand) = &reading.newest {
+            pods.measured_without_help(demand)
+        } else {
+            let total = weights.iter().sum();
+            let shares = weights.iter().map(|weight| ratio(*weight, total));
+            pods.without_help(&shares.collect::<Vec<_>>())
+        };
+        let zone = pods
+            .borrowers()
+            .max_by(|one, other| loads[*one].total_cmp(&loads[*other]))?;
+        let cause = match &reading.newest {
+            _ if has_fixed_spread => Cause::FixedSpread,
+            _ if is_split_by_isolation(snapshot, &slices) => Cause::Isolation,
+            Some(demand) if loads.iter().all(|load| *load < demand.mark) => Cause::Precaution,
+            Some(_) => Cause::Shortage,
+            None => Cause::Unmeasured,
+        };
+
+        let name_of = |zone: usize| zones[zone].name.clone();
         let lenders: BTreeSet<usize> = pods.lent_to(zone).collect();
         let mut borrowing = Self {
             zone: name_of(zone),
             pods: pods.by_zone[zone],
             borrowed: pods.lent_to(zone).count(),
             from: lenders.into_iter().map(name_of).collect(),
-            rescue: !has_fixed_spread && !is_split_by_isolation(snapshot, &slices),
+            rescue: matches!(cause, Cause::Shortage | Cause::Unmeasured),
             since: None,
             message: String::new(),
+            would_need: None,
+            cause,
         };
 
-        let mut sentences = vec![borrowing.about_pods(pods.endpoints.len())];
-        if has_fixed_spread {
-            sentences.push("zonewise.dev/spread is set.".into());
-        } else if !borrowing.rescue {
-            sentences.push("A zone is isolated.".into());
-        } else if net == Net::Measured
-            && let Some(need) = snapshot.tuning().need
-        {
-            let of_mark = need.pods() / RESERVE * pods.share_without_help(zone);
-            let has_target = snapshot.cpu_target(name).is_some();
-            sentences.extend(borrowing.estimate(of_mark, mark, has_target));
+        let mut sentences = vec![borrowing.about_pods(pods.count())];
+        match cause {
+            Cause::FixedSpread => sentences.push("zonewise.dev/spread is set.".into()),
+            Cause::Isolation => sentences.push("A zone is isolated.".into()),
+            Cause::Precaution => {
+                sentences
+                    .push("At the measured load, the pods would have room without that.".into());
+            }
+            Cause::Shortage => {
+                borrowing.would_need = would_need(&pods, zone, &reading);
+                sentences.extend(borrowing.about_need(&reading));
+            }
+            Cause::Unmeasured => {}
         }
         let others: Vec<_> = pods
             .borrowers()
@@ -110,87 +150,42 @@ impl Borrowing {
         )
     }
 
-    /// `None` if the stored need does not explain the help, as during a spread for busy pods.
-    fn estimate(&self, of_mark: f64, mark: f64, has_target: bool) -> Option<String> {
-        if of_mark <= 1.0 {
-            return None;
-        }
-        let pod = if self.pods == 1 {
-            "Its pod"
-        } else {
-            "Each of its pods"
+    fn about_need(&self, reading: &NetReading) -> Option<String> {
+        let demand = reading.before_help.as_ref()?;
+        let subject = match (&reading.sidecar, self.pods) {
+            (Some(name), _) if demand.scale == Scale::Capacity => {
+                format!("The container {name} there")
+            }
+            (_, 1) => "Its pod".to_owned(),
+            _ => "Each of its pods".to_owned(),
         };
-        // A need counts a pod as one core until it has shown threads, so this can't say "limit".
-        let (figure, whole) = if has_target {
-            (of_mark, "its CPU target")
-        } else {
-            (of_mark * mark, "the CPU that it can use")
+        let whole = match demand.scale {
+            Scale::Capacity => "the CPU that it can use",
+            Scale::OneCore => "one core",
+            Scale::Target => "its CPU target",
         };
-        // Steps of five points claim no more precision than the need has.
-        let figure = share(Some((figure * 20.0).round() / 20.0));
+        let more = if demand.is_lower_bound {
+            ", or more"
+        } else {
+            ""
+        };
+        // Steps of five points claim no more precision than one sample has.
+        let figure = share(Some((self.would_need? * 20.0).round() / 20.0));
         Some(format!(
-            "{pod} would have needed about {figure} of {whole}."
+            "{subject} would have needed about {figure} of {whole}{more}."
         ))
     }
 }
 
-/// The ready pods behind one port, and the zones' demand.
-struct Pods<'a> {
-    endpoints: &'a [RoutedEndpoint],
-    weights: &'a [u64],
-    by_zone: Vec<usize>,
-}
-
-impl<'a> Pods<'a> {
-    fn new(endpoints: &'a [RoutedEndpoint], weights: &'a [u64]) -> Self {
-        let mut by_zone = vec![0; weights.len()];
-        for zone in endpoints.iter().filter_map(|pod| pod.zone) {
-            by_zone[zone] += 1;
-        }
-        Self {
-            endpoints,
-            weights,
-            by_zone,
-        }
+/// What a pod of `zone` would have needed without the help. `None` if the measurement from before
+/// the help does not explain it, or no longer fits the traffic.
+fn would_need(pods: &Pods<'_>, zone: usize, reading: &NetReading) -> Option<f64> {
+    let before = reading.before_help.as_ref()?;
+    let newest = reading.newest.as_ref()?;
+    let load = pods.measured_without_help(before)[zone];
+    let difference = (pods.measured_without_help(newest)[zone] - load).abs();
+    if load < before.mark || before.scale != newest.scale || difference > TOLERANCE * load {
+        return None;
     }
-
-    /// The zone of each pod that serves `zone` from elsewhere.
-    fn lent_to(&self, zone: usize) -> impl Iterator<Item = usize> {
-        let serving = self
-            .endpoints
-            .iter()
-            .filter(move |pod| pod.hints.contains(&zone));
-        serving
-            .filter_map(|pod| pod.zone)
-            .filter(move |own| *own != zone)
-    }
-
-    fn borrowers(&self) -> impl Iterator<Item = usize> {
-        (0..self.weights.len()).filter(|zone| self.lent_to(*zone).next().is_some())
-    }
-
-    fn neediest_borrower(&self) -> Option<usize> {
-        let shares = self
-            .borrowers()
-            .map(|zone| (zone, self.share_without_help(zone)));
-        let (zone, _) = shares.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
-        Some(zone)
-    }
-
-    /// The share of all traffic that a pod of `zone` gets under Kubernetes' hints; 0 without one.
-    fn share_without_help(&self, zone: usize) -> f64 {
-        if self.by_zone[zone] == 0 {
-            return 0.0;
-        }
-        let total = self.weights.iter().sum();
-        let each = |weight, pods: usize| ratio(weight, total) * ratio(1, pods as u64);
-        let mut received = each(self.weights[zone], self.by_zone[zone]);
-        // A zone without pods uses all of them.
-        for (weight, pods) in self.weights.iter().zip(&self.by_zone) {
-            if *pods == 0 {
-                received += each(*weight, self.endpoints.len());
-            }
-        }
-        received
-    }
+    Some(load)
 }

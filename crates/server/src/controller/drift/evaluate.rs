@@ -143,7 +143,7 @@ impl DriftController {
         written: &HashSet<Box<str>>,
         now: Instant,
     ) {
-        let rescue_ends_at = self.observe_rescue(name, &evaluation);
+        let next_sighting = self.observe_rescue(name, &evaluation);
         let is_frozen = self.deps.cluster.capacity().frozen;
         // No state is recorded during a freeze, so a change that outlasts it gets its Event afterwards.
         if !is_frozen {
@@ -204,7 +204,7 @@ impl DriftController {
         let drifted = evaluation.drifted.iter().map(|slice| slice.name.clone());
         let drifted: Vec<_> = drifted.collect();
         self.term.queue.record_drift(name, &drifted, priority, now);
-        for at in [settles_at, rescue_ends_at].into_iter().flatten() {
+        for at in [settles_at, next_sighting].into_iter().flatten() {
             self.term.queue.schedule_by(name, at);
         }
 

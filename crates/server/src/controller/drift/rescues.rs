@@ -8,8 +8,8 @@ use tokio::time::Instant;
 use super::DriftController;
 use crate::controller::evaluation::ServiceEvaluation;
 use crate::controller::events::EventState;
-use crate::controller::load::rescues::Sighting;
 use crate::log;
+use zonewise_core::internal::Sighting;
 
 impl DriftController {
     /// Looks at the stored hints of a Service. Returns when to look again even without a change.
@@ -23,6 +23,8 @@ impl DriftController {
         let mut seen = Sighting::of(&self.deps.cluster, &self.deps.decisions, name, now);
         // A Service has no decision until its first evaluation has ended.
         seen.is_initial = self.initial.contains(name) && !self.decisions.contains_key(name);
+        seen.is_drifted = evaluation.address_types.iter().any(|it| !it.is_in_sync);
+        let has_help = seen.has_help();
 
         if let Some(change) = loads.observe_rescue(name, seen)
             && self.term.number.is_some()
@@ -38,7 +40,9 @@ impl DriftController {
             let uid = evaluation.service.as_ref()?.uid.as_ref()?;
             self.deps.events.announce(name, uid, state, change.message);
         }
-        let wait = loads.end_of_rescue(name)?.duration_since(now);
+        let wait = loads
+            .next_sighting(name, has_help, now)?
+            .duration_since(now);
         Some(Instant::now() + wait.unsigned_abs())
     }
 }

@@ -310,10 +310,8 @@ impl ServiceHistory {
         }
     }
 
-    /// Lets reports, advice and the timeline know how full the pods are.
+    /// Lets the timeline know how full the pods are.
     fn share_reading(&self, read: &NamespaceRead<'_>, is_glance: bool) {
-        let utilizations = read.cluster.utilizations();
-        utilizations.set(&self.name, self.tracker.utilization());
         let reading = Reading {
             time: read.now,
             window: read.window,

@@ -6,11 +6,11 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::history::{NamespaceHistory, NamespaceRead};
-use super::rescues::Sighting;
 use super::store::LoadStore;
 use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::weights::StoredWeights;
+use zonewise_core::internal::Sighting;
 use zonewise_core::load::ZoneWatch;
 use zonewise_core::settings::Settings;
 

@@ -7,14 +7,13 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::sync::Notify;
 
-use super::rescues::{RescueChange, Rescues, Sighting};
 use super::state::{HoldReason, LoopStatus};
 use super::timeline::{LoopChange, Reading, Recent, Timeline};
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::internal::{Lack, ReplicaFacts, SlowSamples};
+use zonewise_core::internal::{Lack, ReplicaFacts, RescueChange, Rescues, Sighting, SlowSamples};
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
 use zonewise_core::report::{ServiceLoad, ServiceRow};
 
@@ -153,7 +152,7 @@ impl LoadStore {
         if loads.unavailable.is_some() {
             return;
         }
-        let is_borrowing = loads.rescues.is_borrowing(service);
+        let is_needed = loads.rescues.is_needed(service);
         let rescue = loads.rescues.start_of(service).cloned();
         let start = || {
             let mut timeline = Box::new(Timeline::new(&reading));
@@ -167,7 +166,7 @@ impl LoadStore {
         if timeline.uid != reading.uid {
             *timeline = start();
         }
-        if is_borrowing {
+        if is_needed {
             timeline.note_need(reading.time);
         }
         timeline.add_reading(reading);
@@ -187,10 +186,20 @@ impl LoadStore {
         Some(change)
     }
 
-    /// When the rescue of a Service ends, unless a zone borrows again.
-    pub(crate) fn end_of_rescue(&self, service: &str) -> Option<Timestamp> {
+    /// When a rescue can start or end without a change of the slices: with the next measurement if
+    /// the Service `has_help`, and else after its quiet windows.
+    pub(crate) fn next_sighting(
+        &self,
+        service: &str,
+        has_help: bool,
+        now: Timestamp,
+    ) -> Option<Timestamp> {
         let loads = self.loads();
-        loads.rescues.end(service, loads.window?)
+        let window = loads.window?;
+        if has_help {
+            return now.checked_add(window).ok();
+        }
+        loads.rescues.end(service, window)
     }
 
     /// Counts a rescue, and adds it to the timeline.

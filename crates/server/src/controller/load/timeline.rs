@@ -15,10 +15,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 pub(crate) use self::change::LoopChange;
 use self::points::Points;
 pub(super) use self::reading::Reading;
-use super::rescues::RescueChange;
 use zonewise_client::status_api::load::NeededHelp;
 use zonewise_client::status_api::timeline::{ChangeReport, PresentSpread, TimelineReport};
 use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_core::internal::RescueChange;
 
 const MAX_CHANGES: usize = 8;
 

@@ -5,29 +5,26 @@
 //! which ends once the Service has not borrowed for ten windows. Followers keep track too, so that
 //! a new leader repeats nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::decide::removal::is_hinted_elsewhere;
-use zonewise_core::internal::Borrowing;
-use zonewise_core::settings::Settings;
+use super::borrowing::{Borrowing, Cause};
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::store::Cluster;
+use crate::decide::Snapshot;
+use crate::decide::policy::{Net, Policy};
+use crate::settings::Settings;
 
 const QUIET_WINDOWS: u32 = 10;
 
 /// Services are named as `namespace/name`.
 #[derive(Debug, Default)]
-pub(super) struct Rescues {
+pub struct Rescues {
     /// The rescues that have not ended.
     open: BTreeMap<Arc<str>, Rescue>,
-    /// The Services that borrow for a fixed spread, an isolation or an opt-in. Their hints outlast
-    /// that cause for a while, which is no rescue either.
-    on_request: BTreeSet<Arc<str>>,
 }
 
 #[derive(Debug)]
@@ -37,56 +34,63 @@ struct Rescue {
     start: Option<RescueChange>,
     /// Since when no zone borrows.
     quiet_since: Option<Timestamp>,
+    /// Whether a pod needed the help in the last sighting.
+    is_needed: bool,
 }
 
 /// What the slices of a Service show at one time.
 #[derive(Debug)]
-pub(crate) struct Sighting {
+pub struct Sighting {
     uid: Option<NameHash>,
-    /// Whether a pod serves another zone, for whatever cause.
-    has_lent_pods: bool,
-    /// What the safety net has done, if that is the cause.
-    rescue: Option<String>,
-    pub time: Timestamp,
+    net: Option<Net>,
+    borrowing: Option<Borrowing>,
+    time: Timestamp,
+    /// Whether the stored hints differ from the decided ones.
+    pub is_drifted: bool,
     /// Whether the Service was like this when the replica started.
     pub is_initial: bool,
 }
 
 impl Sighting {
-    pub(crate) fn of(
-        cluster: &Cluster,
-        settings: &Settings,
-        service: &str,
-        time: Timestamp,
-    ) -> Self {
+    /// Looks at the Service `namespace/name`.
+    pub fn of(cluster: &Cluster, settings: &Settings, service: &str, time: Timestamp) -> Self {
         let snapshot = Snapshot::take(cluster, Some(service));
-        let slices = snapshot
-            .service()
-            .into_iter()
-            .flat_map(|it| it.slices.iter());
-        let mut endpoints = slices.flat_map(|slice| &slice.endpoints);
-        let has_lent_pods = endpoints.any(|it| it.ready && is_hinted_elsewhere(it));
-        let borrowing = Borrowing::of(&snapshot, service, settings);
         Self {
             uid: NameHash::of_present(snapshot.service().and_then(|it| it.uid.as_deref())),
-            has_lent_pods,
-            rescue: borrowing.filter(|it| it.rescue).map(|it| it.message),
+            net: Policy::of(&snapshot, service, settings).net,
+            borrowing: Borrowing::of(&snapshot, service, settings),
+            is_drifted: false,
             time,
             is_initial: false,
         }
+    }
+
+    /// Whether the net lends pods of its own accord. Each measurement can then change the record.
+    pub fn has_help(&self) -> bool {
+        let cause = self.borrowing.as_ref().map(|it| it.cause);
+        cause.is_some_and(|it| !matches!(it, Cause::FixedSpread | Cause::Isolation))
+    }
+
+    /// Whether no zone borrows, although the net has decided on other hints.
+    fn lacks_help(&self) -> bool {
+        self.net == Some(Net::Measured) && self.is_drifted && self.borrowing.is_none()
     }
 }
 
 /// The start or the end of a rescue.
 #[derive(Debug, Clone)]
-pub(crate) struct RescueChange {
+pub struct RescueChange {
+    /// False for the end.
     pub is_start: bool,
+    /// When the borrowing began or ceased.
     pub time: Timestamp,
+    /// The text of the Event.
     pub message: String,
 }
 
 impl Rescues {
-    pub(super) fn observe(
+    /// Returns the start or the end of a rescue, if the sighting shows one.
+    pub fn observe(
         &mut self,
         service: &Arc<str>,
         seen: Sighting,
@@ -96,15 +100,11 @@ impl Rescues {
         if self.open.get(service).is_some_and(|it| it.uid != seen.uid) {
             self.open.remove(service);
         }
-        if !seen.has_lent_pods {
-            self.on_request.remove(service);
-        } else if seen.rescue.is_none() {
-            self.on_request.insert(service.clone());
-        }
         let Some(rescue) = self.open.get_mut(service) else {
             return self.start(service, seen);
         };
-        if seen.rescue.is_some() {
+        rescue.is_needed = seen.lacks_help() || seen.borrowing.as_ref().is_some_and(|it| it.rescue);
+        if seen.has_help() || seen.lacks_help() {
             rescue.quiet_since = None;
             return None;
         }
@@ -122,38 +122,41 @@ impl Rescues {
     }
 
     fn start(&mut self, service: &Arc<str>, seen: Sighting) -> Option<RescueChange> {
-        if self.on_request.contains(service) {
+        let borrowing = seen.borrowing.filter(|it| it.rescue)?;
+        // The hints of a fixed spread, an isolation or an opt-in outlast that cause for a while.
+        let is_by_net = seen.net == Some(Net::Measured) && !seen.is_drifted;
+        if borrowing.cause == Cause::Unmeasured && !is_by_net && !seen.is_initial {
             return None;
         }
         let change = RescueChange {
             is_start: true,
             time: seen.time,
-            message: seen.rescue?,
+            message: borrowing.message,
         };
         let start = if seen.is_initial { None } else { Some(change) };
         let rescue = Rescue {
             uid: seen.uid,
             start: start.clone(),
             quiet_since: None,
+            is_needed: true,
         };
         self.open.insert(service.clone(), rescue);
         start
     }
 
     /// When the rescue ends, unless a zone borrows again.
-    pub(super) fn end(&self, service: &str, window: Duration) -> Option<Timestamp> {
+    pub fn end(&self, service: &str, window: Duration) -> Option<Timestamp> {
         let quiet_since = self.open.get(service)?.quiet_since?;
         quiet_since.checked_add(window * QUIET_WINDOWS).ok()
     }
 
     /// The start of the open rescue, if this replica saw it.
-    pub(super) fn start_of(&self, service: &str) -> Option<&RescueChange> {
+    pub fn start_of(&self, service: &str) -> Option<&RescueChange> {
         self.open.get(service)?.start.as_ref()
     }
 
-    pub(super) fn is_borrowing(&self, service: &str) -> bool {
-        self.open
-            .get(service)
-            .is_some_and(|it| it.quiet_since.is_none())
+    /// Whether a rescue is open, and the pods still need it.
+    pub fn is_needed(&self, service: &str) -> bool {
+        self.open.get(service).is_some_and(|it| it.is_needed)
     }
 }

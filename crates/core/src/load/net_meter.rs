@@ -1,0 +1,200 @@
+//! Measures the CPU that each zone's clients need, for the reports of the safety net.
+//!
+//! The stored need can't serve for that. It has a reserve, it falls late, and a spread replaces it
+//! with the number of pods.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use jiff::Timestamp;
+
+use super::busy::{BusyWatch, FULL};
+use super::cause::ChangeCause;
+use super::estimator::{Peers, Prior, estimate};
+use super::measurement::PodLoads;
+use super::namespace::{CachedService, NamespaceLoad};
+use super::overload_limit::fullest;
+use super::pod_shares::PodShares;
+use super::pods::PodHistory;
+use super::routing::{Routing, mean};
+use super::silence::Silence;
+use crate::cluster::need::RESERVE;
+use crate::cluster::net_reading::{CpuDemand, NetReading, Scale};
+use crate::cluster::pod_id::PodId;
+use crate::cluster::utilization::Utilization;
+use crate::planner::counts::ROUNDING;
+
+/// The weights only settle what the hints hide. Elsewhere, the samples decide.
+const PRIOR_STRENGTH: f64 = 1e-3;
+
+/// A measurement counts for so many windows. That outlasts the loss of a pod and the warm-up of its
+/// replacement, during which no samples can be used.
+const MEMORY_WINDOWS: usize = 5;
+
+/// Follows one Service from reading to reading.
+#[derive(Debug, Default)]
+pub(super) struct NetMeter {
+    /// `None` if there is nothing to report.
+    pub reading: Option<Arc<NetReading>>,
+    /// The window of the newest measurement.
+    measured_in: usize,
+}
+
+/// One read of the source.
+#[derive(Clone, Copy)]
+pub(super) struct MeterInput<'a> {
+    pub window: usize,
+    pub pod_loads: Result<&'a PodLoads<'a>, &'a Silence>,
+    pub shares: &'a BTreeMap<PodId, PodShares>,
+    pub busy: &'a BusyWatch,
+    pub pods: &'a PodHistory,
+}
+
+impl NetMeter {
+    pub(super) fn observe(&mut self, service: &CachedService<'_>, input: MeterInput<'_>) {
+        let earlier = self.reading.take().unwrap_or_default();
+        let utilization = input.busy.utilization;
+        let mut reading = NetReading {
+            sidecar: utilization.and_then(|it| service.fullest_sidecar(it)),
+            ..NetReading::default()
+        };
+        if service.net.is_none() {
+            if reading.sidecar.is_some() {
+                self.reading = Some(Arc::new(reading));
+            }
+            return;
+        }
+
+        // The first samples of young pods look quiet, because they began before the traffic did.
+        let need = input.busy.measured_need.as_ref();
+        if need.is_some_and(|it| it.pods <= 1.0) && !input.pods.has_young_pods() {
+            reading.quiet_pods = Some(service.ready_pods());
+        }
+
+        if let Some(demand) = measure(service, input) {
+            self.measured_in = input.window;
+            reading.newest = Some(Arc::new(demand));
+            if service.has_kubernetes_hints() {
+                reading.before_help.clone_from(&reading.newest);
+            } else {
+                reading.before_help.clone_from(&earlier.before_help);
+            }
+        } else if let Some(demand) = &earlier.newest
+            && input.window - self.measured_in <= MEMORY_WINDOWS
+            && !is_outgrown(demand, input.busy)
+        {
+            reading.newest.clone_from(&earlier.newest);
+            reading.before_help.clone_from(&earlier.before_help);
+        }
+        self.reading = Some(Arc::new(reading));
+    }
+}
+
+impl NamespaceLoad<'_> {
+    /// What one sample shows of the Service `namespace/name`. It must begin at `since` or later.
+    pub(crate) fn net_reading(
+        &self,
+        name: &str,
+        since: Option<Timestamp>,
+        now: Timestamp,
+    ) -> Option<Arc<NetReading>> {
+        let service = self.service(name, now);
+        let pods = PodHistory::default();
+        let mut busy = BusyWatch::default();
+        let shares = busy.observe(&service, &pods, 0);
+        let pod_loads = service.pod_loads(since, &pods);
+        let input = MeterInput {
+            window: 0,
+            pod_loads: pod_loads.as_ref(),
+            shares: &shares,
+            busy: &busy,
+            pods: &pods,
+        };
+        let mut meter = NetMeter::default();
+        meter.observe(&service, input);
+        meter.reading
+    }
+}
+
+impl CachedService<'_> {
+    /// The name of the container behind `utilization`, if it is a sidecar.
+    pub(super) fn fullest_sidecar(&self, utilization: Utilization) -> Option<Arc<str>> {
+        self.samples().container_name(utilization.sidecar?)
+    }
+}
+
+/// Samples that can't show the zones' shares can still show that the traffic has grown.
+fn is_outgrown(demand: &CpuDemand, busy: &BusyWatch) -> bool {
+    let need = busy.measured_need.as_ref();
+    busy.need == Some(ChangeCause::Busy)
+        || need.is_some_and(|it| it.pods > (RESERVE * demand.need()).max(1.0))
+}
+
+fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDemand> {
+    let need = input.busy.measured_need.as_ref()?;
+    if matches!(input.pod_loads, Err(Silence::Idle)) {
+        return Some(CpuDemand {
+            by_zone: Box::default(),
+            scale: Scale::Capacity,
+            mark: service.mark()?,
+            is_lower_bound: false,
+        });
+    }
+    let loads = input.pod_loads.ok()?;
+    // The shares would be those of the nodes. That matters unless one pod could carry all traffic.
+    if service.hides_demand() && !service.is_learned() && need.pods > 1.0 {
+        return None;
+    }
+
+    // 1. Take the pods whose samples count.
+    let mut counted = Vec::new();
+    for (pod, load) in loads.routing.pods.iter().zip(&loads.by_pod) {
+        counted.push(load.and(pod.id).and_then(|id| input.shares.get(&id)));
+    }
+    let highest = |scale| {
+        let shares = counted.iter().flatten().map(|it| it.of(scale));
+        shares.fold(0.0, f64::max)
+    };
+
+    // 2. Find the size whose mark they reach first.
+    let marks = PodShares::marks(service)?;
+    let (mut scale, mut mark) = marks[0];
+    for (other, other_mark) in marks {
+        if highest(other) / other_mark > highest(scale) / mark + ROUNDING {
+            scale = other;
+            mark = other_mark;
+        }
+    }
+    if scale != Scale::Target && input.busy.utilization.and_then(fullest).is_none() {
+        return None;
+    }
+
+    // 3. Fit the demand to their shares of that size.
+    let by_pod = counted.iter().map(|pod| pod.map(|it| it.of(scale)));
+    let demand = fit(loads.routing, &by_pod.collect::<Vec<_>>(), &service.present)?;
+    let names = service.zones().iter().map(|zone| zone.name.clone());
+    Some(CpuDemand {
+        by_zone: names.zip(demand).collect(),
+        scale,
+        mark,
+        is_lower_bound: highest(Scale::Capacity).max(highest(Scale::OneCore)) > FULL,
+    })
+}
+
+/// Each zone's demand, in the unit of the loads `by_pod`. Outliers count, because a lost pod's
+/// connections go to the others. `None` without any load, or if a group of peers has no sample.
+pub(super) fn fit(routing: &Routing, by_pod: &[Option<f64>], present: &[f64]) -> Option<Vec<f64>> {
+    let peers = routing.by_peers(by_pod).map(|loads| Peers {
+        sampled: loads.iter().flatten().count(),
+        load: mean(loads.iter().flatten().copied()),
+    });
+    let peers: Vec<Peers> = peers.collect();
+    if peers.iter().any(|it| it.sampled == 0) || peers.iter().all(|it| it.load <= 0.0) {
+        return None;
+    }
+    let prior = Prior {
+        shares: present,
+        strength: PRIOR_STRENGTH,
+    };
+    Some(estimate(routing, &peers, prior))
+}

@@ -1,0 +1,61 @@
+//! Each pod's share of every size that the need counts. The need keeps only the mean of the highest.
+
+use std::collections::BTreeMap;
+
+use super::namespace::CachedService;
+use super::need::{NEARLY_BUSY, SizedPods, settled};
+use crate::cluster::net_reading::Scale;
+use crate::cluster::pod_id::PodId;
+use crate::cluster::pod_resources::Usage;
+
+/// What one pod uses of each [`Scale`]. The share of a scale that does not apply is 0.
+pub(super) struct PodShares {
+    capacity: f64,
+    one_core: f64,
+    target: f64,
+}
+
+impl PodShares {
+    /// Those of the settled `pods`. Empty unless the Service is under the safety net.
+    pub(super) fn all(service: &CachedService<'_>, pods: &SizedPods<'_>) -> BTreeMap<PodId, Self> {
+        let mut all = BTreeMap::new();
+        let Some(mark) = service.net.and(service.mark()) else {
+            return all;
+        };
+        let has_target = !service.is_sized_by_capacity();
+        for cpu in settled(pods.pods) {
+            let mut shares = Self {
+                capacity: pods.telling(cpu).map(Usage::fullness).fold(0.0, f64::max),
+                one_core: pods.share_of_thread(cpu),
+                target: 0.0,
+            };
+            if has_target {
+                shares.target = pods.size.share_for_target(cpu) / mark;
+            }
+            all.insert(PodId::of(&cpu.sample.pod), shares);
+        }
+        all
+    }
+
+    /// The share of each scale beyond which a pod of the Service needs help.
+    pub(super) fn marks(service: &CachedService<'_>) -> Option<[(Scale, f64); 3]> {
+        let mark = if service.is_sized_by_capacity() {
+            service.mark()?
+        } else {
+            NEARLY_BUSY
+        };
+        Some([
+            (Scale::Capacity, mark),
+            (Scale::OneCore, mark),
+            (Scale::Target, 1.0),
+        ])
+    }
+
+    pub(super) fn of(&self, scale: Scale) -> f64 {
+        match scale {
+            Scale::Capacity => self.capacity,
+            Scale::OneCore => self.one_core,
+            Scale::Target => self.target,
+        }
+    }
+}
