@@ -54,6 +54,7 @@ use zonewise_client::duration::HumanDuration;
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{Kind, WebhookConfiguration};
 use zonewise_core::cluster::store::ClusterOptions;
+use zonewise_core::internal::NetInstallation;
 use zonewise_core::settings::Settings;
 
 /// The pause between two attempts of `--wait`.
@@ -97,6 +98,7 @@ pub(crate) struct Rules {
     pub origin: String,
     /// Whether they come from an installation.
     pub is_installed: bool,
+    pub installation: NetInstallation,
     /// Whether the installation may decide by other settings or selectors.
     pub lacks_settings: bool,
 }

@@ -22,7 +22,7 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::rewrites::Rewrites;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{DataPlane, FullRow, NetReports, lends_a_pod};
+use zonewise_core::internal::{DataPlane, FullRow, NetInstallation, NetReports, lends_a_pod};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceFallback, ServiceRow};
 use zonewise_core::settings::{Mode, Settings};
@@ -135,18 +135,29 @@ impl ClusterState {
             others,
             kubelets,
             lacks_settings: rules.lacks_settings,
-            ..Self::decide(&writer.cluster(), rules.settings, rules.scopes)
+            ..Self::decide(
+                &writer.cluster(),
+                rules.settings,
+                rules.scopes,
+                rules.installation,
+            )
         }
     }
 
     /// Decides for every Service in `cluster`. The caller fills in the list errors and the kubelets.
-    fn decide(cluster: &Cluster, settings: Settings, scopes: Vec<Scope>) -> Self {
+    fn decide(
+        cluster: &Cluster,
+        settings: Settings,
+        scopes: Vec<Scope>,
+        installation: NetInstallation,
+    ) -> Self {
         let inputs = ReportInputs {
             data_plane: DataPlane::default(),
             cluster,
             settings: &settings,
             scopes: Arc::new(scopes),
             loads: None,
+            installation,
             traffic: None,
         };
         let names = cluster.service_names().into_iter();
@@ -527,12 +538,22 @@ mod tests {
 
     fn state_with(objects: &Objects, rules: StoreRules, settings: Settings) -> ClusterState {
         let cluster = objects.load(rules, Timestamp::now()).cluster();
-        ClusterState::decide(&cluster, settings, vec![everything()])
+        ClusterState::decide(
+            &cluster,
+            settings,
+            vec![everything()],
+            NetInstallation::default(),
+        )
     }
 
     fn state(services: &[Value], slices: &[Value], scope: &Scope) -> ClusterState {
         let writer = objects(services, slices).load(StoreRules::default(), Timestamp::now());
-        ClusterState::decide(&writer.cluster(), Settings::default(), vec![scope.clone()])
+        ClusterState::decide(
+            &writer.cluster(),
+            Settings::default(),
+            vec![scope.clone()],
+            NetInstallation::default(),
+        )
     }
 
     /// The scope of a webhook that is called for every write.

@@ -18,11 +18,11 @@ pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {
             return None;
         }
         return Some(ok(
-            "the safety net is on, but covers no Service; it is for those with \
+            "the safety net covers no Service; it is for those with \
              trafficDistribution PreferSameZone or PreferClose",
         ));
     };
-    let mut message = format!("the safety net is on: {counts}");
+    let mut message = format!("under the safety net: {counts}");
     if nets.in_state(NetState::Unknown).next().is_some() {
         message += "; only the leader knows all states, once it has samples";
     }

@@ -19,6 +19,7 @@ use crate::replicas::installed::Search;
 use crate::replicas::{DEFAULT_SELECTOR, Installation};
 use zonewise_client::docs::doc_link;
 use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_core::internal::Health;
 use zonewise_core::words;
 
 /// Check whether an installation works, and report what is wrong
@@ -154,7 +155,13 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     let namespace = discovery.namespace_or(&search.installation.namespace);
     let mut options = decisions.cluster_options_in(namespace);
     options.lacks_cpu_samples = discovery.lacks_cpu_samples();
+    let mut installation = discovery.net_installation(client).await;
+    // The webhook may lead to a replica outside the cluster.
+    if discovery.is_absent() && scope.is_some() {
+        installation.health = Health::Unknown;
+    }
     Rules {
+        installation,
         settings: decisions.settings(),
         is_installed: discovery.installed().is_some(),
         lacks_settings: discovery.lacks_settings(&scopes),

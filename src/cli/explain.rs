@@ -50,7 +50,7 @@ use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{FullRow, NetReports};
+use zonewise_core::internal::{FullRow, NetInstallation, NetReports};
 use zonewise_core::report::{Depth, Filter, Reporter, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 
@@ -221,6 +221,7 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
         settings,
         scopes: Vec::new(),
         lacks_settings: false,
+        installation: NetInstallation::default(),
     };
     explain(args, view, sources).await
 }
@@ -289,6 +290,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         steady: listing.steady,
         settings,
         lacks_settings: discovery.lacks_settings(&scopes),
+        installation: discovery.net_installation(&connection.client).await,
         scopes,
     };
     explain(args, view, Ok(sources)).await
@@ -308,6 +310,7 @@ struct View<'a> {
     scopes: Vec<Scope>,
     lacks_settings: bool,
     platform: Platform,
+    installation: NetInstallation,
 }
 
 /// Where the objects come from.
@@ -387,6 +390,9 @@ async fn explain(
         Origin::Files(input) => SourceObjects::of_files(input),
     };
     view.detection.data_plane().add_to(&mut source);
+    if !is_preview {
+        view.installation.add_to(&mut source);
+    }
     let decider = Reporter {
         source: Some(&source),
         excludes: &|service, slice| scope::is_excluded(&view.scopes, &cluster, service, slice),

@@ -5,8 +5,10 @@ use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 
 use super::traffic_distribution;
-use crate::replicas::installed::{Flags, Installed, Search, SearchError, scopes_of};
+use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
 use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_core::internal::{Health, NetInstallation};
+use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
 /// The result of a command's search for the installation.
@@ -111,6 +113,35 @@ impl<A: Args> Discovery<A> {
             return false;
         };
         installed.flags.contains_key("load-query") || installed.flag("controller") == Some("false")
+    }
+
+    /// Whether the safety net can act, as far as the installation's objects show that.
+    pub(super) async fn net_installation(&self, client: &Client) -> NetInstallation {
+        let Some(installed) = self.installed() else {
+            let health = if self.is_absent() {
+                Health::NotInstalled
+            } else {
+                Health::Unknown
+            };
+            return NetInstallation { mode: None, health };
+        };
+        let flag = installed.flag("mode").unwrap_or_default();
+        let mode = Mode::ALL
+            .into_iter()
+            .find(|it| it.as_str().eq_ignore_ascii_case(flag));
+        let is_mode_unknown = mode.is_none() && installed.flags.contains_key("mode");
+
+        let mut health = Health::Running;
+        if installed.has_ready_replica() == Some(false) {
+            health = Health::NoReplica;
+        } else if let Some(name) = installed.flag("webhook-configuration")
+            && let Err(ScopesError::NotFound(_)) = scopes_of(client, name).await
+        {
+            health = Health::NoWebhook;
+        } else if is_mode_unknown || installed.has_ready_replica().is_none() {
+            health = Health::Unknown;
+        }
+        NetInstallation { mode, health }
     }
 
     /// Flags that the running command does not take, with the installation's values or else their defaults. `None` if

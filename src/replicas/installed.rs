@@ -259,6 +259,12 @@ impl Installed {
         }
     }
 
+    /// `None` if no Deployment was read.
+    pub(crate) fn has_ready_replica(&self) -> Option<bool> {
+        let status = self.deployment.as_ref()?.status.as_ref();
+        Some(status.and_then(|it| it.ready_replicas).unwrap_or(0) > 0)
+    }
+
     pub(crate) fn flag(&self, name: &str) -> Option<&str> {
         self.flags.get(name)?.as_deref()
     }

@@ -34,5 +34,6 @@ pub use crate::load::overload_limit::OverloadLimit;
 pub use crate::report::full_record::{net_of_record, records_of_replica};
 pub use crate::report::net_totals::{NetCounts, NetReports};
 pub use crate::report::safety_net::borrowing::Borrowing;
+pub use crate::report::safety_net::installation::{Health, NetInstallation};
 pub use crate::report::safety_net::rescues::{RescueChange, Rescues, Sighting};
 pub use crate::report::safety_net::{Lack, NetReport, NetState, ReplicaFacts};

@@ -290,7 +290,7 @@ impl<'a> Reporter<'a> {
         &self,
         run: &'r DryRun<'r>,
         depth: Depth,
-        facts: ReplicaFacts,
+        mut facts: ReplicaFacts,
     ) -> ServiceAnalysis<'r> {
         let mut measurements = Measurements::default();
         let mut gap = None;
@@ -303,6 +303,9 @@ impl<'a> Reporter<'a> {
             measurements.lacks_slice =
                 matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
             measurements.signs = source.signs(run);
+            if let Some(installation) = source.installation {
+                facts.installation = installation;
+            }
         }
         if let Some(table) = self.traffic {
             let bytes = table.get(run.service);
@@ -311,8 +314,7 @@ impl<'a> Reporter<'a> {
             measurements.clients = table.clients(run.service);
         }
         let load = (self.loads)(run.service);
-        let utilization = self.cluster.utilizations().get(run.service);
-        let evidence = Evidence::of(load.as_ref(), utilization, facts);
+        let evidence = Evidence::of(self.cluster, run.service, load.as_ref(), facts);
         measurements.load = load.map(|load| Measured::new(run, load, gap));
 
         ServiceAnalysis::new(run, measurements, evidence, self.traffic, depth)

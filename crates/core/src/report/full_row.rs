@@ -92,7 +92,7 @@ impl FullRow {
         if self.facts.pressure != utilization.and_then(|it| it.pressure) {
             return None;
         }
-        let evidence = Evidence::of(load.as_ref(), utilization, facts);
+        let evidence = Evidence::of(reporter.cluster, &service, load.as_ref(), facts);
         let limit = OverloadLimit::of(
             &snapshot,
             &service,
@@ -109,7 +109,7 @@ impl FullRow {
         remeasured.row.measured = measured.map(Arc::new);
         if Cover::of(&snapshot, &service, reporter.settings).is_some() {
             let net = remeasured.facts.safety_net.as_mut()?;
-            **net = net.remeasured(evidence, utilization)?;
+            **net = net.remeasured(&snapshot, &service, reporter.settings, evidence)?;
         }
         Some(remeasured)
     }

@@ -33,7 +33,7 @@ impl NetReports {
 
     /// `None` if no Service is covered.
     pub fn counts(&self) -> Option<NetCounts> {
-        NetCounts::of(self.0.values().map(|net| net.state))
+        NetCounts::of(self.0.values())
     }
 
     /// The Services in this state, sorted by name.
@@ -44,12 +44,14 @@ impl NetReports {
 
 /// How many Services have each state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 pub struct NetCounts {
     watching: usize,
     borrowing: usize,
     unprotected: usize,
     unknown: usize,
+    /// Those of the unprotected ones that borrow pods.
+    unprotected_borrowing: usize,
 }
 
 impl NetCounts {
@@ -63,11 +65,14 @@ impl NetCounts {
         ]
     }
 
-    /// Counts one state for each Service. `None` if there is none.
-    pub fn of(states: impl Iterator<Item = NetState>) -> Option<Self> {
+    /// Counts one report for each Service. `None` if there is none.
+    pub fn of<'a>(reports: impl Iterator<Item = &'a NetReport>) -> Option<Self> {
         let mut counts = Self::default();
-        for state in states {
-            match state {
+        for report in reports {
+            if report.state == NetState::Unprotected && report.borrowing.is_some() {
+                counts.unprotected_borrowing += 1;
+            }
+            match report.state {
                 NetState::Watching => counts.watching += 1,
                 NetState::Borrowing => counts.borrowing += 1,
                 NetState::Unprotected => counts.unprotected += 1,
@@ -88,11 +93,15 @@ impl fmt::Display for NetCounts {
             borrowing,
             unprotected,
             unknown,
+            unprotected_borrowing,
         } = self;
         write!(
             f,
             "{watching} watching, {borrowing} borrowing, {unprotected} unprotected"
         )?;
+        if *unprotected_borrowing > 0 {
+            write!(f, " ({unprotected_borrowing} of them borrowing)")?;
+        }
         if *unknown > 0 {
             write!(f, ", {unknown} unknown")?;
         }

@@ -5,31 +5,36 @@
 //!
 //! 1. `Unprotected`: an `obstacle` keeps the net from helping.
 //! 2. `Borrowing`: the stored hints let a zone use the pods of another (`borrowing`).
-//! 3. `Unknown`: whoever reports lacks the samples to tell, as a follower does.
-//! 4. `Watching`.
+//! 3. `Unknown`: whoever reports can't tell, or the leader has not prepared the help yet.
+//! 4. `Watching`: a lost pod would get help now.
 //!
 //! No state waits. The alert does.
 
 pub(crate) mod borrowing;
+pub(crate) mod installation;
 mod obstacle;
 pub(super) mod pods;
 pub(crate) mod rescues;
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use self::borrowing::Borrowing;
+use self::installation::{Health, NetInstallation};
 use self::obstacle::Obstacle;
 use super::Keyword;
 use super::dry_run::DryRun;
 use super::measured::ServiceLoad;
-use crate::cluster::utilization::Utilization;
-use crate::decide::policy::Cover;
+use crate::cluster::store::Cluster;
+use crate::decide::Snapshot;
+use crate::decide::policy::{Cover, Net};
 use crate::load::Silence;
 use crate::load::overload_limit::fullest;
+use crate::settings::Settings;
 use crate::words::share;
 
 /// What the safety net does for a Service. The most urgent state comes first.
@@ -41,9 +46,9 @@ pub enum NetState {
     Unprotected,
     /// A zone uses the pods of another.
     Borrowing,
-    /// It has Kubernetes' hints, and is measured or quiet.
+    /// It has Kubernetes' hints, and is quiet or has a stored need.
     Watching,
-    /// The samples are not at hand. It also stands for a state that only a newer replica knows.
+    /// Help is not certain. It also stands for a state that only a newer replica knows.
     #[serde(other)]
     Unknown,
 }
@@ -62,8 +67,14 @@ pub struct NetReport {
     pub remedy: Option<Cow<'static, str>>,
     /// The fullest pod's share of its CPU capacity.
     pub fullest: Option<f64>,
+    /// The container behind that share, if it is a sidecar.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sidecar: Option<Arc<str>>,
     /// An unprotected Service can still have borrowed pods.
     pub borrowing: Option<Box<Borrowing>>,
+    /// The reason in words.
+    #[serde(skip)]
+    cause: Option<Cow<'static, str>>,
     #[serde(skip)]
     evidence: Evidence,
 }
@@ -75,6 +86,8 @@ pub struct ReplicaFacts {
     pub lack: Option<Lack>,
     /// When the replica saw the present rescue begin.
     pub borrowing_since: Option<Timestamp>,
+    /// A command knows a part of this too.
+    pub installation: NetInstallation,
 }
 
 /// Why samples can't show how many pods each zone needs.
@@ -97,15 +110,18 @@ pub enum Lack {
 pub(super) struct Evidence {
     facts: ReplicaFacts,
     is_measured: bool,
+    is_idle: bool,
+    quiet_pods: Option<usize>,
 }
 
 impl Evidence {
     pub(super) fn of(
+        cluster: &Cluster,
+        service: &str,
         load: Option<&ServiceLoad>,
-        utilization: Option<Utilization>,
         mut facts: ReplicaFacts,
     ) -> Self {
-        let mut is_measured = utilization.is_some();
+        let mut is_measured = cluster.utilizations().get(service).is_some();
         if let Some(load) = load {
             match load.measurement {
                 // The leader can tell new pods from a source that fails, and `facts` has its answer.
@@ -122,7 +138,54 @@ impl Evidence {
                 Err(_) => {}
             }
         }
-        Self { facts, is_measured }
+        Self {
+            facts,
+            is_measured,
+            is_idle: load.is_some_and(|it| it.measurement == Err(Silence::Idle)),
+            quiet_pods: cluster.utilizations().net_reading(service).quiet_pods,
+        }
+    }
+
+    /// Why the loss of one of the `ready` pods may get no help, although no obstacle is known.
+    fn doubt(self, run: &DryRun<'_>, ready: usize) -> Option<&'static str> {
+        if !self.is_measured {
+            return Some(
+                "This report lacks the pods' CPU or their limits. The leader knows the state after \
+                 its first window: zonewise explain --live.",
+            );
+        }
+        // Pods that were added since the samples suggest that the traffic has grown.
+        let is_quiet = match self.quiet_pods {
+            Some(measured) => ready <= measured,
+            None => self.is_idle,
+        };
+        match self.facts.installation.health {
+            Health::Assumed => None,
+            Health::Unknown => Some(
+                "This report can't tell whether zonewise runs. The leader knows the state: \
+                 zonewise explain --live.",
+            ),
+            _ if run.net() != Some(Net::Measured) && !is_quiet => Some(
+                "The leader has not stored the pods' need yet. Until it does, a lost pod gets no \
+                 help before the next samples.",
+            ),
+            _ if run.needs_write => Some(
+                "The slices lack the hints that the net has decided. If that lasts, run zonewise \
+                 check.",
+            ),
+            _ => None,
+        }
+    }
+
+    fn borrowing(
+        self,
+        snapshot: &Snapshot<'_>,
+        service: &str,
+        settings: &Settings,
+    ) -> Option<Box<Borrowing>> {
+        let mut borrowing = Borrowing::of(snapshot, service, settings)?;
+        borrowing.since = self.facts.borrowing_since.map(|time| format!("{time:.0}"));
+        Some(Box::new(borrowing))
     }
 }
 
@@ -135,74 +198,80 @@ impl NetReport {
         is_in_mesh: impl FnOnce() -> bool,
     ) -> Option<Self> {
         let cover = Cover::of(run.snapshot, run.service, run.settings)?;
-        let utilization = run.cluster.utilizations().get(run.service);
-        let mut borrowing = Borrowing::of(run.snapshot, run.service, run.settings);
-        if let Some(borrowing) = &mut borrowing {
-            let since = evidence.facts.borrowing_since;
-            borrowing.since = since.map(|time| format!("{time:.0}"));
-        }
         let mut report = Self {
             state: NetState::Watching,
             reason: None,
             message: watching(run),
             remedy: None,
-            fullest: utilization.and_then(fullest),
-            borrowing: borrowing.map(Box::new),
+            fullest: None,
+            sidecar: None,
+            borrowing: None,
+            cause: None,
             evidence,
+        };
+        report.read_fullest(run.cluster, run.service);
+        let obstacle = if ready < 2 {
+            Obstacle::of_stop(run, evidence.facts.installation)
+        } else {
+            report.borrowing = evidence.borrowing(run.snapshot, run.service, run.settings);
+            Obstacle::of(run, cover, is_in_mesh(), evidence.facts)
         };
 
         if run.gap.is_some() {
             report.state = NetState::Unknown;
             report.message = "The input lacks objects that the Service depends on.".into();
-        } else if ready < 2 {
-            report.message = "With fewer than two ready pods, there is none to lend.".into();
-            report.borrowing = None;
-        } else if let Some(obstacle) = Obstacle::of(run, cover, is_in_mesh(), evidence.facts.lack) {
+        } else if let Some(obstacle) = obstacle {
             report.state = NetState::Unprotected;
             report.reason = Some(obstacle.name.into());
-            report.message = match &report.borrowing {
-                Some(it) => format!(
-                    "Full pods get no further help: {}. {}",
-                    obstacle.cause, it.message
-                )
-                .into(),
-                None => format!("Full pods get no help: {}.", obstacle.cause).into(),
-            };
+            report.cause = Some(obstacle.cause.into());
+            report.message = obstacle
+                .message(run, evidence.facts.lack, report.borrowing.as_deref())
+                .into();
             report.remedy = Some(obstacle.remedy.into());
+        } else if ready < 2 {
+            report.message = "With fewer than two ready pods, there is none to lend.".into();
         } else if let Some(borrowing) = &report.borrowing {
             report.state = NetState::Borrowing;
             report.message = borrowing.message.clone().into();
-        } else if !evidence.is_measured {
+        } else if let Some(doubt) = evidence.doubt(run, ready) {
             report.state = NetState::Unknown;
-            report.message = "This report lacks the pods' CPU or their limits. The leader knows \
-                              the state after its first window: zonewise explain --live."
-                .into();
+            report.message = doubt.into();
         }
         Some(report)
     }
 
-    /// This report with the newest figure. `None` if its state may have changed.
+    fn read_fullest(&mut self, cluster: &Cluster, service: &str) {
+        let measured = cluster.utilizations();
+        self.fullest = measured.get(service).and_then(fullest);
+        self.sidecar
+            .clone_from(&measured.net_reading(service).sidecar);
+    }
+
+    /// This report with the newest figure. `None` if its state or its message may have changed.
     pub(super) fn remeasured(
         &self,
+        snapshot: &Snapshot<'_>,
+        service: &str,
+        settings: &Settings,
         evidence: Evidence,
-        utilization: Option<Utilization>,
     ) -> Option<Self> {
-        if evidence != self.evidence {
+        if evidence != self.evidence
+            || evidence.borrowing(snapshot, service, settings) != self.borrowing
+        {
             return None;
         }
-        Some(Self {
-            fullest: utilization.and_then(fullest),
-            ..self.clone()
-        })
+        let mut report = self.clone();
+        report.read_fullest(snapshot.cluster, service);
+        Some(report)
     }
 
     /// The state in a few words, for a row.
     pub(super) fn brief(&self) -> String {
-        match (self.state, &self.reason, &self.borrowing) {
-            (_, Some(reason), Some(it)) => {
-                format!("unprotected ({reason}), {} is borrowing", it.zone)
+        match (self.state, &self.cause, &self.borrowing) {
+            (_, Some(cause), Some(it)) => {
+                format!("unprotected ({cause}), {} is borrowing", it.zone)
             }
-            (_, Some(reason), None) => format!("unprotected ({reason})"),
+            (_, Some(cause), None) => format!("unprotected ({cause})"),
             (NetState::Borrowing, _, Some(borrowing)) => format!("{} is borrowing", borrowing.zone),
             (NetState::Watching, ..) => "watching".into(),
             _ => "protection unknown".into(),

@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::advice::ServiceSigns;
 use super::dry_run::DryRun;
 use super::gaps::Gaps;
+use super::safety_net::installation::NetInstallation;
 use super::service::ServiceReport;
 use super::slices::{SliceReport, slice_name};
 use super::{notes, split};
@@ -40,12 +41,20 @@ pub struct SourceObjects<'a> {
     proxied: Option<&'a ProxiedServices>,
     sampling: Option<&'a Sampling>,
     pub(super) data_plane: DataPlane,
+    pub(super) installation: Option<NetInstallation>,
 }
 
 impl DataPlane {
     /// Makes this the data plane of the reports from `source`. The released `Reporter` can't get a field for it.
     pub fn add_to(self, source: &mut SourceObjects<'_>) {
         source.data_plane = self;
+    }
+}
+
+impl NetInstallation {
+    /// Makes this the installation of the reports from `source`.
+    pub fn add_to(self, source: &mut SourceObjects<'_>) {
+        source.installation = Some(self);
     }
 }
 
@@ -77,6 +86,7 @@ impl<'a> SourceObjects<'a> {
             proxied: None,
             sampling: None,
             data_plane: DataPlane::default(),
+            installation: None,
         }
     }
 

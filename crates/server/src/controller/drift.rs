@@ -7,6 +7,7 @@
 mod breaches;
 mod evaluate;
 mod events;
+mod failed_repairs;
 mod isolation;
 mod rescues;
 mod weights;
@@ -23,6 +24,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use self::breaches::Breaches;
+use self::failed_repairs::FailedRepairs;
 use super::calls::WebhookScopes;
 use super::evaluation::ServiceEvaluation;
 use super::events::Events;
@@ -117,6 +119,7 @@ struct Term {
     settling: HashMap<Arc<str>, Settling>,
     queue: WorkQueue,
     breaches: Breaches,
+    failed_repairs: FailedRepairs,
     /// The last evaluation of each Service with slices to write.
     evaluations: HashMap<Arc<str>, ServiceEvaluation>,
     tasks: JoinSet<TaskResult>,
@@ -150,6 +153,7 @@ impl Term {
             settling: HashMap::new(),
             queue: WorkQueue::new(deps.settings.delays),
             breaches: Breaches::new(deps.metrics.clone(), now),
+            failed_repairs: FailedRepairs::default(),
             evaluations: HashMap::new(),
             tasks,
             last_write: None,

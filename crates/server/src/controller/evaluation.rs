@@ -12,7 +12,7 @@ use zonewise_core::decide::breach::Breach;
 use zonewise_core::decide::callers::CallerCounts;
 use zonewise_core::decide::drift::{SliceWrite, sort_writes};
 use zonewise_core::decide::policy::PlanParams;
-use zonewise_core::decide::removal::OptInState;
+use zonewise_core::decide::removal::{OptInState, has_kubernetes_hints};
 use zonewise_core::decide::{Decision, Snapshot, Verdict, decide_all, is_ignored};
 use zonewise_core::internal::Priority;
 use zonewise_core::planner::reason::Reason;
@@ -44,10 +44,18 @@ pub struct ServiceEvaluation {
 #[derive(Debug, Clone)]
 pub struct DriftedSlice {
     pub(crate) name: Box<str>,
-    /// Whether the slice's last write seems to have bypassed the webhook: it needs hints, but no slice of its address
-    /// type has any. One slice without hints proves nothing, because the webhook may have stripped it.
-    pub(crate) was_bypassed: bool,
+    pub(crate) bypass: Option<Bypass>,
     pub(crate) write: SliceWrite,
+}
+
+/// Why the last write of a slice that needs other hints seems to have bypassed the webhook.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Bypass {
+    /// No slice of its address type has hints. One slice without any proves nothing, because the
+    /// webhook may have stripped it.
+    Evident,
+    /// It has Kubernetes' own hints.
+    Suspected,
 }
 
 /// The decision for the slices of one address type.
@@ -144,10 +152,17 @@ fn evaluate_slices(
         }
 
         if let Some(write) = write {
-            let lacks_hints = !is_in_sync && !hinted.contains(&slice.address_type);
+            let mut bypass = None;
+            if !is_in_sync && decision.verdict() == Verdict::Hints {
+                if !hinted.contains(&slice.address_type) {
+                    bypass = Some(Bypass::Evident);
+                } else if has_kubernetes_hints(slice) {
+                    bypass = Some(Bypass::Suspected);
+                }
+            }
             let drifted_slice = DriftedSlice {
                 name: slice.name.clone(),
-                was_bypassed: decision.verdict() == Verdict::Hints && lacks_hints,
+                bypass,
                 write,
             };
             drifted.push((slice, drifted_slice));
@@ -158,11 +173,7 @@ fn evaluate_slices(
     sort_writes(snapshot, service, &mut drifted, settings);
     evaluation.drifted = drifted.into_iter().map(|(_, write)| write).collect();
     // Planned hints are never a breach.
-    if evaluation
-        .address_types
-        .iter()
-        .any(|decided| !decided.is_in_sync)
-    {
+    if evaluation.has_drifted_hints() {
         let breach = Breach::find(snapshot, service, settings);
         evaluation.priority = Priority::of(snapshot, service, settings, breach.as_ref());
         evaluation.breach = breach;
@@ -249,10 +260,11 @@ impl ServiceEvaluation {
     pub(crate) fn store_weights(&mut self, weights: &StoredWeights) {
         let writes = self.weighted.iter().map(|name| DriftedSlice {
             name: name.clone(),
-            was_bypassed: self
+            bypass: self
                 .drifted
                 .iter()
-                .any(|drifted| drifted.was_bypassed && drifted.name == *name),
+                .find(|drifted| drifted.name == *name)
+                .and_then(|drifted| drifted.bypass),
             write: SliceWrite::Weights(Some(weights.clone())),
         });
         self.drifted = writes.collect();
@@ -262,6 +274,11 @@ impl ServiceEvaluation {
     pub(crate) fn has_hints(&self, address_type: AddressType) -> bool {
         self.slices()
             .any(|slice| slice.address_type == address_type && slice.has_zone_hints())
+    }
+
+    /// Whether any slice lacks the decided hints.
+    pub(crate) fn has_drifted_hints(&self) -> bool {
+        self.address_types.iter().any(|it| !it.is_in_sync)
     }
 
     /// Whether the mode allows writes.

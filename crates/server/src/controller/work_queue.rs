@@ -35,7 +35,7 @@ const MAX_DEBOUNCES: u32 = 5;
 const MAX_TRIES: u32 = 8;
 
 /// A repair counts as failing if the slice still drifts after this many writes.
-const FAILING_TRIES: u32 = 2;
+pub(super) const FAILING_TRIES: u32 = 2;
 
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 

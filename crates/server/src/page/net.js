@@ -11,7 +11,7 @@ import { count, figure, notice, number, rowBadge, share, shortTime } from "./par
  * @property {string | null} remedy
  * @property {number | null} fullest
  * @property {{ since: string | null } | null} borrowing
- * @typedef {Record<"watching" | "borrowing" | "unprotected" | "unknown", number>} Counts
+ * @typedef {Record<"watching" | "borrowing" | "unprotected" | "unknown" | "unprotectedBorrowing", number>} Counts
  */
 
 /** @type {Record<string, string>} */
@@ -30,13 +30,14 @@ export function stateBadge(row) {
 /** @param {{ safetyNet?: Counts }} summary */
 export function netTotal({ safetyNet }) {
   if (!safetyNet) return null;
-  const { watching, borrowing, unprotected, unknown } = safetyNet;
+  const { watching, borrowing, unprotected, unknown, unprotectedBorrowing } = safetyNet;
   const covered = watching + borrowing + unprotected + unknown;
   if (covered === 0) return h("p.net", h("b", "The safety net is on,"), " but covers no Service. It is for those with PreferSameZone.");
   const gaps = `${number(unprotected)} unprotected`;
   return h("p.net", h("b", `The safety net covers ${count(covered, "Service")}:`),
     ` ${number(watching)} watching, ${number(borrowing)} borrowing, `,
     unprotected > 0 ? h("a", { href: "#/?unprotected=true" }, gaps) : gaps,
+    unprotectedBorrowing > 0 && ` (${number(unprotectedBorrowing)} of them borrowing)`,
     unknown > 0 && `, ${number(unknown)} unknown`, ".");
 }
 

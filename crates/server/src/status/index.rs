@@ -13,7 +13,7 @@ use zonewise_core::cluster::interner::Interner;
 use zonewise_core::cluster::rewrites::{Rewrites, ServiceRewrites};
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{FullRow, NetCounts, NetState};
+use zonewise_core::internal::{FullRow, NetCounts, NetReport};
 use zonewise_core::report::{
     Category, Depth, Keyword, QualityReport, Reporter, RowDetails, Savings, ServiceRow, Totals,
     kubernetes_in_zone,
@@ -58,7 +58,7 @@ impl ServiceIndex {
                 .filter(|service| service.lacks_gain())
                 .count(),
             rewrites: services.iter().map(|service| service.rewrites).collect(),
-            safety_net: NetCounts::of(services.iter().filter_map(|it| it.net_state())),
+            safety_net: NetCounts::of(services.iter().filter_map(|it| it.net())),
             services,
         }
     }
@@ -165,9 +165,9 @@ impl IndexedService {
     }
 
     /// The most urgent state of its address types; `None` unless the safety net covers it.
-    pub(super) fn net_state(&self) -> Option<NetState> {
+    pub(super) fn net(&self) -> Option<&NetReport> {
         let nets = self.rows.iter().flat_map(|row| &row.facts.safety_net);
-        nets.map(|net| net.state).min()
+        nets.map(Box::as_ref).min_by_key(|net| net.state)
     }
 
     pub(super) fn lacks_gain(&self) -> bool {

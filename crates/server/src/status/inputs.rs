@@ -7,7 +7,9 @@ use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::files::Objects;
-use zonewise_core::internal::{DataPlane, FullRow, ReplicaFacts, RowFacts, records_of_replica};
+use zonewise_core::internal::{
+    DataPlane, FullRow, NetInstallation, ReplicaFacts, RowFacts, records_of_replica,
+};
 use zonewise_core::report::{
     Depth, FullRecord, Reporter, ServiceFallback, ServicePatch, ServiceRow, SourceObjects,
     TrafficTable,
@@ -20,6 +22,8 @@ pub struct ReportInputs<'a> {
     /// The webhook's selectors; empty if they are unknown.
     pub scopes: Arc<Vec<Scope>>,
     pub loads: Option<&'a LoadStore>,
+    /// What a command has found. The `loads` of a replica take its place.
+    pub installation: NetInstallation,
     pub traffic: Option<Arc<TrafficTable>>,
     /// A replica does not read it, so only a request can name another than the default.
     pub data_plane: DataPlane,
@@ -92,7 +96,13 @@ impl ReportInputs<'_> {
     }
 
     fn facts(&self, service: &str) -> ReplicaFacts {
-        self.loads.map(|it| it.facts(service)).unwrap_or_default()
+        match self.loads {
+            Some(loads) => loads.facts(service),
+            None => ReplicaFacts {
+                installation: self.installation,
+                ..ReplicaFacts::default()
+            },
+        }
     }
 
     /// Adds what only the load loop knows: why the weights stay.

@@ -84,7 +84,9 @@ impl ListQuery {
             selected.retain(|service| needs.contains_key(&service.name));
         }
         if self.unprotected {
-            selected.retain(|service| service.net_state() == Some(NetState::Unprotected));
+            selected.retain(|service| {
+                service.net().map(|net| net.state) == Some(NetState::Unprotected)
+            });
         }
         selected.retain(|service| filter.selects(&state.cluster, &service.name));
         let rows = selected.into_iter().flat_map(|service| &service.rows);

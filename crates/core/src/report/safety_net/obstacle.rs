@@ -1,9 +1,11 @@
 //! Why a covered Service is unprotected, and the remedy. Settings come before samples, because
 //! they do not pass by themselves.
 
-use super::Lack;
+use super::borrowing::Borrowing;
+use super::installation::{Health, NetInstallation};
+use super::{Lack, ReplicaFacts};
 use crate::cluster::data_plane::{IgnoringNodes, Requirement};
-use crate::decide::policy::Cover;
+use crate::decide::policy::{Cover, Net, Policy};
 use crate::report::dry_run::DryRun;
 use crate::settings::Mode;
 
@@ -19,7 +21,7 @@ impl Obstacle {
         run: &DryRun<'_>,
         cover: Cover,
         is_in_mesh: bool,
-        lack: Option<Lack>,
+        facts: ReplicaFacts,
     ) -> Option<Self> {
         if let Cover::Unprotected(gap) = cover {
             return Some(Self {
@@ -30,14 +32,86 @@ impl Obstacle {
         }
         Self::in_installation(run)
             .or_else(|| Self::in_data_plane(run, is_in_mesh))
-            .or_else(|| Self::in_mode(run))
-            .or_else(|| lack.map(Self::in_samples))
+            .or_else(|| Self::in_mode(run, facts.installation))
+            .or_else(|| Self::in_health(facts.installation.health))
+            .or_else(|| facts.lack.map(Self::in_samples))
+    }
+
+    /// Only what keeps a real installation from acting at all.
+    pub fn of_stop(run: &DryRun<'_>, installation: NetInstallation) -> Option<Self> {
+        if installation.health == Health::Assumed {
+            return None;
+        }
+        Self::in_mode(run, installation).or_else(|| Self::in_health(installation.health))
+    }
+
+    /// What the obstacle means for the Service, as sentences.
+    pub fn message(
+        &self,
+        run: &DryRun<'_>,
+        lack: Option<Lack>,
+        borrowing: Option<&Borrowing>,
+    ) -> String {
+        // The webhook plans from the stored need, and so needs no samples.
+        let lacks_only_samples = lack.map(<&str>::from) == Some(self.name);
+        let effect = if lacks_only_samples && run.net() == Some(Net::Measured) {
+            "The stored need still helps if a pod is lost, but more traffic goes unnoticed"
+        } else if borrowing.is_some() {
+            "Full pods get no further help"
+        } else {
+            "Full pods get no help"
+        };
+        match borrowing {
+            Some(it) => format!("{effect}: {}. {}", self.cause, it.message),
+            None => format!("{effect}: {}.", self.cause),
+        }
+    }
+
+    fn in_health(health: Health) -> Option<Self> {
+        let (name, cause, remedy) = match health {
+            Health::Assumed | Health::Running | Health::Unknown => return None,
+            Health::NotInstalled => (
+                "NotInstalled",
+                "no installation was found",
+                "install zonewise, or pass the --zonewise-selector that finds it",
+            ),
+            Health::NoReplica => (
+                "NoReplica",
+                "no replica is ready",
+                "scale zonewise's Deployment up, or find out why its pods are not ready",
+            ),
+            Health::NoWebhook => (
+                "NoWebhook",
+                "the webhook configuration is missing",
+                "restore it with helm upgrade, or apply your manifests again",
+            ),
+            Health::RepairsFail => (
+                "RepairsFail",
+                "the leader can't change the hints",
+                "let the API server reach the webhook, and let zonewise patch EndpointSlices; \
+                 zonewise check tests the webhook",
+            ),
+        };
+        Some(Self {
+            name,
+            cause,
+            remedy,
+        })
     }
 
     /// The preview looks past mode Observe, so the mode must not hide another setting.
-    fn in_mode(run: &DryRun<'_>) -> Option<Self> {
-        if run.overall.mode != Mode::Active {
-            let (name, cause) = match run.overall.mode {
+    fn in_mode(run: &DryRun<'_>, installation: NetInstallation) -> Option<Self> {
+        let mut mode = run.overall.mode;
+        if mode == Mode::Active
+            && let Some(installed @ (Mode::Off | Mode::Observe)) = installation.mode
+        {
+            // A Namespace can have a mode of its own.
+            let mut settings = run.settings.clone();
+            settings.mode = installed;
+            mode = Policy::of(run.snapshot, run.service, &settings).mode;
+        }
+        if mode != Mode::Active {
+            let (name, cause) = match mode {
                 Mode::Off => ("ModeOff", "the mode is Off"),
                 _ => ("ModeObserve", "the mode is Observe"),
             };

@@ -9,7 +9,7 @@ use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::Instant;
 
 use super::DriftController;
-use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, evaluate};
+use crate::controller::evaluation::{Bypass, DecisionPanic, ServiceEvaluation, evaluate};
 use crate::log;
 use crate::telemetry::Labels;
 use zonewise_client::webhook_configuration::scope;
@@ -171,14 +171,13 @@ impl DriftController {
 
         // Until the leader has read the webhook's selectors, the Service may be out of scope.
         let may_repair = self.term.number.is_some() && self.term.configuration.is_some();
-        // Only a slice that another client just wrote can have bypassed the webhook. Otherwise each evaluation would count it
-        // again.
-        if may_repair && evaluation.is_active() {
-            let drifted = evaluation.drifted.iter();
-            let bypassed =
-                drifted.filter(|slice| slice.was_bypassed && written.contains(&slice.name));
-            self.deps.metrics.bypassed.inc_by(bypassed.count() as u64);
+        if may_repair && evaluation.is_active() && !evaluation.drifted.is_empty() {
+            self.count_bypasses(name, &evaluation, written);
+        } else {
+            self.term.failed_repairs.forget(name);
         }
+        let fails = self.term.failed_repairs.keep_failing(name);
+        self.deps.state.loads.set_failing_repair(name, fails);
 
         // A breach counts only if this replica has a write that can repair it.
         let mut breach = evaluation.breach.take();
@@ -220,6 +219,28 @@ impl DriftController {
         } else {
             self.term.evaluations.insert(name.clone(), evaluation);
         }
+    }
+
+    /// Only a slice that another client has just `written` counts. Otherwise, each evaluation would
+    /// count it again.
+    fn count_bypasses(
+        &mut self,
+        name: &Arc<str>,
+        evaluation: &ServiceEvaluation,
+        written: &HashSet<Box<str>>,
+    ) {
+        let count = |bypass| {
+            let drifted = evaluation.drifted.iter();
+            let slices =
+                drifted.filter(|it| it.bypass == Some(bypass) && written.contains(&it.name));
+            slices.count() as u64
+        };
+        let repairs = &mut self.term.failed_repairs;
+        let confirmed = repairs.confirm_bypasses(name, count(Bypass::Suspected));
+        self.deps
+            .metrics
+            .bypassed
+            .inc_by(count(Bypass::Evident) + confirmed);
     }
 
     /// Counts a Service whose decision panicked as `Kept`, and cancels its writes. A repeated panic is not logged again.

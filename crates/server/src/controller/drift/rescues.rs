@@ -23,7 +23,7 @@ impl DriftController {
         let mut seen = Sighting::of(&self.deps.cluster, &self.deps.decisions, name, now);
         // A Service has no decision until its first evaluation has ended.
         seen.is_initial = self.initial.contains(name) && !self.decisions.contains_key(name);
-        seen.is_drifted = evaluation.address_types.iter().any(|it| !it.is_in_sync);
+        seen.is_drifted = evaluation.has_drifted_hints();
         let has_help = seen.has_help();
 
         if let Some(change) = loads.observe_rescue(name, seen)

@@ -31,7 +31,7 @@ impl DriftController {
             };
             let stored = state.stored_weights();
             if stored.as_ref() == Some(&proposal.weights) {
-                self.report_stored(name, uid, proposal);
+                self.report_stored(name, uid, proposal, evaluation);
             }
 
             // Stored weights sort by their time, so this also drops a proposal that newer weights have overtaken.
@@ -70,8 +70,18 @@ impl DriftController {
     }
 
     /// Logs, counts and keeps a proposal that a slice has stored, and queues its Event.
-    fn report_stored(&self, name: &str, uid: &str, proposal: &Proposal) {
-        let message = proposal.message.clone();
+    fn report_stored(
+        &self,
+        name: &str,
+        uid: &str,
+        proposal: &Proposal,
+        evaluation: &ServiceEvaluation,
+    ) {
+        let mut message = proposal.message.clone();
+        if evaluation.has_drifted_hints() && self.term.failed_repairs.keep_failing(name) {
+            message =
+                format!("Not in effect, because the leader can't change the hints: {message}");
+        }
         log::info!(service = name, "{message}");
         if let Some(change) = &proposal.change {
             self.deps.state.loads.add_change(name, change.clone());

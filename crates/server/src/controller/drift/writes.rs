@@ -111,6 +111,9 @@ impl DriftController {
         let outcome = outcome.unwrap_or(WriteOutcome::Failed);
         self.deps.metrics.count_patch(outcome);
         self.term.queue.record_outcome(slice, outcome, now);
+        self.term
+            .failed_repairs
+            .record_outcome(&slice.service, outcome);
 
         // Leftover hints are removed only once, so that hints which someone adds later stay.
         let is_removed = matches!(write, SliceWrite::Remove(_))
@@ -166,6 +169,12 @@ impl DriftController {
             return;
         };
 
+        let loads = &self.deps.state.loads;
+        if loads.set_lacks_webhook(read.scopes.is_empty()) {
+            for service in self.deps.cluster.service_names() {
+                loads.mark_outdated(&service);
+            }
+        }
         self.deps.state.set_scopes(read.scopes.clone());
         let before = self.term.configuration.replace(read);
         if before == self.term.configuration {

@@ -13,7 +13,9 @@ use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::internal::{Lack, ReplicaFacts, RescueChange, Rescues, Sighting, SlowSamples};
+use zonewise_core::internal::{
+    Health, Lack, NetInstallation, ReplicaFacts, RescueChange, Rescues, Sighting, SlowSamples,
+};
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
 use zonewise_core::report::{ServiceLoad, ServiceRow};
 
@@ -38,6 +40,10 @@ pub(super) struct Loads {
     pub rescues_started: u64,
     /// They outlast a term.
     rescues: Rescues,
+    /// The Services whose hints the leader can't change.
+    failing_repairs: BTreeSet<Arc<str>>,
+    /// Whether the webhook configuration is known to be missing.
+    lacks_webhook: bool,
     /// Each namespace that was read.
     pub namespaces: BTreeMap<Arc<str>, SourceReport>,
     /// Why the cluster has no source of load, if no Service asks for one.
@@ -221,14 +227,41 @@ impl LoadStore {
         if loads.unavailable.is_some() {
             lack = Some(Lack::NoMetrics);
         }
+        let health = if loads.lacks_webhook {
+            Health::NoWebhook
+        } else if loads.failing_repairs.contains(service) {
+            Health::RepairsFail
+        } else if loads.window.is_some() {
+            Health::Running
+        } else {
+            // Without a loop, the samples come from files.
+            Health::Assumed
+        };
         ReplicaFacts {
+            installation: NetInstallation { mode: None, health },
             lack,
             borrowing_since: loads.rescues.start_of(service).map(|it| it.time),
         }
     }
 
+    pub(crate) fn set_failing_repair(&self, service: &Arc<str>, fails: bool) {
+        let has_changed = if fails {
+            self.loads().failing_repairs.insert(service.clone())
+        } else {
+            self.loads().failing_repairs.remove(service)
+        };
+        if has_changed {
+            self.mark_outdated(service);
+        }
+    }
+
+    /// Returns whether that is news.
+    pub(crate) fn set_lacks_webhook(&self, lacks_webhook: bool) -> bool {
+        std::mem::replace(&mut self.loads().lacks_webhook, lacks_webhook) != lacks_webhook
+    }
+
     /// Has the rows of a Service updated.
-    pub(super) fn mark_outdated(&self, service: &Arc<str>) {
+    pub(crate) fn mark_outdated(&self, service: &Arc<str>) {
         self.loads().outdated.insert(service.clone());
         self.changed.notify_one();
     }
