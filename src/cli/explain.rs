@@ -8,7 +8,7 @@ mod input;
 mod invalid;
 mod listing;
 mod live;
-mod metrics;
+pub(super) mod metrics;
 mod needed_help;
 mod offer;
 mod patch;

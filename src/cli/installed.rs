@@ -240,6 +240,10 @@ pub(super) fn is_given(id: &str) -> bool {
     let Ok(matches) = parse(&Flags::new()) else {
         return false;
     };
+    // Commands share code, but not all arguments.
+    if matches.try_contains_id(id).is_err() {
+        return false;
+    }
     matches!(
         matches.value_source(id),
         Some(ValueSource::CommandLine | ValueSource::EnvVariable)

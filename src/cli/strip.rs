@@ -38,7 +38,8 @@ use zonewise_core::words;
 ///
 /// Kubernetes then writes its own hints for Services with topology-mode: Auto or a trafficDistribution. Before it writes,
 /// strip names these Services, their predicted load, and the commands that prevent this. A Service that opts in only by
-/// trafficDistribution gets no command, and keeps that field. strip also removes zonewise.dev/weights from the slices.
+/// trafficDistribution gets a command only if it borrows pods, and a pod would be busy or its load is unknown.
+/// strip also removes zonewise.dev/weights from the slices.
 ///
 /// The installation's settings and selectors apply, even in mode Off. A flag or a variable wins. At the end, strip names
 /// the slices that still have hints which Kubernetes did not ask for.
@@ -147,7 +148,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
         Some(decisions) => handover::predict(&client, &scope, &plan, &services, decisions).await,
         None => handover::Fallbacks::new(),
     };
-    handover::report(args, &plan, &fallbacks);
+    handover::report(args, &plan, &services, &fallbacks);
     if plan.candidates.is_empty() {
         let text = if plan.leftovers.is_empty() {
             "no slice has hints that zonewise may have set"

@@ -6,25 +6,34 @@ use kube::Client;
 
 use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::load;
-use zonewise_core::cluster::store::{ClusterOptions, Resource, Writer};
-use zonewise_core::report::{Depth, Reporter, ServiceFallback};
+use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
+use zonewise_core::cluster::store::{Cluster, ClusterOptions, Resource, Writer};
+use zonewise_core::report::{Depth, Reporter, ServiceFallback, measure_once};
 use zonewise_core::settings::{Settings, WeightsFrom};
 
 /// The fallbacks of these `services`, by `namespace/name`. They are all in `namespace`, unless that is `None`.
+/// `sample` reads the pods' CPU.
 pub(crate) async fn predict(
     client: &Client,
     namespace: Option<&str>,
     services: impl Iterator<Item = &String>,
     settings: Settings,
     options: ClusterOptions,
+    sample: impl AsyncFnOnce(&Cluster, Vec<SteadySlice>, &Settings) -> Option<Sampling>,
 ) -> Result<BTreeMap<String, ServiceFallback>, ApiError> {
     let mut writer = Writer::with_options(options);
+    let mut steady = Vec::new();
     for resource in Resource::ALL {
         let namespace = match resource {
             Resource::Nodes | Resource::Namespaces => None,
             Resource::Services | Resource::EndpointSlices => namespace,
         };
-        load(client, &mut writer, resource, namespace, |_| {}).await?;
+        load(client, &mut writer, resource, namespace, |object| {
+            if resource == Resource::EndpointSlices {
+                steady.extend(SteadySlice::read(&object.read()));
+            }
+        })
+        .await?;
     }
 
     // Learned weights are the best that is known of the demand, also if the installation's settings are gone.
@@ -33,7 +42,18 @@ pub(crate) async fn predict(
         ..settings
     };
     let cluster = writer.cluster();
-    let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
+    let sampling = sample(&cluster, steady, &settings).await;
+    let loads = measure_once(&cluster, &settings, sampling.as_ref());
+    for (service, load) in &loads {
+        // Samples from before the loss of a pod would understate what the others need.
+        if load.measurement.is_err() {
+            cluster.utilizations().set(service, None);
+        }
+    }
+    let reporter = Reporter {
+        loads: &|service| loads.get(service).cloned(),
+        ..Reporter::new(&cluster, &settings, Depth::Decisions)
+    };
     let fallbacks = services.filter_map(|name| Some((name.clone(), reporter.fallback(name)?)));
     Ok(fallbacks.collect())
 }

@@ -61,7 +61,7 @@ pub(super) enum Rule {
 pub(crate) struct OptIns {
     pub(super) claim: Claim,
     /// Holds only Namespaces and Services.
-    pub(super) cluster: Arc<Cluster>,
+    pub cluster: Arc<Cluster>,
     /// Whether the user may not read Namespaces, so that their settings are ignored.
     pub lacks_namespaces: bool,
 }

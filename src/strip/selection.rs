@@ -97,6 +97,11 @@ impl StripPlan {
         Ok(plan)
     }
 
+    /// Those of the returning Services in which a zone borrows pods.
+    pub(crate) fn borrowing(&self) -> impl Iterator<Item = &String> {
+        self.returning.intersection(&self.hinted_by_zonewise)
+    }
+
     /// Files a slice under what happens to its hints. It is a candidate if it loses hints or weights.
     fn add(&mut self, slice: Candidate, services: &OptIns) {
         let service = services.listed(&slice.service);

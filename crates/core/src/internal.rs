@@ -36,4 +36,5 @@ pub use crate::report::net_totals::{NetCounts, NetReports};
 pub use crate::report::safety_net::borrowing::Borrowing;
 pub use crate::report::safety_net::installation::{Health, NetInstallation};
 pub use crate::report::safety_net::rescues::{RescueChange, Rescues, Sighting};
+pub use crate::report::safety_net::stop::DistributionCommands;
 pub use crate::report::safety_net::{Lack, NetReport, NetState, ReplicaFacts};

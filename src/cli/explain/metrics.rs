@@ -27,7 +27,7 @@ const MAX_LISTS: usize = 3;
 const MAX_WITH_RESOURCES: usize = 50;
 
 /// Reads the namespaces of the selected Services that have pods or hints. `None` if there are no samples.
-pub(super) async fn read(
+pub(in crate::cli) async fn read(
     source: &dyn SampleSource,
     cluster: &Cluster,
     filter: &Filter,

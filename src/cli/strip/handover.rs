@@ -1,18 +1,26 @@
 //! Names the Services that get Kubernetes' own hints after `strip`, their load, and the commands that prevent this.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use kube::Client;
 
 use super::{StripArgs, connection_suffix};
 use crate::cli::decisions::DecisionArgs;
+use crate::cli::explain::metrics;
 use crate::cli::warn;
 use crate::strip::fallbacks;
 use crate::strip::opt_ins::OptIns;
 use crate::strip::selection::{Selection, StripPlan};
-use zonewise_core::report::ServiceFallback;
+use zonewise_client::samples::metrics_api::MetricsApi;
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::internal::DistributionCommands;
+use zonewise_core::report::{Filter, ServiceFallback};
 use zonewise_core::settings::Settings;
 use zonewise_core::words;
+
+/// An emergency can't wait long for the pods' CPU. Without it, the load is unknown.
+const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) type Fallbacks = BTreeMap<String, ServiceFallback>;
 
@@ -24,7 +32,11 @@ pub(super) async fn predict(
     services: &OptIns,
     decisions: &DecisionArgs,
 ) -> Fallbacks {
-    if plan.handed_over.is_empty() {
+    let borrowing = Filter {
+        names: plan.borrowing().cloned().collect(),
+        ..Filter::default()
+    };
+    if plan.handed_over.is_empty() && borrowing.names.is_empty() {
         return Fallbacks::new();
     }
     let installed = decisions.settings();
@@ -34,9 +46,17 @@ pub(super) async fn predict(
         ..services.settings().clone()
     };
     let namespace = scope.namespace.as_deref();
-    let names = plan.handed_over.keys();
+    let names = plan.handed_over.keys().chain(&borrowing.names);
     let options = decisions.cluster_options();
-    match fallbacks::predict(client, namespace, names, settings, options).await {
+    let sample = async |cluster: &Cluster, steady, settings: &Settings| {
+        if borrowing.names.is_empty() {
+            return None;
+        }
+        let source = MetricsApi::new(client.clone(), SAMPLE_TIMEOUT);
+        let read = metrics::read(&source, cluster, &borrowing, steady, settings);
+        tokio::time::timeout(SAMPLE_TIMEOUT, read).await.ok()?
+    };
+    match fallbacks::predict(client, namespace, names, settings, options, sample).await {
         Ok(fallbacks) => fallbacks,
         Err(error) => {
             warn(&format!(
@@ -47,13 +67,17 @@ pub(super) async fn predict(
     }
 }
 
-/// Prints the Services, those with the highest load first.
-pub(super) fn report(args: &StripArgs, plan: &StripPlan, fallbacks: &Fallbacks) {
-    report_returning(plan);
-    if plan.handed_over.is_empty() {
+/// Prints the Services that borrow, and then the others with the highest load first.
+pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallbacks: &Fallbacks) {
+    let is_busy = |name: &String| fallbacks.get(name).and_then(|it| it.makes_pods_busy);
+    let (with_room, endangered): (Vec<_>, Vec<_>) = plan
+        .borrowing()
+        .partition(|name| is_busy(name) == Some(false));
+    report_returning(plan.returning.len() - endangered.len(), &with_room);
+    if plan.handed_over.is_empty() && endangered.is_empty() {
         return;
     }
-    let count = words::count(plan.handed_over.len(), "Service");
+    let count = words::count(plan.handed_over.len() + endangered.len(), "Service");
     warn(&format!(
         "without zonewise, Kubernetes writes its own hints for {count} with topology-mode: Auto or a trafficDistribution. \
          They ignore the load, so they can overload a pod."
@@ -62,6 +86,23 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, fallbacks: &Fallbacks) 
         "To prevent that, make these changes in your manifests, and run them now{}:",
         connection_suffix(args)
     );
+
+    for name in endangered {
+        let load = match is_busy(name) {
+            Some(_) => "a pod would be busy without them",
+            None => "its load is unknown",
+        };
+        let commands = DistributionCommands::of(&opt_ins.cluster, name);
+        anstream::eprintln!(
+            "  # {}: it borrows pods, and {load}",
+            words::printable(name)
+        );
+        anstream::eprintln!("  {}", commands.remove);
+        anstream::eprintln!(
+            "  # Restore the field once each zone has enough pods: {}",
+            commands.restore
+        );
+    }
 
     let overload = |name: &String| fallbacks.get(name).and_then(|it| it.worst_overload);
     let mut services: Vec<(&String, &String)> = plan.handed_over.iter().collect();
@@ -77,22 +118,18 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, fallbacks: &Fallbacks) 
 }
 
 /// These Services get no command, because their owners chose their `trafficDistribution`.
-fn report_returning(plan: &StripPlan) {
-    if plan.returning.is_empty() {
+fn report_returning(services: usize, borrowing: &[&String]) {
+    if services == 0 {
         return;
     }
-    let count = words::count(plan.returning.len(), "Service");
+    let count = words::count(services, "Service");
     anstream::eprintln!(
         "{count} with only a trafficDistribution will return to Kubernetes' own hints. Keep that field."
     );
-    let borrowing: Vec<&String> = plan
-        .returning
-        .intersection(&plan.hinted_by_zonewise)
-        .collect();
     if !borrowing.is_empty() {
         anstream::eprintln!(
-            "That ends the borrowing of pods in {}. While zonewise runs, zonewise check warns if a pod would then be busy.",
-            words::printable(&words::short_list(&borrowing))
+            "That ends the borrowing of pods in {}. At the measured load, that makes no pod busy.",
+            words::printable(&words::short_list(borrowing))
         );
     }
 }

@@ -8,17 +8,19 @@ use serde_json::json;
 
 use super::dry_run::DryRun;
 use super::opt_in::set_mode;
+use super::safety_net::pods::Pods;
 use super::{Keyword, command, regions};
 use crate::cluster::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
 use crate::cluster::data_plane::Requirement;
 use crate::cluster::namespace::NamespaceRecord;
+use crate::cluster::net_reading::Scale;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
 use crate::decide::Verdict;
 use crate::decide::fallback::Fallback;
 use crate::decide::policy::{OptInSource, Policy, opted_in_heuristic};
-use crate::decide::traffic::quality;
-use crate::load::{is_overload, would_be_busy};
+use crate::decide::traffic::{by_port, quality};
+use crate::load::{BUSY, MARGIN, is_overload, would_be_busy};
 use crate::planner::heuristic::Heuristic;
 use crate::settings::Settings;
 use crate::words::{busiest, looks_even};
@@ -179,9 +181,31 @@ fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<b
         measured
     };
     match Load::under(Fallback::SameZone, run, demands)? {
-        Load::Busiest(load) => Some(would_be_busy(&pods, load)),
+        Load::Busiest(load) => {
+            Some(would_be_busy(&pods, load) || (load > MARGIN && is_busy_without_help(run)))
+        }
         Load::WithoutHints => Some(false),
     }
+}
+
+/// The safety net's own measurement also sees a pod that one thread limits.
+fn is_busy_without_help(run: &DryRun<'_>) -> bool {
+    let reading = run.cluster.utilizations().net_reading(run.service);
+    let Some(demand) = reading
+        .newest
+        .as_ref()
+        .filter(|it| it.scale != Scale::Target)
+    else {
+        return false;
+    };
+    let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+    let zones = &run.snapshot.capacity().capacity.zones;
+    by_port(run.snapshot, &slices, &run.weights())
+        .iter()
+        .any(|port| {
+            let loads = Pods::new(port, zones).measured_without_help(demand);
+            loads.iter().any(|load| *load > BUSY - MARGIN)
+        })
 }
 
 /// Whether nothing but the nodes' CPU suggests the demand. Weights that the load has confirmed are more than that.

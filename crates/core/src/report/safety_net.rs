@@ -15,6 +15,7 @@ pub(crate) mod installation;
 mod obstacle;
 pub(super) mod pods;
 pub(crate) mod rescues;
+pub(crate) mod stop;
 
 use std::borrow::Cow;
 use std::sync::Arc;

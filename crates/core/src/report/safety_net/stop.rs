@@ -1,0 +1,30 @@
+//! What keeps the pods of a Service that borrows from filling once zonewise is stopped.
+
+use serde_json::json;
+
+use crate::cluster::store::Cluster;
+use crate::report::command;
+
+/// The commands that change a Service's `trafficDistribution`.
+#[derive(Debug)]
+pub struct DistributionCommands {
+    /// After this, Kubernetes writes no hints, so all pods share the traffic.
+    pub remove: String,
+    /// Sets the value that the Service has now.
+    pub restore: String,
+}
+
+impl DistributionCommands {
+    /// For the Service `namespace/name`, which has `PreferSameZone` or its older name.
+    pub fn of(cluster: &Cluster, service: &str) -> Self {
+        let value = match cluster.service(service) {
+            Some(state) if state.facts.says_prefer_close => "PreferClose",
+            _ => "PreferSameZone",
+        };
+        let set = |value| command::patch(service, &json!({"spec": {"trafficDistribution": value}}));
+        Self {
+            remove: set(None),
+            restore: set(Some(value)),
+        }
+    }
+}
