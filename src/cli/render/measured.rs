@@ -2,18 +2,21 @@
 
 use std::io::{self, Write};
 
+use super::safety_net::is_relative;
 use super::{BOLD, Column, DIM, Indent, PLAIN, RED, Table, YELLOW, command, paragraph, width};
 use zonewise_core::load::Silence;
-use zonewise_core::report::{
-    LoadRemedy, MeasuredDetails, MeasuredReport, ServiceReport, ServiceRow,
-};
+use zonewise_core::report::{FullRecord, LoadRemedy, MeasuredDetails, ServiceReport, ServiceRow};
 use zonewise_core::words::{busiest, in_percent, share};
 
-pub(super) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+pub(super) fn measured(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     let indent = Indent::BLOCK;
     if let Some(measured) = &service.row.measured {
         if let Some(details) = &measured.details {
-            figures(out, measured, details)?;
+            if is_relative(service) {
+                figures(out, details)?;
+            }
+            let style = if measured.outliers > 0 { YELLOW } else { DIM };
+            paragraph(out, style, indent, &details.message)?;
         }
         if is_idle(&service.row) {
             paragraph(out, DIM, indent, "The pods are nearly idle.")?;
@@ -99,11 +102,7 @@ pub(super) fn headline(
 }
 
 /// Prints the planned and the measured figures of each zone. A load of 100% is the average.
-fn figures(
-    out: &mut impl Write,
-    measured: &MeasuredReport,
-    details: &MeasuredDetails,
-) -> io::Result<()> {
+fn figures(out: &mut impl Write, details: &MeasuredDetails) -> io::Result<()> {
     let load = |overload: Option<f64>| share(overload.map(|overload| 1.0 + overload));
     Table::of(&details.zones)
         .indented()
@@ -118,7 +117,5 @@ fn figures(
         .with(Column::right("measured load"), |zone| {
             load(Some(zone.overload))
         })
-        .print(out, width())?;
-    let style = if measured.outliers > 0 { YELLOW } else { DIM };
-    paragraph(out, style, Indent::BLOCK, &details.message)
+        .print(out, width())
 }

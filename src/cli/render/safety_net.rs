@@ -3,9 +3,15 @@
 use std::io::{self, Write};
 
 use super::{BOLD, Indent, PLAIN, RED, YELLOW, lines, paragraph};
-use zonewise_core::internal::{NetReport, NetReports, NetState};
-use zonewise_core::report::ServiceRow;
+use zonewise_core::internal::{NetReport, NetReports, NetState, net_of_record};
+use zonewise_core::report::{FullRecord, ServiceRow};
 use zonewise_core::words::{busiest, share};
+
+/// Whether the long form compares loads with the average pod. Beside a share of the pods' CPU
+/// capacity, 117% of the average would read as a full pod.
+pub(super) fn is_relative(service: &FullRecord) -> bool {
+    net_of_record(service).is_none_or(|net| net.fullest.is_none())
+}
 
 /// Prints the state and the fullest pod. They take the place of the threshold, which the net does
 /// not promise.
@@ -32,7 +38,14 @@ pub(super) fn state(out: &mut impl Write, row: &ServiceRow, net: &NetReport) -> 
         paragraph(out, PLAIN, Indent::BLOCK, &format!("Fix: {remedy}."))?;
     }
 
-    let load = if net.fullest.is_some() {
+    let load = if let Some(sidecar) = &net.sidecar
+        && net.fullest.is_some()
+    {
+        format!(
+            "In the fullest pod, the container {sidecar} uses {} of its CPU capacity.",
+            share(net.fullest)
+        )
+    } else if net.fullest.is_some() {
         format!(
             "The fullest pod uses {} of its CPU capacity.",
             share(net.fullest)

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use super::measured::{self, measured};
 use super::placement::placement;
+use super::safety_net::is_relative;
 use super::{
     BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, Table, YELLOW, command, decision,
     decision_style, exact_share, figures, heuristic, length, notes, paragraph, safety_net,
@@ -58,7 +59,10 @@ fn cause_and_figures(out: &mut impl Write, service: &FullRecord) -> io::Result<(
     } else {
         DIM
     };
-    paragraph(out, style, Indent::BLOCK, &service.cause)?;
+    // The state of the safety net has said why Kubernetes' hints stay.
+    if is_relative(service) || category != Category::LeftToKubernetes {
+        paragraph(out, style, Indent::BLOCK, &service.cause)?;
+    }
     // The input may lack the callers that the weights would come from.
     let is_incomplete = service.row.reason_name() == Some(ReasonName::IncompleteInput);
     // The safety net has no starting weights.
@@ -79,14 +83,16 @@ fn cause_and_figures(out: &mut impl Write, service: &FullRecord) -> io::Result<(
     traffic::service(out, service)
 }
 
-fn advice(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+fn advice(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
     let placement_first = service.row.lacks_ceiling();
     if placement_first {
         placement(out, service)?;
     }
     remedies(out, service)?;
-    trade_offs(out, service)?;
+    if is_relative(service) {
+        trade_offs(out, service)?;
+    }
     if !placement_first {
         placement(out, service)?;
     }
@@ -106,7 +112,7 @@ fn answer(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
         None => measured::headline(out, service, scope)?,
     }
     let mut sentences = Vec::new();
-    if net.is_some_and(|net| net.fullest.is_some()) {
+    if !is_relative(service) {
         let in_zone = figures(row.now, row.after, row.changes).in_zone;
         sentences.push(format!("Planned: in zone {in_zone}."));
     } else if let Some(effect) = effect(row, row.now, row.after) {
@@ -178,7 +184,7 @@ fn effect(row: &ServiceRow, now: QualityReport, after: QualityReport) -> Option<
 }
 
 /// Prints the tables of each group of ports, or one set of tables if the Service lists no separate groups.
-fn port_groups(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+fn port_groups(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     let row = &service.row;
     if service.ports.is_empty() {
         let flows: &[ZoneFlow] = match service.port_groups.first() {
@@ -190,11 +196,13 @@ fn port_groups(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> 
             flows,
             regional: service.regional.as_ref(),
         };
-        return tables(out, row, &all);
+        return tables(out, service, &all);
     }
     for (ports, group) in service.ports.iter().zip(&service.port_groups) {
-        let ready = || words::count(ports.ready_endpoints, "ready endpoint");
-        let effect = effect(row, group.now.quality, group.after.quality).unwrap_or_else(ready);
+        let effect = match effect(row, group.now.quality, group.after.quality) {
+            Some(effect) if is_relative(service) => effect,
+            _ => words::count(ports.ready_endpoints, "ready endpoint"),
+        };
         let text = format!("Behind {}: {effect}", port_list(&ports.ports));
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
         if ports.ready_endpoints > 0 {
@@ -203,7 +211,7 @@ fn port_groups(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> 
                 flows: &group.after.matrix,
                 regional: ports.regional.as_ref(),
             };
-            tables(out, row, &group)?;
+            tables(out, service, &group)?;
         }
     }
     Ok(())
@@ -217,21 +225,23 @@ struct PortGroup<'a> {
 }
 
 /// Prints the zones and regions of a port group, if the Service has or requests hints.
-fn tables(out: &mut impl Write, row: &ServiceRow, group: &PortGroup<'_>) -> io::Result<()> {
+fn tables(out: &mut impl Write, service: &FullRecord, group: &PortGroup<'_>) -> io::Result<()> {
     let zones = group.zones;
     let is_hinted =
         |zone: &ZoneReport| zone.hinted > 0 || !matches!(zone.mode, TrafficMode::Cluster(_));
     let has_hints = zones.iter().any(is_hinted);
     // A stripped Service has no hints, but its table shows which zones lack endpoints.
-    if !has_hints && row.category != Category::Stripped {
+    if !has_hints && service.row.category != Category::Stripped {
         return Ok(());
     }
-    zone_table(out, row, zones, has_hints)?;
+    zone_table(out, service, zones, has_hints)?;
     if has_hints {
         exceptions(out, zones)?;
         borrowing(out, group.flows)?;
     }
-    if let Some(regional) = group.regional {
+    if let Some(regional) = group.regional
+        && is_relative(service)
+    {
         regions(out, regional)?;
     }
     Ok(())
@@ -405,7 +415,7 @@ fn heading(out: &mut impl Write, row: &ServiceRow, reason: &str) -> io::Result<(
 /// Prints one row per zone. The hint columns appear only if `has_hints` is set.
 fn zone_table(
     out: &mut impl Write,
-    row: &ServiceRow,
+    service: &FullRecord,
     zones: &[ZoneReport],
     has_hints: bool,
 ) -> io::Result<()> {
@@ -415,7 +425,8 @@ fn zone_table(
         .with(share_column(), |zone| exact_share(zone.share))
         .with(Column::right("ready"), |zone| zone.endpoints.to_string());
     // The minimum does not apply to Overlap, which shares endpoints between zones.
-    if row.heuristic.as_deref() != Some(Heuristic::Overlap.as_str()) {
+    if service.row.heuristic.as_deref() != Some(Heuristic::Overlap.as_str()) && is_relative(service)
+    {
         table = table.with(Column::right("minimum"), |zone| zone.minimum.to_string());
     }
     if has_hints {
@@ -427,9 +438,11 @@ fn zone_table(
         let load = |zone: &ZoneReport| share(zone.overload.map(|overload| 1.0 + overload));
         table = table
             .with(Column::right("hinted"), |zone| zone.hinted.to_string())
-            .with(Column::left("(pods)"), bar)
-            .with(Column::right("load").at_least(5), load)
-            .with(Column::left("kube-proxy uses"), used);
+            .with(Column::left("(pods)"), bar);
+        if is_relative(service) {
+            table = table.with(Column::right("load").at_least(5), load);
+        }
+        table = table.with(Column::left("kube-proxy uses"), used);
     }
     table.print(out, width())
 }

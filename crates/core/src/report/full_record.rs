@@ -35,7 +35,9 @@ pub fn records_of_replica(
         let safety_net = analysis.facts.safety_net.clone();
         let mut record = analysis.into_report(run, lasts);
         let spread = SpreadReport::of(run, &record);
-        if let Some(spread) = &spread {
+        if safety_net.as_ref().is_some_and(|net| net.fullest.is_some()) {
+            record.omit_relative_loads();
+        } else if let Some(spread) = &spread {
             record.notes.extend(spread.sentences(&record));
         }
         if let Some(source) = reporter.source {

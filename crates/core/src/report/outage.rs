@@ -139,6 +139,14 @@ impl OutageReport {
         Some(report)
     }
 
+    /// For a Service under the safety net. The JSON keeps the figure.
+    pub(super) fn omit_relative_load(&mut self) {
+        if self.fallback == "SameZone" {
+            self.message =
+                "If zonewise is down: own-zone hints, so no zone can borrow pods.".into();
+        }
+    }
+
     fn add_load(&mut self, fallback: Fallback, run: &DryRun<'_>, measured: &[Vec<u64>]) {
         let sentence = match Load::of(fallback, run, measured) {
             None => return,

@@ -101,6 +101,19 @@ const NO_PORT: &str = "Endpoints are ready, but their EndpointSlices have no por
 const UNPLANNED: &str = "zonewise does not plan these hints, so they have no ceiling. The zones' loads hold only if each zone \
                          sends traffic in proportion to its capacity.";
 
+impl ServiceReport {
+    /// For a Service under the safety net whose CPU capacity is known. Beside a share of that, a
+    /// load above the average would read as a full pod.
+    pub(super) fn omit_relative_loads(&mut self) {
+        self.notes.retain(|note| note != UNPLANNED);
+        self.remedies
+            .retain(|it| !matches!(it, RemedyReport::Threshold { .. }));
+        if let Some(if_down) = &mut self.if_down {
+            if_down.omit_relative_load();
+        }
+    }
+}
+
 /// What a row and a full record share.
 pub(super) struct ServiceAnalysis<'a> {
     pub row: ServiceRow,

@@ -2,6 +2,7 @@
 // The measured load: why there is none, planned beside measured figures, and the steps that follow.
 
 import { h } from "./dom.js";
+import { hasFullest } from "./net.js";
 import { busiest, card, command, count, effect, figure, notice, number, setting, share, shortTime, unmeasured } from "./parts.js";
 
 /**
@@ -104,7 +105,7 @@ function overloadText({ measured, safetyNet, threshold }) {
 }
 
 /**
- * @param {{ measured?: Measured, loadRemedies?: Remedy[], threshold: number }} service a full record
+ * @param {{ measured?: Measured, loadRemedies?: Remedy[], safetyNet?: Net, threshold: number }} service a full record
  * @param {App} app
  */
 export function measuredLoad(service, app) {
@@ -114,7 +115,8 @@ export function measuredLoad(service, app) {
     measured?.overloaded && notice("Overloaded.", overloadText(service)),
     measured?.hold && notice("The weights stay:", `${measured.hold.message}.`),
     measured?.why && h("p.hint.unmeasured", `The ${subject} is not measured: ${measured.why}.`),
-    h("div.pair", measured?.zones && zones(measured), loadRemedies && loadRemedies.length > 0 && steps(loadRemedies, app)),
+    measured?.zones && hasFullest(service) && h("p.hint.pods", measured.message),
+    h("div.pair", measured?.zones && !hasFullest(service) && zones(measured), loadRemedies && loadRemedies.length > 0 && steps(loadRemedies, app)),
   ];
 }
 

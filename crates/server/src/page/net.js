@@ -10,6 +10,7 @@ import { count, figure, notice, number, rowBadge, share, shortTime } from "./par
  * @property {string} message
  * @property {string | null} remedy
  * @property {number | null} fullest
+ * @property {string} [sidecar]
  * @property {{ since: string | null } | null} borrowing
  * @typedef {Record<"watching" | "borrowing" | "unprotected" | "unknown" | "unprotectedBorrowing", number>} Counts
  */
@@ -26,6 +27,13 @@ export function stateBadge(row) {
   const { state } = row.safetyNet;
   return h(`span.badge.${TONES[state] ?? "quiet"}`, state);
 }
+
+/**
+ * Whether the load is a share of the pods' CPU capacity. Figures against the average are then left
+ * out, because 117% of it would read as a full pod.
+ * @param {{ safetyNet?: Pick<Net, "fullest"> }} row
+ */
+export const hasFullest = ({ safetyNet }) => safetyNet?.fullest != null;
 
 /** @param {{ safetyNet?: Counts }} summary */
 export function netTotal({ safetyNet }) {
@@ -59,5 +67,6 @@ export function netLead({ state, message, remedy, borrowing }) {
  */
 export function fullestPod(net) {
   if (net?.fullest == null) return null;
-  return figure("Fullest pod", share(net.fullest), h("p", "of its CPU capacity, as measured"));
+  return figure("Fullest pod", share(net.fullest), h("p", "of its CPU capacity, as measured"),
+    net.sidecar && h("p", `In the container ${net.sidecar}`));
 }

@@ -5,7 +5,7 @@ import { clusterNotices, zones } from "./cluster.js";
 import { h } from "./dom.js";
 import { holdNotices, measuredCell, measuredTotal, neededHelpTotal, sourceNotice } from "./measured.js";
 import { saving, totalCosts, trafficNotice } from "./money.js";
-import { netTotal, stateBadge } from "./net.js";
+import { hasFullest, netTotal, stateBadge } from "./net.js";
 import {
   badge, bar, card, count, decidedChanges, effect, empty, figure, heuristic, number, otherStages, sentence,
   serviceName, servicePath, share,
@@ -29,9 +29,6 @@ const COLUMNS = [
   ["Service", "name"], ["Decision", "problems"], ["Ready", "endpoints"], ["In zone", "in-zone"], ["Measured", "overload"],
   ["Busiest", "busiest"], ["Why"],
 ];
-
-/** @param {{safetyNet?: {fullest: number | null}}} row */
-const hasFullest = ({ safetyNet }) => safetyNet?.fullest != null;
 
 /**
  * Explains only the terms that these rows show.

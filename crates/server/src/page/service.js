@@ -4,7 +4,7 @@ import { remedies, tradeOff } from "./advice.js";
 import { h } from "./dom.js";
 import { measuredLoad, sourceNotice } from "./measured.js";
 import { demandCard, serviceCosts, trafficNotice } from "./money.js";
-import { fullestPod, netLead, stateBadge } from "./net.js";
+import { fullestPod, hasFullest, netLead, stateBadge } from "./net.js";
 import {
   busiest, card, count, decidedChanges, empty, figure, heuristic, notice, serviceName, setting, share,
 } from "./parts.js";
@@ -65,7 +65,7 @@ function details(service, answer, app) {
   const failing = ({ name, tries, parked }) =>
     notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries are paused" : ""}. Run zonewise check.`);
   const costs = serviceCosts(service, app.summary);
-  const lacksCeiling = service.problem && !service.drifted && service.category === "LeftToKubernetes";
+  const lacksCeiling = !hasFullest(service) && service.problem && !service.drifted && service.category === "LeftToKubernetes";
   // The safety net has no starting weights.
   const usesWeights = !service.safetyNet || hasLearned(service.weights);
   const changes = past(service.addressType, answer);
@@ -84,7 +84,7 @@ function details(service, answer, app) {
     demandCard(service, app),
     // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
     lacksCeiling && placementCard(service, app),
-    h("div.pair", remedies(service, app), tradeOff(service, app)),
+    h("div.pair", remedies(service, app), !hasFullest(service) && tradeOff(service, app)),
     !lacksCeiling && placementCard(service, app),
     traffic(service),
     h("div.pair", usesWeights && callers(service.weights), answer.timeline ? notes(service.notes) : changes),

@@ -1,6 +1,7 @@
 // Where kube-proxy sends the traffic of a Service, and the load of its endpoints.
 
 import { h } from "./dom.js";
+import { hasFullest } from "./net.js";
 import { bar, card, count, effect, portList, share } from "./parts.js";
 
 /** With more zones, a matrix needs the full width. */
@@ -19,12 +20,13 @@ export function traffic(service) {
     const layout = after.matrix.length > FEW_ZONES ? "div.stack" : "div.pair";
     const state = ([name, routing]) => {
       const title = `Planned traffic ${name}${suffix}`;
+      if (hasFullest(service)) return routing.matrix.length > 0 && card(title, null, matrix(routing.matrix, title));
       const isMeasured = routing === now && measured.length > 0;
       const bars = isMeasured ? measuredLoads(measured, service.measured.overloaded, limit, scale) : loads(routing.loads, limit, scale);
       const charts = h(layout, matrix(routing.matrix, title), bars);
       return routing.matrix.length > 0 && h("section.card", h("div.between", h("h2", title), effect(routing)), charts);
     };
-    return [h(layout, states.map(state)), regions(service.ports[index] ?? service, suffix)];
+    return [h(layout, states.map(state)), !hasFullest(service) && regions(service.ports[index] ?? service, suffix)];
   });
 }
 

@@ -47,14 +47,22 @@ pub(super) fn same_pods(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
     let pods = advice.utilization?;
-    let capacity = pods.basis.noun();
+    let reading = advice
+        .run
+        .cluster
+        .utilizations()
+        .net_reading(advice.run.service);
+    let capacity = match &reading.sidecar {
+        Some(name) => format!("the {} of its container {name}", pods.basis.noun()),
+        None => format!("its {}", pods.basis.noun()),
+    };
     let pressure = match pods.pressure {
         Some(Pressure::Busy) => " Some pods are busy while others have room.",
         Some(Pressure::Full) => " All pods are nearly full, so hints can't help: add pods or CPU.",
         None => "",
     };
     Some(format!(
-        "The busiest pod uses {} of its {capacity}, and the average pod {}.{pressure}",
+        "The busiest pod uses {} of {capacity}, and the average pod {}.{pressure}",
         share(Some(pods.busiest)),
         share(Some(pods.mean))
     ))
