@@ -81,7 +81,7 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     file_sync::measure(&page, after.sampling.as_ref());
     page.set_sample_traffic(traffic);
     if !args.once {
-        rescue.record(&before.objects, &page);
+        rescue.record(&mut writer, &page);
         burst::play(&before.objects, &page);
     }
     let demo = DemoServer::start(page, &writer, args.port)?;

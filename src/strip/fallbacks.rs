@@ -8,6 +8,7 @@ use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::load;
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::store::{Cluster, ClusterOptions, Resource, Writer};
+use zonewise_core::load::Silence;
 use zonewise_core::report::{Depth, Reporter, ServiceFallback, measure_once};
 use zonewise_core::settings::{Settings, WeightsFrom};
 
@@ -46,7 +47,7 @@ pub(crate) async fn predict(
     let loads = measure_once(&cluster, &settings, sampling.as_ref());
     for (service, load) in &loads {
         // Samples from before the loss of a pod would understate what the others need.
-        if load.measurement.is_err() {
+        if !matches!(load.measurement, Ok(_) | Err(Silence::Idle)) {
             cluster.utilizations().set(service, None);
         }
     }

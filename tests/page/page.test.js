@@ -361,6 +361,8 @@ test("the demo's page has the three states of the safety net, and the rescue", a
   await shows(".net", /3 Services: 1 watching, 1 borrowing, 1 unprotected/);
   await click("shop/checkout");
   await shows(".figures", /Fullest pod 84%/);
+  await shows(".lead", /would have needed about 120%/);
+  assert.doesNotMatch((await texts("main"))[0], /117%|\+17%|ceiling|threshold|zonewise.dev\/spread/);
   await shows(".history li", /^Hints In zone 73%.*\nHelp .*zone-c has 1 of 5 pods, and borrows 4[^\n]*$/);
   await audit();
 });

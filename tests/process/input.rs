@@ -9,7 +9,7 @@ mod gate;
 mod limits;
 mod lists;
 mod metrics;
-mod net_state;
+pub mod net_state;
 mod patch;
 mod preview;
 mod remote;

@@ -1,5 +1,7 @@
 //! Commands take their settings from the installation.
 
+mod net_state;
+
 use std::process::Output;
 
 use serde_json::{Value, json};
@@ -399,10 +401,9 @@ async fn commands_take_the_switch_of_the_safety_net_from_the_installation() {
         let output = run(server(), &format!("strip -A --dry-run{own_flag}")).await;
         let text = stderr(&output);
         assert_eq!(
-            text.contains("pods in shop/web"),
+            text.contains("kubectl patch -n shop svc/web"),
             is_covered,
             "{flag}: {text}"
         );
-        assert!(!text.contains("kubectl patch"), "{flag}: {text}");
     }
 }

@@ -13,7 +13,8 @@ use super::sample;
 use super::server::DemoServer;
 use crate::cli::Failure;
 use crate::cli::render::{self, Cell, Column, Table};
-use zonewise_core::files::{Input, Objects, typed_slice};
+use zonewise_core::cluster::store::Writer;
+use zonewise_core::files::{Input, typed_slice};
 use zonewise_core::load::{NamespaceLoad, Tracker};
 use zonewise_core::settings::Settings;
 use zonewise_core::words;
@@ -90,10 +91,9 @@ impl Rescue {
         sample::read(&changes)
     }
 
-    /// Plays the minutes around the rescue into the timeline of `status`.
-    pub(super) fn record(&self, objects: &Objects, status: &StatusState) {
+    /// Plays the minutes around the rescue into the timeline of `status`, and into its cluster.
+    pub(super) fn record(&self, writer: &mut Writer, status: &StatusState) {
         let mut replay = status.replay(SERVICE);
-        let mut writer = sample::load(objects);
         let start = Timestamp::now() - Replay::WINDOW * WINDOWS;
         for window in 0..=WINDOWS {
             let now = start + Replay::WINDOW * window;

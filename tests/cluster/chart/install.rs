@@ -17,6 +17,7 @@ mod helm_test;
 mod hints;
 mod installation;
 mod lifecycle;
+mod net_state;
 mod permissions;
 mod pods;
 mod rendered;
@@ -33,6 +34,7 @@ tests![
     emergency::the_emergency_stop_takes_the_hints_out_of_effect(),
     emergency::the_emergency_stop_finds_a_release_of_any_name(),
     emergency::kubectl_does_not_own_the_annotations_of_an_incident(),
+    net_state::the_states_stay_true_without_a_webhook_and_after_the_stop(),
     safety_net::a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled(),
     safety_net::the_chart_value_lends_until_it_is_undone_or_uninstalled(),
     ways_out::strip_removes_the_hints_that_a_default_mode_has_left(),

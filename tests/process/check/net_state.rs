@@ -12,9 +12,9 @@ async fn the_check_counts_the_states_and_names_an_unprotected_service() {
     let check = |web: &Value, flags| finding_with(shop(web.clone(), OWN), "safety-net", flags);
     assert_eq!(check(&web, &[]).await, Value::Null);
 
-    let unmeasured = check(&web, &["--safety-net"]).await;
-    assert_eq!(unmeasured["status"], "ok", "{unmeasured}");
-    assert!(unmeasured["message"].to_string().contains("1 unknown"));
+    let absent = check(&web, &["--safety-net"]).await;
+    assert_eq!(absent["status"], "warning", "{absent}");
+    assert!(absent["message"].to_string().contains("no installation"));
 
     let web = web.annotated("zonewise.dev/zone-weights", "a=1,b=1");
     let line = check(&web, &["--safety-net"]).await;

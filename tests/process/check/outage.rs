@@ -89,10 +89,10 @@ async fn the_way_out_keeps_a_traffic_distribution_that_is_the_only_opt_in() {
         let line = finding_with(shop(web.clone(), SHARED), "fallback", &[safety_net]).await;
         assert_eq!(line["status"] == "warning", is_removed, "{line:#}");
 
-        let output = run_on(shop(web, SHARED), &["strip", "-A", "--dry-run", safety_net]).await;
+        let output = run_on(shop(web, OWN), &["strip", "-A", "--dry-run", safety_net]).await;
         let text = stderr(&output);
         assert_eq!(text.contains("kubectl patch"), is_removed, "{text}");
-        assert_eq!(text.contains("pods in shop/web"), !is_removed, "{text}");
+        assert_eq!(text.contains("Keep that field"), !is_removed, "{text}");
     }
 }
 

@@ -12,9 +12,9 @@ const CAPACITY: &str = "zonewise.dev/cpu-capacity";
 /// The zones that each pod serves, its own first, and its millicores. It has no sample for 0.
 type Pods = &'static [(&'static str, u32)];
 
-const UNEVEN: Pods = &[("a", 100), ("a", 100), ("b", 20), ("b", 20), ("c", 20)];
+pub const UNEVEN: Pods = &[("a", 100), ("a", 100), ("b", 20), ("b", 20), ("c", 20)];
 const FULL: Pods = &[("a", 480), ("a", 480), ("b", 480), ("b", 480), ("c", 960)];
-const LENT: Pods = &[
+pub const LENT: Pods = &[
     ("ac", 700),
     ("ac", 700),
     ("ac", 700),
@@ -25,7 +25,7 @@ const LENT: Pods = &[
 const UNSAMPLED: Pods = &[("a", 100), ("b", 0), ("c", 0)];
 
 /// The covered Service `shop/web`, whose pods have one core, then its slice, and then the rest.
-fn objects(pods: Pods) -> Vec<Value> {
+pub fn objects(pods: Pods) -> Vec<Value> {
     let mut endpoints = Vec::new();
     let mut rest = Vec::from(["a", "b", "c"].map(|zone| node(zone, zone, 4)));
     for (number, (zones, millicores)) in pods.iter().enumerate() {
@@ -49,6 +49,15 @@ fn objects(pods: Pods) -> Vec<Value> {
         rest,
     ]
     .concat()
+}
+
+/// Stores even shares, and a need of 3.6 full pods.
+pub fn with_need(mut objects: Vec<Value>) -> Vec<Value> {
+    objects[1] = objects[1].take().annotations(&json!({
+        "zonewise.dev/weights": format!("{TIME} a=33.33,b=33.33,c=33.33"),
+        "zonewise.dev/tuning": format!("{TIME} need=4.95"),
+    }));
+    objects
 }
 
 fn annotated(mut objects: Vec<Value>, key: &str, value: impl Into<Value>) -> Vec<Value> {
@@ -98,17 +107,24 @@ fn without_a_capacity_the_average_decides_and_no_state_is_claimed() {
 }
 
 #[test]
-fn a_borrowing_zone_is_named_with_the_load_that_it_would_have_had() {
-    let mut objects = objects(LENT);
-    objects[1] = objects[1].take().annotations(&json!({
-        "zonewise.dev/weights": format!("{TIME} a=33.33,b=33.33,c=33.33"),
-        "zonewise.dev/tuning": format!("{TIME} need=4.95"),
-    }));
+fn a_borrowing_zone_is_named_and_the_stored_need_gives_no_figure() {
+    let objects = with_need(objects(LENT));
     let net = record(&objects)["safetyNet"].take();
     assert_eq!(net["state"], "Borrowing");
     let facts = ["zone", "pods", "borrowed", "from", "rescue"].map(|key| &net["borrowing"][key]);
     assert_eq!(json!(facts), json!(["c", 1, 3, ["a"], true]));
-    assert!(text(&objects, "shop/web").contains("about 120%"), "{net}");
+    let long = text(&objects, "shop/web");
+    for absent in [
+        "would have needed",
+        "117%",
+        "+17%",
+        "ceiling",
+        "threshold",
+        "dev/spread",
+    ] {
+        assert!(!long.contains(absent), "{absent} in {long}");
+    }
+    assert!(text(&objects, "-A --mode Observe").contains("(1 of them borrowing)"));
     assert!(text(&objects, "-A").contains("c is borrowing"));
     let observed = text(&objects, "shop/web --mode Observe");
     assert!(
@@ -116,12 +132,6 @@ fn a_borrowing_zone_is_named_with_the_load_that_it_would_have_had() {
         "{observed}"
     );
 
-    let with_target = annotated(
-        objects.clone(),
-        "zonewise.dev/target-cpu-utilization",
-        "60%",
-    );
-    assert!(text(&with_target, "shop/web").contains("about 150% of its CPU target"));
     let spread = record(&annotated(objects, "zonewise.dev/spread", "50%"));
     assert_eq!(spread["safetyNet"]["borrowing"]["rescue"], false);
 }
@@ -160,6 +170,7 @@ fn an_unprotected_service_has_a_reason_and_a_remedy() {
         for selection in ["-A", "shop/web"] {
             let text = text(&objects, selection);
             assert!(text.contains(net["remedy"].as_str().unwrap()), "{text}");
+            assert!(!text.contains(&format!("({reason})")), "{text}");
         }
     }
 }
@@ -182,5 +193,52 @@ fn a_note_names_an_invalid_value_that_the_net_ignores() {
         let key = format!("zonewise.dev/{name}");
         let notes = record(&annotated(objects(UNEVEN), &key, "oops"))["notes"].to_string();
         assert!(notes.contains(&key) && notes.contains("oops"), "{notes}");
+    }
+}
+
+#[test]
+fn a_zone_that_no_hint_names_borrows() {
+    let mut objects = with_need(objects(&[("a", 530), ("b", 570), ("c", 530)]));
+    objects[1] = objects[1]
+        .take()
+        .annotated("zonewise.dev/weights", format!("{TIME} a=5,b=5,c=90"));
+    let pod = &mut objects[1]["endpoints"][2];
+    *pod = pod.take().hinted(["a"]);
+    let borrowing = record(&objects)["safetyNet"]["borrowing"].take();
+    let facts = ["zone", "from", "rescue"].map(|key| &borrowing[key]);
+    assert_eq!(json!(facts), json!(["c", ["a", "b"], true]));
+}
+
+#[test]
+fn a_borrowing_is_a_rescue_unless_the_samples_show_room() {
+    let is_rescue = |capacity: Value| {
+        let objects = annotated(with_need(objects(LENT)), CAPACITY, capacity);
+        record(&objects)["safetyNet"]["borrowing"]["rescue"].take()
+    };
+    assert_eq!(is_rescue("1400m".into()), true);
+    assert_eq!(is_rescue("1600m".into()), false);
+    assert_eq!(is_rescue(Value::Null), true);
+}
+
+#[test]
+fn a_sidecar_is_named_if_it_is_the_fullest() {
+    for (limit, expected) in [("10m", Some("agent")), ("1", None)] {
+        let mut objects = annotated(objects(UNEVEN), CAPACITY, Value::Null);
+        let mut pods = Vec::new();
+        for metrics in objects.iter_mut().filter(|it| it["kind"] == "PodMetrics") {
+            let containers = metrics["containers"].as_array_mut().unwrap();
+            containers.push(json!({"name": "agent", "usage": {"cpu": "6m"}}));
+            let limited = |name, cpu| json!({"name": name, "resources": {"limits": {"cpu": cpu}}});
+            let spec = json!({"containers": [limited("app", "1"), limited("agent", limit)]});
+            pods.push(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metrics["metadata"], "spec": spec}));
+        }
+        objects.extend(pods);
+        assert_eq!(record(&objects)["safetyNet"]["sidecar"], json!(expected));
+        let long = text(&objects, "shop/web");
+        assert_eq!(
+            long.contains("agent uses 60%"),
+            expected.is_some(),
+            "{long}"
+        );
     }
 }

@@ -74,12 +74,7 @@ fn rescues(serve: &Serve) -> Vec<f64> {
 
 #[tokio::test]
 async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timeline() {
-    let api = covered();
-    set_limit(&api, "300m");
-    report(&api, EVEN, "one");
-    let serve = start(&api, &FLAGS).await;
-    has_state(&serve, "Watching").await;
-    until("the need", || weights(&api, "shop/web").is_some(), true).await;
+    let (api, serve) = watching("300m", EVEN).await;
     assert_eq!(status(&serve, "services?neededHelp=true", "/total"), 0);
 
     set_borrowing(&api, true);
@@ -232,4 +227,120 @@ async fn a_new_service_is_not_unprotected_before_its_first_samples() {
     )
     .await;
     has_state(&serve, "Unknown").await;
+}
+
+/// Starts a leader, and waits until it has stored the need of pods with this `limit` and `load`.
+async fn watching(limit: &str, load: [u32; 3]) -> (Arc<LeaderApi>, Serve) {
+    let api = covered();
+    set_limit(&api, limit);
+    report(&api, load, "one");
+    let serve = start(&api, &FLAGS).await;
+    has_state(&serve, "Watching").await;
+    assert!(weights(&api, "shop/web").is_some());
+    (api, serve)
+}
+
+async fn first_note(api: &LeaderApi) -> String {
+    until("the Event", || events(api).len(), 1).await;
+    events(api)[0]["note"].to_string()
+}
+
+#[tokio::test]
+async fn the_figure_is_a_share_of_the_size_that_limits_the_pod() {
+    for (limit, target, figure) in [
+        ("800m", "none", "150% of the CPU that it can use."),
+        ("4", "none", "120% of one core."),
+        ("1", "60%", "200% of its CPU target."),
+    ] {
+        let api = covered();
+        let resources = json!({"requests": {"cpu": "1"}, "limits": {"cpu": limit}});
+        let pod = json!({"spec": {"containers": [{"name": "app", "resources": resources}]}});
+        api.calls().pod = Some(Fault::Answer(200, pod.to_string()));
+        annotate(&api, "zonewise.dev/target-cpu-utilization", target);
+        report(&api, [300; 3], "one");
+        let serve = start(&api, &FLAGS).await;
+        has_state(&serve, "Watching").await;
+        set_borrowing(&api, true);
+        let note = first_note(&api).await;
+        assert!(note.contains(figure), "{note}");
+    }
+}
+
+#[tokio::test]
+async fn a_borrowing_after_the_peak_is_no_rescue_until_the_traffic_grows() {
+    let (api, serve) = watching("300m", EVEN).await;
+    report(&api, [55; 3], "one");
+    more_lists(&api, 2).await;
+    set_borrowing(&api, true);
+    let rescue = "/services/0/safetyNet/borrowing/rescue";
+    shows(&serve, "services", rescue, json!(false)).await;
+    more_lists(&api, 3).await;
+    assert_eq!((events(&api), rescues(&serve)), (vec![], vec![0.0]));
+
+    report(&api, [175, 100, 150], "one");
+    let note = first_note(&api).await;
+    assert!(!note.contains('%'), "{note}");
+    shows(&serve, "services", rescue, json!(true)).await;
+}
+
+#[tokio::test]
+async fn a_rescue_that_follows_a_fixed_spread_is_recorded() {
+    let (api, serve) = watching("300m", [175, 100, 150]).await;
+    annotate(&api, "zonewise.dev/spread", "50%");
+    shows(
+        &serve,
+        "services/shop/web",
+        "/services/0/spread/fixed",
+        json!(50),
+    )
+    .await;
+    set_borrowing(&api, true);
+    more_lists(&api, 3).await;
+    assert_eq!(rescues(&serve), [0.0]);
+    annotate(&api, "zonewise.dev/spread", Value::Null);
+    assert!(first_note(&api).await.contains("c has 1 of 9 pods"));
+}
+
+#[tokio::test]
+async fn without_metrics_the_stored_need_helps_and_the_totals_count_the_borrowing() {
+    let (api, serve) = watching("300m", EVEN).await;
+    api.set_metrics(|_| Fault::status(404, "NotFound"));
+    has_state(&serve, "Unprotected").await;
+    let message = status(&serve, "services", "/services/0/safetyNet/message");
+    assert!(message.to_string().contains("still helps"), "{message}");
+    set_borrowing(&api, true);
+    let counts = json!({"watching": 0, "borrowing": 0, "unprotected": 1, "unknown": 0, "unprotectedBorrowing": 1});
+    shows(&serve, "summary", "/safetyNet", counts).await;
+}
+
+#[tokio::test]
+async fn a_write_is_a_bypass_only_once_its_repairs_change_nothing() {
+    let (api, serve) = watching("300m", EVEN).await;
+    let bypassed = || {
+        serve
+            .metrics()
+            .values("zonewise_bypassed_writes_total", &[])
+    };
+    api.calls().failing_patches = usize::MAX;
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    for pod in [2, 5, 8] {
+        slice["endpoints"][pod]["conditions"] = json!({"ready": false, "terminating": true});
+    }
+    api.objects.put(Resource::EndpointSlices, slice);
+    // Without samples, the stored need keeps asking for help.
+    api.set_metrics(|_| Fault::status(404, "NotFound"));
+    shows(
+        &serve,
+        "services",
+        "/services/0/safetyNet/reason",
+        json!("RepairsFail"),
+    )
+    .await;
+    assert_eq!(bypassed(), [0.0]);
+
+    api.calls().failing_patches = 0;
+    until("the bypass", bypassed, vec![1.0]).await;
+    report(&api, EVEN, "one");
+    set_borrowing(&api, false);
+    has_state(&serve, "Watching").await;
 }

@@ -1,0 +1,115 @@
+//! What commands say about a Service under the safety net, by the state of the installation.
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::{DEPLOYMENTS, SERVICES, SLICES, deployment, installed, record, run};
+use crate::api_server::Fault;
+use crate::api_server::fixed::FixedServer;
+use crate::binary::stderr;
+use crate::builders::Build as _;
+use crate::input::net_state::{LENT, UNEVEN, objects, with_need};
+
+const LOADED: [(&str, u32); 6] = [
+    ("a", 600),
+    ("a", 600),
+    ("b", 600),
+    ("b", 600),
+    ("c", 600),
+    ("c", 600),
+];
+
+fn running(ready: u32, flags: &[&str]) -> FixedServer {
+    let flags = [&["--mode=Active"], flags].concat();
+    let status = json!({"status": {"readyReplicas": ready}});
+    installed(&[deployment("zonewise", "z", &flags).merged(&status)])
+}
+
+fn with_objects(server: FixedServer, objects: &[Value]) -> FixedServer {
+    let [web, slice, rest @ ..] = objects else {
+        panic!("a Service and its slice come first");
+    };
+    let (nodes, samples) = rest.split_at(3);
+    let now = json!({"timestamp": Timestamp::now().to_string()});
+    let samples: Vec<Value> = samples.iter().map(|it| it.clone().merged(&now)).collect();
+    server
+        .with_list(SERVICES, std::slice::from_ref(web))
+        .with_list(SLICES, std::slice::from_ref(slice))
+        .with_list("/api/v1/nodes", nodes)
+        .with_list("/apis/metrics.k8s.io/v1beta1/pods", &samples)
+        .with_list(
+            "/apis/metrics.k8s.io/v1beta1/namespaces/shop/pods",
+            &samples,
+        )
+}
+
+/// The reason of an unprotected Service, and else its state.
+async fn state(server: FixedServer, objects: &[Value], flags: &str) -> Value {
+    let output = run(
+        with_objects(server, objects),
+        &format!("explain -A -ojson{flags}"),
+    )
+    .await;
+    assert!(output.status.success(), "{}", stderr(&output));
+    let mut web = record(&output, "web");
+    assert_eq!([&web["mode"], &web["decision"]], ["Active", "Hints"]);
+    if web["safetyNet"]["state"] == "Unprotected" {
+        return web["safetyNet"]["reason"].take();
+    }
+    web["safetyNet"]["state"].take()
+}
+
+#[tokio::test]
+async fn only_an_installation_that_can_act_is_watching() {
+    let objects = with_need(objects(&LOADED));
+    let unreadable =
+        FixedServer::new().with_fault(DEPLOYMENTS, Fault::status(500, "InternalError"));
+    for (server, expected) in [
+        (running(1, &[]), "Watching"),
+        (running(0, &["--mode=Off"]), "ModeOff"),
+        (running(1, &["--mode=observe"]), "ModeObserve"),
+        (running(0, &[]), "NoReplica"),
+        (running(1, &["--webhook-configuration=z"]), "NoWebhook"),
+        (FixedServer::new(), "NotInstalled"),
+        (running(1, &["--mode=$(MODE)"]), "Unknown"),
+        (unreadable, "Unknown"),
+    ] {
+        assert_eq!(state(server, &objects, "").await, expected);
+    }
+    let preview = state(FixedServer::new(), &objects, " --safety-net").await;
+    assert_eq!(preview, "Watching");
+}
+
+#[tokio::test]
+async fn the_state_is_unknown_while_the_need_or_the_help_is_not_stored() {
+    for (objects, expected) in [
+        (objects(UNEVEN), "Watching"),
+        (objects(&LOADED), "Unknown"),
+        (with_need(objects(&LOADED[..5])), "Unknown"),
+    ] {
+        assert_eq!(state(running(1, &[]), &objects, "").await, expected);
+    }
+}
+
+#[tokio::test]
+async fn strip_has_a_command_for_a_borrower_unless_its_pods_have_room() {
+    for (capacity, finding, commands) in [
+        (Some("1"), "would be busy", 2),
+        (None, "load is unknown", 2),
+        (Some("2"), "no pod busy", 0),
+    ] {
+        let mut objects = with_need(objects(LENT));
+        objects[0] = objects[0]
+            .take()
+            .annotated("zonewise.dev/cpu-capacity", capacity);
+        let output = run(
+            with_objects(running(1, &[]), &objects),
+            "strip -A --dry-run",
+        )
+        .await;
+        let text = stderr(&output);
+        assert!(text.contains(finding), "{text}");
+        assert_eq!(text.matches("kubectl patch").count(), commands, "{text}");
+        assert_eq!(text.contains("Keep that field"), commands == 0, "{text}");
+    }
+}
