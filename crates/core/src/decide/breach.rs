@@ -208,7 +208,7 @@ fn find_in_plans<T>(
     };
 
     let rules = terms.rules;
-    let zones = usable_zones(snapshot, slices, &terms.params, terms.spread, settings).ok()?;
+    let zones = usable_zones(snapshot, slices, terms, settings).ok()?;
     let among =
         |slices: &[&SliceRecord]| judge(&Merged::new(snapshot, &zones, rules, slices).ok()?);
     if snapshot.capacity().isolation.is_empty() {

@@ -1,6 +1,7 @@
 //! The rules that a plan follows.
 
 use crate::planner::allocation::Threshold;
+use crate::planner::capacity::Capacity;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::KeepRules;
 use crate::planner::reason::Reason;
@@ -34,6 +35,14 @@ impl PlanRules {
 
     pub fn requires_names(&self) -> bool {
         self.naming == Naming::Required
+    }
+
+    /// Why the nodes allow no such plan.
+    pub fn obstacle_in(&self, capacity: &Capacity) -> Option<Reason> {
+        if self.is_help {
+            return capacity.obstacle_to_help();
+        }
+        capacity.obstacle()
     }
 
     pub fn no_overlap(&self, endpoints: usize) -> Reason {

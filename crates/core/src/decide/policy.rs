@@ -592,7 +592,7 @@ fn read_under(
         return Ok(OptIn::Heuristic(source, heuristic));
     }
     if let Some(opt_in) = own {
-        return Ok(opt_in);
+        return Ok(net::cover_empty_mode(opt_in, switch, service));
     }
 
     let prefers_same_zone = match service.traffic_distribution {
@@ -620,7 +620,7 @@ fn read_under(
             NetSwitch::On => Ok(OptIn::SafetyNet),
             NetSwitch::Unset | NetSwitch::Excluded => Ok(OptIn::LeftToKubernetes),
         },
-        Some(opt_in) => Ok(opt_in),
+        Some(opt_in) => Ok(net::cover_empty_mode(opt_in, switch, service)),
         None => match settings.default_mode {
             Some(heuristic) => Ok(OptIn::Heuristic(OptInSource::DefaultMode, heuristic)),
             None => Ok(OptIn::Unset),

@@ -108,7 +108,10 @@ fn one_isolated(
 
 /// Only an isolation gives hints despite an obstacle in the capacity.
 fn check_capacity(merged: &Merged<'_>) -> Result<(), Reason> {
-    match merged.snapshot.capacity().capacity.obstacle() {
+    match merged
+        .rules
+        .obstacle_in(&merged.snapshot.capacity().capacity)
+    {
         Some(reason) => Err(reason),
         None => Ok(()),
     }

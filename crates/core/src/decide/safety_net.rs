@@ -7,7 +7,8 @@
 //!
 //! Help only adds: a pod always serves its own zone (`own_zone.rs`), so an outdated demand takes no
 //! pod from a zone. It plans no full pod that an even load avoids (`headroom.rs`). Without a plan,
-//! every pod serves every zone.
+//! every pod serves every zone of its region. A zone without pods keeps all of them, because no
+//! sample shows its share.
 //!
 //! Example: three zones have two pods each and send 50, 25 and 25 %, and the traffic needs three pods. The first zone needs one
 //! and a half, so the hints stay. The write that removes one of its pods lets it borrow.
@@ -47,9 +48,54 @@ pub(super) fn keeps_kubernetes_hints(
     if DeadPods::among(snapshot, &own).is_some_and(|pods| pods.in_use().is_some()) {
         return false;
     }
+    meets_threshold(snapshot, &own, params)
+}
+
+/// Checks that the first of `slices` may return to Kubernetes' hints while its siblings still lend
+/// their pods. If not, it loses its hints, as in `project.rs`, so that they can return safely.
+///
+/// This can't block the return: with either result, one slice fewer lends its pods. The floor is
+/// no part of the check, because Kubernetes' hints need not meet it.
+pub(super) fn check_return(
+    snapshot: &Snapshot<'_>,
+    slices: &[&SliceRecord],
+    params: &PlanParams,
+) -> Result<(), NoPlan> {
+    let siblings = &slices[1..];
+    if !ready_endpoints(siblings).any(is_hinted_elsewhere) {
+        return Ok(());
+    }
+    let written = with_kubernetes_hints(slices[0]);
+    if meets_threshold(snapshot, &[&[&written], siblings].concat(), params) {
+        return Ok(());
+    }
+    let siblings = siblings.len();
+    Err(NoPlan::strip(Reason::SiblingsOutOfStep { siblings }))
+}
+
+/// Whether the hints of `slices` load no pod so much that it needs help.
+fn meets_threshold(snapshot: &Snapshot<'_>, slices: &[&SliceRecord], params: &PlanParams) -> bool {
     let weights = params.zones(snapshot.capacity()).weights;
     let limit = params.threshold.as_fraction() + ROUNDING;
-    quality(&by_port(snapshot, &own, &weights)).is_none_or(|it| it.worst_overload <= limit)
+    quality(&by_port(snapshot, slices, &weights)).is_none_or(|it| it.worst_overload <= limit)
+}
+
+/// The numbers of the zones in which `slices` have no ready endpoint.
+pub(super) fn zones_without_pods(snapshot: &Snapshot<'_>, slices: &[&SliceRecord]) -> Vec<usize> {
+    let mut has_pods = vec![false; snapshot.capacity().weights.len()];
+    for endpoint in ready_endpoints(slices) {
+        if let Some(zone) = snapshot.zone_of(endpoint).counted() {
+            has_pods[usize::from(zone)] = true;
+        }
+    }
+    (0..has_pods.len())
+        .filter(|zone| !has_pods[*zone])
+        .collect()
+}
+
+fn ready_endpoints<'a>(slices: &[&'a SliceRecord]) -> impl Iterator<Item = &'a EndpointRecord> {
+    let endpoints = slices.iter().flat_map(|it| &it.endpoints);
+    endpoints.filter(|it| it.ready)
 }
 
 /// Whether there are ready endpoints both inside and outside the isolated zones.
@@ -62,13 +108,7 @@ pub(crate) fn is_split_by_isolation(snapshot: &Snapshot<'_>, slices: &[&SliceRec
         let zone = snapshot.zone_of(endpoint).counted();
         zone.is_some_and(|zone| capacity.is_isolated(zone))
     };
-    let ready = || {
-        slices
-            .iter()
-            .flat_map(|it| &it.endpoints)
-            .filter(|it| it.ready)
-    };
-    ready().any(is_isolated) && !ready().all(is_isolated)
+    ready_endpoints(slices).any(is_isolated) && !ready_endpoints(slices).all(is_isolated)
 }
 
 /// The hints that Kubernetes gives the slice. They equal those that its controller has `sent`, so its writes get no patch.

@@ -8,7 +8,9 @@ use super::kept::KeptHints;
 use super::merge::{self, Merged};
 use super::plan_rules::Naming;
 use super::policy::{OptInSource, PlanParams, Policy, Terms, configured_threshold, uses_confirmed};
-use super::safety_net::{keeps_kubernetes_hints, kubernetes_hints};
+use super::safety_net::{
+    check_return, keeps_kubernetes_hints, kubernetes_hints, zones_without_pods,
+};
 use super::siblings::{is_ignored, with_siblings};
 use super::snapshot::Snapshot;
 use super::stored::StoredHints;
@@ -42,7 +44,8 @@ pub fn decide(
             let slices = with_siblings(state, &slice, settings);
             let terms = policy.for_slices(params, snapshot, &slices, settings);
             if keeps_kubernetes_hints(snapshot, &slices, &terms.params, &policy) {
-                kubernetes_hints(snapshot, sent)
+                check_return(snapshot, &slices, &terms.params)
+                    .and_then(|()| kubernetes_hints(snapshot, sent))
             } else {
                 plan_one(snapshot, state, &slices, &terms, settings)
             }
@@ -213,7 +216,7 @@ fn plan_one(
     if DeadPods::among(snapshot, slices).is_some() {
         return plan_all(snapshot, slices, terms, settings).swap_remove(0);
     }
-    let zones = usable_zones(snapshot, slices, &terms.params, terms.spread, settings)?;
+    let zones = usable_zones(snapshot, slices, terms, settings)?;
     let groups = merge::groups(slices, terms.rules.heuristic).map_err(NoPlan::strip)?;
     let cached = state.slices.get(&slice.name);
     let changes_endpoints = cached.is_none_or(|cached| !has_same_endpoints(cached, slice));
@@ -256,7 +259,7 @@ fn plan_groups(
     terms: &Terms<'_>,
     settings: &Settings,
 ) -> Result<Vec<Planned>, NoPlan> {
-    let zones = usable_zones(snapshot, slices, &terms.params, terms.spread, settings)?;
+    let zones = usable_zones(snapshot, slices, terms, settings)?;
     let mut by_name = BTreeMap::new();
     for group in merge::groups(slices, terms.rules.heuristic).map_err(NoPlan::strip)? {
         let merged = Merged::new(snapshot, &zones, terms.rules, &group);
@@ -287,14 +290,15 @@ fn has_same_endpoints(one: &SliceRecord, other: &SliceRecord) -> bool {
     ports::are_same(one, other) && endpoints.eq(other.endpoints.iter().map(facts))
 }
 
-/// The weighted zones, if they and `slices` allow a plan. `spread` is the one that the user has set.
+/// The weighted zones, if they and `slices` allow a plan.
 pub(super) fn usable_zones<'a>(
     snapshot: &'a Snapshot<'_>,
     slices: &[&SliceRecord],
-    params: &PlanParams,
-    spread: u8,
+    terms: &Terms<'_>,
     settings: &Settings,
 ) -> Result<Zones<'a>, NoPlan> {
+    let params = &*terms.params;
+    let spread = terms.spread;
     // A malformed slice has unknown endpoints, so no plan for its siblings could be trusted either.
     for slice in slices {
         if let Some(field) = slice.malformed_field {
@@ -311,7 +315,7 @@ pub(super) fn usable_zones<'a>(
     // With one zone, there is no other to keep out. Above `MAX_ZONES`, no Service gets hints.
     let can_isolate = (2..=MAX_ZONES).contains(&capacity.zones.len());
     let is_isolating = can_isolate && !snapshot.capacity.isolation.is_empty();
-    if !is_isolating && let Some(reason) = capacity.obstacle() {
+    if !is_isolating && let Some(reason) = terms.rules.obstacle_in(capacity) {
         return Err(NoPlan::strip(reason));
     }
 
@@ -327,6 +331,11 @@ pub(super) fn usable_zones<'a>(
         let threshold = configured_threshold(snapshot, settings);
         let tuning = stored.tuning();
         let mut zones = zones.with_floor(threshold, spread.max(tuning.spread));
+        if terms.rules.is_help {
+            for zone in zones_without_pods(snapshot, slices) {
+                zones.floor.raise_to_all(zone);
+            }
+        }
         // A fixed spread promises a bound for every zone, and an isolation needs the endpoints of all other zones.
         if spread == 0 && !is_isolating {
             zones.spared = tuning

@@ -1,5 +1,6 @@
 //! Validates hints that zonewise did not write.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 
 use strum::IntoStaticStr;
@@ -7,7 +8,7 @@ use strum::IntoStaticStr;
 use super::dead_pods::DeadPods;
 use super::merge::Merged;
 use super::overloaded::{self, Overloaded};
-use super::policy::PlanParams;
+use super::policy::{PlanParams, Terms};
 use super::siblings::with_siblings;
 use super::slice::usable_zones;
 use super::snapshot::Snapshot;
@@ -148,8 +149,13 @@ fn overloaded(
 ) -> Option<Overloaded> {
     let slices = with_siblings(snapshot.service()?, slice, settings);
     // A spread does not change the ceiling.
-    let zones = usable_zones(snapshot, &slices, params, 0, settings).ok()?;
-    let merged = Merged::new(snapshot, &zones, params.rules(settings), &slices).ok()?;
+    let terms = Terms {
+        params: Cow::Borrowed(params),
+        rules: params.rules(settings),
+        spread: 0,
+    };
+    let zones = usable_zones(snapshot, &slices, &terms, settings).ok()?;
+    let merged = Merged::new(snapshot, &zones, terms.rules, &slices).ok()?;
     // `with_siblings` puts `slice` first, so its index is 0.
     let mut ports = merged.ports_of(0);
     ports.find_map(|port| overloaded::find(&merged, port, Some(0)))

@@ -36,6 +36,8 @@ struct ZoneShare {
     region_capacity: u64,
     /// How many zones of the region have capacity.
     region_zones: u64,
+    /// Whether every endpoint of the region must serve the zone.
+    uses_all: bool,
 }
 
 impl Floor {
@@ -65,11 +67,19 @@ impl Floor {
             region: region_of(zone),
             region_capacity: totals[region_of(zone)],
             region_zones: zones[region_of(zone)],
+            uses_all: false,
         };
         Self {
             zones: (0..capacity.len()).map(share).collect(),
             threshold,
             spread,
+        }
+    }
+
+    /// Raises the floor of `zone` to all endpoints of its region.
+    pub(crate) fn raise_to_all(&mut self, zone: usize) {
+        if let Some(zone) = self.zones.get_mut(zone) {
+            zone.uses_all = true;
         }
     }
 
@@ -112,6 +122,9 @@ impl Floor {
         };
         if zone.capacity == 0 {
             return 0;
+        }
+        if zone.uses_all {
+            return endpoints;
         }
         let by_capacity = match self.threshold {
             Some(threshold) => {

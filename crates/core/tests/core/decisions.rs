@@ -7,6 +7,7 @@ mod empty_zones;
 mod heuristics;
 mod isolation;
 mod many_zones;
+mod net_help;
 mod net_switch;
 mod own_zone;
 mod resting;

@@ -97,7 +97,8 @@ fn split<'a>(merged: &Merged<'a>, regions: &Regions) -> Result<Vec<Region<'a>>, 
         let located = port.members.iter().map(|member| region_of(*member));
         let loads = regions.loads(&merged.zones.weights, located);
         for (region, load) in split.iter_mut().zip(loads) {
-            if load.exceeds(limit) {
+            // `PreferSameZone` keeps traffic in its region however uneven that is, and so does help.
+            if load.exceeds(limit) && !merged.rules.is_help {
                 let port = port.name().map(Into::into);
                 return Err(Reason::RegionOverloaded { load, port, limit });
             }

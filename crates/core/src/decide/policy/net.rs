@@ -12,7 +12,7 @@ use super::{
 };
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::namespace::NamespaceRecord;
-use crate::cluster::service::ServiceRecord;
+use crate::cluster::service::{ServiceRecord, TrafficDistribution};
 use crate::cluster::slice::Manager;
 use crate::cluster::store::Cluster;
 use crate::cluster::tuning::Tuning;
@@ -207,6 +207,17 @@ pub(super) fn is_selected_by_target(
         && !is_opted_in_by_namespace(service, snapshot.namespace())
         && snapshot.cpu_target(name).is_some()
         && Gap::find(snapshot, settings, Manager::is_foreign).is_none()
+}
+
+/// A template can leave `topology-mode` empty. Kubernetes still applies `PreferSameZone` then, so
+/// the switch covers the Service.
+pub(super) fn cover_empty_mode(opt_in: OptIn, switch: NetSwitch, service: &ServiceRecord) -> OptIn {
+    let is_empty = matches!(&opt_in, OptIn::Other(value) if value.trim().is_empty());
+    let prefers_same_zone = service.traffic_distribution == Some(TrafficDistribution::SameZone);
+    if is_empty && prefers_same_zone && switch == NetSwitch::On {
+        return OptIn::SafetyNet;
+    }
+    opt_in
 }
 
 /// Whether an opt-in that zonewise does not know keeps the switch from covering the Service. It can

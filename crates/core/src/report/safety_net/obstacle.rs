@@ -137,7 +137,13 @@ impl Obstacle {
                          zonewise.dev/safety-net=false",
             });
         }
-        if run.snapshot.capacity().capacity.obstacle().is_some() {
+        if run
+            .snapshot
+            .capacity()
+            .capacity
+            .obstacle_to_help()
+            .is_some()
+        {
             return Some(Self {
                 name: "Nodes",
                 cause: "the nodes allow no plan",

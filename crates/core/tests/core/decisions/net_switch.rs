@@ -19,7 +19,7 @@ use super::{Fixture, hinted, slice, slice_from};
 use crate::builders::{Build as _, node, service};
 
 const EVEN: &str = "a a b b c c";
-const LOST_POD: &str = "a a a b b c";
+pub const LOST_POD: &str = "a a a b b c";
 const LEFT: &str = "Untouched LeftToKubernetes";
 
 fn web(annotations: &Value) -> Value {
@@ -33,7 +33,7 @@ fn shop(annotations: &Value) -> Value {
 }
 
 /// The flag is on, and the Service and its Namespace have these annotations.
-fn net(own: &Value, inherited: &Value) -> Fixture {
+pub fn net(own: &Value, inherited: &Value) -> Fixture {
     let mut env = Fixture::new(web(own));
     env.add(node("more-a", "a", 8)).add(node("more-b", "b", 4));
     env.add(shop(inherited));
@@ -42,8 +42,15 @@ fn net(own: &Value, inherited: &Value) -> Fixture {
 }
 
 /// The slice that Kubernetes sends for pods in these zones.
-fn sent(zones: &str) -> Value {
+pub fn sent(zones: &str) -> Value {
     hinted(slice(&zones.replace(' ', "")), zones).by_controller()
+}
+
+/// The slice with what the leader stores.
+pub fn measured(slice: Value, shares: &str, need: f64) -> Value {
+    let time = format!("{:.0}", crate::now());
+    let slice = slice.annotated(WEIGHTS, format!("{time} {shares}"));
+    slice.annotated(TUNING, format!("{time} spread=0,need={need}"))
 }
 
 impl Fixture {
@@ -54,13 +61,11 @@ impl Fixture {
     }
 
     /// Stores even clients that use 60 % of six pods.
-    fn measure(&mut self) {
-        let time = format!("{:.0}", crate::now());
-        let slice = sent(EVEN).annotated(WEIGHTS, format!("{time} a=33.4,b=33.3,c=33.3"));
-        self.add(slice.annotated(TUNING, format!("{time} spread=0,need=4.5")));
+    pub fn measure(&mut self) {
+        self.add(measured(sent(EVEN), "a=33.4,b=33.3,c=33.3", 4.5));
     }
 
-    fn changes_hints(&self, zones: &str) -> bool {
+    pub fn changes_hints(&self, zones: &str) -> bool {
         self.stored_hints(&sent(zones), None) != zones
     }
 
