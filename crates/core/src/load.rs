@@ -59,6 +59,7 @@ mod silence;
 mod size;
 mod spread;
 mod stance;
+mod threads;
 mod tracker;
 mod zone_means;
 

@@ -25,6 +25,8 @@ pub struct PodResources {
     /// The pod-level figure, or else the sum of those of the containers.
     whole: Option<(f64, Basis)>,
     has_pod_level: bool,
+    /// Whether a container, or the pod level, has a request and a limit above one core.
+    pub(crate) asks_for_several_cores: bool,
     containers: Box<[(NameHash, f64, Basis)]>,
 }
 
@@ -70,6 +72,16 @@ impl Usage {
         }
     }
 
+    /// No container gets more `cores` than its node has. A guess remains a guess.
+    pub(crate) fn cap_at_node(&mut self, cores: f64) {
+        if cores < self.size {
+            self.size = cores;
+            if self.basis == Basis::Limit {
+                self.basis = Basis::Node;
+            }
+        }
+    }
+
     /// The share of the limit, the request or the annotation, as reports show it.
     pub(crate) fn share(&self) -> f64 {
         self.cores / self.size
@@ -105,6 +117,12 @@ impl Figures {
             return read(spec);
         }
         in_force
+    }
+
+    /// Kubernetes takes the limit for a request that is absent.
+    fn exceed_one_core(self) -> bool {
+        self.limit
+            .is_some_and(|limit| self.request.unwrap_or(limit) > 1.0)
     }
 
     fn size(self) -> Option<(f64, Basis)> {
@@ -161,6 +179,8 @@ impl PodResources {
             requested: all.iter().filter_map(|(_, it)| it.request).sum(),
             whole: whole.size(),
             has_pod_level,
+            asks_for_several_cores: pod_level.exceed_one_core()
+                || all.iter().any(|(_, it)| it.exceed_one_core()),
             containers: containers.into(),
         }
     }

@@ -33,7 +33,8 @@ use super::slice::{Address, SliceRecord};
 use super::split;
 use super::utilization::Utilizations;
 use super::weights::StoredWeights;
-use crate::planner::capacity::CapacityNode;
+use crate::planner::capacity::{CapacityNode, Cpu};
+use crate::planner::counts::ratio;
 
 type FastMap<K, V> = papaya::HashMap<K, V, foldhash::fast::RandomState>;
 
@@ -95,7 +96,7 @@ pub struct Cluster {
     namespace_labels: FastMap<NameHash, HashedLabels>,
     /// Only Namespaces that have any of these annotations.
     namespace_cpu: FastMap<Box<str>, Arc<CpuAnnotations>>,
-    zones_of_nodes: FastMap<NameHash, NameHash>,
+    zoned_nodes: FastMap<NameHash, ZonedNode>,
     /// Sorted.
     node_addresses: ArcSwap<Vec<Address>>,
     provider: ArcSwap<Option<Provider>>,
@@ -105,17 +106,29 @@ pub struct Cluster {
     utilizations: Utilizations,
 }
 
+/// What an endpoint needs to know of its node.
+#[derive(Debug)]
+struct ZonedNode {
+    zone: NameHash,
+    cores: Option<f64>,
+}
+
 impl Cluster {
     /// The settings that the cluster was created with.
     pub fn options(&self) -> &ClusterOptions {
         &self.options
     }
 
-    fn note_zone(&self, node: &CapacityNode) {
-        let zones = self.zones_of_nodes.pin();
-        match &node.zone {
-            Some(zone) => zones.insert(NameHash::of(&node.name), NameHash::of(zone)),
-            None => zones.remove(&NameHash::of(&node.name)),
+    fn note_node(&self, node: &CapacityNode) {
+        let nodes = self.zoned_nodes.pin();
+        let name = NameHash::of(&node.name);
+        let cores = match node.cpu {
+            Cpu::Millicores(cpu) if node.cpu.counts() => Some(ratio(cpu.0, 1000)),
+            _ => None,
+        };
+        match node.zone.as_deref().map(NameHash::of) {
+            Some(zone) => nodes.insert(name, ZonedNode { zone, cores }),
+            None => nodes.remove(&name),
         };
     }
 
@@ -239,7 +252,7 @@ impl Cluster {
 
     /// The zones of all Nodes, for more than one question like [`Self::has_zone`].
     pub(crate) fn node_zones(&self) -> HashSet<NameHash> {
-        self.zones_of_nodes.pin().values().copied().collect()
+        self.zoned_nodes.pin().values().map(|it| it.zone).collect()
     }
 
     /// The sorted `namespace/name` of every Service that exists or that a slice refers to.
@@ -251,7 +264,12 @@ impl Cluster {
 
     /// The zone of a node, if the node is cached and has a zone.
     pub fn zone_of_node(&self, node: NameHash) -> Option<NameHash> {
-        self.zones_of_nodes.pin().get(&node).copied()
+        Some(self.zoned_nodes.pin().get(&node)?.zone)
+    }
+
+    /// The allocatable CPU of such a node.
+    pub(crate) fn cores_of_node(&self, node: NameHash) -> Option<f64> {
+        self.zoned_nodes.pin().get(&node)?.cores
     }
 
     /// Whether a Node has this address. A pod with such an address is on the host network.

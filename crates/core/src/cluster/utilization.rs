@@ -6,6 +6,9 @@ use std::sync::Arc;
 use super::name_hash::NameHash;
 use super::net_reading::NetReading;
 
+/// A container is nearly full at this share of its capacity.
+pub(crate) const BUSY: f64 = 0.9;
+
 /// Where a pod's CPU capacity comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -18,6 +21,8 @@ pub enum Basis {
     Request,
     /// The safety net's guess for a container without a limit: 1.25 requests, and at least one core.
     Assumed,
+    /// The allocatable CPU of the pod's node, which is less than the limit.
+    Node,
 }
 
 impl Basis {
@@ -28,6 +33,7 @@ impl Basis {
             Self::Limit => "CPU limit",
             Self::Request => "CPU request",
             Self::Assumed => "assumed CPU capacity",
+            Self::Node => "node's CPU",
         }
     }
 
@@ -39,7 +45,7 @@ impl Basis {
     /// The capacity, as a multiple of this figure. A request is no limit: nodes usually have some CPU to spare.
     pub(crate) fn capacity_factor(self) -> f64 {
         match self {
-            Self::Annotation | Self::Limit | Self::Assumed => 1.0,
+            Self::Annotation | Self::Limit | Self::Assumed | Self::Node => 1.0,
             Self::Request => 1.25,
         }
     }

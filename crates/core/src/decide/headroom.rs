@@ -9,12 +9,17 @@ use super::snapshot::Snapshot;
 use crate::cluster::need::{Need, RESERVE};
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::tuning::MAX_RAISED;
+use crate::cluster::utilization::BUSY;
 use crate::planner::allocation::Threshold;
 use crate::settings::Settings;
 
 /// The share of its CPU capacity under which the safety net keeps the fullest container, unless the
 /// Service has a CPU target.
 pub(crate) const MARK: f64 = 0.8;
+
+/// Help plans no pod above this share of its capacity, if an even load allows that. At 90 %, the
+/// pod would be busy, and a spread would replace the plan.
+const FULLEST_PLANNED: f64 = 0.87;
 
 /// Pods differ by this much under an even load, so the safety net begins no help below it.
 pub(crate) const EARLIEST: Threshold = Threshold::from_millionths(100_000);
@@ -33,13 +38,15 @@ pub(crate) struct Headroom {
 }
 
 impl Headroom {
-    /// Under the safety net, help begins above this threshold.
+    /// Under the safety net, help begins above this threshold. A pod is then beyond both the mark
+    /// and the configured threshold, or it is busy.
     pub fn threshold(self, need: Need, ready: usize) -> Threshold {
         if !self.is_net {
             return need.threshold(ready).min(MAX_RAISED).max(self.configured);
         }
-        let bearable = self.below_full(need.pods() / RESERVE, ready, EARLIEST);
-        need.threshold(ready).clamp(bearable, Threshold::MAX)
+        let bearable = self.keeping_under(BUSY, need, ready, EARLIEST);
+        let at_mark = Need::of(need.pods() / RESERVE).threshold(ready);
+        at_mark.clamp(bearable, Threshold::MAX)
     }
 
     /// Once it helps, the safety net also keeps the reserve free.
@@ -47,17 +54,19 @@ impl Headroom {
         if !self.is_net {
             return self.threshold(need, ready);
         }
-        let bearable = self.below_full(need.pods(), ready, TIGHTEST);
+        let bearable = self.keeping_under(FULLEST_PLANNED, need, ready, TIGHTEST);
         need.threshold(ready).clamp(bearable, Threshold::MAX)
     }
 
-    /// The configured threshold. If that would fill a pod, it is lowered, but not under `least`.
+    /// The configured threshold. If that would take a pod beyond this `share` of its capacity, it
+    /// is lowered, but not under `least`.
     ///
-    /// Example: the traffic needs 5.5 `pods` at a mark of 80 %, and so fills 4.4. One of five
-    /// `ready` pods can then bear 13 % more than the average.
-    fn below_full(self, pods: f64, ready: usize, least: Threshold) -> Threshold {
-        let full = Need::of(pods * self.mark).threshold(ready);
-        self.configured.min(full.max(least))
+    /// Example: without its reserve, the `need` is five pods at a mark of 80 %. One of five `ready`
+    /// pods then reaches 90 % with 12 % more than the average.
+    fn keeping_under(self, share: f64, need: Need, ready: usize, least: Threshold) -> Threshold {
+        let pods_at_share = need.pods() / RESERVE * self.mark / share;
+        let highest = Need::of(pods_at_share).threshold(ready);
+        self.configured.min(highest.max(least))
     }
 }
 

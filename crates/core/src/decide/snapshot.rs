@@ -172,6 +172,11 @@ impl<'a> Snapshot<'a> {
         self.capacity.facts.not_ready.contains(&node) || self.cluster.zone_of_node(node).is_none()
     }
 
+    /// The allocatable CPU of the endpoint's node, if that is known.
+    pub(crate) fn cores_of_node(&self, endpoint: &EndpointRecord) -> Option<f64> {
+        self.cluster.cores_of_node(endpoint.node?)
+    }
+
     /// The zone capacity at the time of the snapshot.
     pub fn capacity(&self) -> &Arc<MeasuredCapacity> {
         &self.capacity

@@ -86,7 +86,7 @@ impl BusyWatch {
         window: usize,
     ) -> BTreeMap<PodId, PodShares> {
         let ready = ready_pods(service, history);
-        self.size.observe(settled(&ready), window);
+        self.size.observe(service, settled(&ready), window);
         let assessment = assess(
             service,
             history,

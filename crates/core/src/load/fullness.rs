@@ -20,11 +20,12 @@ use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::cluster::samples::Sample;
+pub(crate) use crate::cluster::utilization::BUSY;
 use crate::cluster::utilization::{Basis, Pressure, Utilization};
 use crate::planner::counts::ROUNDING;
 
-/// A container is nearly full at this share of its capacity.
-pub(crate) const BUSY: f64 = 0.9;
+/// Chance can make a container busy that is planned above this share of its capacity.
+pub(super) const NEARLY_BUSY: f64 = BUSY - MARGIN;
 
 /// A busy container is this far above its mean. So full pods are busy unless the mean is nearly full too.
 const ABOVE_AVERAGE: f64 = 0.1;
@@ -32,7 +33,7 @@ const ABOVE_AVERAGE: f64 = 0.1;
 /// Whether hints that plan this `overload` would make pods busy, or so nearly that chance does the rest.
 pub(crate) fn would_be_busy(utilization: &Utilization, overload: f64) -> bool {
     let fullness = utilization.mean_fullness().unwrap_or(0.0);
-    overload > MARGIN && fullness * (1.0 + overload) > BUSY - MARGIN
+    overload > MARGIN && fullness * (1.0 + overload) > NEARLY_BUSY
 }
 
 /// One container of one pod, or the pod as a whole.
@@ -322,8 +323,10 @@ fn usages<'a>(service: &'a CachedService<'_>, history: &PodHistory) -> Option<Ve
         }
 
         let is_young = history.is_young(pod);
+        // Under Kubernetes' hints, a zone's first pod gets all of its traffic at once.
+        let may_be_flooded = service.net.is_some() && history.is_first_in_zone(pod);
         let before = all.len();
-        if let Some(PodCpu { sample, usages, .. }) = PodCpu::of(service, pod) {
+        if let Some(PodCpu { sample, usages, .. }) = PodCpu::of(service, endpoint) {
             all.extend(usages.into_iter().map(|usage| PodUsage {
                 pod,
                 sample,
@@ -332,7 +335,7 @@ fn usages<'a>(service: &'a CachedService<'_>, history: &PodHistory) -> Option<Ve
                 zone,
                 region: capacity.region_of(zone, endpoint.node),
                 hints: endpoint.hints.zones(),
-                is_young,
+                is_young: is_young && !may_be_flooded,
                 is_lost,
             }));
         }

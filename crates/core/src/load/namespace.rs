@@ -261,6 +261,11 @@ impl<'a> CachedService<'a> {
         !self.lacks_hints() && !self.endpoints().any(is_hinted_elsewhere)
     }
 
+    /// Whether the safety net has replaced Kubernetes' hints, by what it has measured.
+    pub(super) fn is_helped(&self) -> bool {
+        self.net == Some(Net::Measured) && !self.has_kubernetes_hints()
+    }
+
     /// Whether help has given two zones the same pods, so that no sample tells their demand apart.
     pub(super) fn hides_demand(&self) -> bool {
         if self.has_kubernetes_hints() {

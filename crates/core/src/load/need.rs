@@ -6,8 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::fullness::{Assessment, BUSY};
-use super::measurement::MARGIN;
+use super::fullness::{Assessment, BUSY, NEARLY_BUSY};
 use super::namespace::CachedService;
 use super::pods::{PodHistory, pods};
 use super::routing::{float, mean};
@@ -19,9 +18,6 @@ use crate::cluster::utilization::Basis;
 /// Nothing shows how much room pods have that run above a guessed size. They count as at most
 /// this fraction of the mark, so that the configured threshold applies.
 const ROOM_UNKNOWN: f64 = 0.9;
-
-/// Whatever a target allows, no container may get beyond this share of its capacity.
-pub(super) const NEARLY_BUSY: f64 = BUSY - MARGIN;
 
 /// What one reading shows.
 #[derive(Debug)]
@@ -65,7 +61,7 @@ pub(super) fn ready_pods<'a>(
                 zone,
                 region: capacity.region_of(zone, endpoint.node),
                 is_young: history.is_young(pod),
-                cpu: PodCpu::of(service, pod),
+                cpu: PodCpu::of(service, endpoint),
             });
         }
     }
@@ -153,6 +149,7 @@ impl SizedPods<'_> {
         {
             fullness = fullness.max(utilization.mean_fullness().unwrap_or(0.0));
         }
+        // Whatever a target allows, no container may become nearly busy.
         of_target.max(fullness / NEARLY_BUSY)
     }
 

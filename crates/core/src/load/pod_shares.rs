@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::fullness::NEARLY_BUSY;
 use super::namespace::CachedService;
-use super::need::{NEARLY_BUSY, SizedPods, settled};
+use super::need::{SizedPods, settled};
 use crate::cluster::net_reading::Scale;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;

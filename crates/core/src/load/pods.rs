@@ -1,7 +1,7 @@
 //! Follows the pods of one Service in its slices: which are young, which have lost readiness, and since when the samples
 //! describe the present pods and hints.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher as _;
 
 use std::sync::{Arc, Weak};
@@ -32,14 +32,23 @@ pub(super) struct PodHistory {
     known: Option<Box<[(PodId, State)]>>,
     /// The state of the Service in the last look. It is only compared.
     seen: Weak<ServiceState>,
-    /// When each young pod was first seen ready.
-    young: BTreeMap<PodId, Timestamp>,
+    /// The zones that had a ready pod in the last look.
+    zones: BTreeSet<EndpointZone>,
+    young: BTreeMap<PodId, Youth>,
     /// The pods that lost readiness within the last window without terminating, and when.
     lost: BTreeMap<PodId, Timestamp>,
     /// Whether a listed pod has never been ready.
     pub has_starting_pods: bool,
     /// A sample that began earlier describes other pods or hints.
     pub steady_since: Option<Timestamp>,
+}
+
+#[derive(Debug)]
+struct Youth {
+    /// When the pod was first seen ready.
+    since: Timestamp,
+    /// Whether only other zones had ready pods until then.
+    is_first_in_zone: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -80,7 +89,12 @@ impl PodHistory {
         let mut known = Vec::with_capacity(listed.len());
         let mut unchanged = 0;
         self.has_starting_pods = false;
+        let zones_before = std::mem::take(&mut self.zones);
         for (pod, endpoint) in listed {
+            let zone = snapshot.zone_of(endpoint);
+            if endpoint.ready {
+                self.zones.insert(zone);
+            }
             let state = State::of(endpoint);
             let index = before.binary_search_by_key(&pod, |(id, _)| *id);
             match (index.map(|index| before[index].1), state) {
@@ -89,7 +103,11 @@ impl PodHistory {
                     continue;
                 }
                 (Err(_), State::Ready(_)) if !is_first_look => {
-                    self.young.insert(pod, now);
+                    let youth = Youth {
+                        since: now,
+                        is_first_in_zone: !zones_before.is_empty() && !zones_before.contains(&zone),
+                    };
+                    self.young.insert(pod, youth);
                 }
                 (Ok(State::Ready(_)), State::NotReady) if !endpoint.terminating => {
                     self.lost.insert(pod, now);
@@ -119,7 +137,7 @@ impl PodHistory {
     ) {
         let youth = window.mul_f64(YOUNG_WINDOWS);
         self.young
-            .retain(|pod, since| sample_start(*pod).duration_since(*since) < youth);
+            .retain(|pod, it| sample_start(*pod).duration_since(it.since) < youth);
     }
 
     /// Whether the last look saw this state of the Service.
@@ -129,6 +147,11 @@ impl PodHistory {
 
     pub(super) fn is_young(&self, pod: PodId) -> bool {
         self.young.contains_key(&pod)
+    }
+
+    /// Whether the pod is young, and came into a zone without ready pods.
+    pub(super) fn is_first_in_zone(&self, pod: PodId) -> bool {
+        self.young.get(&pod).is_some_and(|it| it.is_first_in_zone)
     }
 
     pub(super) fn has_young_pods(&self) -> bool {

@@ -11,20 +11,18 @@
 //! request that is absent or tiny, or that the average pod exceeds, says nothing even then. The
 //! limit takes its place, or else the larger of the request and one core.
 //!
-//! A program with one thread is full at one core, whatever it may use. So for the need, no
-//! container counts as having more, unless one has been seen to use more.
+//! The loop remembers such a request for an hour, so that a load near it does not move the hints
+//! back and forth.
 //!
-//! The loop remembers both findings for an hour, so that a load near the request or near one core
-//! does not move the hints back and forth.
+//! Under the safety net, no capacity exceeds the allocatable CPU of the pod's node. For the need, a
+//! container that may have one thread (`threads.rs`) has at most one core.
 
 use super::namespace::CachedService;
-use crate::cluster::pod_id::PodId;
+use super::threads::Threads;
 use crate::cluster::pod_resources::{LEAST_REQUEST, Usage};
 use crate::cluster::samples::Sample;
+use crate::cluster::slice::EndpointRecord;
 use crate::cluster::utilization::Basis;
-
-/// One thread, its runtime's helpers and the error of a sample stay below so many cores.
-const SEVERAL_THREADS: f64 = 1.25;
 
 /// A container above this share of a guessed capacity has disproved the guess.
 pub(super) const DISPROVED: f64 = 1.05;
@@ -48,12 +46,15 @@ enum Size {
     Read {
         request: Option<f64>,
         limit: Option<f64>,
+        /// Only the safety net takes this for a sign of threads.
+        asks_for_several_cores: bool,
     },
 }
 
 impl<'a> PodCpu<'a> {
     /// `None` if the pod has no current sample, or its resources could not be read.
-    pub(super) fn of(service: &CachedService<'a>, pod: PodId) -> Option<Self> {
+    pub(super) fn of(service: &CachedService<'a>, endpoint: &EndpointRecord) -> Option<Self> {
+        let pod = endpoint.pod?;
         let sample = service.current_sample(pod)?;
         let containers = || service.samples().containers(pod);
         let app = containers().max_by(|(_, one), (_, other)| one.total_cmp(other));
@@ -69,14 +70,23 @@ impl<'a> PodCpu<'a> {
         }
 
         let resources = service.samples().resources(sample)?;
-        let usages = if service.is_sized_by_capacity() {
+        let mut usages = if service.is_sized_by_capacity() {
             resources.usages_or_guesses(sample.load, containers())
         } else {
             resources.usages(sample.load, containers())
         };
+        if service.net.is_some()
+            && let Some(cores) = service.snapshot.cores_of_node(endpoint)
+        {
+            for usage in &mut usages {
+                usage.cap_at_node(cores);
+            }
+        }
         let size = Size::Read {
             request: resources.request_beside_sidecars(app.map(|(name, _)| name)),
             limit: resources.limit(),
+            asks_for_several_cores: service.is_sized_by_capacity()
+                && resources.asks_for_several_cores,
         };
         Some(Self {
             sample,
@@ -92,21 +102,22 @@ impl<'a> PodCpu<'a> {
 pub(super) struct PodSize {
     /// The last window in which the request was tiny, or the average pod exceeded it.
     small_request_in: Option<usize>,
-    /// The last window in which a container used several threads.
-    threaded_in: Option<usize>,
+    threads: Threads,
 }
 
 impl PodSize {
     /// `pods` have finished warming up.
     pub(super) fn observe<'a>(
         &mut self,
-        pods: impl Iterator<Item = &'a PodCpu<'a>>,
+        service: &CachedService<'_>,
+        pods: impl Iterator<Item = &'a PodCpu<'a>> + Clone,
         window: usize,
     ) {
         self.small_request_in
             .take_if(|seen| window - *seen > MEMORY_WINDOWS);
-        self.threaded_in
-            .take_if(|seen| window - *seen > MEMORY_WINDOWS);
+        if let Some(cores) = pods.clone().map(|cpu| cpu.largest).reduce(f64::max) {
+            self.threads.observe(cores, service.is_helped(), window);
+        }
 
         let mut excess = 0.0;
         for cpu in pods {
@@ -117,9 +128,6 @@ impl PodSize {
                 if request < LEAST_REQUEST {
                     self.small_request_in = Some(window);
                 }
-            }
-            if cpu.largest > SEVERAL_THREADS {
-                self.threaded_in = Some(window);
             }
         }
         if excess > 0.0 {
@@ -135,7 +143,7 @@ impl PodSize {
     pub(super) fn share_for_target(&self, cpu: &PodCpu<'_>) -> f64 {
         let cores = match cpu.size {
             Size::Annotated(cores) => cores,
-            Size::Read { request, limit } => match (request, limit) {
+            Size::Read { request, limit, .. } => match (request, limit) {
                 (Some(request), _) if !self.is_request_too_small() => request,
                 (_, Some(limit)) => limit,
                 (request, None) => request.unwrap_or(0.0).max(1.0),
@@ -144,10 +152,13 @@ impl PodSize {
         (cpu.sample.load / cores).max(self.share_of_thread(cpu))
     }
 
-    /// The busiest container's share of one core; 0 if the pod is known to have more.
+    /// The busiest container's share of one core; 0 if the pod counts as having more.
     pub(super) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
         match cpu.size {
-            Size::Read { .. } if self.threaded_in.is_none() => cpu.largest,
+            Size::Read {
+                asks_for_several_cores,
+                ..
+            } if self.threads.may_be_one(asks_for_several_cores) => cpu.largest,
             _ => 0.0,
         }
     }

@@ -56,12 +56,14 @@ pub async fn a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled() {
     let [pilot] = commands("safety-net.md", "Pilot");
     let [exclude] = commands("safety-net.md", "Exclude");
     let [_, undo] = commands("safety-net.md", "Undo");
+    let [include] = commands("safety-net.md", "End a borrowing");
     let on_service = vec![exclude[0].replace("=false", "=true")];
     for (lines, hints) in [
         (&pilot, Hints::Borrowed),
         (&undo, Hints::OfKubernetes),
         (&pilot, Hints::Borrowed),
         (&exclude, Hints::OfKubernetes),
+        (&include, Hints::Borrowed),
         (&undo, Hints::OfKubernetes),
         (&on_service, Hints::Borrowed),
     ] {

@@ -9,8 +9,11 @@
 //! 3. **Lower.** The need falls after three windows with room.
 //! 4. **An idle zone** keeps its stored need, and no sample lends its pods, which may be broken.
 //! 5. **Busy pods** get a spread, as under an opt-in (`help.rs`). It narrows to 65 %, and then ends.
-//! 6. **Help ends** if the load does not follow it (`lag.rs`), or if it hides the zones' shares.
-//!    Kubernetes' hints return, but the need stays, so that a lost pod still gets help.
+//! 6. **Help ends** if the load does not follow it (`lag.rs`), or if it hides the zones' shares
+//!    and the last ones would make no pod busy. Kubernetes' hints return, but the need stays, so
+//!    that a lost pod still gets help.
+//!
+//! When the samples can't tell whether a pod still needs its help, the help stays.
 //!
 //! A Service that one pod could carry costs no write. After three hours without samples, all that
 //! is stored ends.
@@ -28,7 +31,7 @@ use crate::decide::policy::Net;
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::demand::{DemandEstimate, Learning, is_near};
-use crate::load::fullness::BUSY;
+use crate::load::fullness::{BUSY, NEARLY_BUSY};
 use crate::load::hold::Hold;
 use crate::load::lag::Response;
 use crate::load::measurement::PodLoads;
@@ -233,6 +236,11 @@ impl Learner {
         reading: ServiceReading<'_>,
     ) -> Result<WeightsUpdate, SpreadWait> {
         let cause = self.cause_of_step(reading)?;
+        // So near the limit, any error in the shares would fill a pod.
+        let mean = reading.busy.utilization.and_then(|it| it.mean_fullness());
+        if mean.is_some_and(|mean| mean > NEARLY_BUSY) {
+            return Err(SpreadWait::NoRoom);
+        }
         let demand = self.demand.shares();
         let is_revealed = reading.revealing_loads().is_some();
 
@@ -249,14 +257,10 @@ impl Learner {
             if let Some(update) = step_to(&comparison, &demand, cause, reading)? {
                 return Ok(update);
             }
-            // While no sample shows the shares, a step is skipped only once the estimate has no say left.
+            // While no sample shows the shares, a step is skipped only if the last ones suit the pods.
             if !is_revealed && !is_near(&demand, &service.starting) {
                 break;
             }
-        }
-        // An estimate that no sample corrects would refuse the step for ever.
-        if !is_revealed {
-            self.demand.distrust();
         }
         Err(SpreadWait::NoRoom)
     }
@@ -286,9 +290,9 @@ impl Learner {
         None
     }
 
-    /// Drops all that is stored.
+    /// Drops all that is stored, unless that would make pods busy.
     fn end_unmeasured(
-        &mut self,
+        &self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Option<WeightsUpdate> {
@@ -296,15 +300,13 @@ impl Learner {
         let comparison = Comparison::new(service, &demand);
         let update = comparison.change_to(None, ChangeCause::Unmeasured).ok()??;
         if makes_pods_busy(&comparison, &update, reading) {
-            // No sample corrects the estimate, so it would refuse the return for ever.
-            self.demand.distrust();
             return None;
         }
         Some(update)
     }
 
     /// Help is *blind* if two zones use the same pods. Only Kubernetes' hints can then show that it
-    /// is no longer needed. They return soon if the last shares make no pod busy, and else after an hour.
+    /// is no longer needed. They return if the last shares make no pod busy.
     fn is_blind_help_over(&self, service: &CachedService<'_>, reading: ServiceReading<'_>) -> bool {
         let blind_windows = reading.window - self.net.revealed_in;
         if blind_windows < FALL_WINDOWS || self.patience.windows_left(reading.window) > 0 {
@@ -314,7 +316,7 @@ impl Learner {
             return false;
         };
         let bearable = BUSY / service.mark().unwrap_or(MARK).max(MARK);
-        fullest < bearable || blind_windows >= HOUR
+        fullest < bearable
     }
 
     /// The load of the fullest pod as a multiple of the mark, under Kubernetes' hints.

@@ -97,7 +97,7 @@ impl Demand {
         }
 
         let mut size = PodSize::default();
-        size.observe(ready.iter(), 0);
+        size.observe(&service, ready.iter(), 0);
         let has_one_thread = ready.iter().any(|cpu| size.share_of_thread(cpu) > 0.0);
         // Only idle pods have no loads here, and their CPU is no traffic.
         let loads = service.pod_loads(moment.steady_since, &history).ok();
@@ -144,7 +144,7 @@ fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
         .into_iter()
         .filter(|(_, it)| it.ready);
     ready
-        .filter_map(|(pod, _)| PodCpu::of(service, pod))
+        .filter_map(|(_, endpoint)| PodCpu::of(service, endpoint))
         .collect()
 }
 

@@ -35,11 +35,6 @@ impl World {
         others
     }
 
-    fn has_kubernetes_hints(&self) -> bool {
-        let mut ready = self.pods.iter().filter(|pod| pod.is_ready);
-        ready.all(|pod| pod.hints == [pod.zone])
-    }
-
     fn set_target(&mut self, target: &str) {
         annotations(&mut self.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
             target.into();
@@ -217,12 +212,14 @@ fn the_need_is_stored_beside_a_threshold_that_the_last_release_reads() {
 }
 
 #[test]
-fn kubernetes_hints_return_although_no_sample_shows_the_demand() {
+fn while_no_sample_shows_the_demand_only_a_lower_load_ends_the_help() {
     let mut world = net("a b");
     world.scene.nodes.truncate(2);
     world.play(15, &[0.49, 0.15]);
     assert!(world.pods.iter().all(|pod| pod.hints == ['a', 'b']));
     world.play(200, &[0.32, 0.32]);
+    assert!(!world.has_kubernetes_hints());
+    world.play(15, &[0.25, 0.25]);
     assert!(world.has_kubernetes_hints());
 }
 

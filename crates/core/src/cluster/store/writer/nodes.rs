@@ -44,7 +44,7 @@ impl Writer {
         }
         let has_moved = known.is_some_and(|known| known.node.zone != record.node.zone);
 
-        self.cluster.note_zone(&record.node);
+        self.cluster.note_node(&record.node);
         self.nodes.insert(name.into(), record.into());
         // Endpoints without a zone move with their node, even if it adds no capacity.
         if has_moved {
@@ -55,10 +55,7 @@ impl Writer {
     /// Removes a Node.
     pub fn remove_node(&mut self, name: &str) {
         self.nodes.remove(name);
-        self.cluster
-            .zones_of_nodes
-            .pin()
-            .remove(&NameHash::of(name));
+        self.cluster.zoned_nodes.pin().remove(&NameHash::of(name));
         self.capacity_is_stale = true;
     }
 
@@ -79,7 +76,7 @@ impl Writer {
             record.expire_grace(now);
             // The grace period of a lost zone label has ended, so the node's endpoints lose that zone too.
             if had_zone && record.node.zone.is_none() {
-                self.cluster.note_zone(&record.node);
+                self.cluster.note_node(&record.node);
             }
         }
 

@@ -1,11 +1,13 @@
 //! Rules 2 to 4 of the safety net: when it stores a higher or a lower need, with the zones' shares.
 
 use crate::cluster::need::{Need, RESERVE};
+use crate::cluster::utilization::BUSY;
 use crate::decide::headroom::EARLIEST;
 use crate::decide::policy::Net;
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::learning::target::{has_outgrown, is_far_too_high, misses_mark};
+use crate::load::learning::weights::makes_pods_busy;
 use crate::load::learning::{Learner, ServiceReading};
 use crate::load::namespace::CachedService;
 use crate::load::need::MeasuredNeed;
@@ -14,6 +16,9 @@ use crate::load::shares::normalize;
 
 /// Stored shares, needs and thresholds are rounded. Together, they are off by less than this factor.
 const ROUNDED: f64 = 1.02;
+
+/// Help begins at the mark, and ends only if this multiple of the traffic stays under it.
+const TO_SPARE: f64 = 1.04;
 
 /// The traffic that a write would describe.
 struct Traffic {
@@ -39,7 +44,10 @@ impl Learner {
         }
 
         let has_learned = reading.revealing_loads().is_some() && self.holds.hold(service).is_none();
-        let knows_shares = has_learned || service.is_learned();
+        // No sample can show the shares while all pods are in one zone. The nodes' guess then
+        // stands in for them, so that the first pod of another zone gets help.
+        let is_in_one_zone = reading.pod_loads.is_some() && service.starting.contains(&1.0);
+        let knows_shares = has_learned || service.is_learned() || is_in_one_zone;
         let is_quiet = measured.pods <= 1.0;
         match service.net? {
             Net::Unmeasured if is_quiet => return None,
@@ -56,16 +64,23 @@ impl Learner {
             _ => {}
         }
 
-        let traffic = self.traffic(service, reading, demand, measured.pods);
+        // Load that ignores the hints, as from an ingress, passes for the demand of the zone that
+        // borrows. So only a pod beyond the mark moves the shares of such a Service.
+        let mut shares = demand;
+        if service.is_helped() && measured.hot_zones.is_empty() {
+            shares = &service.present;
+        }
+        let traffic = self.traffic(service, reading, shares, measured.pods);
         let comparison = Comparison::new(service, &traffic.shares);
         let recent = stored_need(service).min(self.needs.highest());
-        let wanted = recent.max(RESERVE * traffic.pods);
+        let with_reserve = RESERVE * traffic.pods;
+        let wanted = recent.max(with_reserve);
         let harmless = highest_need_for_hints(service, &comparison)?;
 
         // A full thread hides a part of an overload, so the usual tolerance does not apply to it.
         let has_grown = traffic.has_grown(service, traffic.pods);
-        let is_short = misses_mark(service, &comparison, traffic.pods)
-            || ((has_grown || measured.has_full_thread) && traffic.pods > harmless);
+        let is_short = misses_mark(service, &comparison, with_reserve)
+            || ((has_grown || measured.has_full_thread) && with_reserve > harmless);
         if is_short
             && !self.is_paused()
             && let Some(help) = traffic.help(service, measured, wanted)
@@ -98,14 +113,18 @@ impl Learner {
         }
         let highest = self.needs.upper_bound()?;
         let traffic = self.traffic(service, reading, &self.demand.shares(), highest);
-        let pods = Need::of(RESERVE * traffic.pods).pods();
+        let spare = if service.is_helped() { TO_SPARE } else { 1.0 };
+        let pods = Need::of(spare * RESERVE * traffic.pods).pods();
         let is_due = is_far_too_high(service, &traffic.shares, pods);
         if !is_due && service.has_kubernetes_hints() {
             return None;
         }
         let update = traffic.store(service, pods)?;
+        let comparison = Comparison::new(service, &traffic.shares);
         match update.cause {
-            ChangeCause::SpareCpu => Some(update),
+            ChangeCause::SpareCpu if !makes_pods_busy(&comparison, &update, reading) => {
+                Some(update)
+            }
             ChangeCause::Measured if is_due => Some(update),
             _ => None,
         }
@@ -140,9 +159,9 @@ impl Learner {
 }
 
 impl Traffic {
-    /// Whether any zone needs clearly more than is stored, if all need so many `pods`.
+    /// Whether so many `pods` exceed the stored need, or any zone needs clearly more than its part.
     fn has_grown(&self, service: &CachedService<'_>, pods: f64) -> bool {
-        if service.net != Some(Net::Measured) {
+        if service.net != Some(Net::Measured) || pods > stored_need(service) {
             return true;
         }
         let mut zones = service.present.iter().zip(&self.shares);
@@ -213,16 +232,16 @@ fn stored_need(service: &CachedService<'_>) -> f64 {
 /// The highest need under which the stored hints keep their threshold.
 ///
 /// Example: they put one of six pods 50 % above the average, so it carries a quarter of the
-/// traffic. It is within the mark up to a need of four pods.
+/// traffic. It is within the mark while the traffic needs four pods, which is stored as 4.4.
 fn highest_need_for_hints(service: &CachedService<'_>, comparison: &Comparison<'_>) -> Option<f64> {
     let overload = comparison.now()?.worst_overload;
-    let within_mark = float(service.ready_pods()) / (1.0 + overload) / ROUNDED;
+    let within_mark = RESERVE * float(service.ready_pods()) / (1.0 + overload) / ROUNDED;
     if overload >= service.configured_threshold().as_fraction() {
         return Some(within_mark);
     }
-    // Within the configured threshold, only a pod that would be full gets help.
+    // Within the configured threshold, only a pod that would be busy gets help.
     if overload >= EARLIEST.as_fraction() {
-        return Some(within_mark * RESERVE / service.mark()?);
+        return Some(within_mark * (BUSY / service.mark()?).max(1.0));
     }
     Some(f64::INFINITY)
 }

@@ -1,6 +1,9 @@
 //! Small situations that the loop must get right, with late samples and without noise. All loads
 //! are in cores.
 
+mod cores;
+mod lasting_help;
+
 use zonewise_core::cluster::tuning::TUNING;
 use zonewise_core::load::{Stance, ZoneWatch};
 
@@ -72,10 +75,7 @@ impl Case {
             let mut own: Vec<_> = own.collect();
             own.iter_mut().skip(count).for_each(|pod| pod.terminate());
             for _ in own.len()..count {
-                world.start_pod(zone, zone.into());
-                let pod = world.pods.last_mut().unwrap();
-                pod.is_ready = true;
-                pod.ready_steps = Some(0);
+                world.start_ready_pod(zone, zone.into());
             }
         }
         world.publish();
@@ -253,6 +253,8 @@ fn a_spread_does_not_return_to_the_shares_that_caused_it() {
     case.scale(&[4, 4, 1]);
     case.send(2, &[3.2, 3.2, 0.8]);
     assert_eq!(case.send(10, &[3.2, 3.2, 0.8]).full, 0);
+    // Full pods have distorted the last shares, so the spread stays until those leave room.
+    case.send(20, &[2.4, 2.4, 0.6]);
     assert!(!case.borrows());
 }
 

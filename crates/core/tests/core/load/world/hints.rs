@@ -155,6 +155,11 @@ impl World {
             .frozen
     }
 
+    pub fn has_kubernetes_hints(&self) -> bool {
+        let mut ready = self.pods.iter().filter(|pod| pod.is_ready);
+        ready.all(|pod| pod.hints == [pod.zone])
+    }
+
     pub fn has_hints(&self) -> bool {
         self.pods.iter().all(|pod| !pod.hints.is_empty())
     }

@@ -15,7 +15,7 @@ pub struct Container {
     pub limit: Option<f64>,
     /// A limit that only the spec has, because the resize is pending.
     pub pending_limit: Option<f64>,
-    /// What it can get without a limit.
+    /// What its node and its threads let it get.
     pub most: f64,
     /// Its CPU for each unit of traffic.
     pub work: f64,
@@ -53,7 +53,7 @@ impl Container {
 
     /// What it can really get.
     pub fn capacity(&self) -> f64 {
-        self.limit.unwrap_or(self.most)
+        self.most.min(self.limit.unwrap_or(f64::INFINITY))
     }
 
     fn resources(&self, limit: Option<f64>) -> Value {

@@ -80,7 +80,7 @@ impl World {
         }
     }
 
-    pub(super) fn remove_pod(&mut self, index: usize) {
+    pub fn remove_pod(&mut self, index: usize) {
         self.pods.remove(index);
         for split in &mut self.splits {
             split.remove(index);

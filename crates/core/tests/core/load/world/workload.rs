@@ -161,6 +161,14 @@ impl World {
         self.add_pod(pod);
     }
 
+    /// Adds a pod that has just become ready.
+    pub fn start_ready_pod(&mut self, zone: char, node: String) {
+        self.start_pod(zone, node);
+        let pod = self.pods.last_mut().unwrap();
+        pod.is_ready = true;
+        pod.ready_steps = Some(0);
+    }
+
     pub fn cordon(&mut self, name: &str) {
         for node in &mut self.scene.nodes {
             if node["metadata"]["name"] == name {

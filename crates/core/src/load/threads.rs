@@ -1,0 +1,67 @@
+//! Whether the program in a Service's pods can use more than one core. One thread is full at one
+//! core, whatever its limit is.
+//!
+//! | the samples have shown | a container counts as having |
+//! |---|---|
+//! | more than one core, in this window or in three in a row within the last hour | its capacity |
+//! | else about one core, at any time since | one core |
+//! | neither | its capacity if it [asks for several cores](Threads::may_be_one), else one core |
+
+use std::ops::{Range, RangeInclusive};
+
+use super::spread::HOUR;
+
+/// One thread, its runtime's helpers and the error of a sample stay below so many cores.
+const SEVERAL: f64 = 1.25;
+
+/// The cores of a thread that is full.
+const ONE: Range<f64> = 0.9..1.1;
+
+/// A garbage collector can use several cores for a moment, but not in so many windows in a row.
+const PROOF_WINDOWS: usize = 3;
+
+#[derive(Debug, Default)]
+pub(super) struct Threads {
+    /// The window of the last reading with pods.
+    window: Option<usize>,
+    /// The last windows in a row with several cores. Once they are a proof, they may have gaps.
+    several_in: Option<RangeInclusive<usize>>,
+    was_full_at_one_core: bool,
+}
+
+impl Threads {
+    /// `cores` are those of the Service's busiest container.
+    pub(super) fn observe(&mut self, cores: f64, is_helped: bool, window: usize) {
+        // Help hides a full thread, and a new leader can't know whether that was its cause.
+        let inherits_help = is_helped && self.window.is_none();
+        if inherits_help || ONE.contains(&cores) {
+            self.was_full_at_one_core = true;
+        }
+        self.window = Some(window);
+
+        let memory = if self.is_proven() { HOUR } else { 1 };
+        self.several_in.take_if(|seen| window - seen.end() > memory);
+        if cores > SEVERAL {
+            let first = self.several_in.as_ref().map_or(window, |it| *it.start());
+            self.several_in = Some(first..=window);
+        }
+        if self.is_proven() {
+            self.was_full_at_one_core = false;
+        }
+    }
+
+    fn is_proven(&self) -> bool {
+        let seen = self.several_in.clone();
+        seen.is_some_and(|it| it.count() >= PROOF_WINDOWS)
+    }
+
+    /// A pod `asks_for_several` cores if a container's request and limit both exceed one.
+    pub(super) fn may_be_one(&self, asks_for_several: bool) -> bool {
+        if let Some(seen) = &self.several_in
+            && (self.is_proven() || self.window == Some(*seen.end()))
+        {
+            return false;
+        }
+        self.was_full_at_one_core || !asks_for_several
+    }
+}
