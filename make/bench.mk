@@ -4,6 +4,10 @@
 scoreboard: need-rust ## Score the load loop by traffic in zone and harm (SCENES="burst hot" selects by name; TRACE=1)
 	@cargo test --workspace --test core -- --ignored --nocapture --exact load::scoreboard::print
 
+.PHONY: sweep
+sweep: need-rust ## Hold the safety net to its promises in 1,200 small Services (PLAYS, FIRST_SEED, CASE; TRACE=1)
+	@cargo test --workspace --test core -- --ignored --nocapture --exact load::scoreboard::sweep::print
+
 .PHONY: safety-net
 safety-net: need-rust ## Count the rewrites and patches of the safety net for 5,000 made-up Services, and in a day
 	@cargo test --workspace --test core -- --ignored --nocapture --exact load::safety_net::population::print

@@ -1,7 +1,7 @@
 # Builds, checks and records a release.
 
 # With the stores, the process tests try each query on all of them.
-RELEASE_STEPS := lint-crates test-image test-api prometheus-tools stores test-process test-alerts fuzz-build test-panic test-install test-traffic test-load-loop test-opt-in
+RELEASE_STEPS := lint-crates test-image test-api prometheus-tools stores test-process test-alerts fuzz-build test-panic test-install test-traffic test-sweep test-load-loop test-opt-in
 PANIC_TEST := serve::answers::a_panic_in_a_decision_affects_only_its_request
 
 .PHONY: release-check
@@ -78,3 +78,8 @@ test-opt-in: dist $(CONTROLPLANE)
 	$(call step,600 Services opt in and delay no other)
 	@$(CLUSTER_ENV) ZONEWISE_TEST_BINARY=$(DIST) \
 		cargo test --workspace --test cluster -- --ignored long::opt_in::
+
+.PHONY: test-sweep
+test-sweep: need-rust
+	$(call step,the promises of the safety net in thousands of plays)
+	@cargo test --workspace --test core -- --ignored load::scoreboard::sweep::thousands

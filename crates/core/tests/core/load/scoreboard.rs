@@ -27,6 +27,7 @@ mod scene;
 mod scenes;
 mod score;
 mod sums;
+mod sweep;
 mod table;
 
 use self::counts::Counts;

@@ -12,6 +12,7 @@
 //! | `traffic.rs` | routing, connections and CPU. This is the truth, so it uses no code of zonewise |
 //! | `metrics.rs` | the samples, and the pods' resources as the leader knows them |
 //! | `leader.rs` | the clock and the source of the loop's driver |
+//! | `reports.rs` | the leader's state and rescues |
 //!
 //! Time passes in steps. In [`World::tick`], a step lasts 5 s and samples are late. `windows.rs` takes a whole window as
 //! one step, with exact samples, for the tests of single rules.
@@ -23,6 +24,7 @@ mod leader;
 mod metrics;
 mod outage;
 mod pod;
+mod reports;
 mod traffic;
 mod windows;
 mod workload;
@@ -33,7 +35,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 use zonewise_core::cluster::store::{StoreRules, Writer};
 use zonewise_core::cluster::weights::WEIGHTS;
-use zonewise_core::internal::Driver;
+use zonewise_core::internal::{Driver, Rescues};
 use zonewise_core::load::{Observation, Stance, Tracker, ZoneWatch};
 use zonewise_core::settings::Settings;
 
@@ -115,6 +117,7 @@ pub struct World {
     dark_nodes: Vec<String>,
     name: Arc<str>,
     driver: Driver,
+    rescues: Rescues,
     weights: Vec<u64>,
     last: Option<Observation>,
 }
@@ -178,6 +181,7 @@ impl World {
             dark_nodes: Vec::new(),
             name: NAME.into(),
             driver: Driver::default(),
+            rescues: Rescues::default(),
             weights: Vec::new(),
             last: None,
         };

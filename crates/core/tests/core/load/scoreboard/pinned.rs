@@ -23,7 +23,7 @@ fn path(file: &str) -> PathBuf {
         .join(file)
 }
 
-fn assert_pinned(file: &str, figures: &str) {
+pub fn assert_pinned(file: &str, figures: &str) {
     if variable("GOLDEN_WRITE") == "1" {
         std::fs::write(path(file), figures).unwrap();
     }
@@ -31,7 +31,7 @@ fn assert_pinned(file: &str, figures: &str) {
     assert!(
         figures == pinned,
         "{file} has:\n{pinned}\nThe scenes give:\n{figures}\n\
-         To accept that: GOLDEN_WRITE=1 CASES=1 cargo test --workspace --test core scoreboard::pinned"
+         To accept that, run this test with GOLDEN_WRITE=1 CASES=1"
     );
 }
 

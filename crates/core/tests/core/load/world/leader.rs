@@ -8,7 +8,7 @@ use zonewise_core::load::{NamespaceLoad, ZoneWatch};
 
 use super::{TICK, World};
 
-const WINDOW: Duration = Duration::from_mins(1);
+pub(super) const WINDOW: Duration = Duration::from_mins(1);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reading {

@@ -88,7 +88,7 @@ impl World {
     }
 
     /// The share of the new connections that belong to the pairs of a pod and a client zone that `counts`.
-    fn share(&self, counts: impl Fn(&Pod, char) -> bool) -> f64 {
+    pub fn share(&self, counts: impl Fn(&Pod, char) -> bool) -> f64 {
         let mut sent = 0.0;
         for (pod, shares) in self.pods.iter().zip(self.split()) {
             for ((zone, demand), share) in ('a'..='z').zip(&self.demand).zip(shares) {

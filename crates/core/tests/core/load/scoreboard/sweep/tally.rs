@@ -1,0 +1,127 @@
+//! Judges the plays of a sweep, and counts them.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use super::super::super::world::{TICKS_IN_WINDOW, float};
+use super::case::{Case, NO_ROOM};
+use super::phase::{AT_EASE, Phase};
+
+/// What can go wrong in a play.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+enum Miss {
+    #[strum(to_string = "zonewise's own change fills a pod")]
+    Fill,
+    #[strum(to_string = "a loss under Kubernetes' hints fills a pod")]
+    FullAfterLoss,
+    #[strum(to_string = "help stays although all pods would be under 70%")]
+    NoReturn,
+    #[strum(to_string = "the hints still change after an hour")]
+    Restless,
+    #[strum(to_string = "a loss beyond 110% under Watching gets no help in its write")]
+    FalseWatching,
+    #[strum(to_string = "a rescue names a zone that does not borrow")]
+    WrongZone,
+    #[strum(to_string = "the figure of a rescue is over 15% off")]
+    WrongFigure,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+enum Scope {
+    Promised,
+    Counted,
+}
+
+#[derive(Default)]
+struct Count {
+    judged: usize,
+    missed: usize,
+}
+
+#[derive(Default)]
+pub struct Tally {
+    counts: BTreeMap<(Scope, Miss), Count>,
+    plays: usize,
+    full_ticks: usize,
+    in_zone: f64,
+    writes: usize,
+}
+
+impl Tally {
+    pub fn add(&mut self, case: &Case, phases: &[Phase]) {
+        let last = phases.last().unwrap();
+        let with_room = || phases.iter().filter(|it| it.even < NO_ROOM);
+        self.plays += 1;
+        self.full_ticks += with_room().map(|it| it.full_ticks).sum::<usize>();
+        self.in_zone += last.in_zone;
+        self.writes += phases.iter().map(|it| it.writes).sum::<usize>();
+
+        let mut judge = |scope: Scope, miss: Miss, is_missed: bool| {
+            let count = self.counts.entry((scope, miss)).or_default();
+            count.judged += 1;
+            if is_missed {
+                count.missed += 1;
+                println!("{case} {scope}: {miss}");
+            }
+        };
+        let scope = if case.is_promised() {
+            Scope::Promised
+        } else {
+            Scope::Counted
+        };
+        judge(
+            scope,
+            Miss::Fill,
+            with_room().any(|it| !it.fills.is_empty()),
+        );
+
+        let [before, after, ..] = phases else {
+            unreachable!("each play has an event");
+        };
+        if case.event.lost_pods() > 0 && after.even < NO_ROOM {
+            if !before.ends_with_help {
+                judge(scope, Miss::FullAfterLoss, after.begins_full);
+            }
+            if after.was_watching && after.without_help > 1.1 {
+                judge(scope, Miss::FalseWatching, !after.begins_with_help);
+            }
+        }
+        for rescue in phases.iter().flat_map(|it| &it.rescues) {
+            judge(scope, Miss::WrongZone, !rescue.names_a_borrower);
+            if let Some(figure) = rescue.figure {
+                judge(scope, Miss::WrongFigure, (figure - 1.0).abs() > 0.15);
+            }
+        }
+        if last.without_help < AT_EASE {
+            judge(scope, Miss::NoReturn, last.ends_with_help);
+        }
+        if last.even < NO_ROOM {
+            let late_changes = last.changes.iter().filter(|minute| **minute >= 60);
+            judge(Scope::Counted, Miss::Restless, late_changes.count() > 1);
+        }
+    }
+
+    pub fn assert_promises(&self) {
+        for ((scope, miss), count) in &self.counts {
+            assert!(*scope != Scope::Promised || count.missed == 0, "{miss}");
+        }
+    }
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{} plays", self.plays)?;
+        for ((scope, miss), Count { judged, missed }) in &self.counts {
+            writeln!(f, "{scope}: {miss}: {missed} of {judged}")?;
+        }
+        let minutes = self.full_ticks / TICKS_IN_WINDOW;
+        writeln!(f, "minutes with a full pod beside room: {minutes}")?;
+        writeln!(
+            f,
+            "in zone: {:.1}%",
+            100.0 * self.in_zone / float(self.plays)
+        )?;
+        writeln!(f, "writes: {}", self.writes)
+    }
+}

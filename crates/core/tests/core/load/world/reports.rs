@@ -1,0 +1,36 @@
+//! What the leader says about the Service under the safety net.
+
+use zonewise_core::decide::Snapshot;
+use zonewise_core::internal::{
+    Borrowing, FullRow, Health, NetInstallation, NetState, ReplicaFacts, Sighting,
+};
+use zonewise_core::report::{Depth, Reporter};
+
+use super::leader::WINDOW;
+use super::{NAME, World};
+
+impl World {
+    pub fn is_called_watching(&self) -> bool {
+        let cluster = self.cache.cluster();
+        let reporter = Reporter::new(&cluster, &self.settings, Depth::Decisions);
+        let facts = ReplicaFacts {
+            installation: NetInstallation {
+                mode: None,
+                health: Health::Running,
+            },
+            ..ReplicaFacts::default()
+        };
+        let rows = FullRow::of_replica(&reporter, NAME, facts);
+        rows[0].facts.safety_net.as_ref().unwrap().state == NetState::Watching
+    }
+
+    /// Lets the leader look at the slice. Returns the borrowing if that begins a rescue.
+    pub fn new_rescue(&mut self) -> Option<Borrowing> {
+        let cluster = self.cache.cluster();
+        let seen = Sighting::of(&cluster, &self.settings, NAME, self.now);
+        if !self.rescues.observe(&self.name, seen, WINDOW)?.is_start {
+            return None;
+        }
+        Borrowing::of(&Snapshot::take(&cluster, Some(NAME)), NAME, &self.settings)
+    }
+}
