@@ -28,6 +28,15 @@ struct Traffic {
     idle_zone: Option<usize>,
 }
 
+/// What an update does to the hints.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Effect {
+    SameHints,
+    MoreInZone,
+    /// Other hints, which keep no more traffic in its zone.
+    Lends,
+}
+
 impl Learner {
     /// The update to a higher need, or to shares under which a zone needs more.
     pub(super) fn net_raise(
@@ -70,7 +79,12 @@ impl Learner {
         if service.is_helped() && measured.hot_zones.is_empty() {
             shares = &service.present;
         }
-        let traffic = self.traffic(service, reading, shares, measured.pods);
+        let traffic = Traffic::new(
+            service,
+            shares,
+            measured.pods,
+            self.held_zone(service, reading),
+        );
         let comparison = Comparison::new(service, &traffic.shares);
         let recent = stored_need(service).min(self.needs.highest());
         let with_reserve = RESERVE * traffic.pods;
@@ -91,7 +105,8 @@ impl Learner {
         if !traffic.has_grown(service, traffic.pods.min(harmless)) {
             return None;
         }
-        traffic.store(service, wanted.min(harmless))
+        let (update, _) = traffic.store(service, wanted.min(harmless))?;
+        Some(update)
     }
 
     /// The update to a lower need, once it is due.
@@ -112,53 +127,65 @@ impl Learner {
             return None;
         }
         let highest = self.needs.upper_bound()?;
-        let traffic = self.traffic(service, reading, &self.demand.shares(), highest);
+        let traffic = Traffic::new(
+            service,
+            &self.demand.shares(),
+            highest,
+            self.held_zone(service, reading),
+        );
         let spare = if service.is_helped() { TO_SPARE } else { 1.0 };
         let pods = Need::of(spare * RESERVE * traffic.pods).pods();
         let is_due = is_far_too_high(service, &traffic.shares, pods);
         if !is_due && service.has_kubernetes_hints() {
             return None;
         }
-        let update = traffic.store(service, pods)?;
+        let (update, effect) = traffic.store(service, pods)?;
         let comparison = Comparison::new(service, &traffic.shares);
-        match update.cause {
-            ChangeCause::SpareCpu if !makes_pods_busy(&comparison, &update, reading) => {
-                Some(update)
-            }
-            ChangeCause::Measured if is_due => Some(update),
+        match effect {
+            Effect::MoreInZone if !makes_pods_busy(&comparison, &update, reading) => Some(update),
+            Effect::SameHints if is_due => Some(update),
             _ => None,
         }
     }
 
-    /// The measured `demand` and need, except that an idle zone keeps what is stored for it.
-    fn traffic(
-        &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-        demand: &[f64],
-        pods: f64,
-    ) -> Traffic {
-        let mut traffic = Traffic {
-            shares: demand.to_vec(),
-            pods,
-            idle_zone: None,
-        };
-        if self.idle_hold(service, reading).is_some()
-            && let Some(name) = &self.baseline.idle_zone
-            && let Some(idle) = service.zone_number(name)
-            && pods > 0.0
-        {
-            let mut needs: Vec<f64> = demand.iter().map(|share| share * pods).collect();
-            needs[idle] = needs[idle].max(service.present[idle] * stored_need(service) / RESERVE);
-            traffic.shares = normalize(needs.iter().copied());
-            traffic.pods = needs.iter().sum();
-            traffic.idle_zone = Some(idle);
-        }
-        traffic
+    /// The zone whose pods have fallen idle, for as long as they count as possibly broken.
+    fn held_zone(&self, service: &CachedService<'_>, reading: ServiceReading<'_>) -> Option<usize> {
+        self.idle_hold(service, reading)?;
+        service.zone_number(self.baseline.idle_zone.as_ref()?)
     }
 }
 
 impl Traffic {
+    /// The measured `shares` of so many `pods`. Broken pods use no CPU although their clients
+    /// remain, so an `idle_zone` counts with what is stored for it.
+    ///
+    /// Example: one pod is stored for each of three zones, and the samples show 2, 1 and 0. The
+    /// traffic then needs four pods, with the shares 50, 25 and 25 %.
+    fn new(
+        service: &CachedService<'_>,
+        shares: &[f64],
+        pods: f64,
+        idle_zone: Option<usize>,
+    ) -> Self {
+        if let Some(idle) = idle_zone
+            && pods > 0.0
+        {
+            let mut by_zone: Vec<f64> = shares.iter().map(|share| share * pods).collect();
+            let stored = service.present[idle] * stored_need(service) / RESERVE;
+            by_zone[idle] = by_zone[idle].max(stored);
+            return Self {
+                shares: normalize(by_zone.iter().copied()),
+                pods: by_zone.iter().sum(),
+                idle_zone,
+            };
+        }
+        Self {
+            shares: shares.to_vec(),
+            pods,
+            idle_zone: None,
+        }
+    }
+
     /// Whether so many `pods` exceed the stored need, or any zone needs clearly more than its part.
     fn has_grown(&self, service: &CachedService<'_>, pods: f64) -> bool {
         if service.net != Some(Net::Measured) || pods > stored_need(service) {
@@ -178,8 +205,8 @@ impl Traffic {
         if measured.hot_zones.is_empty() {
             return None;
         }
-        let mut update = self.store(service, pods)?;
-        if update.cause == ChangeCause::Measured {
+        let (mut update, effect) = self.store(service, pods)?;
+        if effect == Effect::SameHints {
             return None;
         }
         // The estimate is slow, so it can blame another zone than the sample does.
@@ -196,15 +223,16 @@ impl Traffic {
         Some(update)
     }
 
-    /// The update to these shares and a need of so many `pods`. Its cause says what happens to the hints.
-    fn store(&self, service: &CachedService<'_>, pods: f64) -> Option<WeightsUpdate> {
+    /// The update to these shares and a need of so many `pods`. `None` if it would send more
+    /// traffic to the idle zone.
+    fn store(&self, service: &CachedService<'_>, pods: f64) -> Option<(WeightsUpdate, Effect)> {
         let comparison = Comparison::new(service, &self.shares).with_need(Some(Need::of(pods)));
         let mut update = comparison
             .change_to(Some(&self.shares), ChangeCause::Measured)
             .ok()??;
         let planned = comparison.predict(update.stored.clone());
         if comparison.has_same_hints(&planned) {
-            return Some(update);
+            return Some((update, Effect::SameHints));
         }
         if self
             .idle_zone
@@ -212,12 +240,12 @@ impl Traffic {
         {
             return None;
         }
-        update.cause = if planned.quality()?.in_zone > comparison.now()?.in_zone {
-            ChangeCause::SpareCpu
-        } else {
-            ChangeCause::NoSpareCpu
-        };
-        Some(update)
+        if planned.quality()?.in_zone > comparison.now()?.in_zone {
+            update.cause = ChangeCause::SpareCpu;
+            return Some((update, Effect::MoreInZone));
+        }
+        update.cause = ChangeCause::NoSpareCpu;
+        Some((update, Effect::Lends))
     }
 }
 
