@@ -59,14 +59,21 @@ pub(super) struct BusyWatch {
     /// Sorted.
     busy: Box<[BusyPod]>,
     spinning: Box<[ContainerId]>,
-    /// A container that is full in just one pod, and the first window in which even hints left it so.
-    full_alone: Option<(ContainerId, usize)>,
+    suspect: Option<Suspect>,
     /// The last window in which pods could fill up.
     loaded_in: Option<usize>,
     /// A zone whose ready pods have no samples, and the window in which that began.
     silent: Option<(u16, usize)>,
     /// The pressure of the last window, and the first window in a row that showed it.
     pressure: Option<(Pressure, usize)>,
+}
+
+/// A container that is full in just one pod, and so may have work of its own.
+#[derive(Debug, Clone, Copy)]
+struct Suspect {
+    container: ContainerId,
+    /// The first window in which even hints left it so.
+    since: usize,
 }
 
 #[derive(Debug)]
@@ -157,30 +164,46 @@ impl BusyWatch {
     }
 
     /// One pod that stays full under even hints has work of its own, as a leader does. It then
-    /// counts as spinning.
+    /// counts as spinning, and gets no help.
     fn note_spinning(&mut self, assessment: &Assessment<'_>, window: usize) {
         let mut spinning = assessment.spinning.clone();
-        let present = assessment.full_alone.map(|(container, _)| container);
-        self.full_alone
-            .take_if(|(container, _)| present != Some(*container) && !spinning.contains(container));
+
+        // 1. A suspect is cleared once it is not the only full one, unless it spins already.
+        if let Some(suspect) = self.suspect {
+            let is_full_alone = assessment
+                .full_alone
+                .is_some_and(|(it, _)| it == suspect.container);
+            if !is_full_alone && !spinning.contains(&suspect.container) {
+                self.suspect = None;
+            }
+        }
+
+        // 2. Only even hints rule out traffic as the cause. They begin the wait, and end it.
         if let Some((container, is_even)) = assessment.full_alone
             && is_even
         {
-            let (_, since) = *self.full_alone.get_or_insert((container, window));
-            if window - since >= OWN_WORK_WINDOWS {
+            let suspect = self.suspect.get_or_insert(Suspect {
+                container,
+                since: window,
+            });
+            if window - suspect.since >= OWN_WORK_WINDOWS {
                 spinning.push(container);
             }
         }
-        let is_expired = |(_, since): &mut (ContainerId, usize)| window - *since > OWN_WORK_EXPIRY;
-        if let Some((container, _)) = self.full_alone.take_if(is_expired) {
-            spinning.retain(|it| *it != container);
+
+        // 3. The finding expires, so that the pod gets another spread.
+        if let Some(suspect) = self.suspect
+            && window - suspect.since > OWN_WORK_EXPIRY
+        {
+            spinning.retain(|it| *it != suspect.container);
+            self.suspect = None;
         }
         self.spinning = spinning.into();
     }
 
     /// The pod whose CPU says nothing about its traffic.
     pub(super) fn pod_with_own_work(&self) -> Option<PodId> {
-        let (container, _) = self.full_alone?;
+        let container = self.suspect?.container;
         if !self.spinning.contains(&container) {
             return None;
         }
