@@ -29,7 +29,7 @@ use self::fail_on::{Basis, FailOn};
 use self::input::InputReport;
 use self::listing::Listing;
 use self::offer::Offer;
-use self::preview::{Candidates, InstalledNet, Platform};
+use self::preview::{Candidates, Platform};
 use self::refusals::Refusals;
 use self::repeat::Invocation;
 use self::rewrites::ClusterRewrites;
@@ -50,7 +50,7 @@ use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{FullRow, NetInstallation, NetReports};
+use zonewise_core::internal::{FullRow, NetInstallation, NetReports, has_routes};
 use zonewise_core::report::{Depth, Filter, Reporter, SourceObjects, measure_once};
 use zonewise_core::settings::Settings;
 
@@ -61,13 +61,16 @@ use zonewise_core::settings::Settings;
 /// shows the measured load. Reads a cluster or files, and changes nothing. In a cluster, the settings of the installation
 /// are the defaults of the decision flags, except for --mode.
 ///
-/// --safety-net shows which Services with PreferSameZone would have a full pod if one pod were lost, and what the safety net
-/// would make of that. It also lists the Services that have room for PreferSameZone, and with -o patch sets it for them.
-/// With --prometheus-url, it judges the week's peak. It needs no installation.
+/// --safety-net shows which Services with PreferSameZone would have a full pod if one pod were
+/// lost, and what the safety net would make of that. It also lists the Services that have room for
+/// PreferSameZone, and with -o patch sets it for them. With --prometheus-url, it judges the week's
+/// peak. It needs no installation.
 ///
-/// With --gains or names, -o patch writes the wanted annotations for Kustomize. The file has each gain, and repeats the opt-ins that the selected
-/// Services have already, so it can replace an earlier file. An uncertain gain, or a change that keeps less traffic in its zone,
-/// is included only if you name the Service. If the file removes an annotation, remove it from your manifest too.
+/// With --gains or names, -o patch writes the wanted annotations for Kustomize. The file has each
+/// gain, and repeats the opt-ins that the selected Services have already, so it can replace an
+/// earlier file. An uncertain gain, or a change that keeps less traffic in its zone, is included
+/// only if you name the Service. If the file removes an annotation, remove it from your manifest
+/// too.
 ///
 /// Kustomize refuses an empty file. So if there is nothing to write, the file has one patch that names a Service and
 /// changes nothing. It is empty only if no Service is selected.
@@ -175,6 +178,11 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
             "-o patch prints the gains; add --gains or --safety-net, or name a Service",
         ));
     }
+    if args.wants_candidate_patch() && args.services.has_problems() {
+        return Err(Failure::usage(
+            "--safety-net -o patch is for Services with room; remove --problems",
+        ));
+    }
     // clap would drop a requirement of `--live` beside any flag that conflicts with it.
     if args.needed_help && !args.live {
         return Err(Failure::usage(
@@ -209,7 +217,9 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     let view = View {
         platform: Platform {
             field: detection.same_zone_field(kubelet),
-            installed: None,
+            installation: NetInstallation::default(),
+            has_net_flag: false,
+            lacks_routes: !has_routes(&input.proxied),
         },
         detection,
         origin: Origin::Files(&input),
@@ -221,7 +231,6 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
         settings,
         scopes: Vec::new(),
         lacks_settings: false,
-        installation: NetInstallation::default(),
     };
     explain(args, view, sources).await
 }
@@ -262,8 +271,8 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     drop(writer);
     let namespace = only_namespace.unwrap_or(&connection.namespace);
     let kubelet = listing.kubelets.first().copied();
-    let (proxied, detection) = tokio::join!(
-        routes::read(&connection.client, namespace),
+    let ((proxied, lacks_routes), detection) = tokio::join!(
+        routes::read(&connection.client, namespace, only_namespace.is_some()),
         Detection::of_cluster(&connection.client, async || kubelet)
     );
     discovery.announce();
@@ -273,10 +282,13 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         settings = preview::with_load_loop(settings, &cluster);
     }
     let scopes = discovery.scopes_or_warn(&connection.client, None).await;
+    let net_flag = discovery.installed().and_then(|it| it.flag("safety-net"));
     let view = View {
         platform: Platform {
             field: detection.same_zone_field(kubelet),
-            installed: discovery.installed().map(InstalledNet::of),
+            installation: discovery.net_installation(&connection.client).await,
+            has_net_flag: matches!(net_flag, Some("" | "true")),
+            lacks_routes,
         },
         detection,
         origin: Origin::Cluster {
@@ -290,7 +302,6 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
         steady: listing.steady,
         settings,
         lacks_settings: discovery.lacks_settings(&scopes),
-        installation: discovery.net_installation(&connection.client).await,
         scopes,
     };
     explain(args, view, Ok(sources)).await
@@ -310,7 +321,6 @@ struct View<'a> {
     scopes: Vec<Scope>,
     lacks_settings: bool,
     platform: Platform,
-    installation: NetInstallation,
 }
 
 /// Where the objects come from.
@@ -391,7 +401,7 @@ async fn explain(
     };
     view.detection.data_plane().add_to(&mut source);
     if !is_preview {
-        view.installation.add_to(&mut source);
+        view.platform.installation.add_to(&mut source);
     }
     let decider = Reporter {
         source: Some(&source),

@@ -25,7 +25,7 @@ pub use crate::report::full_row::{
     FullRow, has_doubted_gain, has_unseen_opt_in, ignored_hints_doubt, is_about_data_plane,
     lends_a_pod,
 };
-pub use crate::report::net_outlook::net_outlook;
+pub use crate::report::net_outlook::{has_routes, net_outlook};
 pub use crate::report::slow_samples::SlowSamples;
 
 /// The annotation that turns the safety net on or off for a Service or a Namespace.

@@ -17,7 +17,10 @@ pub(super) enum Offer {
     #[default]
     None,
     /// The command, in one line.
-    Brief(String),
+    Brief {
+        note: Option<String>,
+        command: String,
+    },
     /// Why the report is not enough, a note on the command, and the command.
     Urgent {
         text: String,
@@ -30,7 +33,10 @@ impl Offer {
     pub(super) fn print(&self, out: &mut impl Write) -> io::Result<()> {
         match self {
             Self::None => Ok(()),
-            Self::Brief(command) => {
+            Self::Brief { note, command } => {
+                if let Some(note) = note {
+                    render::wrapped(out, render::DIM, note)?;
+                }
                 let command = words::printable(command);
                 writeln!(out, "Is PreferSameZone safe here? Preview it: {command}")
             }
@@ -63,10 +69,7 @@ impl ExplainArgs {
         }
         // Reports don't adopt the installation's mode.
         let mut settings = reporter.settings.clone();
-        if platform
-            .installed
-            .is_some_and(|it| it.mode == Mode::Observe)
-        {
+        if platform.installation.mode == Some(Mode::Observe) {
             settings.mode = Mode::Observe;
         }
         let decider = Reporter {
@@ -102,6 +105,7 @@ impl ExplainArgs {
             }
         }
 
+        let note = self.invocation.note();
         let command = self.invocation.preview_command(self.services.names());
         let text = if !filter.gains && !overloaded.is_empty() {
             format!(
@@ -113,11 +117,10 @@ impl ExplainArgs {
             "Mode Observe stores no measurement, so this report does not show what the safety net would do. Preview it:"
                 .to_owned()
         } else if has_subject && has_samples && self.is_list() && !filter.problems {
-            return Offer::Brief(command);
+            return Offer::Brief { note, command };
         } else {
             return Offer::None;
         };
-        let note = self.invocation.note();
         Offer::Urgent {
             text,
             note,

@@ -13,49 +13,37 @@ use super::{ExplainArgs, ExplainOutput};
 use crate::cli::installed::is_given;
 use crate::cli::prometheus::Sources;
 use crate::cli::render;
-use crate::replicas::installed::Installed;
 use zonewise_client::samples::source::SourceError;
 use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{NetPreview, PreviewInput, Unjudged, Unknown, net_outlook};
+use zonewise_core::internal::{
+    NetInstallation, NetPreview, PreviewInput, Unjudged, Unknown, net_outlook,
+};
 use zonewise_core::load::Silence;
 use zonewise_core::report::{Filter, Reporter};
-use zonewise_core::settings::{Mode, Settings, WeightsFrom};
+use zonewise_core::settings::{Settings, WeightsFrom};
 use zonewise_core::words;
 
-/// The table of risks gives up rows, so that the answer fits on a screen with so many lines.
+/// The table of risks gives up rows, down to the fewest, while the answer has more lines.
 const SCREEN: usize = 24;
 const MOST_ROWS: usize = 10;
 const FEWEST_ROWS: usize = 5;
+
+const BY_HISTORY: &str =
+    "Room is judged at the third-highest daily peak, with today's number of pods.";
+const BY_SAMPLE: &str = "Room is judged by one sample, so take it at the peak.";
 
 /// What is known about a cluster beyond its Services.
 #[derive(Clone, Copy)]
 pub(super) struct Platform {
     /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
     pub field: Option<&'static str>,
-    pub installed: Option<InstalledNet>,
-}
-
-/// The settings of the installation that the flags of a preview hide.
-#[derive(Clone, Copy)]
-pub(super) struct InstalledNet {
-    pub mode: Mode,
-    pub has_net: bool,
-}
-
-impl InstalledNet {
-    pub(super) fn of(installed: &Installed) -> Self {
-        let mode = installed.flag("mode").map(str::to_lowercase);
-        Self {
-            mode: match mode.as_deref() {
-                Some("observe") => Mode::Observe,
-                Some("off") => Mode::Off,
-                _ => Mode::Active,
-            },
-            has_net: matches!(installed.flag("safety-net"), Some("" | "true")),
-        }
-    }
+    pub installation: NetInstallation,
+    /// Whether the installation has `--safety-net`, whatever the flags of this run say.
+    pub has_net_flag: bool,
+    /// Whether Ingresses or other routes may exist that this run has not seen.
+    pub lacks_routes: bool,
 }
 
 /// Whether the user asks what the safety net would do, and not what an installation does.
@@ -136,6 +124,13 @@ impl ExplainArgs {
                         select the Services with -A, -n or -l alone";
             warnings.push(text.to_owned());
         }
+        let has_risk = preview
+            .services
+            .iter()
+            .any(|it| it.is_at_risk() && !it.doubted);
+        if has_risk || !preview.candidates.is_empty() {
+            warnings.extend(candidates.unseen_routes());
+        }
         if !self.is_text() {
             for warning in &warnings {
                 crate::cli::warn(warning);
@@ -149,7 +144,7 @@ impl ExplainArgs {
             let mut text = Vec::new();
             if is_alone && has_no_field(preview) {
                 let none =
-                    "No selected Service has PreferSameZone, unless it is opted in or excluded.";
+                    "No selected Service has a PreferSameZone that the safety net would cover.";
                 render::wrapped(&mut text, render::PLAIN, none)?;
             }
             risks::print(&mut text, preview, &warnings, rows)?;
@@ -192,14 +187,14 @@ fn method(preview: &NetPreview) -> &'static str {
     {
         "Figures are shares of a pod's CPU capacity. PEAK LOSS is without the net, at the \
          third-highest daily peak, and assumes today's number of pods."
+    } else if preview.has_history {
+        BY_HISTORY
     } else if !preview.services.is_empty() {
         "Figures are shares of a pod's CPU capacity in one sample. Take it at the peak."
-    } else if preview.candidates.is_empty() {
-        ""
-    } else if preview.has_history {
-        "History judges the third-highest daily peak, and assumes today's number of pods."
+    } else if !preview.candidates.is_empty() {
+        BY_SAMPLE
     } else {
-        "One sample judges the pods' room. Take it at the peak, or pass --prometheus-url."
+        ""
     }
 }
 

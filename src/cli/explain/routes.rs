@@ -10,7 +10,14 @@ use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::internal::route_kinds;
 
 /// The backends of the routes in all namespaces. If the user may not list those, those in `namespace`.
-pub(super) async fn read(client: &Client, namespace: &str) -> ProxiedServices {
+/// Also returns whether routes of the selection were refused. `is_only` says that `namespace` has
+/// all selected Services.
+pub(super) async fn read(
+    client: &Client,
+    namespace: &str,
+    is_only: bool,
+) -> (ProxiedServices, bool) {
+    let mut is_refused = false;
     let mut proxied = ProxiedServices::default();
     let groups = call(client.list_api_groups()).await;
     let groups = groups.inspect_err(|error| warn("API groups", error));
@@ -23,6 +30,7 @@ pub(super) async fn read(client: &Client, namespace: &str) -> ProxiedServices {
             let mut listed = list_kind(client, &resource, None, &mut add).await;
             if listed.as_ref().is_err_and(ApiError::is_refusal) {
                 listed = list_kind(client, &resource, Some(namespace), &mut add).await;
+                is_refused |= !is_only || listed.as_ref().is_err_and(ApiError::is_refusal);
             }
             match listed {
                 // Each kind of the Gateway API has its own versions, and need not be installed.
@@ -33,7 +41,7 @@ pub(super) async fn read(client: &Client, namespace: &str) -> ProxiedServices {
             break;
         }
     }
-    proxied
+    (proxied, is_refused)
 }
 
 fn warn(plural: &str, error: &ApiError) {

@@ -57,6 +57,10 @@ impl ServiceArgs {
         self.gains && (is_narrow || self.has_names())
     }
 
+    pub(super) fn has_problems(&self) -> bool {
+        self.problems
+    }
+
     pub(super) fn has_gains(&self) -> bool {
         self.gains
     }

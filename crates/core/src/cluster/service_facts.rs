@@ -14,10 +14,13 @@ use super::wire::{Metadata, Service, ServicePort, ServiceSpec, ServiceStatus, Wi
 
 /// What only advice needs to know about a Service. Services with the same facts share one copy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ServiceFacts {
     /// Whether a load balancer sends to the pods' addresses.
     pub has_pod_targets: bool,
     pub has_node_port: bool,
+    /// Whether `trafficDistribution` has a value, even one that zonewise does not know.
+    pub has_distribution: bool,
     /// Unlike zonewise, some data planes know only this older name of `PreferSameZone`.
     pub says_prefer_close: bool,
     /// The first port whose connections stay open.
@@ -34,6 +37,7 @@ impl ServiceFacts {
         Self {
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
             has_node_port: spec.is_some_and(has_node_port),
+            has_distribution: distribution.is_some_and(|it| !it.is_empty()),
             says_prefer_close: distribution == Some("PreferClose"),
             ..Self::default()
         }

@@ -61,11 +61,13 @@ pub struct NetPreview {
     pub candidates: Vec<Candidate>,
     /// The Services that would be candidates if their pods were known to have room.
     pub candidates_not_judged: Vec<Unjudged>,
+    /// The Services that only the history keeps from being candidates.
+    pub no_room_at_peak: Vec<Arc<str>>,
     /// The forecasts and candidates to which the history does not apply.
     pub without_history: Vec<WithoutHistory>,
     /// Why the history could not be read.
     pub history_problem: Option<String>,
-    /// Whether there is a history.
+    /// Whether the history has judged any Service.
     #[serde(skip)]
     pub has_history: bool,
 }
@@ -242,10 +244,7 @@ impl NetPreview {
     /// Plays one window of the load loop for those `services` that the safety net covers. The
     /// cluster then has what the leader would have stored, so reports show the result.
     pub fn assume(input: &PreviewInput<'_>, services: &[Arc<str>]) -> Self {
-        let mut preview = Self {
-            has_history: input.history.is_some(),
-            ..Self::default()
-        };
+        let mut preview = Self::default();
         for name in services {
             let snapshot = Snapshot::take(input.cluster, Some(name));
             if let Some(cause) = caveats::without_effect(&snapshot) {
@@ -290,7 +289,7 @@ impl NetPreview {
         let mut peaks = None;
         if !demand.is_idle {
             peaks = self.peaks(input, name, &demand);
-        } else if self.has_history {
+        } else if input.history.is_some() {
             self.keep_to_sample(name, NoHistory::Idle);
         }
         let losses = Losses {
@@ -301,6 +300,16 @@ impl NetPreview {
         };
         let forecast = losses.forecast(&outlook, peaks.as_ref())?;
         self.add_caveats(name, caveats::of_forecast(&forecast));
+        if let Some(peaks) = &peaks {
+            self.add_caveats(name, caveats::of_peaks(&forecast, &demand, peaks));
+        }
+        if forecast.is_at_risk()
+            && let Some(sidecar) = demand.limiting_sidecar()
+            && let Some(sidecar) = load.samples.container_name(sidecar)
+        {
+            let message = format!("The fullest container is the sidecar {sidecar}.");
+            self.caveats.push(Caveat::new(name, &message));
+        }
         for doubt in &outlook.doubts {
             self.caveats.push(Caveat::of_doubt(name, doubt));
         }

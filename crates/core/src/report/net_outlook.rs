@@ -1,9 +1,11 @@
 //! What the rows of a covered Service tell the preview: whether hints can help it at all.
 
+use super::advice::findings::STAY_OPEN;
 use super::advice::judge::MIN_CHANGE;
 use super::advice::output::DoubtReport;
 use super::full_row::FullRow;
 use super::{Depth, Reporter};
+use crate::cluster::signs::ProxiedServices;
 use crate::load::preview::{InZoneGain, Outlook, Protection};
 
 /// For the Service `namespace/name`, which the safety net covers.
@@ -28,7 +30,7 @@ pub fn net_outlook(reporter: &Reporter<'_>, service: &str) -> Outlook {
         .iter()
         .any(|it| state.facts.open_port(it).is_some())
     {
-        doubts.push("connections may stay open, and hints can't move them".into());
+        doubts.push(STAY_OPEN.into());
     }
     if state.service.as_ref().is_some_and(|it| it.policies.sticky) {
         doubts.push("session affinity keeps clients on their pod".into());
@@ -39,6 +41,11 @@ pub fn net_outlook(reporter: &Reporter<'_>, service: &str) -> Outlook {
         doubts,
         gain: rows.iter().find_map(gain),
     }
+}
+
+/// Whether any route names a Service. Otherwise, no outlook has the doubt about routes.
+pub fn has_routes(proxied: &ProxiedServices) -> bool {
+    !proxied.is_empty()
 }
 
 fn gain(row: &FullRow) -> Option<InZoneGain> {

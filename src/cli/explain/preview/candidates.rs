@@ -5,13 +5,13 @@ use std::io::{self, Write};
 use serde_json::json;
 
 use super::risks::pods;
-use super::{Platform, unjudged};
+use super::{BY_HISTORY, BY_SAMPLE, Platform, unjudged};
 use crate::cli::explain::repeat::unused_file;
 use crate::cli::explain::{ExplainArgs, ExplainOutput, patch};
 use crate::cli::render::{self, Column, Table};
 use crate::cli::warn;
 use zonewise_core::cluster::split;
-use zonewise_core::internal::{Candidate, NetPreview, NetSwitch, traffic_distribution};
+use zonewise_core::internal::{Candidate, Health, NetPreview, NetSwitch, traffic_distribution};
 use zonewise_core::report::{Filter, Reporter};
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -25,11 +25,12 @@ const APPLY: &str = "kubectl apply --server-side --field-manager=zonewise-same-z
 const HEADING: &str = "\
 # For Kustomize, each Service below must be in the kustomization. Narrow the selection with -n or -l.
 # If the manifest of a Service has no namespace, Kustomize needs its patch without that line too.
-# To undo the patch of a Service, delete its spec, and apply the file again.
+# To remove a field that only this file sets, delete its spec, and apply the file again.
 ";
 
 const TOO_OLD: &str = "No Service can take PreferSameZone before Kubernetes 1.31.";
 const NONE: &str = "Found no candidate for PreferSameZone.";
+const TURN_ON: &str = "run zonewise with safetyNet.enabled=true, in mode Active";
 const OPT_IN_WINS: &str =
     "An opt-in of a Service or its Namespace overrides the field and the net.";
 
@@ -54,11 +55,20 @@ impl Candidates<'_> {
         if !all.is_empty() {
             self.print_list(out)?;
         }
-        if !is_alone {
+        if !is_alone && all.is_empty() {
             return Ok(());
         }
-        for text in self.unjudged() {
+        if !is_alone {
+            let text = "An opt-in, as the report below may advise, overrides the net. For the steps \
+                        to PreferSameZone, pass --safety-net with only -A, -n or -l.";
+            return render::wrapped(out, render::PLAIN, text);
+        }
+        for text in self.notes() {
             render::wrapped(out, render::YELLOW, &text)?;
+        }
+        // While the room is unknown, the opt-in is not the next step.
+        if all.is_empty() && !self.preview.candidates_not_judged.is_empty() {
+            return Ok(());
         }
         if all.is_empty() {
             let text = format!("{} For the opt-in, see explain --gains.", self.why_none());
@@ -66,9 +76,9 @@ impl Candidates<'_> {
         }
 
         let start = if all.iter().all(|it| self.is_net_on(it)) {
-            "Write"
+            "Write".to_owned()
         } else {
-            "First run zonewise with safetyNet.enabled=true. Then write"
+            format!("First {TURN_ON}. Then write")
         };
         let text = format!(
             "{start} their patch, for Kustomize or kubectl. For the other Services, see explain --gains."
@@ -80,7 +90,7 @@ impl Candidates<'_> {
         }
         let file = unused_file(FILE);
         for command in [
-            invocation.patch_command(None, &file),
+            invocation.patch_command(self.args.services.limit(), &file),
             format!("{APPLY} {file}"),
         ] {
             render::command(out, "  ", &command, render::list_width())?;
@@ -102,7 +112,10 @@ impl Candidates<'_> {
         render::wrapped(out, render::BOLD, &text)?;
         Table::of(shown)
             .with(Column::left("NAMESPACE/NAME"), |row| &*row.service)
-            .with(Column::left("PODS"), |row| pods(&row.pods))
+            .with(Column::left("PODS"), |row| {
+                let mark = if row.capacity_assumed { "*" } else { "" };
+                format!("{}{mark}", pods(&row.pods))
+            })
             .with(Column::left("IN ZONE"), in_zone)
             .print(out, render::list_width())
     }
@@ -147,11 +160,10 @@ impl Candidates<'_> {
     }
 
     fn explain_patch(&self, chosen: &[Candidate]) {
-        for text in self
-            .unjudged()
-            .iter()
-            .chain(&super::history::warnings(self.preview))
-        {
+        let mut warnings = self.notes();
+        warnings.extend(super::history::warnings(self.preview));
+        warnings.extend(self.unseen_routes());
+        for text in &warnings {
             warn(text);
         }
         if chosen.is_empty() {
@@ -163,12 +175,16 @@ impl Candidates<'_> {
         if !exposed.is_empty() {
             warn(&format!(
                 "the safety net is not known to be on for {}, so a peak or a lost pod can fill \
-                 pods. Before you apply the patch, run zonewise with the chart values \
-                 safetyNet.enabled=true and mode=Active",
+                 pods. Before you apply the patch, {TURN_ON}",
                 words::short_list(&exposed)
             ));
         }
-        anstream::eprintln!("{OPT_IN_WINS}");
+        let method = if self.preview.has_history {
+            BY_HISTORY
+        } else {
+            BY_SAMPLE
+        };
+        anstream::eprintln!("{method}\n{OPT_IN_WINS}");
     }
 
     /// As many as `--limit` says, or else `default`.
@@ -177,9 +193,40 @@ impl Candidates<'_> {
         &all[..self.args.services.limit().unwrap_or(default).min(all.len())]
     }
 
-    fn unjudged(&self) -> Vec<String> {
-        let all = &self.preview.candidates_not_judged;
-        unjudged("Room unknown", all, !self.args.files.is_empty())
+    /// Names the Services whose room is unknown, guessed, or gone at the peak.
+    fn notes(&self) -> Vec<String> {
+        let preview = self.preview;
+        let is_from_files = !self.args.files.is_empty();
+        let mut notes = unjudged(
+            "Room unknown",
+            &preview.candidates_not_judged,
+            is_from_files,
+        );
+        let guessed = preview.candidates.iter().filter(|it| it.capacity_assumed);
+        let guessed: Vec<&str> = guessed.map(|it| &*it.service).collect();
+        if !guessed.is_empty() {
+            let names = words::short_list(&guessed);
+            notes.push(format!("* No CPU limit, so the room is a guess: {names}."));
+        }
+        if !preview.no_room_at_peak.is_empty() {
+            let names = words::short_list(&preview.no_room_at_peak);
+            notes.push(format!("Room now, but not at the week's peak: {names}."));
+        }
+        notes
+    }
+
+    pub(super) fn unseen_routes(&self) -> Option<String> {
+        if !self.platform.lacks_routes {
+            return None;
+        }
+        let cause = if self.args.files.is_empty() {
+            "You may not list all"
+        } else {
+            "The files have no"
+        };
+        Some(format!(
+            "{cause} Ingresses or routes. Hints may not help their backends."
+        ))
     }
 
     fn why_none(&self) -> &'static str {
@@ -191,18 +238,19 @@ impl Candidates<'_> {
 
     /// By the installation's own settings, whatever the flags of this run say.
     fn is_net_on(&self, candidate: &Candidate) -> bool {
-        let Some(installed) = self.platform.installed else {
+        let installation = self.platform.installation;
+        if installation.health != Health::Running {
             return false;
-        };
+        }
         let cluster = self.reporter.cluster;
         let name = &candidate.service;
         let Some(service) = cluster.service(name).and_then(|it| it.service.clone()) else {
             return false;
         };
         let mut settings = self.reporter.settings.clone();
-        settings.mode = installed.mode;
+        settings.mode = installation.mode.unwrap_or(Mode::Active);
         let namespace = cluster.namespace(split(name).0);
-        let switch = NetSwitch::cached(cluster, name, installed.has_net);
+        let switch = NetSwitch::cached(cluster, name, self.platform.has_net_flag);
         let policy = switch.policy(name, &service, namespace.as_deref(), &settings);
         switch == NetSwitch::On && policy.mode == Mode::Active
     }

@@ -2,6 +2,7 @@
 
 use super::by_text;
 use crate::cli::prometheus::Sources;
+use zonewise_client::api::Progress;
 use zonewise_client::prometheus::peaks;
 use zonewise_client::samples::source::SourceError;
 use zonewise_core::cluster::sampling::Sampling;
@@ -18,7 +19,10 @@ pub(super) async fn read(
         return Ok(None);
     };
     let matchers = &sources.traffic.matchers;
-    let history = peaks::read(&sources.prometheus, matchers, namespace, sampling).await?;
+    let days = peaks::read(&sources.prometheus, matchers, namespace, sampling);
+    let history = Progress::start()
+        .during(days, "reading the daily peaks")
+        .await?;
     Ok(Some(history))
 }
 
@@ -29,7 +33,7 @@ pub(super) fn warnings(preview: &NetPreview) -> Vec<String> {
     }
     let causes = preview.without_history.iter().map(|it| {
         let cause = match it.reason {
-            NoHistory::TooShort => "Prometheus has under three days of data",
+            NoHistory::TooShort => "Prometheus has under three days of their CPU",
             NoHistory::Idle => "the pods are idle now",
             NoHistory::PartOfWorkload => "only part of a workload is selected",
         };

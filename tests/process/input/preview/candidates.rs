@@ -29,7 +29,7 @@ fn the_smallest_zone_must_be_able_to_carry_all_traffic() {
         ([&[450, 450], &[450, 450], &[]], true),
         // Nothing would gain.
         ([&[10, 10], &[], &[]], false),
-        ([&[1000, 10, 10], &[10; 3], &[10; 3]], false),
+        ([&[900, 10, 10], &[10; 3], &[10; 3]], false),
     ];
     for (loads, expected) in cases {
         assert_eq!(is_candidate(unhinted("web", loads)), expected, "{loads:?}");
@@ -79,6 +79,7 @@ fn a_setting_or_a_doubt_rules_a_service_out() {
         all.push([vec![namespace], web()].concat());
     }
     all.extend([
+        with_spec(&json!({"trafficDistribution": "example.com/x"}), web()),
         with_spec(&json!({"clusterIP": "None"}), web()),
         with_spec(&json!({"trafficDistribution": "PreferSameNode"}), web()),
         with_spec(
@@ -139,6 +140,7 @@ fn the_printed_command_patches_the_candidates_and_repeats_present_fields() {
     assert_eq!(fields(stdout(&output)), expected);
     assert!(stderr(&output).contains("safetyNet.enabled"), "{output:?}");
 
+    assert_eq!(folder.status(&format!("{command} --problems")), 2);
     expected.remove(1);
     assert_eq!(
         fields(stdout(&folder.run(&format!("{command} --limit 1")))),
@@ -191,13 +193,15 @@ async fn the_patch_of_a_large_cluster_warns_unless_the_installed_net_is_on() {
     let objects: Vec<_> = (0..51)
         .flat_map(|it| unhinted(&format!("web{it}"), [&[100]; 3]))
         .collect();
-    for (flags, warns) in [
-        (&["serve"][..], true),
-        (&["serve", "--safety-net", "--mode=Observe"], true),
-        (&["serve", "--safety-net"], false),
+    for (flags, ready, warns) in [
+        (&["serve"][..], 1, true),
+        (&["serve", "--safety-net", "--mode=Observe"], 1, true),
+        (&["serve", "--safety-net"], 0, true),
+        (&["serve", "--safety-net"], 1, false),
     ] {
         let deployment = json!({
             "metadata": {"namespace": "zonewise", "name": "zonewise"},
+            "status": {"readyReplicas": ready},
             "spec": {"selector": {}, "template": {"spec": {"containers": [{"name": "zonewise", "args": flags}]}}},
         });
         let mut server = serving(&objects).with_list(
@@ -215,5 +219,40 @@ async fn the_patch_of_a_large_cluster_warns_unless_the_installed_net_is_on() {
             warns,
             "{flags:?}"
         );
+    }
+}
+
+#[test]
+fn guessed_room_is_marked() {
+    let objects = with_resources(&json!({}), unhinted("web", QUIET));
+    assert_eq!(
+        preview(objects.clone())["candidates"][0]["capacityAssumed"],
+        true
+    );
+    let output = dump(&[objects]).run("explain --safety-net -o patch -f a");
+    assert!(stderr(&output).contains("guess: shop/web"), "{output:?}");
+}
+
+#[tokio::test]
+async fn routes_that_were_not_seen_are_named() {
+    let web = annotated("zonewise.dev/cpu-capacity", "1", unhinted("web", QUIET));
+    let mut all = promises::doubted(|name| unhinted(name, QUIET));
+    all.push(web.clone());
+    // Only the first has an Ingress.
+    assert!(!text(&dump(&all), "--safety-net -f a").contains("Ingresses"));
+    assert!(text(&dump(&all[1..]), "--safety-net -f a").contains("Ingresses"));
+
+    let path = "/apis/networking.k8s.io/v1/ingresses";
+    let refusal =
+        json!({"kind": "Status", "status": "Failure", "reason": "Forbidden", "code": 403});
+    for (server, warns) in [
+        (serving(&web).with_list(path, &[]), false),
+        (
+            serving(&web).with_fault(path, Fault::Answer(403, refusal.to_string())),
+            true,
+        ),
+    ] {
+        let output = ask(server, "-o patch").await;
+        assert_eq!(stderr(&output).contains("Ingresses"), warns, "{output:?}");
     }
 }

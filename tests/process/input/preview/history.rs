@@ -145,6 +145,10 @@ fn history_only_removes_candidates() {
         let preview = with_history(&folder, &server, "");
         let found = list_of(&preview["candidates"], |it| percent(&it["inZoneAfter"]));
         assert_eq!(found, "calm=100 new=100");
+        assert_eq!(
+            preview["noRoomAtPeak"],
+            json!(["shop/asleep", "shop/peaky"])
+        );
     }
 }
 
@@ -176,5 +180,19 @@ fn several_clusters_or_a_failure_leave_the_sample() {
         assert_fails(&server, " --prometheus-match cluster=none", "no whole day");
         server.stop();
         assert_fails(&server, "", "127.0.0.1");
+    }
+}
+
+#[test]
+fn a_peak_that_is_too_much_for_the_net_is_named() {
+    let series = [days("full-0", &[1.0; 3]), days("web-0", &WEEK)];
+    let folder = dump(&[workload("full", QUIET), workload("web", QUIET)]);
+    for server in Prometheus::each_kind(&series) {
+        let caveats = with_history(&folder, &server, "")["caveats"].to_string();
+        assert!(
+            caveats.contains("lower bound") && caveats.contains("too few"),
+            "{caveats}"
+        );
+        assert!(!caveats.contains("shop/web"), "{caveats}");
     }
 }

@@ -86,6 +86,19 @@ fn a_steady_sidecar_does_not_flatten_the_shares() {
 }
 
 #[test]
+fn the_fullest_sidecar_is_named_unless_it_is_seen_to_be_steady() {
+    let with_proxy = |loads| preview(with_sidecar("60m", "100m", workload("web", loads)));
+    let even = with_proxy(QUIET);
+    assert!(figures(&even).starts_with("60 120 "), "{even}");
+    assert!(even["caveats"].to_string().contains("proxy"), "{even}");
+
+    let uneven = with_proxy([&[200, 200], &[200, 200], &[540, 540]]);
+    assert!(figures(&uneven).starts_with("60 108 "), "{uneven}");
+    assert_eq!(uneven["services"][0]["risk"], "NeedsNet");
+    assert_eq!(uneven["caveats"], json!([]));
+}
+
+#[test]
 fn a_node_takes_all_its_pods_with_it() {
     let web = |pods| sharing_a_node(pods, workload("web", [&[500; 3]; 3]));
     // A zone that loses all its pods uses those of the others.

@@ -18,6 +18,7 @@ use crate::cluster::service::TrafficDistribution;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::Snapshot;
+use crate::decide::headroom::MARK;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
 use crate::decide::removal::with_kubernetes_hints;
 use crate::load::routing::float;
@@ -34,6 +35,8 @@ pub struct Candidate {
     pub pods: BTreeMap<Arc<str>, usize>,
     /// What those pods use in all.
     pub cores: f64,
+    /// Whether their capacity is a guess.
+    pub capacity_assumed: bool,
     /// What the field would gain.
     #[serde(flatten)]
     pub gain: InZoneGain,
@@ -56,10 +59,10 @@ pub fn may_be_candidate(cluster: &Cluster, name: &str, settings: &Settings) -> b
     let Some(state) = snapshot.service() else {
         return false;
     };
-    let Some(service) = &state.service else {
-        return false;
-    };
-    if service.traffic_distribution.is_some() || state.slices.iter().any(|it| it.has_zone_hints()) {
+    if state.service.is_none()
+        || state.facts.has_distribution
+        || state.slices.iter().any(|it| it.has_zone_hints())
+    {
         return false;
     }
     let pods = ZonePods::counts(&ZonePods::all(&snapshot));
@@ -129,11 +132,13 @@ impl NetPreview {
         if let Some(peaks) = self.peaks(input, name, &demand)
             && !has_room(&demand, &pods, &peaks)
         {
+            self.no_room_at_peak.push(service);
             return;
         }
         self.candidates.push(Candidate {
             service,
             cores: demand.mean_cores * float(pods.values().sum()),
+            capacity_assumed: demand.is_capacity_assumed,
             pods,
             gain,
         });
@@ -164,14 +169,14 @@ fn has_room(demand: &Demand, pods: &BTreeMap<Arc<str>, usize>, peaks: &Peaks) ->
     };
     let crowding = float(pods.values().sum()) / float(*fewest);
     let fullest = demand.highest(|container| {
-        let busiest = peaks.cores(container);
         // Idle pods don't show how even the load is, so all count as the busiest one.
         let mean = if demand.is_idle {
-            busiest
+            peaks.cores(container)
         } else {
             container.mean_cores * peaks.growth(container)
         };
-        busiest.max(mean * crowding) / container.counted_capacity
+        mean * crowding / container.counted_capacity
     });
-    fullest < FULL
+    // A pod that is beyond the mark without any hints has work or connections of its own.
+    fullest < FULL && demand.highest(|it| peaks.cores(it) / it.counted_capacity) < MARK
 }

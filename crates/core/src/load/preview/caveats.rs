@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::LossForecast;
+use super::demand::{Demand, Routes};
+use super::history::Peaks;
+use super::{FULL, LossForecast, Risk};
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::service::{HintsUnused, TrafficDistribution};
 use crate::cluster::store::Cluster;
@@ -19,13 +21,13 @@ use crate::settings::Settings;
 
 /// A reason to distrust what the preview says about a Service, or that it omits one.
 #[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Caveat {
     /// `namespace/name`.
     pub service: Arc<str>,
     /// One or more sentences, or a lowercase clause for a doubt or a cause.
     pub message: String,
     /// Whether it says why hints may not move the traffic.
-    #[serde(skip)]
     pub is_doubt: bool,
 }
 
@@ -61,8 +63,10 @@ const MIXED_LIMITS: &str =
 const IGNORED_CONTAINER: &str = "The figures omit a container that is near its limit or above its \
                                  request in most pods. If requests pass through it, give it more CPU.";
 const FULL_NOW: &str = "A pod is full now, so the forecasts are lower bounds.";
-const ONE_THREAD: &str = "The net would lend early, in case the pods have one thread. \
-                          zonewise.dev/cpu-capacity ends that.";
+const FULL_AT_PEAK: &str = "A pod was full at the peak, so that forecast is a lower bound.";
+const TOO_FEW_AT_PEAK: &str = "At the peak, a loss leaves too few pods even with the net.";
+const ONE_THREAD: &str = "The net would lend early, in case the pods have one thread. If they can \
+                          use several cores, set zonewise.dev/cpu-capacity.";
 
 /// Why kube-proxy ignores the `PreferSameZone` of a Service, if it has that.
 pub(super) fn without_effect(snapshot: &Snapshot<'_>) -> Option<&'static str> {
@@ -84,6 +88,29 @@ pub(super) fn of_forecast(forecast: &LossForecast) -> Vec<&'static str> {
     }
     if forecast.lends_for_thread {
         caveats.push(ONE_THREAD);
+    }
+    caveats
+}
+
+pub(super) fn of_peaks(
+    forecast: &LossForecast,
+    demand: &Demand,
+    peaks: &Peaks,
+) -> Vec<&'static str> {
+    let mut caveats = Vec::new();
+    if forecast.fullest_now < THROTTLED
+        && demand.highest(|it| peaks.cores(it) / it.capacity) >= THROTTLED
+    {
+        caveats.push(FULL_AT_PEAK);
+    }
+    // No hints do better than an even load.
+    let even = Routes::Even {
+        pods: forecast.pods.values().sum::<usize>() - 1,
+    };
+    if forecast.risk != Risk::NeedsPods
+        && demand.highest(|it| even.cores(it) * peaks.growth(it) / it.capacity) >= FULL
+    {
+        caveats.push(TOO_FEW_AT_PEAK);
     }
     caveats
 }

@@ -11,10 +11,10 @@ use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::decide::Snapshot;
 use crate::decide::headroom::cached_ready_pods;
-use crate::load::estimator::{Peers, Prior, estimate};
 use crate::load::fullness::assess;
 use crate::load::measurement::PodLoads;
 use crate::load::namespace::{CachedService, NamespaceLoad};
+use crate::load::net_meter;
 use crate::load::overload_limit::fullest;
 use crate::load::pods::{PodHistory, pods};
 use crate::load::routing::{Routing, float, mean};
@@ -23,8 +23,10 @@ use crate::load::silence::Silence;
 use crate::load::size::{PodCpu, PodSize};
 use crate::settings::Settings;
 
-/// The weights only settle the share of a zone without pods. Elsewhere, the samples decide.
-const PRIOR_STRENGTH: f64 = 1e-3;
+/// A sidecar is *steady* if its busiest pod is within the first factor of its mean, while the app's
+/// is beyond the second. Traffic would show in both.
+const EVEN: f64 = 1.05;
+const UNEVEN: f64 = 1.25;
 
 pub(super) struct Demand {
     /// Those whose CPU says something about the pods' room.
@@ -53,6 +55,8 @@ pub(super) struct Container {
     pub counted_capacity: f64,
     /// The cores that each zone's clients need.
     by_zone: Vec<f64>,
+    /// Whether the sample shows that its CPU does not follow the traffic.
+    is_steady: bool,
 }
 
 impl Demand {
@@ -121,7 +125,15 @@ impl Demand {
                     capacity
                 },
                 by_zone,
+                is_steady: false,
             });
+        }
+        // What one pod does on top of its peers may be no traffic.
+        if !has_hot_pod && app(&containers).is_some_and(|it| it.most_cores > UNEVEN * it.mean_cores)
+        {
+            for container in &mut containers {
+                container.is_steady = container.most_cores < EVEN * container.mean_cores;
+            }
         }
         Ok(Self {
             containers,
@@ -133,10 +145,28 @@ impl Demand {
         })
     }
 
+    /// The sidecar that traffic fills before the app, if there is one.
+    pub(super) fn limiting_sidecar(&self) -> Option<NameHash> {
+        let share = |it: &Container| it.most_cores / it.capacity;
+        let following = self.containers.iter().filter(|it| !it.is_steady);
+        let fullest = following.max_by(|one, other| share(one).total_cmp(&share(other)))?;
+        if share(fullest) <= share(app(&self.containers)?) {
+            return None;
+        }
+        fullest.name
+    }
+
     /// The highest `figure` of any container.
     pub(super) fn highest(&self, figure: impl Fn(&Container) -> f64) -> f64 {
         self.containers.iter().map(figure).fold(0.0, f64::max)
     }
+}
+
+/// The container that uses the most cores.
+pub(super) fn app(containers: &[Container]) -> Option<&Container> {
+    containers
+        .iter()
+        .max_by(|one, other| one.mean_cores.total_cmp(&other.mean_cores))
 }
 
 fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
@@ -167,6 +197,9 @@ impl Routes {
 
     /// The cores that the `container` needs in the busiest pod.
     pub(super) fn cores(&self, container: &Container) -> f64 {
+        if container.is_steady {
+            return container.most_cores;
+        }
         match self {
             Self::Hinted(routings) => {
                 let loads = routings.iter().flat_map(|it| it.loads(&container.by_zone));
@@ -182,8 +215,7 @@ impl Routes {
     }
 }
 
-/// Each zone's demand on one container, in cores. Outliers count, because a lost pod's connections
-/// go to the others.
+/// Each zone's demand on one container, in cores.
 fn fit(loads: &PodLoads<'_>, usages: &BTreeMap<PodId, Usage>, present: &[f64]) -> Vec<f64> {
     let routing = loads.routing;
     let usual = mean(usages.values().map(|it| it.cores));
@@ -193,17 +225,5 @@ fn fit(loads: &PodLoads<'_>, usages: &BTreeMap<PodId, Usage>, present: &[f64]) -
         let usage = pod.id.and_then(|id| usages.get(&id));
         by_pod.push(load.map(|_| usage.map_or(usual, |it| it.cores)));
     }
-    if by_pod.iter().flatten().all(|cores| *cores <= 0.0) {
-        return vec![0.0; present.len()];
-    }
-
-    let peers = routing.by_peers(&by_pod).map(|loads| Peers {
-        sampled: loads.iter().flatten().count(),
-        load: mean(loads.iter().flatten().copied()),
-    });
-    let prior = Prior {
-        shares: present,
-        strength: PRIOR_STRENGTH,
-    };
-    estimate(routing, &peers.collect::<Vec<_>>(), prior)
+    net_meter::fit(routing, &by_pod, present).unwrap_or_else(|| vec![0.0; present.len()])
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::demand::{Container, Demand};
+use super::demand::{Container, Demand, app};
 use super::{NetPreview, PreviewInput};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::samples::Samples;
@@ -175,10 +175,10 @@ impl NetPreview {
         let peaks = input
             .history?
             .peaks(split(name).0, &snapshot, input.samples(name));
-        let containers = demand.containers.iter();
-        let app = containers.max_by(|one, other| one.most_cores.total_cmp(&other.most_cores));
+        let app = app(&demand.containers);
         let reason = match peaks {
             Ok(peaks) if app.is_some_and(|it| peaks.0.contains_key(&it.name)) => {
+                self.has_history = true;
                 return Some(peaks);
             }
             // The history of a sidecar says little about an app that was renamed.

@@ -133,6 +133,9 @@ pub(super) const OPEN_CONNECTIONS: &str = "OpenConnections";
 pub(super) const METRICS_PORTS: &str = "MetricsPorts";
 pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
+pub(in crate::report) const STAY_OPEN: &str =
+    "connections may stay open, and hints can't move them";
+
 const LOSES_TRAFFIC: &str =
     "Auto can lose external traffic on Calico with eBPF or Cilium before 1.20: use Overlap";
 
@@ -202,7 +205,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, METRICS_PORTS, "only metrics ports", bypass::metrics_ports),
     rule(Bypass, "HeadlessTwin", "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
-    rule(Doubt, OPEN_CONNECTIONS, "connections may stay open, and hints can't move them", open_connections),
+    rule(Doubt, OPEN_CONNECTIONS, STAY_OPEN, open_connections),
     rule(Doubt, ONE_MORE_POD, "Overlap needs one more pod", one_more_pod),
     rule(Doubt, "StickyClients", "changed hints move sticky clients", sticky_clients),
     rule(Caveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),
