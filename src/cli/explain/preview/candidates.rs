@@ -9,7 +9,7 @@ use super::{BY_HISTORY, BY_SAMPLE, Platform, unjudged};
 use crate::cli::explain::repeat::unused_file;
 use crate::cli::explain::{ExplainArgs, ExplainOutput, patch};
 use crate::cli::render::{self, Column, Table};
-use crate::cli::warn;
+use crate::cli::{shell_line, warn};
 use zonewise_core::cluster::split;
 use zonewise_core::internal::{Candidate, Health, NetPreview, NetSwitch, traffic_distribution};
 use zonewise_core::report::{Filter, Reporter};
@@ -19,13 +19,12 @@ use zonewise_core::words;
 const ROWS: usize = 3;
 const FILE: &str = "same-zone.yaml";
 
-/// Under a manager that owns other fields, a server-side apply would remove those.
-const APPLY: &str = "kubectl apply --server-side --field-manager=zonewise-same-zone -f";
-
+/// Even a server-side apply of partial Services is harmful: kubectl hands it the fields of an earlier
+/// client-side apply, and the next one then removes them.
 const HEADING: &str = "\
-# For Kustomize, each Service below must be in the kustomization. Narrow the selection with -n or -l.
-# If the manifest of a Service has no namespace, Kustomize needs its patch without that line too.
-# To remove a field that only this file sets, delete its spec, and apply the file again.
+# This file is only for Kustomize. kubectl apply would try to remove the Services' other fields.
+# Each Service below must be in the kustomization. Narrow the selection with -n or -l.
+# If the manifest of a Service has no namespace, delete that line from its patch.
 ";
 
 const TOO_OLD: &str = "No Service can take PreferSameZone before Kubernetes 1.31.";
@@ -76,12 +75,12 @@ impl Candidates<'_> {
         }
 
         let start = if all.iter().all(|it| self.is_net_on(it)) {
-            "Write".to_owned()
+            "Patch".to_owned()
         } else {
-            format!("First {TURN_ON}. Then write")
+            format!("First {TURN_ON}. Then patch")
         };
         let text = format!(
-            "{start} their patch, for Kustomize or kubectl. For the other Services, see explain --gains."
+            "{start} one, or write all patches for Kustomize. For other Services, see explain --gains."
         );
         render::wrapped(out, render::PLAIN, &text)?;
         let invocation = &self.args.invocation;
@@ -89,14 +88,19 @@ impl Candidates<'_> {
             render::wrapped(out, render::YELLOW, &note)?;
         }
         let file = unused_file(FILE);
-        for command in [
-            invocation.patch_command(self.args.services.limit(), &file),
-            format!("{APPLY} {file}"),
-        ] {
+        let for_all = invocation.patch_command(self.args.services.limit(), &file);
+        for command in [self.kubectl_patch(&all[0]), for_all] {
             render::command(out, "  ", &command, render::list_width())?;
         }
         self.args.cluster.warn_about_commands();
         Ok(())
+    }
+
+    fn kubectl_patch(&self, candidate: &Candidate) -> String {
+        let (namespace, name) = split(&candidate.service);
+        let service = format!("svc/{name}");
+        let patch = json!({"spec": {"trafficDistribution": self.platform.field}}).to_string();
+        shell_line(&["kubectl", "-n", namespace, "patch", &service, "-p", &patch])
     }
 
     fn print_list(&self, out: &mut impl Write) -> io::Result<()> {
