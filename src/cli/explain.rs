@@ -102,8 +102,8 @@ pub(super) struct ExplainArgs {
     cluster: ClusterArgs,
     #[command(flatten)]
     files: FileArgs,
-    /// How long to wait for the metrics API. Without an answer, no load is measured. With
-    /// --safety-net, the default is 1m
+    /// How long to wait for the metrics API; with --safety-net, the default is 1m. Without an
+    /// answer, no load is measured
     #[arg(long, default_value = "5s", value_parser = values::duration, value_name = "DURATION")]
     #[arg(conflicts_with_all = ["files", "live"])]
     metrics_timeout: Duration,
@@ -580,5 +580,6 @@ fn load_source(
     };
     let client = connection.client.clone();
     let api = MetricsApi::new(client, metrics::timeout(args.metrics_timeout));
+    let api = api.with_timeout_flag("--metrics-timeout");
     Some(Box::new(api.with_signs()))
 }

@@ -10,7 +10,7 @@ use super::preview;
 use crate::cli::installed::is_given;
 use zonewise_client::api::{ApiError, PAGE_TIMEOUT, Progress};
 use zonewise_client::samples::pods_once::add_resources;
-use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace};
+use zonewise_client::samples::source::{SampleSource, SamplesByNamespace};
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
@@ -25,6 +25,9 @@ const MAX_LISTS: usize = 3;
 
 /// For more Services, pods are read only for the safety net: each workload takes a call.
 const MAX_WITH_RESOURCES: usize = 50;
+
+const NO_PODS: &str =
+    "the metrics API lists no pods; if metrics-server has just started, try again in a minute";
 
 /// Reads the namespaces of the selected Services that have pods or hints. `None` if there are no samples.
 pub(in crate::cli) async fn read(
@@ -61,7 +64,8 @@ pub(in crate::cli) async fn read(
         Ok(mut samples) if !samples.is_empty() => {
             if measurable.len() > MAX_WITH_RESOURCES {
                 measurable.retain(|name| {
-                    Cover::of(&Snapshot::take(cluster, Some(name)), name, settings).is_some() || (is_preview && may_be_candidate(cluster, name, settings))
+                    Cover::of(&Snapshot::take(cluster, Some(name)), name, settings).is_some()
+                        || (is_preview && may_be_candidate(cluster, name, settings))
                 });
             }
             match source.pod_client() {
@@ -73,10 +77,7 @@ pub(in crate::cli) async fn read(
             }
             return Some(Sampling::new(samples, read_at, slices));
         }
-        Ok(_) => "the metrics API lists no pods; if metrics-server has just started, try again in a minute".into(),
-        Err(error) if error.cause == Cause::Slow && source.pod_client().is_ok() => {
-            format!("{error}, or raise --metrics-timeout")
-        }
+        Ok(_) => NO_PODS.into(),
         Err(error) => error.to_string(),
     };
     crate::cli::warn(&format!("no load is measured: {problem}"));
@@ -94,38 +95,37 @@ pub(super) fn timeout(flag: Duration) -> Duration {
 
 /// Names the Services whose pods could not be read, in one warning for each kind of cause.
 fn warn_of_unread(unread: &BTreeMap<&str, ApiError>, is_preview: bool) {
-    let mut refused = Vec::new();
-    let mut ended = Vec::new();
-    let mut failed = Vec::new();
+    // An error's text can name its pod, so the first error with an HTTP status stands for all.
+    let mut by_status: BTreeMap<Option<u16>, Vec<&str>> = BTreeMap::new();
     for (&service, error) in unread {
-        match error {
-            ApiError::Forbidden(_) => refused.push(service),
-            ApiError::NotFound(_) => ended.push(service),
-            _ => failed.push(service),
-        }
-    }
-    let warn = |services: &[&str], cause: &str| {
-        if !services.is_empty() {
-            let names = words::short_list(services);
-            crate::cli::warn(&format!("the CPU limits of {names} are unknown: {cause}"));
-        }
-    };
-    if let Some(first) = failed.first() {
-        let error = &unread[first];
-        let remedy = match error {
-            ApiError::Transport(_) => "; try again, or raise --request-timeout",
-            ApiError::Busy { .. } | ApiError::Status(500.., _) => "; try again",
-            _ => "",
+        let status = match error {
+            // Many users may not read pods, and only the preview depends on them.
+            ApiError::Forbidden(_) | ApiError::NotFound(_) if !is_preview => continue,
+            ApiError::Forbidden(_) => Some(403),
+            ApiError::NotFound(_) => Some(404),
+            ApiError::Busy { code, .. } | ApiError::Status(code, _) => Some(*code),
+            _ => None,
         };
-        warn(&failed, &format!("reading a pod failed: {error}{remedy}"));
+        by_status.entry(status).or_default().push(service);
     }
-    // Many users may not read pods, and only the preview depends on them.
-    if is_preview {
-        warn(&ended, "a pod has just ended; try again");
-        warn(
-            &refused,
-            "you need the permission to get pods, or zonewise.dev/cpu-capacity",
-        );
+    for services in by_status.values() {
+        let names = words::short_list(services);
+        let cause = cause(&unread[services[0]]);
+        crate::cli::warn(&format!("the CPU limits of {names} are unknown: {cause}"));
+    }
+}
+
+/// Why a pod could not be read, and the remedy if there is one.
+fn cause(error: &ApiError) -> String {
+    let failure = format!("reading a pod failed: {error}");
+    match error {
+        ApiError::Forbidden(_) => {
+            "you need the permission to get pods, or zonewise.dev/cpu-capacity".into()
+        }
+        ApiError::NotFound(_) => "a pod has just ended; try again".into(),
+        ApiError::Transport(_) => format!("{failure}; try again, or raise --request-timeout"),
+        ApiError::Busy { .. } | ApiError::Status(500.., _) => format!("{failure}; try again"),
+        _ => failure,
     }
 }
 

@@ -274,7 +274,7 @@ fn cause(unknown: &Unknown, is_from_files: bool) -> String {
         Unknown::Resources if is_from_files => {
             "the pods' CPU limits are unknown. Add the output of `kubectl get pods -A -o yaml`"
         }
-        Unknown::Resources => "the pods' CPU limits could not be read",
+        Unknown::Resources => "the pods' CPU limits could not be read. A warning says why",
         Unknown::Capacity => {
             "a pod without a CPU limit uses more than its assumed capacity. Set zonewise.dev/cpu-capacity"
         }

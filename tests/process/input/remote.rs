@@ -12,7 +12,7 @@ use crate::cluster::{ZONES, slice_of};
 use crate::dumps::{Folder, raw};
 
 const METRICS: &str = "/apis/metrics.k8s.io/v1beta1/pods";
-const SERVICES: usize = 140;
+const SERVICES: usize = 80;
 
 /// The first half of the Services are in `team-0`, and the others in `team-1`.
 fn namespace_of(number: usize) -> String {
@@ -82,7 +82,7 @@ fn with_cluster(mut server: FixedServer) -> FixedServer {
 async fn explain(faults: FixedServer, arguments: &str) -> Output {
     let server = with_cluster(faults).start();
     let port = server.port();
-    let line = format!("explain -A -o json --server 127.0.0.1:{port} {arguments}");
+    let line = format!("explain -A -o json --limit 1 --server 127.0.0.1:{port} {arguments}");
     let mut command = crate::program::zonewise();
     command.env("KUBECONFIG", "no/such/file");
     command.args(line.split_whitespace());
@@ -98,11 +98,11 @@ fn judged(output: &Output) -> usize {
 }
 
 #[tokio::test]
-async fn one_failed_read_costs_one_service_and_names_its_cause() {
+async fn unreadable_pods_cost_only_their_service_and_the_cause_is_named() {
     for (fault, cause) in [
         (Fault::status(500, "InternalError"), "InternalError (500)"),
         (Fault::status(404, "NotFound"), "has just ended"),
-        (Fault::Silence, "no answer within"),
+        (Fault::Throttle(0), "(429)"),
     ] {
         let output = explain(failing([1], &fault), "--safety-net").await;
         let warnings = stderr(&output);
@@ -114,10 +114,21 @@ async fn one_failed_read_costs_one_service_and_names_its_cause() {
 }
 
 #[tokio::test]
+async fn another_pod_stands_in_for_one_that_has_ended() {
+    // Each of these Services has lost another of its pods, so the order of reads does not matter.
+    let mut server = FixedServer::new();
+    for (number, zone) in ZONES.into_iter().enumerate() {
+        let path = format!("/api/v1/namespaces/team-0/pods/{}", pod_name(number, zone));
+        server = server.with_fault(&path, Fault::status(404, "NotFound"));
+    }
+    assert_eq!(judged(&explain(server, "--safety-net").await), SERVICES);
+}
+
+#[tokio::test]
 async fn a_namespace_that_refuses_or_fails_costs_no_other() {
     for (fault, cause) in [
         (Fault::status(403, "Forbidden"), "permission to get pods"),
-        (Fault::status(500, "InternalError"), "(500)"),
+        (Fault::status(502, "BadGateway"), "(502)"),
     ] {
         let output = explain(failing(0..SERVICES / 2, &fault), "--safety-net").await;
         assert_eq!(judged(&output), SERVICES / 2);
@@ -128,10 +139,10 @@ async fn a_namespace_that_refuses_or_fails_costs_no_other() {
 #[tokio::test]
 async fn a_server_that_is_gone_gets_no_further_reads() {
     // The reads of `team-1` come later, and would succeed.
-    let gone = failing(0..SERVICES / 2, &Fault::status(502, "BadGateway"));
+    let gone = failing(0..SERVICES / 2, &Fault::Throttle(0));
     let output = explain(gone, "--safety-net").await;
     assert_eq!(judged(&output), 0);
-    assert!(stderr(&output).contains("(502)"), "{}", stderr(&output));
+    assert!(stderr(&output).contains("(429)"), "{}", stderr(&output));
 }
 
 #[tokio::test]

@@ -44,6 +44,7 @@ pub struct MetricsApi {
     client: Client,
     pods: PodReader,
     timeout: Duration,
+    timeout_flag: Option<&'static str>,
     reads_signs: bool,
     fell_back_at: Mutex<Option<Instant>>,
 }
@@ -54,6 +55,7 @@ impl MetricsApi {
             pods: PodReader::new(client.clone()),
             client,
             timeout,
+            timeout_flag: None,
             reads_signs: false,
             fell_back_at: Mutex::default(),
         }
@@ -64,6 +66,21 @@ impl MetricsApi {
     pub fn with_signs(mut self) -> Self {
         self.reads_signs = true;
         self
+    }
+
+    /// Names the flag that sets the timeout, for the remedy of a late answer.
+    #[must_use]
+    pub fn with_timeout_flag(mut self, flag: &'static str) -> Self {
+        self.timeout_flag = Some(flag);
+        self
+    }
+
+    fn late(&self) -> SourceError {
+        let mut error = slow(&format!("no answer within {}", HumanDuration(self.timeout)));
+        if let Some(flag) = self.timeout_flag {
+            error.remedy = format!("raise {flag}, or {}", error.remedy);
+        }
+        error
     }
 
     /// Starts the list in the newest version that the server has.
@@ -133,8 +150,8 @@ impl SampleSource for MetricsApi {
         namespace: Option<&'a str>,
     ) -> BoxFuture<'a, Result<SamplesByNamespace, SourceError>> {
         let list = tokio::time::timeout(self.timeout, self.list(namespace));
-        let late = || slow(&format!("no answer within {}", HumanDuration(self.timeout)));
-        list.map(move |answer| answer.map_err(|_| late())?).boxed()
+        list.map(move |answer| answer.map_err(|_| self.late())?)
+            .boxed()
     }
 
     fn add_resources<'a>(

@@ -22,7 +22,8 @@ use zonewise_core::cluster::store::Cluster;
 const CONCURRENT_READS: usize = 16;
 
 /// After so many calls in a row that timed out or were turned away, the server counts as gone.
-const MAX_UNANSWERED: usize = 3 * CONCURRENT_READS;
+/// Each may have taken a minute, with its retries.
+const MAX_UNANSWERED: usize = CONCURRENT_READS;
 
 /// Adds the figures for the pods of `services` to `all`. Returns each Service that lacks some,
 /// with the cause. Shows progress on a terminal.
@@ -35,7 +36,12 @@ pub async fn add_resources<'a>(
     let templates = templates_of(cluster, services, all);
     let reader = &Reader::default();
     let reads = stream::iter(&templates).map(|(&(namespace, revision), template)| async move {
-        let result = reader.read(client, namespace, &template.pod).await;
+        let mut result = reader.read(client, namespace, &template.pod).await;
+        if let Err(ApiError::NotFound(_) | ApiError::Status(..)) = result
+            && let Some(spare) = &template.spare
+        {
+            result = reader.read(client, namespace, spare).await;
+        }
         (namespace, revision, template, result)
     });
     let mut reads = reads.buffer_unordered(CONCURRENT_READS);
@@ -64,6 +70,8 @@ pub async fn add_resources<'a>(
 struct Template<'a> {
     /// The pod that stands for the others.
     pod: Box<str>,
+    /// Another pod to try. In a large cluster, some pod has always just ended.
+    spare: Option<Box<str>>,
     /// Several Services can select the same pods.
     services: Vec<&'a str>,
 }
@@ -83,8 +91,12 @@ fn templates_of<'a>(
         let mut wanted = WantedPods::default();
         wanted.add(cluster, service, samples, false);
         for (revision, pod) in wanted.by_template {
+            let pods = wanted.by_service.iter().flatten();
+            let mut sampled = pods.filter_map(|pod| samples.of(*pod));
+            let spare = sampled.find(|it| it.template() == revision && it.pod != pod);
             let template = templates.entry((namespace, revision)).or_insert(Template {
                 pod,
+                spare: spare.map(|it| it.pod.clone()),
                 services: Vec::new(),
             });
             template.services.push(service);
@@ -123,7 +135,8 @@ impl Reader {
                 let mut refusals = self.refusals.borrow_mut();
                 refusals.insert(namespace.into(), error.clone());
             }
-            Ok(_) | Err(ApiError::NotFound(_) | ApiError::Status(500, _)) => {
+            // Such errors come at once, and may end as quickly, as when one API server restarts.
+            Ok(_) | Err(ApiError::NotFound(_) | ApiError::Status(..)) => {
                 self.unanswered_in_a_row.set(0);
             }
             Err(error) => {
