@@ -273,7 +273,7 @@ fn borrowing(out: &mut impl Write, flows: &[ZoneFlow]) -> io::Result<()> {
 }
 
 /// Prints the remedies as alternatives. The first one starts with the goal.
-fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+fn remedies(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     let row = &service.row;
     // With an overload, `advice` has already printed the steps that move pods, so even the first remedy is an alternative.
     let mut prefix = if !row.lacks_ceiling() {
@@ -306,11 +306,11 @@ fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
 
 /// The remedies to print. A higher threshold is left out if a doubt speaks against it; [`trade_offs`] still shows its
 /// figures.
-fn advised(service: &ServiceReport) -> impl Iterator<Item = &RemedyReport> {
+fn advised(service: &FullRecord) -> impl Iterator<Item = &RemedyReport> {
     let mut doubts = service.row.doubts.iter();
     let is_doubted = doubts.any(DoubtReport::is_about_threshold);
     service.remedies.iter().filter(move |remedy| match remedy {
-        RemedyReport::Threshold { .. } => !is_doubted,
+        RemedyReport::Threshold { .. } => !is_doubted && is_relative(service),
         _ => true,
     })
 }
@@ -371,7 +371,7 @@ fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
 }
 
 /// Prints the result at each threshold, unless the decision and the remedies already show them all.
-fn trade_offs(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+fn trade_offs(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     let suggested = advised(service).find_map(|remedy| match remedy {
         RemedyReport::Threshold { in_zone_share, .. } => Some(*in_zone_share),
         _ => None,

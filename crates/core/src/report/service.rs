@@ -106,8 +106,6 @@ impl ServiceReport {
     /// load above the average would read as a full pod.
     pub(super) fn omit_relative_loads(&mut self) {
         self.notes.retain(|note| note != UNPLANNED);
-        self.remedies
-            .retain(|it| !matches!(it, RemedyReport::Threshold { .. }));
         if let Some(if_down) = &mut self.if_down {
             if_down.omit_relative_load();
         }

@@ -68,7 +68,7 @@ function details(service, answer, app) {
   const lacksCeiling = !hasFullest(service) && service.problem && !service.drifted && service.category === "LeftToKubernetes";
   // The safety net has no starting weights.
   const usesWeights = !service.safetyNet || hasLearned(service.weights);
-  const changes = past(service.addressType, answer);
+  const changes = past(service.addressType, answer, !hasFullest(service));
   return [
     lacksCeiling && !service.measured?.overloaded && notice("Planned overload.", "The hints of Kubernetes have no ceiling."),
     service.drifted && notice("Drifted.", "The stored slices differ from this decision."),

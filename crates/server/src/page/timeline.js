@@ -23,7 +23,7 @@ import { card, count, effect, heuristic, share, shortTime, time } from "./parts.
  * @property {string | null} reason
  * @property {string | null} heuristic
  * @property {number} readyEndpoints
- * @property {object} after
+ * @property {{ inZoneShare: number | null }} after
  * @typedef {{ history: Decision[], timeline?: Timeline | null, withoutHintsSince: string | null }} Answer
  * @typedef {{ start: number, end: number, value: number }} Level a horizontal part of a line
  * @typedef {{ from: number, to: number, step: number }} Span the times of the chart, in milliseconds
@@ -51,12 +51,13 @@ export function presentState({ now }, { spread, cpu }) {
  * The timeline and the decisions of one address type. Without a timeline, only the decisions, if they have changed.
  * @param {string} addressType
  * @param {Answer} answer
+ * @param {boolean} isRelative whether to show loads against the average
  */
-export function past(addressType, { history, timeline, withoutHintsSince }) {
+export function past(addressType, { history, timeline, withoutHintsSince }, isRelative) {
   const decisions = history.filter((entry) => entry.addressType === addressType);
   const entries = [
     ...(timeline?.changes ?? []).map((change) => ({ when: change.time, item: changeItem(change) })),
-    ...decisions.map((decision) => ({ when: decision.time, item: decisionItem(decision) })),
+    ...decisions.map((decision) => ({ when: decision.time, item: decisionItem(decision, isRelative) })),
   ];
   entries.sort((one, other) => Date.parse(other.when) - Date.parse(one.when));
   const list = h("ol.items.history", entries.map((entry) => entry.item));
@@ -77,10 +78,14 @@ function changeItem(change) {
     h("p", change.message));
 }
 
-/** @param {Decision} entry */
-function decisionItem(entry) {
+/**
+ * @param {Decision} entry
+ * @param {boolean} isRelative
+ */
+function decisionItem(entry, isRelative) {
+  const result = isRelative ? effect(entry.after) : h("p.effect", h("span", "In zone ", h("b", share(entry.after.inZoneShare))));
   return h("li", { key: entry.time },
-    h("div.between", h("span", h("b", entry.decision === "Strip" ? "No hints" : entry.decision), " ", entry.reason), effect(entry.after)),
+    h("div.between", h("span", h("b", entry.decision === "Strip" ? "No hints" : entry.decision), " ", entry.reason), result),
     h("p.hint", time(entry.time), entry.heuristic && ` · ${heuristic(entry.heuristic)}`, ` · ${count(entry.readyEndpoints, "ready endpoint")}`));
 }
 
