@@ -113,7 +113,7 @@ impl DriftController {
         self.term.queue.record_outcome(slice, outcome, now);
         self.term
             .failed_repairs
-            .record_outcome(&slice.service, outcome);
+            .record_outcome(slice, write, outcome);
 
         // Leftover hints are removed only once, so that hints which someone adds later stay.
         let is_removed = matches!(write, SliceWrite::Remove(_))
