@@ -24,7 +24,7 @@ pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {
     };
     let mut message = format!("under the safety net: {counts}");
     if nets.in_state(NetState::Unknown).next().is_some() {
-        message += "; only the leader knows all states, once it has samples";
+        message += "; zonewise explain --live NAME says why a state is unknown";
     }
 
     let unprotected = || nets.in_state(NetState::Unprotected);

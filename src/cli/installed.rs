@@ -135,9 +135,12 @@ impl<A: Args> Discovery<A> {
         if installed.has_ready_replica() == Some(false) {
             health = Health::NoReplica;
         } else if let Some(name) = installed.flag("webhook-configuration")
-            && let Err(ScopesError::NotFound(_)) = scopes_of(client, name).await
+            && let Err(error) = scopes_of(client, name).await
         {
-            health = Health::NoWebhook;
+            health = match error {
+                ScopesError::NotFound(_) => Health::NoWebhook,
+                _ => Health::Unknown,
+            };
         } else if is_mode_unknown || installed.has_ready_replica().is_none() {
             health = Health::Unknown;
         }

@@ -237,7 +237,7 @@ fn tables(out: &mut impl Write, service: &FullRecord, group: &PortGroup<'_>) -> 
     zone_table(out, service, zones, has_hints)?;
     if has_hints {
         exceptions(out, zones)?;
-        borrowing(out, group.flows)?;
+        borrowing(out, service, group.flows)?;
     }
     if let Some(regional) = group.regional
         && is_relative(service)
@@ -248,7 +248,13 @@ fn tables(out: &mut impl Write, service: &FullRecord, group: &PortGroup<'_>) -> 
 }
 
 /// Names the zones whose endpoints each zone uses, because their failure reaches its clients.
-fn borrowing(out: &mut impl Write, flows: &[ZoneFlow]) -> io::Result<()> {
+fn borrowing(out: &mut impl Write, service: &FullRecord, flows: &[ZoneFlow]) -> io::Result<()> {
+    // The flows are the decided ones, while the state of the safety net describes the stored hints.
+    let borrows = if service.row.changes && net_of_record(service).is_some() {
+        "would borrow"
+    } else {
+        "borrows"
+    };
     // A zone that sends no traffic borrows nothing.
     for flow in flows.iter().filter(|flow| flow.share > 0.0) {
         // The matrix is square: `to` has an entry for each zone, in the order of `flows`.
@@ -262,7 +268,7 @@ fn borrowing(out: &mut impl Write, flows: &[ZoneFlow]) -> io::Result<()> {
         }
         if !lenders.is_empty() {
             let text = format!(
-                "{} borrows from {}.",
+                "{} {borrows} from {}.",
                 flow.from,
                 words::short_list(&lenders)
             );

@@ -12,6 +12,7 @@ use crate::cli::warn;
 use crate::strip::fallbacks;
 use crate::strip::opt_ins::OptIns;
 use crate::strip::selection::{Selection, StripPlan};
+use zonewise_client::api::PAGE_TIMEOUT;
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::internal::DistributionCommands;
@@ -52,9 +53,15 @@ pub(super) async fn predict(
         if borrowing.names.is_empty() {
             return None;
         }
-        let source = MetricsApi::new(client.clone(), SAMPLE_TIMEOUT);
+        let source = MetricsApi::new(client.clone(), PAGE_TIMEOUT);
         let read = metrics::read(&source, cluster, &borrowing, steady, settings);
-        tokio::time::timeout(SAMPLE_TIMEOUT, read).await.ok()?
+        let Ok(sampling) = tokio::time::timeout(SAMPLE_TIMEOUT, read).await else {
+            warn(
+                "no load is measured, because reading the pods' CPU takes too long; -n reads less",
+            );
+            return None;
+        };
+        sampling
     };
     match fallbacks::predict(client, namespace, names, settings, options, sample).await {
         Ok(fallbacks) => fallbacks,
@@ -94,7 +101,7 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallb
         };
         let commands = DistributionCommands::of(&opt_ins.cluster, name);
         anstream::eprintln!(
-            "  # {}: it borrows pods, and {load}",
+            "  # {}: it borrows pods, and {load}. Run this only for a stop of zonewise:",
             words::printable(name)
         );
         anstream::eprintln!("  {}", commands.remove);

@@ -10,6 +10,8 @@ use crate::binary::stderr;
 use crate::builders::Build as _;
 use crate::input::net_state::{LENT, UNEVEN, objects, with_need};
 
+const WEBHOOK: &str = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/z";
+
 const LOADED: [(&str, u32); 6] = [
     ("a", 600),
     ("a", 600),
@@ -72,6 +74,11 @@ async fn only_an_installation_that_can_act_is_watching() {
         (running(1, &["--webhook-configuration=z"]), "NoWebhook"),
         (FixedServer::new(), "NotInstalled"),
         (running(1, &["--mode=$(MODE)"]), "Unknown"),
+        (
+            running(1, &["--webhook-configuration=z"])
+                .with_fault(WEBHOOK, Fault::status(403, "Forbidden")),
+            "Unknown",
+        ),
         (unreadable, "Unknown"),
     ] {
         assert_eq!(state(server, &objects, "").await, expected);

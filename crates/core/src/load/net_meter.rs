@@ -71,20 +71,18 @@ impl NetMeter {
             reading.quiet_pods = Some(service.ready_pods());
         }
 
+        reading.before_help.clone_from(&earlier.before_help);
         if let Some(demand) = measure(service, input) {
             self.measured_in = input.window;
             reading.newest = Some(Arc::new(demand));
             if service.has_kubernetes_hints() {
                 reading.before_help.clone_from(&reading.newest);
-            } else {
-                reading.before_help.clone_from(&earlier.before_help);
             }
         } else if let Some(demand) = &earlier.newest
             && input.window - self.measured_in <= MEMORY_WINDOWS
             && !is_outgrown(demand, input.busy)
         {
             reading.newest.clone_from(&earlier.newest);
-            reading.before_help.clone_from(&earlier.before_help);
         }
         self.reading = Some(Arc::new(reading));
     }

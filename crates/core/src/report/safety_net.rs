@@ -151,8 +151,8 @@ impl Evidence {
     fn doubt(self, run: &DryRun<'_>, ready: usize) -> Option<&'static str> {
         if !self.is_measured {
             return Some(
-                "This report lacks the pods' CPU or their limits. The leader knows the state after \
-                 its first window: zonewise explain --live.",
+                "This report lacks the pods' current CPU or their limits. If that lasts, zonewise \
+                 explain --live has the leader's state and its cause.",
             );
         }
         // Pods that were added since the samples suggest that the traffic has grown.
@@ -185,7 +185,9 @@ impl Evidence {
         settings: &Settings,
     ) -> Option<Box<Borrowing>> {
         let mut borrowing = Borrowing::of(snapshot, service, settings)?;
-        borrowing.since = self.facts.borrowing_since.map(|time| format!("{time:.0}"));
+        if borrowing.rescue {
+            borrowing.since = self.facts.borrowing_since.map(|time| format!("{time:.0}"));
+        }
         Some(Box::new(borrowing))
     }
 }
@@ -229,7 +231,7 @@ impl NetReport {
                 .message(run, evidence.facts.lack, report.borrowing.as_deref())
                 .into();
             report.remedy = Some(obstacle.remedy.into());
-        } else if ready < 2 {
+        } else if ready < 2 && evidence.facts.installation.health != Health::Unknown {
             report.message = "With fewer than two ready pods, there is none to lend.".into();
         } else if let Some(borrowing) = &report.borrowing {
             report.state = NetState::Borrowing;

@@ -1,7 +1,7 @@
 //! The states of the safety net during a rescue, while the webhook is unreachable and after the
 //! emergency stop. Each zone's clients need 1.2 cores, and a pod has one.
 
-use std::time::Duration;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Pod, Service};
@@ -20,9 +20,12 @@ use crate::support::metrics_api::MetricsApi;
 use crate::support::namespaced::Namespaced;
 use crate::support::objects::{ZONES, service, traffic};
 use crate::support::slices;
-use crate::support::wait::eventually;
+use crate::support::wait::{eventually, rises_by};
 
 const DEMAND: f64 = 1.2;
+
+/// How often the metrics were listed.
+static LISTS: AtomicUsize = AtomicUsize::new(0);
 
 /// The name of each ready pod, and the cores that it needs under the stored hints.
 fn loads(stored: &[EndpointSlice]) -> Vec<(String, f64)> {
@@ -49,6 +52,7 @@ fn name_of(pod: &Endpoint) -> String {
 async fn serve_metrics(env: &InstallEnv) -> MetricsApi {
     let client = env.client.clone();
     let items = move || {
+        LISTS.fetch_add(1, Ordering::Relaxed);
         let shop = Namespaced::at(&client, SHOP);
         async move {
             let mut items = Vec::new();
@@ -150,8 +154,10 @@ async fn an_unreachable_webhook_ends_the_protection_but_not_the_rescue(env: &Ins
     leader_says(env, "Unprotected").await;
     leader_counts(env, "zonewise_bypassed_writes_total").await;
     explain_says(env, "Unknown", None).await;
-    // Ten windows without a borrowing would end the rescue.
-    tokio::time::sleep(Duration::from_secs(12)).await;
+    // Ten windows without a borrowing would end the rescue. The leader lists at most seven times in each.
+    for _ in 0..11 {
+        rises_by("the leader lists", 7, || LISTS.load(Ordering::Relaxed)).await;
+    }
     assert_eq!(notes(env, "BorrowingEnded").await, [""; 0]);
 
     env.call(&env.url()).await;

@@ -80,7 +80,7 @@ impl DriftController {
         let mut message = proposal.message.clone();
         if evaluation.has_drifted_hints() && self.term.failed_repairs.keep_failing(name) {
             message =
-                format!("Not in effect, because the leader can't change the hints: {message}");
+                format!("The leader can't change the hints, so this is only planned. {message}");
         }
         log::info!(service = name, "{message}");
         if let Some(change) = &proposal.change {

@@ -29,6 +29,11 @@ pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     let pods = at_least_of_pods(spread);
+    if advice.run.net().is_some() && advice.run.needs_write {
+        return Some(format!(
+            "Pods were busy, so each zone should be served by {pods}. The stored hints differ."
+        ));
+    }
     Some(format!(
         "Pods were busy, so each zone is served by {pods}. The load loop lowers that step by step, and \
          stops before a step that would make pods busy."
