@@ -97,9 +97,10 @@ impl StripPlan {
         Ok(plan)
     }
 
-    /// Those of the returning Services in which a zone borrows pods.
-    pub(crate) fn borrowing(&self) -> impl Iterator<Item = &String> {
-        self.returning.intersection(&self.hinted_by_zonewise)
+    /// The returning Services that lose hints or weights. No other has help, stored or decided.
+    pub(crate) fn may_have_help(&self) -> BTreeSet<&String> {
+        let services = self.candidates.iter().map(|slice| &slice.service);
+        services.filter(|it| self.returning.contains(*it)).collect()
     }
 
     /// Files a slice under what happens to its hints. It is a candidate if it loses hints or weights.

@@ -33,11 +33,7 @@ pub(super) async fn predict(
     services: &OptIns,
     decisions: &DecisionArgs,
 ) -> Fallbacks {
-    let borrowing = Filter {
-        names: plan.borrowing().cloned().collect(),
-        ..Filter::default()
-    };
-    if plan.handed_over.is_empty() && borrowing.names.is_empty() {
+    if plan.handed_over.is_empty() && plan.may_have_help().is_empty() {
         return Fallbacks::new();
     }
     let installed = decisions.settings();
@@ -47,14 +43,10 @@ pub(super) async fn predict(
         ..services.settings().clone()
     };
     let namespace = scope.namespace.as_deref();
-    let names = plan.handed_over.keys().chain(&borrowing.names);
     let options = decisions.cluster_options();
-    let sample = async |cluster: &Cluster, steady, settings: &Settings| {
-        if borrowing.names.is_empty() {
-            return None;
-        }
+    let sample = async |cluster: &Cluster, filter: &Filter, steady, settings: &Settings| {
         let source = MetricsApi::new(client.clone(), PAGE_TIMEOUT);
-        let read = metrics::read(&source, cluster, &borrowing, steady, settings);
+        let read = metrics::read(&source, cluster, filter, steady, settings);
         let Ok(sampling) = tokio::time::timeout(SAMPLE_TIMEOUT, read).await else {
             warn(
                 "no load is measured, because reading the pods' CPU takes too long; -n reads less",
@@ -63,7 +55,7 @@ pub(super) async fn predict(
         };
         sampling
     };
-    match fallbacks::predict(client, namespace, names, settings, options, sample).await {
+    match fallbacks::predict(client, namespace, plan, settings, options, sample).await {
         Ok(fallbacks) => fallbacks,
         Err(error) => {
             warn(&format!(
@@ -77,8 +69,10 @@ pub(super) async fn predict(
 /// Prints the Services that borrow, and then the others with the highest load first.
 pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallbacks: &Fallbacks) {
     let is_busy = |name: &String| fallbacks.get(name).and_then(|it| it.makes_pods_busy);
-    let (with_room, endangered): (Vec<_>, Vec<_>) = plan
-        .borrowing()
+    let mut helped = plan.may_have_help();
+    helped.retain(|name| plan.hinted_by_zonewise.contains(*name) || fallbacks.contains_key(*name));
+    let (with_room, endangered): (Vec<_>, Vec<_>) = helped
+        .into_iter()
         .partition(|name| is_busy(name) == Some(false));
     report_returning(plan.returning.len() - endangered.len(), &with_room);
     if plan.handed_over.is_empty() && endangered.is_empty() {
@@ -101,7 +95,7 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallb
         };
         let commands = DistributionCommands::of(&opt_ins.cluster, name);
         anstream::eprintln!(
-            "  # {}: it borrows pods, and {load}. Run this only for a stop of zonewise:",
+            "  # {}: it relies on borrowed pods, and {load}. Run this only for a stop of zonewise:",
             words::printable(name)
         );
         anstream::eprintln!("  {}", commands.remove);

@@ -100,12 +100,15 @@ async fn the_state_is_unknown_while_the_need_or_the_help_is_not_stored() {
 
 #[tokio::test]
 async fn strip_has_a_command_for_a_borrower_unless_its_pods_have_room() {
-    for (capacity, finding, commands) in [
-        (Some("1"), "would be busy", 2),
-        (None, "load is unknown", 2),
-        (Some("2"), "no pod busy", 0),
+    const UNHELPED: &[(&str, u32)] = &[("a", 600), ("a", 600), ("b", 600), ("b", 600), ("c", 1000)];
+    for (pods, capacity, finding, commands) in [
+        (UNHELPED, Some("1"), "would be busy", 2),
+        (&LOADED[..], Some("1"), "will return", 0),
+        (LENT, Some("1"), "would be busy", 2),
+        (LENT, None, "load is unknown", 2),
+        (LENT, Some("2"), "no pod busy", 0),
     ] {
-        let mut objects = with_need(objects(LENT));
+        let mut objects = with_need(objects(pods));
         objects[0] = objects[0]
             .take()
             .annotated("zonewise.dev/cpu-capacity", capacity);
