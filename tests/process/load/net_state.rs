@@ -344,3 +344,31 @@ async fn a_write_is_a_bypass_only_once_its_repairs_change_nothing() {
     set_borrowing(&api, false);
     has_state(&serve, "Watching").await;
 }
+
+#[tokio::test]
+async fn a_zone_that_had_no_pod_when_it_was_measured_gets_no_figure() {
+    let api = covered();
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    for pod in [2, 5, 8, 11] {
+        slice["endpoints"][pod]["conditions"] = json!({"ready": false});
+    }
+    api.objects.put(Resource::EndpointSlices, slice);
+    set_limit(&api, "300m");
+    report(&api, [150; 3], "one");
+    let serve = start(&api, &FLAGS).await;
+    has_state(&serve, "Watching").await;
+
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    slice["endpoints"][11]["conditions"] = json!({"ready": true});
+    slice["endpoints"][0] = slice["endpoints"][0].take().hinted(["a", "c"]);
+    api.objects.put(Resource::EndpointSlices, slice);
+    let message = || {
+        status(
+            &serve,
+            "services/shop/web",
+            "/services/0/safetyNet/borrowing/message",
+        )
+    };
+    until("the borrowing", || message().is_string(), true).await;
+    assert!(!message().to_string().contains('%'), "{}", message());
+}

@@ -21,6 +21,8 @@ pub(crate) struct NetReading {
 pub(crate) struct CpuDemand {
     /// By the zone's name. A demand of 1 takes one pod to 100 % of the `scale`.
     pub by_zone: Box<[(Arc<str>, f64)]>,
+    /// The zones without pods. Their demand is a guess, which also shifts that of the others.
+    pub empty_zones: Box<[Arc<str>]>,
     pub scale: Scale,
     /// The share of the scale beyond which a pod needs help.
     pub mark: f64,

@@ -133,6 +133,7 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
     if matches!(input.pod_loads, Err(Silence::Idle)) {
         return Some(CpuDemand {
             by_zone: Box::default(),
+            empty_zones: Box::default(),
             scale: Scale::Capacity,
             mark: service.mark()?,
             is_lower_bound: false,
@@ -171,8 +172,15 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
     let by_pod = counted.iter().map(|pod| pod.map(|it| it.of(scale)));
     let demand = fit(loads.routing, &by_pod.collect::<Vec<_>>(), &service.present)?;
     let names = service.zones().iter().map(|zone| zone.name.clone());
+    let mut empty_zones = Vec::new();
+    for (zone, name) in names.clone().enumerate() {
+        if loads.routing.pods.iter().all(|pod| pod.zone != Some(zone)) {
+            empty_zones.push(name);
+        }
+    }
     Some(CpuDemand {
         by_zone: names.zip(demand).collect(),
+        empty_zones: empty_zones.into(),
         scale,
         mark,
         is_lower_bound: highest(Scale::Capacity).max(highest(Scale::OneCore)) > FULL,

@@ -81,7 +81,8 @@ impl Borrowing {
         let pods = by_port.find(|pods| pods.borrowers().next().is_some())?;
 
         let reading = snapshot.cluster.utilizations().net_reading(name);
-        let loads = if let Some(demand) = &reading.newest {
+        let newest = reading.newest.as_ref().filter(|it| pods.are_covered_by(it));
+        let loads = if let Some(demand) = newest {
             pods.measured_without_help(demand)
         } else {
             let total = weights.iter().sum();
@@ -91,7 +92,7 @@ impl Borrowing {
         let zone = pods
             .borrowers()
             .max_by(|one, other| loads[*one].total_cmp(&loads[*other]))?;
-        let cause = match &reading.newest {
+        let cause = match newest {
             _ if has_fixed_spread => Cause::FixedSpread,
             _ if is_split_by_isolation(snapshot, &slices) => Cause::Isolation,
             Some(demand) if loads.iter().all(|load| *load < demand.mark) => Cause::Precaution,
@@ -182,6 +183,9 @@ impl Borrowing {
 fn would_need(pods: &Pods<'_>, zone: usize, reading: &NetReading) -> Option<f64> {
     let before = reading.before_help.as_ref()?;
     let newest = reading.newest.as_ref()?;
+    if !pods.are_covered_by(before) {
+        return None;
+    }
     let load = pods.measured_without_help(before)[zone];
     let difference = (pods.measured_without_help(newest)[zone] - load).abs();
     if load < before.mark || before.scale != newest.scale || difference > TOLERANCE * load {

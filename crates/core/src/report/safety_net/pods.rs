@@ -58,6 +58,13 @@ impl<'a> Pods<'a> {
         loads.collect()
     }
 
+    /// Whether each zone with pods also had some in the measurement. A guess for a zone cancels out
+    /// only while that zone uses all pods.
+    pub fn are_covered_by(&self, demand: &CpuDemand) -> bool {
+        let mut zones = self.zones.iter().zip(&self.by_zone);
+        zones.all(|(zone, pods)| *pods == 0 || !demand.empty_zones.contains(&zone.name))
+    }
+
     /// Like [`Self::without_help`], as shares of the measurement's scale.
     pub fn measured_without_help(&self, demand: &CpuDemand) -> Vec<f64> {
         let by_zone = self.zones.iter().map(|zone| demand.of_zone(&zone.name));
