@@ -89,6 +89,8 @@ async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timel
         note.starts_with("c has 1 of 9 pods, and borrows 3 from a. Its pod"),
         "{note}"
     );
+    // The pods that remain take over the load, so the rescue is still needed.
+    report(&api, [150, 100, 130], "one");
     let since = || status(&serve, "services", "/services/0/safetyNet/borrowing/since");
     until("the time", || since().is_string(), true).await;
     let changes = status(&serve, "services/shop/web", "/timeline/changes");
@@ -102,6 +104,7 @@ async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timel
     );
     assert_eq!(status(&serve, "services?neededHelp=true", "/total"), 1);
 
+    report(&api, EVEN, "one");
     for state in ["Watching", "Borrowing", "Watching"] {
         set_borrowing(&api, state == "Borrowing");
         has_state(&serve, state).await;
@@ -237,6 +240,8 @@ async fn watching(limit: &str, load: [u32; 3]) -> (Arc<LeaderApi>, Serve) {
     let serve = start(&api, &FLAGS).await;
     has_state(&serve, "Watching").await;
     assert!(weights(&api, "shop/web").is_some());
+    // Until the loop has seen its write, it dates any change of the pods back to that.
+    more_lists(&api, 2).await;
     (api, serve)
 }
 
@@ -260,6 +265,7 @@ async fn the_figure_is_a_share_of_the_size_that_limits_the_pod() {
         report(&api, [300; 3], "one");
         let serve = start(&api, &FLAGS).await;
         has_state(&serve, "Watching").await;
+        more_lists(&api, 2).await;
         set_borrowing(&api, true);
         let note = first_note(&api).await;
         assert!(note.contains(figure), "{note}");
