@@ -11,8 +11,7 @@ import (
 // Both Services have only PreferSameZone, and share their pods. With a request of 1 ms, the pods of the zone that sends most
 // use over 30m under Kubernetes' hints. That is beyond 80 % of the capacity of web, and far below that of quiet.
 func theSafetyNetSurvivesAnUpgradeAndARollback(t *testing.T) {
-	install(t, os.Getenv("NODES_RELEASED_CHART"), releasedImage(),
-		"loadWindowSeconds=15", "trafficDistribution=Overlap", "targetCpuUtilization=80%")
+	install(t, os.Getenv("NODES_RELEASED_CHART"), releasedImage(), "loadWindowSeconds=15", "safetyNet.enabled=true")
 	createWeb(t, time.Millisecond)
 	for name, capacity := range map[string]string{"web": "30m", "quiet": "1000m"} {
 		createService(t, name, "zonewise.dev/cpu-capacity: "+capacity)
@@ -21,10 +20,10 @@ func theSafetyNetSurvivesAnUpgradeAndARollback(t *testing.T) {
 	}
 	learn(t, unevenRates, "zone-a")
 
-	// The upgrade keeps the two values of 0.1.5, and then the switch replaces them.
+	// The upgrade keeps the switch. Then the two values of 0.1.5, which also select the net, replace it.
 	for _, arguments := range [][]string{
 		{"upgrade", "zonewise", chart, "--reset-then-reuse-values", "--set", "image.tag=," + currentImage()},
-		{"upgrade", "zonewise", chart, "--reuse-values", "--set", "safetyNet.enabled=true,trafficDistribution=None,targetCpuUtilization=none"},
+		{"upgrade", "zonewise", chart, "--reuse-values", "--set", "safetyNet.enabled=false,trafficDistribution=Overlap,targetCpuUtilization=80%"},
 		{"rollback", "zonewise", "1"},
 	} {
 		run(t, append([]string{"helm", "-n", "zonewise"}, arguments...)...)
