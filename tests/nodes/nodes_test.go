@@ -28,6 +28,7 @@ func TestOnRealNodes(t *testing.T) {
 		test func(*testing.T)
 	}{
 		{"quickstart", theQuickstartWorksAsPrinted},
+		{"candidate", aQuietServiceFollowsTheStepsOfThePreview},
 		{"helm-test", helmTestSeesThatHintsAreFollowed},
 		{"helm-test-ignored", helmTestWarnsIfKubeProxyLacksItsZone},
 		{"helm-test-refused", helmTestSaysWhyItCannotTell},

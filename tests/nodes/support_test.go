@@ -118,8 +118,9 @@ func removeAll(t *testing.T) {
 
 // explained has the keys of docs/api.md that the tests read.
 type explained struct {
-	Drifted bool
-	Weights struct{ Source string }
+	Drifted   bool
+	SafetyNet struct{ State string }
+	Weights   struct{ Source string }
 }
 
 func explain(service string, flags ...string) (explained, error) {
