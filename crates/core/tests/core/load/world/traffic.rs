@@ -88,7 +88,7 @@ impl World {
     }
 
     /// The share of the new connections that belong to the pairs of a pod and a client zone that `counts`.
-    pub fn share(&self, counts: impl Fn(&Pod, char) -> bool) -> f64 {
+    fn share(&self, counts: impl Fn(&Pod, char) -> bool) -> f64 {
         let mut sent = 0.0;
         for (pod, shares) in self.pods.iter().zip(self.split()) {
             for ((zone, demand), share) in ('a'..='z').zip(&self.demand).zip(shares) {
@@ -133,6 +133,13 @@ impl World {
 
     pub fn in_zone(&self) -> f64 {
         self.share(|pod, zone| pod.zone == zone)
+    }
+
+    /// Whether a client in `zone` would reach a pod of another.
+    pub fn lends_to(&self, zone: char) -> bool {
+        let index = ('a'..zone).count();
+        let mut pods = self.pods.iter().zip(self.split());
+        pods.any(|(pod, shares)| pod.zone != zone && shares[index] > 0.0)
     }
 
     pub fn received(&self, zone: char) -> f64 {

@@ -59,7 +59,7 @@ impl Rescue {
             }
         }
         Some(Self {
-            names_a_borrower: world.share(|pod, from| from == zone && pod.zone != zone) > 0.0,
+            names_a_borrower: world.lends_to(zone),
             figure,
         })
     }

@@ -88,9 +88,13 @@ impl Tally {
             }
         }
         for rescue in phases.iter().flat_map(|it| &it.rescues) {
-            judge(scope, Miss::WrongZone, !rescue.names_a_borrower);
+            judge(Scope::Promised, Miss::WrongZone, !rescue.names_a_borrower);
             if let Some(figure) = rescue.figure {
-                judge(scope, Miss::WrongFigure, (figure - 1.0).abs() > 0.15);
+                judge(
+                    Scope::Promised,
+                    Miss::WrongFigure,
+                    (figure - 1.0).abs() > 0.15,
+                );
             }
         }
         if last.without_help < AT_EASE {
