@@ -9,8 +9,6 @@
 
 use std::ops::{Range, RangeInclusive};
 
-use super::spread::HOUR;
-
 /// One thread, its runtime's helpers and the error of a sample stay below so many cores.
 const SEVERAL: f64 = 1.25;
 
@@ -19,6 +17,9 @@ const ONE: Range<f64> = 0.9..1.1;
 
 /// A garbage collector can use several cores for a moment, but not in so many windows in a row.
 const PROOF_WINDOWS: usize = 3;
+
+/// For so many windows, a proof outlasts the load that gave it.
+const MEMORY_WINDOWS: usize = 60;
 
 #[derive(Debug, Default)]
 pub(super) struct Threads {
@@ -39,7 +40,7 @@ impl Threads {
         }
         self.window = Some(window);
 
-        let memory = if self.is_proven() { HOUR } else { 1 };
+        let memory = if self.is_proven() { MEMORY_WINDOWS } else { 1 };
         self.several_in.take_if(|seen| window - seen.end() > memory);
         if cores > SEVERAL {
             let first = self.several_in.as_ref().map_or(window, |it| *it.start());
