@@ -60,7 +60,9 @@ pub fn strip_stale(
     let distribution = service.and_then(|service| service.traffic_distribution);
     let is_stale = match reason {
         Reason::NotOptedIn => left_behind && slice.has_zone_hints(),
-        Reason::LeftToKubernetes | Reason::OptedOut => {
+        // The safety net covers a Service whose `topology-mode` is empty, so it can leave hints there.
+        Reason::OtherHeuristic { value } if !value.trim().is_empty() => false,
+        Reason::LeftToKubernetes | Reason::OptedOut | Reason::OtherHeuristic { .. } => {
             distribution == Some(TrafficDistribution::SameZone)
                 && slice.manager == Manager::EndpointSliceController
                 && slice.endpoints.iter().any(is_hinted_elsewhere)

@@ -2,10 +2,11 @@
 
 use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::{HEURISTIC, TOPOLOGY_MODE};
+use zonewise_core::decide::removal::strip_stale;
 use zonewise_core::planner::regions::REGION_LABEL;
 
 use super::net_switch::{LOST_POD, measured, net, sent};
-use super::slice_from;
+use super::{hinted, slice_from};
 use crate::builders::{self, Build as _, node, zoneless_node};
 
 #[test]
@@ -49,6 +50,18 @@ fn an_empty_topology_mode_excludes_no_service_and_opts_none_in() {
         assert!(env.changes_hints(LOST_POD));
         env.options.safety_net = false;
         assert_eq!(env.verdict(&sent(LOST_POD)), "Untouched OtherHeuristic");
+
+        // The leader then removes the help that is left.
+        let lent = hinted(sent(LOST_POD), "c a a b b c");
+        let decision = env.decide(&lent, None);
+        let state = env
+            .add(lent)
+            .writer()
+            .cluster()
+            .service("shop/web")
+            .unwrap();
+        let stored = state.slices.iter().next().unwrap();
+        assert!(strip_stale(state.service.as_deref(), &decision, stored, false).is_some());
     }
 }
 
