@@ -299,7 +299,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: '2 nodes lack a zone or CPU, so no opted-in Service gets hints.'
-              description: 'zonewise can''t know the zones'' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All hints are removed as slices are written.'
+              description: 'zonewise can''t know the zones'' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All hints of opted-in Services are removed as slices are written.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisenodesinsufficient'
 
   - name: a long freeze

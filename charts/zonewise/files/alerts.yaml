@@ -110,7 +110,7 @@
     summary: "{{ $value }} nodes lack a zone or CPU, so no opted-in Service gets hints."
     description: >-
       zonewise can't know the zones' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All
-      hints are removed as slices are written.
+      hints of opted-in Services are removed as slices are written.
 - alert: ZonewiseFrozen
   expr: max by (namespace) (zonewise_frozen{SELECTOR}) == 1
   for: 30m

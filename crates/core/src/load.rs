@@ -66,7 +66,7 @@ mod zone_means;
 pub use self::cause::ChangeCause;
 pub use self::change::Change;
 pub use self::failing::{FailingZone, ZoneWatch};
-pub(crate) use self::fullness::{BUSY, would_be_busy};
+pub(crate) use self::fullness::would_be_busy;
 pub use self::hold::Hold;
 pub use self::hold_clock::NOT_READY_WINDOWS;
 pub use self::lasting::WINDOWS;

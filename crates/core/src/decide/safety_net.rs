@@ -6,7 +6,7 @@
 //! controller rewrites every slice that has other hints.
 //!
 //! Help only adds: a pod always serves its own zone (`own_zone.rs`), so an outdated demand takes no
-//! pod from a zone. It plans no full pod that an even load avoids (`headroom.rs`). Without a plan,
+//! pod from a zone. It plans no busy pod that an even load avoids (`headroom.rs`). Without a plan,
 //! every pod serves every zone of its region. A zone without pods keeps all of them, because no
 //! sample shows its share.
 //!

@@ -20,8 +20,7 @@ use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::cluster::samples::Sample;
-pub(crate) use crate::cluster::utilization::BUSY;
-use crate::cluster::utilization::{Basis, Pressure, Utilization};
+use crate::cluster::utilization::{BUSY, Basis, Pressure, Utilization};
 use crate::planner::counts::ROUNDING;
 
 /// Chance can make a container busy that is planned above this share of its capacity.

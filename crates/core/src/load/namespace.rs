@@ -261,9 +261,17 @@ impl<'a> CachedService<'a> {
         !self.lacks_hints() && !self.endpoints().any(is_hinted_elsewhere)
     }
 
-    /// Whether the safety net has replaced Kubernetes' hints, by what it has measured.
+    /// Whether the safety net has replaced Kubernetes' hints of its own accord, by what it has measured.
     pub(super) fn is_helped(&self) -> bool {
-        self.net == Some(Net::Measured) && !self.has_kubernetes_hints()
+        let is_asked_for =
+            self.fixed_spread() > 0 || !self.snapshot.capacity().isolation.is_empty();
+        self.net == Some(Net::Measured) && !self.has_kubernetes_hints() && !is_asked_for
+    }
+
+    /// Whether all ready pods run in the same zone.
+    pub(super) fn is_in_one_zone(&self) -> bool {
+        let shares = shares_of_pods(&self.snapshot).unwrap_or_default();
+        shares.iter().filter(|share| **share > 0.0).count() == 1
     }
 
     /// Whether help has given two zones the same pods, so that no sample tells their demand apart.

@@ -6,14 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::fullness::{Assessment, BUSY, NEARLY_BUSY};
+use super::fullness::{Assessment, NEARLY_BUSY};
 use super::namespace::CachedService;
 use super::pods::{PodHistory, pods};
 use super::routing::{float, mean};
 use super::size::{DISPROVED, PodCpu, PodSize};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
-use crate::cluster::utilization::Basis;
+use crate::cluster::utilization::{BUSY, Basis};
 
 /// Nothing shows how much room pods have that run above a guessed size. They count as at most
 /// this fraction of the mark, so that the configured threshold applies.

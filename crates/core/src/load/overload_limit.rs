@@ -3,11 +3,10 @@
 //! An opt-in promises a ceiling above the average. The safety net promises only that pods have
 //! room, so there a pod at twice the average and 10 % of its limit is not overloaded.
 
-use super::fullness::BUSY;
 use super::measurement::Fit;
 use super::namespace::CachedService;
 use super::size::DISPROVED;
-use crate::cluster::utilization::Utilization;
+use crate::cluster::utilization::{BUSY, Utilization};
 use crate::decide::Snapshot;
 use crate::decide::policy::{Net, Policy, configured_threshold};
 use crate::planner::allocation::Threshold;

@@ -4,7 +4,7 @@
 //! | the samples have shown | a container counts as having |
 //! |---|---|
 //! | more than one core, in this window or in three in a row within the last hour | its capacity |
-//! | else about one core, at any time since | one core |
+//! | else about one core, at any time since; or only help that an earlier leader began | one core |
 //! | neither | its capacity if it [asks for several cores](Threads::may_be_one), else one core |
 
 use std::ops::{Range, RangeInclusive};
@@ -28,14 +28,17 @@ pub(super) struct Threads {
     /// The last windows in a row with several cores. Once they are a proof, they may have gaps.
     several_in: Option<RangeInclusive<usize>>,
     was_full_at_one_core: bool,
+    /// Help hides a full thread, and a new leader can't know whether that was its cause.
+    has_inherited_help: bool,
 }
 
 impl Threads {
     /// `cores` are those of the Service's busiest container.
     pub(super) fn observe(&mut self, cores: f64, is_helped: bool, window: usize) {
-        // Help hides a full thread, and a new leader can't know whether that was its cause.
-        let inherits_help = is_helped && self.window.is_none();
-        if inherits_help || ONE.contains(&cores) {
+        if self.window.is_none() || !is_helped {
+            self.has_inherited_help = is_helped;
+        }
+        if ONE.contains(&cores) {
             self.was_full_at_one_core = true;
         }
         self.window = Some(window);
@@ -48,6 +51,7 @@ impl Threads {
         }
         if self.is_proven() {
             self.was_full_at_one_core = false;
+            self.has_inherited_help = false;
         }
     }
 
@@ -63,6 +67,6 @@ impl Threads {
         {
             return false;
         }
-        self.was_full_at_one_core || !asks_for_several
+        self.was_full_at_one_core || self.has_inherited_help || !asks_for_several
     }
 }

@@ -15,8 +15,8 @@
 //!
 //! When the samples can't tell whether a pod still needs its help, the help stays.
 //!
-//! A Service that one pod could carry costs no write. After three hours without samples, all that
-//! is stored ends.
+//! A Service that one pod could carry costs no write. Without samples, nothing would correct an
+//! outdated plan. So a spread then narrows after one hour, and all that is stored ends after three.
 
 mod need;
 
@@ -26,12 +26,13 @@ use super::tuning::step_to;
 use super::weights::{Evidence, Streak, makes_pods_busy, return_to_start};
 use super::{Learner, ServiceReading};
 use crate::cluster::need::{Need, RESERVE};
+use crate::cluster::utilization::BUSY;
 use crate::decide::headroom::MARK;
 use crate::decide::policy::Net;
 use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::demand::{DemandEstimate, Learning, is_near};
-use crate::load::fullness::{BUSY, NEARLY_BUSY};
+use crate::load::fullness::NEARLY_BUSY;
 use crate::load::hold::Hold;
 use crate::load::lag::Response;
 use crate::load::measurement::PodLoads;

@@ -162,7 +162,7 @@ pub(super) fn is_far_too_high(service: &CachedService<'_>, demand: &[f64], pods:
     RESERVE * pods < stored && misses_mark(service, &Comparison::new(service, demand), stored)
 }
 
-/// Whether the stored hints take a pod beyond the mark, if the traffic needs so many `pods`.
+/// Whether the stored hints take a pod beyond the mark, under a stored need of so many `pods`.
 pub(super) fn misses_mark(
     service: &CachedService<'_>,
     comparison: &Comparison<'_>,

@@ -55,7 +55,7 @@ impl Learner {
         let has_learned = reading.revealing_loads().is_some() && self.holds.hold(service).is_none();
         // No sample can show the shares while all pods are in one zone. The nodes' guess then
         // stands in for them, so that the first pod of another zone gets help.
-        let is_in_one_zone = reading.pod_loads.is_some() && service.starting.contains(&1.0);
+        let is_in_one_zone = reading.pod_loads.is_some() && service.is_in_one_zone();
         let knows_shares = has_learned || service.is_learned() || is_in_one_zone;
         let is_quiet = measured.pods <= 1.0;
         match service.net? {
@@ -133,13 +133,25 @@ impl Learner {
             highest,
             self.held_zone(service, reading),
         );
-        let spare = if service.is_helped() { TO_SPARE } else { 1.0 };
+        let spare = if service.has_kubernetes_hints() {
+            1.0
+        } else {
+            TO_SPARE
+        };
         let pods = Need::of(spare * RESERVE * traffic.pods).pods();
         let is_due = is_far_too_high(service, &traffic.shares, pods);
         if !is_due && service.has_kubernetes_hints() {
             return None;
         }
-        let (update, effect) = traffic.store(service, pods)?;
+        let (mut update, mut effect) = traffic.store(service, pods)?;
+        // As when the need rises, a Service that goes on borrowing keeps its shares.
+        if is_due && effect == Effect::SameHints && service.is_helped() {
+            let as_stored = Traffic {
+                shares: service.present.clone(),
+                ..traffic
+            };
+            (update, effect) = as_stored.store(service, pods)?;
+        }
         let comparison = Comparison::new(service, &traffic.shares);
         match effect {
             Effect::MoreInZone if !makes_pods_busy(&comparison, &update, reading) => Some(update),

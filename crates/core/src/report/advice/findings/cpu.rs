@@ -3,9 +3,9 @@
 use super::super::Advice;
 use crate::cluster::annotations::{CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU};
 use crate::cluster::tuning::Tuning;
-use crate::cluster::utilization::Pressure;
+use crate::cluster::utilization::{BUSY, Pressure};
 use crate::decide::policy::{Cover, OptInSource, configured_threshold};
-use crate::load::{BUSY, FALL_WINDOWS, has_twin_zones, is_overload};
+use crate::load::{FALL_WINDOWS, has_twin_zones, is_overload};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::report::dry_run::DryRun;

@@ -84,3 +84,15 @@ fn the_first_pod_of_a_zone_does_not_wait_for_its_warm_up() {
     let seen = case.send(5, &[1.05, 0.18, 0.18]);
     assert!(seen.full <= 75, "{seen:?}");
 }
+
+#[test]
+fn a_spread_for_the_warm_up_of_a_first_pod_ends_by_itself() {
+    let mut case = Case::net(&[1, 1, 1], &[GUARANTEED]);
+    case.send(4, &[0.4; 3]);
+    case.scale(&[0, 1, 1]);
+    case.send(1, &[0.4; 3]);
+    case.world.workload.containers[0].warm_up = 0.55;
+    case.scale(&[1, 1, 1]);
+    assert!(case.send(12, &[0.4; 3]).borrowing > 0);
+    assert_eq!(case.send(5, &[0.4; 3]), NOTHING);
+}
