@@ -42,7 +42,7 @@ pub(super) struct DecisionArgs {
     #[arg(long, value_parser = values::node_selector, value_name = "SELECTOR")]
     capacity_node_selector: Option<Selector>,
     /// Fraction of the counted nodes that may lack zone or CPU; these nodes are ignored. At 0, one such node disables
-    /// all hints, as in Kubernetes
+    /// the hints of all opted-in Services, as in Kubernetes
     #[arg(long, default_value = "0", value_parser = values::tolerance, allow_negative_numbers = true, value_name = "FRACTION")]
     node_info_tolerance: u32,
     /// Default of zonewise.dev/weights-from: with load, the weights of Overlap Services follow their pods' measured
