@@ -226,7 +226,7 @@ impl<'a> CachedService<'a> {
 
     /// Whether the zone's learned share is clearly above its starting share, so that it probably uses the pods of others.
     pub(super) fn has_borrowed(&self, zone: usize) -> bool {
-        if self.net.is_some() && self.has_kubernetes_hints() {
+        if self.net.is_some() && self.keeps_to_own_zones() {
             return false;
         }
         self.is_learned() && self.present[zone] > (1.0 + NEAR) * self.starting[zone]
@@ -256,8 +256,9 @@ impl<'a> CachedService<'a> {
         self.routings == Err(Silence::NoHints)
     }
 
-    /// Whether each pod serves just its own zone.
-    pub(super) fn has_kubernetes_hints(&self) -> bool {
+    /// Whether kube-proxy has each pod serve just its own zone, as under Kubernetes' hints. Unlike
+    /// `removal::has_kubernetes_hints`, this does not ask who manages the slices.
+    pub(super) fn keeps_to_own_zones(&self) -> bool {
         !self.lacks_hints() && !self.endpoints().any(is_hinted_elsewhere)
     }
 
@@ -265,7 +266,7 @@ impl<'a> CachedService<'a> {
     pub(super) fn is_helped(&self) -> bool {
         let is_asked_for =
             self.fixed_spread() > 0 || !self.snapshot.capacity().isolation.is_empty();
-        self.net == Some(Net::Measured) && !self.has_kubernetes_hints() && !is_asked_for
+        self.net == Some(Net::Measured) && !self.keeps_to_own_zones() && !is_asked_for
     }
 
     /// Whether all ready pods run in the same zone.
@@ -276,7 +277,7 @@ impl<'a> CachedService<'a> {
 
     /// Whether help has given two zones the same pods, so that no sample tells their demand apart.
     pub(super) fn hides_demand(&self) -> bool {
-        if self.has_kubernetes_hints() {
+        if self.keeps_to_own_zones() {
             return false;
         }
         let Ok(routings) = &self.routings else {

@@ -75,7 +75,7 @@ impl NetMeter {
         if let Some(demand) = measure(service, input) {
             self.measured_in = input.window;
             reading.newest = Some(Arc::new(demand));
-            if service.has_kubernetes_hints() {
+            if service.keeps_to_own_zones() {
                 reading.before_help.clone_from(&reading.newest);
             }
         } else if let Some(demand) = &earlier.newest

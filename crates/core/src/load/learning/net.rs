@@ -200,7 +200,7 @@ impl Learner {
         let is_first = !service.is_learned() || self.net.is_estimate_void;
         Learning {
             counts_idle_cpu: true,
-            shares_pods: !service.has_kubernetes_hints(),
+            shares_pods: !service.keeps_to_own_zones(),
             starts_anew: is_first || reading.busy.need.is_some(),
         }
     }
@@ -335,7 +335,7 @@ impl Learner {
             self.net.has_pause_ended_help = false;
             return None;
         }
-        if service.has_kubernetes_hints() || service.fixed_spread() > 0 {
+        if service.keeps_to_own_zones() || service.fixed_spread() > 0 {
             self.net.has_pause_ended_help = true;
             return None;
         }

@@ -37,7 +37,8 @@ impl Losses<'_> {
             Protection::IgnoredHints => return Err(Unknown::Routing),
         };
         let demand = self.demand;
-        let borrows_now = unprotected.is_none() && borrows(&self.decided(&self.snapshot));
+        let borrows_now =
+            unprotected.is_none() && differs_from_fallback(&self.decided(&self.snapshot));
         let mut lends_for_thread = borrows_now && self.fills_only_a_thread(|it| it.most_cores);
 
         let zones = ZonePods::all(&self.snapshot);
@@ -67,7 +68,8 @@ impl Losses<'_> {
                 Some(_) => sent,
             };
             helped = helped.max(Routes::of(&stored, self.settings)?.fullest(demand));
-            lends_for_thread |= borrows(&stored) && self.fills_only_a_thread(|it| routes.cores(it));
+            lends_for_thread |=
+                differs_from_fallback(&stored) && self.fills_only_a_thread(|it| routes.cores(it));
         }
 
         // The figures so far take pods with the same hints for equal. But a loss relieves no pod,
@@ -194,7 +196,8 @@ fn without_pods<'a>(snapshot: &Snapshot<'a>, lost: &[PodId]) -> Snapshot<'a> {
     snapshot.with_slices(sent)
 }
 
-fn borrows(snapshot: &Snapshot<'_>) -> bool {
+/// Whether a ready endpoint has another hint than Kubernetes would give it, or lacks that one.
+fn differs_from_fallback(snapshot: &Snapshot<'_>) -> bool {
     slices(snapshot).any(|slice| {
         let own = with_kubernetes_hints(slice);
         let mut endpoints = own.endpoints.iter().zip(&slice.endpoints);

@@ -123,7 +123,7 @@ impl Learner {
             return None;
         }
         // Without usable loads, the need could not rise again. It then falls only to end a borrowing.
-        if reading.pod_loads.is_none() && service.has_kubernetes_hints() {
+        if reading.pod_loads.is_none() && service.keeps_to_own_zones() {
             return None;
         }
         let highest = self.needs.upper_bound()?;
@@ -133,14 +133,14 @@ impl Learner {
             highest,
             self.held_zone(service, reading),
         );
-        let spare = if service.has_kubernetes_hints() {
+        let spare = if service.keeps_to_own_zones() {
             1.0
         } else {
             TO_SPARE
         };
         let pods = Need::of(spare * RESERVE * traffic.pods).pods();
         let is_due = is_far_too_high(service, &traffic.shares, pods);
-        if !is_due && service.has_kubernetes_hints() {
+        if !is_due && service.keeps_to_own_zones() {
             return None;
         }
         let (mut update, mut effect) = traffic.store(service, pods)?;
@@ -222,7 +222,7 @@ impl Traffic {
             return None;
         }
         // The estimate is slow, so it can blame another zone than the sample does.
-        if service.has_kubernetes_hints() {
+        if service.keeps_to_own_zones() {
             let comparison = Comparison::new(service, &self.shares);
             let planned = comparison.predict(update.stored.clone());
             let mut hot_zones = measured.hot_zones.iter();
