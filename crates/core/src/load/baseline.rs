@@ -12,13 +12,13 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::failing::{LONGEST_HOLD, LoadDrop};
-use super::hold::Hold;
 use super::lag::NO_WORK;
 use super::lasting::WINDOWS;
 use super::measurement::{PodLoads, ZoneLoad};
 use super::namespace::CachedService;
 use super::routing::{float, mean};
+use super::state::failing::{LONGEST_HOLD, LoadDrop};
+use super::state::hold::Hold;
 use super::zone_means::{ZoneMean, quietest, zone_means};
 
 /// The load has dropped below this fraction of what the zone's baseline leads to expect. So a zone

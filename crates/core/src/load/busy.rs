@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use super::cause::ChangeCause;
 use super::fullness::{Assessment, ContainerId, PodUsage, assess};
 use super::lasting::WINDOWS;
 use super::namespace::CachedService;
@@ -20,6 +19,7 @@ use super::pod_shares::PodShares;
 use super::pods::{PodHistory, pods};
 use super::sampling::is_new;
 use super::size::PodSize;
+use super::state::cause::ChangeCause;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::utilization::{Pressure, Utilization};
 use crate::planner::counts::ROUNDING;

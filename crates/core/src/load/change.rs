@@ -2,11 +2,11 @@
 //!
 //! Such a zone is called *protected* here. Learned weights always have a plan.
 
-use super::cause::ChangeCause;
-use super::hold::Hold;
 use super::namespace::CachedService;
 use super::prediction::Prediction;
 use super::shares::{in_percent, learnable, normalize};
+use super::state::cause::ChangeCause;
+use super::state::hold::Hold;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;

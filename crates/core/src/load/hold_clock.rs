@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::hold::Hold;
 use super::namespace::CachedService;
+use super::state::hold::Hold;
 
 /// Kubernetes evicts the pods of a NotReady node after five minutes. After this many windows, they and their clients run
 /// elsewhere, so the load shows a demand that will last.

@@ -11,7 +11,7 @@
 
 use std::sync::Arc;
 
-use super::stance::Stance;
+use super::state::stance::Stance;
 
 /// The loop pauses once the windows with lag outnumber those without by this many.
 const MAX_COUNT: usize = 7;

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::failing::{FailingZone, ZoneWatch};
 use super::measurement::{self, Counted, Measurement, PodLoads};
 use super::pods::PodHistory;
 use super::routing::{Routing, has_twin_zones};
 use super::sampling::{Moment, is_current};
 use super::shares::{NEAR, learned_weights, normalize};
 use super::silence::Silence;
+use super::state::failing::{FailingZone, ZoneWatch};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::pod_id::PodId;

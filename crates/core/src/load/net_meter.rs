@@ -9,7 +9,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::busy::{BusyWatch, FULL};
-use super::cause::ChangeCause;
 use super::estimator::{Peers, Prior, estimate};
 use super::measurement::PodLoads;
 use super::namespace::{CachedService, NamespaceLoad};
@@ -18,6 +17,7 @@ use super::pod_shares::PodShares;
 use super::pods::PodHistory;
 use super::routing::{Routing, mean};
 use super::silence::Silence;
+use super::state::cause::ChangeCause;
 use crate::cluster::need::RESERVE;
 use crate::cluster::net_reading::{CpuDemand, NetReading, Scale};
 use crate::cluster::pod_id::PodId;

@@ -18,8 +18,8 @@ use std::fmt;
 use jiff::Timestamp;
 
 use super::busy::BusyWatch;
-use super::cause::ChangeCause;
-use super::hold::Hold;
+use super::state::cause::ChangeCause;
+use super::state::hold::Hold;
 use crate::words;
 
 /// The spread for busy pods, as a percentage of the region's pods that serves each zone.

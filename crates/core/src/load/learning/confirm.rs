@@ -7,10 +7,10 @@
 //! estimate has long been near another capacity, or when the loop learns weights.
 
 use crate::cluster::weights::StoredWeights;
-use crate::load::cause::ChangeCause;
 use crate::load::change::{Change, WeightsUpdate};
 use crate::load::namespace::CachedService;
 use crate::load::shares::in_percent;
+use crate::load::state::cause::ChangeCause;
 
 /// Stores the present capacity. `None` unless the Service is weighted by it.
 pub(super) fn confirm(service: &CachedService<'_>) -> Option<WeightsUpdate> {

@@ -5,11 +5,11 @@ use super::{Learner, ServiceReading};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
-use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::lag::Response;
 use crate::load::namespace::CachedService;
 use crate::load::spread;
+use crate::load::state::cause::ChangeCause;
 
 impl Learner {
     /// What can't wait. `estimate` has each zone's share.

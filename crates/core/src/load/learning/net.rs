@@ -29,11 +29,9 @@ use crate::cluster::need::{Need, RESERVE};
 use crate::cluster::utilization::BUSY;
 use crate::decide::headroom::MARK;
 use crate::decide::policy::Net;
-use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::demand::{DemandEstimate, Learning, is_near};
 use crate::load::fullness::NEARLY_BUSY;
-use crate::load::hold::Hold;
 use crate::load::lag::Response;
 use crate::load::measurement::PodLoads;
 use crate::load::namespace::CachedService;
@@ -41,6 +39,8 @@ use crate::load::pods::pods;
 use crate::load::response::find_lag;
 use crate::load::routing::float;
 use crate::load::spread::{self, HOUR, SpreadWait};
+use crate::load::state::cause::ChangeCause;
+use crate::load::state::hold::Hold;
 use crate::load::zone_means::mean_load;
 
 /// What only the safety net remembers about a Service.

@@ -2,7 +2,6 @@
 
 use super::weights::{has_too_few_pods, makes_pods_busy};
 use super::{Learner, ServiceReading};
-use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::demand::is_near;
 use crate::load::fullness::would_be_busy;
@@ -10,6 +9,7 @@ use crate::load::lag::{NO_WORK, Response};
 use crate::load::measurement::is_overload;
 use crate::load::namespace::CachedService;
 use crate::load::spread::{self, SpreadWait};
+use crate::load::state::cause::ChangeCause;
 
 impl Learner {
     /// The next step toward the usual plan; `None` if the loop has no spread to narrow.

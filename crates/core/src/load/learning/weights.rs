@@ -9,17 +9,17 @@
 
 use super::{Learner, ServiceReading, confirm};
 use crate::cluster::need::Need;
-use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::demand::{Learning, is_near};
 use crate::load::fullness::would_be_busy;
-use crate::load::hold::Hold;
 use crate::load::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, NO_WORK, Response};
 use crate::load::lasting::WINDOWS;
 use crate::load::measurement::{MARGIN, PodLoads};
 use crate::load::namespace::CachedService;
 use crate::load::response;
 use crate::load::spread::NARROWEST;
+use crate::load::state::cause::ChangeCause;
+use crate::load::state::hold::Hold;
 use crate::load::zone_means::mean_load;
 use crate::planner::counts::ROUNDING;
 

@@ -4,7 +4,6 @@ use crate::cluster::need::{Need, RESERVE};
 use crate::cluster::utilization::BUSY;
 use crate::decide::headroom::EARLIEST;
 use crate::decide::policy::Net;
-use crate::load::cause::ChangeCause;
 use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::learning::target::{has_outgrown, is_far_too_high, misses_mark};
 use crate::load::learning::weights::makes_pods_busy;
@@ -13,6 +12,7 @@ use crate::load::namespace::CachedService;
 use crate::load::need::MeasuredNeed;
 use crate::load::routing::float;
 use crate::load::shares::normalize;
+use crate::load::state::cause::ChangeCause;
 
 /// Stored shares, needs and thresholds are rounded. Together, they are off by less than this factor.
 const ROUNDED: f64 = 1.02;

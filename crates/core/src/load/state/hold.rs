@@ -43,7 +43,7 @@ impl Hold {
     }
 
     /// The hold that applies to every Service, for as long as its cause does.
-    pub(super) fn of_all_services(capacity: &MeasuredCapacity) -> Option<Self> {
+    pub(in crate::load) fn of_all_services(capacity: &MeasuredCapacity) -> Option<Self> {
         if capacity.frozen {
             return Some(Self::Freeze);
         }

@@ -14,11 +14,11 @@ use super::hold::Hold;
 const LEAST_SERVICES: usize = 3;
 
 /// After this time, the clients have probably moved for good.
-pub(super) const LONGEST_HOLD: SignedDuration = SignedDuration::from_hours(3);
+pub(in crate::load) const LONGEST_HOLD: SignedDuration = SignedDuration::from_hours(3);
 
 /// A zone whose load dropped, in one Service.
 #[derive(Debug, Clone)]
-pub(super) struct LoadDrop {
+pub(in crate::load) struct LoadDrop {
     pub zone: Arc<str>,
     /// Its load as a fraction of that of the next zone.
     pub remaining: f64,
@@ -26,7 +26,7 @@ pub(super) struct LoadDrop {
 
 /// What the last window of one Service says about the zones.
 #[derive(Debug, Clone)]
-pub(super) struct ServiceReport {
+pub(in crate::load) struct ServiceReport {
     /// Services with the same pods count once.
     pub pod_set: u64,
     pub load_drop: Option<LoadDrop>,
@@ -71,7 +71,7 @@ impl ZoneWatch {
     }
 
     /// Starts and ends holds, given the last window of each measured Service.
-    pub(super) fn update<'a>(
+    pub(in crate::load) fn update<'a>(
         &mut self,
         reports: impl Iterator<Item = &'a ServiceReport>,
         now: Timestamp,

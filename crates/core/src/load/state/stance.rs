@@ -35,7 +35,7 @@ pub enum Stance {
 
 impl Stance {
     /// Whether the load follows the hints, as far as the loop knows.
-    pub(super) fn follows_hints(&self) -> bool {
+    pub(in crate::load) fn follows_hints(&self) -> bool {
         !matches!(self, Self::Doubting { .. } | Self::Paused { .. })
     }
 
