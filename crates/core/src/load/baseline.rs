@@ -14,12 +14,12 @@ use jiff::Timestamp;
 
 use super::lag::NO_WORK;
 use super::lasting::WINDOWS;
-use super::measurement::{PodLoads, ZoneLoad};
-use super::namespace::CachedService;
-use super::routing::{float, mean};
+use super::sample::measurement::{PodLoads, ZoneLoad};
+use super::sample::namespace::CachedService;
+use super::sample::routing::{float, mean};
+use super::sample::zone_means::{ZoneMean, quietest, zone_means};
 use super::state::failing::{LONGEST_HOLD, LoadDrop};
 use super::state::hold::Hold;
-use super::zone_means::{ZoneMean, quietest, zone_means};
 
 /// The load has dropped below this fraction of what the zone's baseline leads to expect. So a zone
 /// that never had clients has no drop, and a surge elsewhere causes none either.

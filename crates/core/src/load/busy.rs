@@ -13,11 +13,11 @@ use jiff::Timestamp;
 
 use super::fullness::{Assessment, ContainerId, PodUsage, assess};
 use super::lasting::WINDOWS;
-use super::namespace::CachedService;
 use super::need::{MeasuredNeed, SizedPods, ready_pods, settled};
 use super::pod_shares::PodShares;
-use super::pods::{PodHistory, pods};
-use super::sampling::is_new;
+use super::sample::namespace::CachedService;
+use super::sample::pods::{PodHistory, pods};
+use super::sample::sampling::is_new;
 use super::size::PodSize;
 use super::state::cause::ChangeCause;
 use crate::cluster::pod_id::PodId;

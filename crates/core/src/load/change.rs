@@ -2,9 +2,9 @@
 //!
 //! Such a zone is called *protected* here. Learned weights always have a plan.
 
-use super::namespace::CachedService;
 use super::prediction::Prediction;
-use super::shares::{in_percent, learnable, normalize};
+use super::sample::namespace::CachedService;
+use super::sample::shares::{in_percent, learnable, normalize};
 use super::state::cause::ChangeCause;
 use super::state::hold::Hold;
 use crate::cluster::need::Need;

@@ -14,11 +14,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::estimator::{Peers, Prior, estimate, total_load};
-use super::measurement::PodLoads;
-use super::namespace::CachedService;
-use super::routing::{Routing, float};
-use super::shares::{NEAR, normalize};
+use super::sample::estimator::{Peers, Prior, estimate, total_load};
+use super::sample::measurement::PodLoads;
+use super::sample::namespace::CachedService;
+use super::sample::routing::{Routing, float};
+use super::sample::shares::{NEAR, normalize};
 use crate::planner::capacity::Zone;
 
 /// How far each window moves the estimate toward the starting weights.

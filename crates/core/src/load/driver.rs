@@ -15,7 +15,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::change::Change;
-use super::namespace::NamespaceLoad;
+use super::sample::namespace::NamespaceLoad;
 use super::tracker::{Observation, Tracker};
 use crate::cluster::samples::Samples;
 use crate::cluster::store::Cluster;

@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::measurement::MARGIN;
-use super::namespace::{CachedService, NamespaceLoad};
-use super::outliers;
-use super::pods::{PodHistory, pods};
-use super::routing::mean;
+use super::sample::measurement::MARGIN;
+use super::sample::namespace::{CachedService, NamespaceLoad};
+use super::sample::outliers;
+use super::sample::pods::{PodHistory, pods};
+use super::sample::routing::mean;
 use super::size::{DISPROVED, PodCpu};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::namespace::CachedService;
+use super::sample::namespace::CachedService;
 use super::state::hold::Hold;
 
 /// Kubernetes evicts the pods of a NotReady node after five minutes. After this many windows, they and their clients run

@@ -26,16 +26,16 @@ use super::change::{Review, WeightsUpdate};
 use super::demand::DemandEstimate;
 use super::hold_clock::HoldClock;
 use super::lag::Response;
-use super::measurement::PodLoads;
-use super::namespace::CachedService;
-use super::pods::PodHistory;
 use super::response::StepTest;
+use super::sample::measurement::PodLoads;
+use super::sample::namespace::CachedService;
+use super::sample::pods::PodHistory;
+use super::sample::zone_means::mean_load;
 use super::spread::{Patience, SpreadState, SpreadWait};
 use super::state::cause::ChangeCause;
 use super::state::failing::ServiceReport;
 use super::state::hold::Hold;
 use super::state::stance::Stance;
-use super::zone_means::mean_load;
 use crate::cluster::weights::StoredWeights;
 
 /// What one read of the source shows about a Service.

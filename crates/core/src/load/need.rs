@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::fullness::{Assessment, NEARLY_BUSY};
-use super::namespace::CachedService;
-use super::pods::{PodHistory, pods};
-use super::routing::{float, mean};
+use super::sample::namespace::CachedService;
+use super::sample::pods::{PodHistory, pods};
+use super::sample::routing::{float, mean};
 use super::size::{DISPROVED, PodCpu, PodSize};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;

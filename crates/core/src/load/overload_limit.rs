@@ -3,8 +3,8 @@
 //! An opt-in promises a ceiling above the average. The safety net promises only that pods have
 //! room, so there a pod at twice the average and 10 % of its limit is not overloaded.
 
-use super::measurement::Fit;
-use super::namespace::CachedService;
+use super::sample::measurement::Fit;
+use super::sample::namespace::CachedService;
 use super::size::DISPROVED;
 use crate::cluster::utilization::{BUSY, Utilization};
 use crate::decide::Snapshot;

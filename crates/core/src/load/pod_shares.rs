@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::fullness::NEARLY_BUSY;
-use super::namespace::CachedService;
 use super::need::{SizedPods, settled};
+use super::sample::namespace::CachedService;
 use crate::cluster::net_reading::Scale;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;

@@ -1,6 +1,6 @@
 //! What a Service's hints do under some demand.
 
-use super::routing::{ADDRESS_TYPES, ports};
+use super::sample::routing::{ADDRESS_TYPES, ports};
 use crate::decide::Snapshot;
 use crate::decide::traffic::{PortTraffic, quality};
 use crate::planner::keep::Quality;

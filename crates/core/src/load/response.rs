@@ -12,10 +12,10 @@
 use std::collections::BTreeMap;
 
 use super::lag::Lag;
-use super::measurement::PodLoads;
-use super::namespace::CachedService;
-use super::routing::{Pod, float, mean};
-use super::zone_means::{quietest, zone_means};
+use super::sample::measurement::PodLoads;
+use super::sample::namespace::CachedService;
+use super::sample::routing::{Pod, float, mean};
+use super::sample::zone_means::{quietest, zone_means};
 use crate::cluster::pod_id::PodId;
 
 /// A zone's pods must have this fraction of the load of other pods with the same clients.

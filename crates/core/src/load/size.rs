@@ -17,7 +17,7 @@
 //! Under the safety net, no capacity exceeds the allocatable CPU of the pod's node. For the need, a
 //! container that may have one thread (`threads.rs`) has at most one core.
 
-use super::namespace::CachedService;
+use super::sample::namespace::CachedService;
 use super::threads::Threads;
 use crate::cluster::pod_resources::{LEAST_REQUEST, Usage};
 use crate::cluster::samples::Sample;

@@ -8,8 +8,8 @@
 
 use crate::cluster::weights::StoredWeights;
 use crate::load::change::{Change, WeightsUpdate};
-use crate::load::namespace::CachedService;
-use crate::load::shares::in_percent;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::shares::in_percent;
 use crate::load::state::cause::ChangeCause;
 
 /// Stores the present capacity. `None` unless the Service is weighted by it.

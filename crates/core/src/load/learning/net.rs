@@ -33,15 +33,15 @@ use crate::load::change::{Comparison, Review, WeightsUpdate};
 use crate::load::demand::{DemandEstimate, Learning, is_near};
 use crate::load::fullness::NEARLY_BUSY;
 use crate::load::lag::Response;
-use crate::load::measurement::PodLoads;
-use crate::load::namespace::CachedService;
-use crate::load::pods::pods;
 use crate::load::response::find_lag;
-use crate::load::routing::float;
+use crate::load::sample::measurement::PodLoads;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::pods::pods;
+use crate::load::sample::routing::float;
+use crate::load::sample::zone_means::mean_load;
 use crate::load::spread::{self, HOUR, SpreadWait};
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::hold::Hold;
-use crate::load::zone_means::mean_load;
 
 /// What only the safety net remembers about a Service.
 #[derive(Debug)]

@@ -10,8 +10,8 @@ use super::weights::{TOLERANCE, tolerance};
 use super::{Learner, ServiceReading};
 use crate::cluster::need::{Need, RESERVE};
 use crate::load::change::{Comparison, WeightsUpdate};
-use crate::load::measurement::is_overload;
-use crate::load::namespace::CachedService;
+use crate::load::sample::measurement::is_overload;
+use crate::load::sample::namespace::CachedService;
 use crate::load::state::cause::ChangeCause;
 
 /// The need falls to the highest of so many windows in a row.

@@ -6,8 +6,8 @@ use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::demand::is_near;
 use crate::load::fullness::would_be_busy;
 use crate::load::lag::{NO_WORK, Response};
-use crate::load::measurement::is_overload;
-use crate::load::namespace::CachedService;
+use crate::load::sample::measurement::is_overload;
+use crate::load::sample::namespace::CachedService;
 use crate::load::spread::{self, SpreadWait};
 use crate::load::state::cause::ChangeCause;
 

@@ -14,13 +14,13 @@ use crate::load::demand::{Learning, is_near};
 use crate::load::fullness::would_be_busy;
 use crate::load::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, NO_WORK, Response};
 use crate::load::lasting::WINDOWS;
-use crate::load::measurement::{MARGIN, PodLoads};
-use crate::load::namespace::CachedService;
 use crate::load::response;
+use crate::load::sample::measurement::{MARGIN, PodLoads};
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::zone_means::mean_load;
 use crate::load::spread::NARROWEST;
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::hold::Hold;
-use crate::load::zone_means::mean_load;
 use crate::planner::counts::ROUNDING;
 
 /// The loop leaves the starting weights once an overload lasts more than this above the threshold.

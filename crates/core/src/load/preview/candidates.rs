@@ -21,7 +21,7 @@ use crate::decide::Snapshot;
 use crate::decide::headroom::MARK;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
 use crate::decide::removal::with_kubernetes_hints;
-use crate::load::routing::float;
+use crate::load::sample::routing::float;
 use crate::planner::reason::Reason;
 use crate::settings::Settings;
 

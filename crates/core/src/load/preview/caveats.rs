@@ -14,8 +14,8 @@ use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
 use crate::decide::policy::net::has_unknown_opt_in;
 use crate::load::fullness::assess;
-use crate::load::namespace::CachedService;
-use crate::load::pods::{PodHistory, pods};
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::pods::{PodHistory, pods};
 use crate::planner::counts::ROUNDING;
 use crate::settings::Settings;
 

@@ -18,7 +18,7 @@ use crate::cluster::samples::Samples;
 use crate::cluster::sampling::Sampling;
 use crate::cluster::split;
 use crate::decide::Snapshot;
-use crate::load::pods::pods;
+use crate::load::sample::pods::pods;
 
 /// The daily peak with this rank counts.
 const RANK: usize = 3;

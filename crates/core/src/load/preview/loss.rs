@@ -12,8 +12,8 @@ use crate::cluster::slice::SliceRecord;
 use crate::decide::headroom::MARK;
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::{Snapshot, decide_all};
-use crate::load::pods::pods;
-use crate::load::silence::Silence;
+use crate::load::sample::pods::pods;
+use crate::load::sample::silence::Silence;
 use crate::planner::counts::ROUNDING;
 use crate::settings::Settings;
 

@@ -8,10 +8,10 @@ use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::learning::target::{has_outgrown, is_far_too_high, misses_mark};
 use crate::load::learning::weights::makes_pods_busy;
 use crate::load::learning::{Learner, ServiceReading};
-use crate::load::namespace::CachedService;
 use crate::load::need::MeasuredNeed;
-use crate::load::routing::float;
-use crate::load::shares::normalize;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::float;
+use crate::load::sample::shares::normalize;
 use crate::load::state::cause::ChangeCause;
 
 /// Stored shares, needs and thresholds are rounded. Together, they are off by less than this factor.

@@ -11,7 +11,6 @@ use super::routing::{Routing, has_twin_zones};
 use super::sampling::{Moment, is_current};
 use super::shares::{NEAR, learned_weights, normalize};
 use super::silence::Silence;
-use super::state::failing::{FailingZone, ZoneWatch};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::pod_id::PodId;
@@ -26,6 +25,7 @@ use crate::decide::headroom::{Headroom, MARK, cached_ready_pods};
 use crate::decide::policy::{Net, PlanParams, Policy, configured_threshold, uses_confirmed};
 use crate::decide::removal::is_hinted_elsewhere;
 use crate::decide::{Snapshot, Verdict, decide_all, params_for};
+use crate::load::state::failing::{FailingZone, ZoneWatch};
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
@@ -34,14 +34,14 @@ use crate::settings::Settings;
 /// The samples of a namespace, ready to measure its Services.
 #[derive(Debug)]
 pub struct NamespaceLoad<'a> {
-    pub(super) cluster: &'a Cluster,
+    pub(in crate::load) cluster: &'a Cluster,
     settings: &'a Settings,
-    pub(super) samples: &'a Samples,
+    pub(in crate::load) samples: &'a Samples,
     zones: Option<&'a ZoneWatch>,
 }
 
 /// A Service as it is in the cache.
-pub(super) struct CachedService<'a> {
+pub(in crate::load) struct CachedService<'a> {
     load: &'a NamespaceLoad<'a>,
     name: &'a str,
     pub now: Timestamp,
@@ -98,7 +98,7 @@ impl<'a> NamespaceLoad<'a> {
             .fit)
     }
 
-    pub(super) fn service(&'a self, name: &'a str, now: Timestamp) -> CachedService<'a> {
+    pub(in crate::load) fn service(&'a self, name: &'a str, now: Timestamp) -> CachedService<'a> {
         let snapshot = Snapshot::take(self.cluster, Some(name));
         let stored = snapshot.service().and_then(|state| state.stored_weights());
         let params = params_for(&snapshot, name, self.settings);
@@ -159,7 +159,7 @@ fn shares_of_pods(snapshot: &Snapshot<'_>) -> Option<Vec<f64>> {
 
 impl<'a> CachedService<'a> {
     /// A sample must begin at `since` or later.
-    pub(super) fn pod_loads(
+    pub(in crate::load) fn pod_loads(
         &self,
         since: Option<Timestamp>,
         history: &PodHistory,
@@ -186,13 +186,13 @@ impl<'a> CachedService<'a> {
     }
 
     /// The sample of a pod, unless it is stale or impossible.
-    pub(super) fn current_sample(&self, pod: PodId) -> Option<&'a Sample> {
+    pub(in crate::load) fn current_sample(&self, pod: PodId) -> Option<&'a Sample> {
         let sample = self.load.samples.possible(pod);
         sample.filter(|sample| is_current(sample, self.now))
     }
 
     /// Differs if the starting weights come from other annotations. `None` unless the weights follow the load.
-    pub(super) fn config_hash(&self) -> Option<u64> {
+    pub(in crate::load) fn config_hash(&self) -> Option<u64> {
         let params = self.starting_params.as_ref()?;
         if !params.learns() {
             return None;
@@ -206,43 +206,43 @@ impl<'a> CachedService<'a> {
         Some(foldhash::quality::FixedState::default().hash_one(config))
     }
 
-    pub(super) fn namespace(&self) -> &str {
+    pub(in crate::load) fn namespace(&self) -> &str {
         split(self.name).0
     }
 
-    pub(super) fn zones(&self) -> &[Zone] {
+    pub(in crate::load) fn zones(&self) -> &[Zone] {
         &self.snapshot.capacity().capacity.zones
     }
 
     /// The zone with this name, if it fails.
-    pub(super) fn failing(&self, zone: &str) -> Option<&'a FailingZone> {
+    pub(in crate::load) fn failing(&self, zone: &str) -> Option<&'a FailingZone> {
         let all = self.load.zones?.failing();
         all.iter().find(|failing| *failing.zone == *zone)
     }
 
-    pub(super) fn zone_number(&self, name: &str) -> Option<usize> {
+    pub(in crate::load) fn zone_number(&self, name: &str) -> Option<usize> {
         self.zones().iter().position(|zone| *zone.name == *name)
     }
 
     /// Whether the zone's learned share is clearly above its starting share, so that it probably uses the pods of others.
-    pub(super) fn has_borrowed(&self, zone: usize) -> bool {
+    pub(in crate::load) fn has_borrowed(&self, zone: usize) -> bool {
         if self.net.is_some() && self.keeps_to_own_zones() {
             return false;
         }
         self.is_learned() && self.present[zone] > (1.0 + NEAR) * self.starting[zone]
     }
 
-    pub(super) fn samples(&self) -> &'a Samples {
+    pub(in crate::load) fn samples(&self) -> &'a Samples {
         self.load.samples
     }
 
     /// The endpoints that have a port, ready or not.
-    pub(super) fn endpoints(&self) -> impl Iterator<Item = &EndpointRecord> {
+    pub(in crate::load) fn endpoints(&self) -> impl Iterator<Item = &EndpointRecord> {
         let state = self.snapshot.service().into_iter();
         state.flat_map(|state| routed_endpoints(state))
     }
 
-    pub(super) fn has_endpoint_in(&self, zone: &str) -> bool {
+    pub(in crate::load) fn has_endpoint_in(&self, zone: &str) -> bool {
         let zone = NameHash::of(zone);
         self.endpoints().any(|endpoint| match endpoint.location() {
             Location::Zone(own) => own == zone,
@@ -252,31 +252,31 @@ impl<'a> CachedService<'a> {
     }
 
     /// Whether kube-proxy follows no hints.
-    pub(super) fn lacks_hints(&self) -> bool {
+    pub(in crate::load) fn lacks_hints(&self) -> bool {
         self.routings == Err(Silence::NoHints)
     }
 
     /// Whether kube-proxy has each pod serve just its own zone, as under Kubernetes' hints. Unlike
     /// `removal::has_kubernetes_hints`, this does not ask who manages the slices.
-    pub(super) fn keeps_to_own_zones(&self) -> bool {
+    pub(in crate::load) fn keeps_to_own_zones(&self) -> bool {
         !self.lacks_hints() && !self.endpoints().any(is_hinted_elsewhere)
     }
 
     /// Whether the safety net has replaced Kubernetes' hints of its own accord, by what it has measured.
-    pub(super) fn is_helped(&self) -> bool {
+    pub(in crate::load) fn is_helped(&self) -> bool {
         let is_asked_for =
             self.fixed_spread() > 0 || !self.snapshot.capacity().isolation.is_empty();
         self.net == Some(Net::Measured) && !self.keeps_to_own_zones() && !is_asked_for
     }
 
     /// Whether all ready pods run in the same zone.
-    pub(super) fn is_in_one_zone(&self) -> bool {
+    pub(in crate::load) fn is_in_one_zone(&self) -> bool {
         let shares = shares_of_pods(&self.snapshot).unwrap_or_default();
         shares.iter().filter(|share| **share > 0.0).count() == 1
     }
 
     /// Whether help has given two zones the same pods, so that no sample tells their demand apart.
-    pub(super) fn hides_demand(&self) -> bool {
+    pub(in crate::load) fn hides_demand(&self) -> bool {
         if self.keeps_to_own_zones() {
             return false;
         }
@@ -286,12 +286,12 @@ impl<'a> CachedService<'a> {
         routings.iter().all(|it| it.peers().count() == 1) || has_twin_zones(&self.snapshot)
     }
 
-    pub(super) fn ready_pods(&self) -> usize {
+    pub(in crate::load) fn ready_pods(&self) -> usize {
         cached_ready_pods(&self.snapshot, self.load.settings)
     }
 
     /// The threshold that the present pods would have with this need.
-    pub(super) fn threshold_for(&self, need: Need) -> Threshold {
+    pub(in crate::load) fn threshold_for(&self, need: Need) -> Threshold {
         let headroom = Headroom {
             configured: self.configured_threshold(),
             is_net: self.net.is_some(),
@@ -301,7 +301,7 @@ impl<'a> CachedService<'a> {
     }
 
     /// The stored tuning with another need, and with the threshold that stands in for it in 0.1.4.
-    pub(super) fn tuning_with(&self, need: Option<Need>) -> Tuning {
+    pub(in crate::load) fn tuning_with(&self, need: Option<Need>) -> Tuning {
         let mut tuning = Tuning {
             need,
             threshold: 0,
@@ -319,7 +319,7 @@ impl<'a> CachedService<'a> {
     }
 
     /// The Service's CPU target, or else the mark if it is under the safety net.
-    pub(super) fn mark(&self) -> Option<f64> {
+    pub(in crate::load) fn mark(&self) -> Option<f64> {
         let target = self.snapshot.cpu_target(self.name);
         if target.is_none() && self.net.is_some() {
             return Some(MARK);
@@ -328,45 +328,45 @@ impl<'a> CachedService<'a> {
     }
 
     /// Whether the mark is a share of the pods' capacity, and not of their request.
-    pub(super) fn is_sized_by_capacity(&self) -> bool {
+    pub(in crate::load) fn is_sized_by_capacity(&self) -> bool {
         self.net.is_some() && self.snapshot.cpu_target(self.name).is_none()
     }
 
     /// Whether the loop has stored a wider spread than the user asks for.
-    pub(super) fn has_own_spread(&self) -> bool {
+    pub(in crate::load) fn has_own_spread(&self) -> bool {
         self.tuning().spread > self.fixed_spread()
     }
 
     /// `zonewise.dev/spread` in percent, or 0.
-    pub(super) fn fixed_spread(&self) -> u8 {
+    pub(in crate::load) fn fixed_spread(&self) -> u8 {
         self.snapshot.fixed_spread(self.name)
     }
 
     /// What is stored beside the weights.
-    pub(super) fn tuning(&self) -> Tuning {
+    pub(in crate::load) fn tuning(&self) -> Tuning {
         self.snapshot.tuning()
     }
 
-    pub(super) fn configured_threshold(&self) -> Threshold {
+    pub(in crate::load) fn configured_threshold(&self) -> Threshold {
         configured_threshold(&self.snapshot, self.load.settings)
     }
 
     /// The threshold in force, which the loop may have raised.
-    pub(super) fn threshold(&self) -> Threshold {
+    pub(in crate::load) fn threshold(&self) -> Threshold {
         match &self.params {
             Some(params) => params.threshold,
             None => self.load.settings.threshold,
         }
     }
 
-    pub(super) fn has_callers(&self) -> bool {
+    pub(in crate::load) fn has_callers(&self) -> bool {
         self.params
             .as_ref()
             .is_some_and(|params| params.callers.is_some())
     }
 
     /// Whether the Service is planned with learned weights.
-    pub(super) fn is_learned(&self) -> bool {
+    pub(in crate::load) fn is_learned(&self) -> bool {
         match (&self.params, &self.stored) {
             (Some(params), Some(stored)) => params.has_learned(stored),
             _ => false,
@@ -374,25 +374,25 @@ impl<'a> CachedService<'a> {
     }
 
     /// Whether a return to the starting weights has no weights to remove.
-    pub(super) fn is_at_start(&self) -> bool {
+    pub(in crate::load) fn is_at_start(&self) -> bool {
         !self.is_learned() && self.net != Some(Net::Inherited)
     }
 
     /// Whether the Service is planned with an earlier capacity, which its load has confirmed.
-    pub(super) fn is_confirmed(&self) -> bool {
+    pub(in crate::load) fn is_confirmed(&self) -> bool {
         let params = self.params.as_ref();
         params.is_some_and(|params| uses_confirmed(params, &self.snapshot))
     }
 
     /// Whether the Service is planned with the present capacity.
-    pub(super) fn follows_nodes(&self) -> bool {
+    pub(in crate::load) fn follows_nodes(&self) -> bool {
         let params = self.params.as_ref();
         params.is_some_and(|it| it.zone_weights.is_none() && it.callers.is_none())
             && !self.is_learned()
     }
 
     /// The present shares, if they are learned.
-    pub(super) fn learned_shares(&self) -> Option<&[f64]> {
+    pub(in crate::load) fn learned_shares(&self) -> Option<&[f64]> {
         if self.is_learned() {
             return Some(&self.present);
         }
@@ -401,7 +401,11 @@ impl<'a> CachedService<'a> {
 
     /// What to store for these shares, or for the starting weights. Those have no floor, and so no spread. The safety
     /// net starts from Kubernetes' hints, and so from nothing.
-    pub(super) fn to_store(&self, shares: Option<&[f64]>, tuning: Tuning) -> Option<StoredWeights> {
+    pub(in crate::load) fn to_store(
+        &self,
+        shares: Option<&[f64]>,
+        tuning: Tuning,
+    ) -> Option<StoredWeights> {
         let Some(shares) = shares else {
             if self.net.is_some() {
                 return Some(self.starting_value()?.with_tuning(Tuning::default()));
@@ -420,7 +424,7 @@ impl<'a> CachedService<'a> {
     }
 
     /// What to store for the starting weights, without a confirmation.
-    pub(super) fn starting_value(&self) -> Option<StoredWeights> {
+    pub(in crate::load) fn starting_value(&self) -> Option<StoredWeights> {
         let stored = self.stored.as_ref();
         // The counts of callers are stored. For any other starting weights, the value is a time without weights.
         match &self.starting_params.as_ref()?.zone_weights {
@@ -432,7 +436,7 @@ impl<'a> CachedService<'a> {
     }
 
     /// The Service with the hints that it would get from these weights, and whether zonewise would set any.
-    pub(super) fn planned_with(&self, stored: StoredWeights) -> (Snapshot<'a>, bool) {
+    pub(in crate::load) fn planned_with(&self, stored: StoredWeights) -> (Snapshot<'a>, bool) {
         let snapshot = self.snapshot.with_stored(Some(stored));
         let decisions = decide_all(&snapshot, Some(self.name), self.load.settings);
         let slices = snapshot

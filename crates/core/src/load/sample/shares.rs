@@ -7,7 +7,7 @@ use crate::cluster::weights::StoredWeights;
 use crate::planner::zone_weights::ZoneWeights;
 
 /// An estimate is near the starting weights if no share exceeds its starting share by more than this fraction.
-pub(super) const NEAR: f64 = 0.1;
+pub(in crate::load) const NEAR: f64 = 0.1;
 
 /// The least share that counts in fixed weights, among so many zones. They have no floor, so a zone with a tiny weight
 /// would get one pod, which is overwhelmed when its demand returns.
@@ -16,7 +16,7 @@ fn least_share(zones: f64) -> f64 {
 }
 
 /// Scales the values so that they add up to 1.
-pub(super) fn normalize(values: impl Iterator<Item = f64> + Clone) -> Vec<f64> {
+pub(in crate::load) fn normalize(values: impl Iterator<Item = f64> + Clone) -> Vec<f64> {
     let total: f64 = values.clone().sum();
     values.map(|value| value / total).collect()
 }
@@ -51,7 +51,7 @@ fn without_tiny_shares(demand: &[f64], capacity: &MeasuredCapacity) -> Vec<f64> 
 }
 
 /// The shares as weights in percent, with two decimals and at least 0.01. A zone without a share is left out.
-pub(super) fn in_percent(shares: &[f64], capacity: &MeasuredCapacity) -> ZoneWeights {
+pub(in crate::load) fn in_percent(shares: &[f64], capacity: &MeasuredCapacity) -> ZoneWeights {
     /// A hundredth of a percent, in the millionths of a weight.
     const STEP: u64 = 10_000;
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]

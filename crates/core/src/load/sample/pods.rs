@@ -27,7 +27,7 @@ const PODS_PER_LOSS: usize = 4;
 
 /// The pods that have been ready, for as long as the slices list them.
 #[derive(Debug, Default)]
-pub(super) struct PodHistory {
+pub(in crate::load) struct PodHistory {
     /// Sorted. `None` before the first look.
     known: Option<Box<[(PodId, State)]>>,
     /// The state of the Service in the last look. It is only compared.
@@ -72,7 +72,7 @@ impl State {
 impl PodHistory {
     /// Compares the slices with the last look. `window` is the length of a window. `replanned_at` is when new weights were
     /// stored, if that has happened since.
-    pub(super) fn look(
+    pub(in crate::load) fn look(
         &mut self,
         snapshot: &Snapshot<'_>,
         now: Timestamp,
@@ -130,7 +130,7 @@ impl PodHistory {
     }
 
     /// Samples arrive late, so a pod stays young for as long as its sample began while it was.
-    pub(super) fn age(
+    pub(in crate::load) fn age(
         &mut self,
         window: SignedDuration,
         sample_start: impl Fn(PodId) -> Timestamp,
@@ -141,34 +141,37 @@ impl PodHistory {
     }
 
     /// Whether the last look saw this state of the Service.
-    pub(super) fn has_seen(&self, state: &Arc<ServiceState>) -> bool {
+    pub(in crate::load) fn has_seen(&self, state: &Arc<ServiceState>) -> bool {
         self.seen.as_ptr() == Arc::as_ptr(state)
     }
 
-    pub(super) fn is_young(&self, pod: PodId) -> bool {
+    pub(in crate::load) fn is_young(&self, pod: PodId) -> bool {
         self.young.contains_key(&pod)
     }
 
     /// Whether the pod is young, and came into a zone without ready pods.
-    pub(super) fn is_first_in_zone(&self, pod: PodId) -> bool {
+    pub(in crate::load) fn is_first_in_zone(&self, pod: PodId) -> bool {
         self.young.get(&pod).is_some_and(|it| it.is_first_in_zone)
     }
 
-    pub(super) fn has_young_pods(&self) -> bool {
+    pub(in crate::load) fn has_young_pods(&self) -> bool {
         !self.young.is_empty()
     }
 
-    pub(super) fn has_lost_pods(&self) -> bool {
+    pub(in crate::load) fn has_lost_pods(&self) -> bool {
         !self.lost.is_empty()
     }
 
     /// Whether the pod has just lost readiness, and was still ready when `sample` began.
-    pub(super) fn was_lost_after(&self, pod: PodId, sample: &Sample) -> bool {
+    pub(in crate::load) fn was_lost_after(&self, pod: PodId, sample: &Sample) -> bool {
         self.lost.get(&pod).is_some_and(|at| sample.from < *at)
     }
 
     /// A zone in which several pods have just lost readiness, although their nodes work.
-    pub(super) fn zone_with_losses(&self, snapshot: &Snapshot<'_>) -> Option<EndpointZone> {
+    pub(in crate::load) fn zone_with_losses(
+        &self,
+        snapshot: &Snapshot<'_>,
+    ) -> Option<EndpointZone> {
         if self.lost.len() < 2 {
             return None;
         }
@@ -198,7 +201,7 @@ fn count_ready(pods: &[(PodId, State)]) -> usize {
 
 /// The pods that have a port, ready or not, sorted. A pod has an endpoint for each address type,
 /// and the first stands for it.
-pub(super) fn pods<'a>(snapshot: &'a Snapshot<'_>) -> Vec<(PodId, &'a EndpointRecord)> {
+pub(in crate::load) fn pods<'a>(snapshot: &'a Snapshot<'_>) -> Vec<(PodId, &'a EndpointRecord)> {
     let state = snapshot.service().into_iter();
     let endpoints = state.flat_map(|state| routed_endpoints(state));
     let mut pods: Vec<_> = endpoints.filter_map(|it| Some((it.pod?, it))).collect();

@@ -18,7 +18,7 @@ const MAX_ROUNDS: usize = 5000;
 
 /// Pods with the same hints, and so with the same expected load.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Peers {
+pub(in crate::load) struct Peers {
     /// How many have a sample.
     pub sampled: usize,
     /// Their mean load.
@@ -27,7 +27,7 @@ pub(super) struct Peers {
 
 /// What is known about the demand before the loads are.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Prior<'a> {
+pub(in crate::load) struct Prior<'a> {
     /// Each zone's share.
     pub shares: &'a [f64],
     /// The weight of the regularization. The loads weigh about as much as there are zones.
@@ -63,7 +63,7 @@ impl Unknown {
 }
 
 /// The demand of each zone, in the unit of the loads. `groups` has an item for each of [`Routing::peers`], and some load.
-pub(super) fn estimate(routing: &Routing, groups: &[Peers], prior: Prior<'_>) -> Vec<f64> {
+pub(in crate::load) fn estimate(routing: &Routing, groups: &[Peers], prior: Prior<'_>) -> Vec<f64> {
     let pods = float(routing.pods.len());
     let total = total_load(routing, groups);
 
@@ -97,7 +97,7 @@ pub(super) fn estimate(routing: &Routing, groups: &[Peers], prior: Prior<'_>) ->
 }
 
 /// The load of all pods. A pod without a sample counts with the mean of its peers.
-pub(super) fn total_load(routing: &Routing, groups: &[Peers]) -> f64 {
+pub(in crate::load) fn total_load(routing: &Routing, groups: &[Peers]) -> f64 {
     let groups = routing.peers().zip(groups);
     groups
         .map(|(pods, group)| group.load * float(pods.len()))

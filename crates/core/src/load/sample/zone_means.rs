@@ -6,14 +6,14 @@ use super::measurement::PodLoads;
 
 /// The mean load of the pods in one zone.
 #[derive(Clone, Copy)]
-pub(super) struct ZoneMean {
+pub(in crate::load) struct ZoneMean {
     pub zone: usize,
     region: Option<u16>,
     pub load: f64,
 }
 
 /// The zones with sampled pods, by region and then by rising load.
-pub(super) fn zone_means(pod_loads: &PodLoads<'_>) -> Vec<ZoneMean> {
+pub(in crate::load) fn zone_means(pod_loads: &PodLoads<'_>) -> Vec<ZoneMean> {
     let mut sums: BTreeMap<(Option<u16>, usize), (f64, f64)> = BTreeMap::new();
     for (pod, load) in pod_loads.routing.pods.iter().zip(&pod_loads.by_pod) {
         if let Some(zone) = pod.zone
@@ -38,7 +38,7 @@ pub(super) fn zone_means(pod_loads: &PodLoads<'_>) -> Vec<ZoneMean> {
 }
 
 /// The mean load of the pods in one zone, if any has a sample.
-pub(super) fn mean_load(pod_loads: &PodLoads<'_>, zone: usize) -> Option<f64> {
+pub(in crate::load) fn mean_load(pod_loads: &PodLoads<'_>, zone: usize) -> Option<f64> {
     let mut means = zone_means(pod_loads).into_iter();
     Some(means.find(|mean| mean.zone == zone)?.load)
 }
@@ -47,7 +47,7 @@ pub(super) fn mean_load(pod_loads: &PodLoads<'_>, zone: usize) -> Option<f64> {
 /// sorted as [`zone_means`] returns it.
 ///
 /// Example: with loads of 20, 80 and 100, it is the first zone, at 0.25.
-pub(super) fn quietest(means: &[ZoneMean]) -> Option<(ZoneMean, f64)> {
+pub(in crate::load) fn quietest(means: &[ZoneMean]) -> Option<(ZoneMean, f64)> {
     let regions = means.chunk_by(|one, other| one.region == other.region);
     let lowest_by_region = regions.filter_map(|zones| match zones {
         [lowest, next, ..] if next.load > 0.0 => Some((*lowest, lowest.load / next.load)),

@@ -10,11 +10,11 @@ use crate::decide::traffic::{self, PortTraffic};
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::planner::zone_set::ZoneSet;
 
-pub(super) const ADDRESS_TYPES: [AddressType; 2] = [AddressType::Ipv4, AddressType::Ipv6];
+pub(in crate::load) const ADDRESS_TYPES: [AddressType; 2] = [AddressType::Ipv4, AddressType::Ipv6];
 
 /// The ready pods of one address type, with the zones that they serve.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Routing {
+pub(in crate::load) struct Routing {
     /// Sorted, so that pods with the same hints follow each other.
     pub pods: Vec<Pod>,
     /// How many pods serve each zone; 0 for a zone that uses all pods.
@@ -23,7 +23,7 @@ pub(super) struct Routing {
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 // The order of the fields is the sort order, and `Routing::peers` needs `serves` first.
-pub(super) struct Pod {
+pub(in crate::load) struct Pod {
     /// The zones that use this pod, without those that use all pods.
     pub serves: ZoneSet,
     pub region: Option<u16>,
@@ -34,7 +34,7 @@ pub(super) struct Pod {
 
 impl Routing {
     /// The routings of the address types that have hints. The result is never empty.
-    pub(super) fn all(snapshot: &Snapshot<'_>) -> Result<Vec<Self>, Silence> {
+    pub(in crate::load) fn all(snapshot: &Snapshot<'_>) -> Result<Vec<Self>, Silence> {
         // kube-proxy does not follow the hints of such a Service, even if its slices have some.
         if let Some(state) = snapshot.service()
             && let Some(service) = &state.service
@@ -112,18 +112,21 @@ impl Routing {
     }
 
     /// The groups of *peers*, which are pods with the same hints.
-    pub(super) fn peers(&self) -> impl Iterator<Item = &[Pod]> {
+    pub(in crate::load) fn peers(&self) -> impl Iterator<Item = &[Pod]> {
         self.pods.chunk_by(|one, other| one.serves == other.serves)
     }
 
     /// Splits `items`, one for each pod, as [`Self::peers`] splits the pods.
-    pub(super) fn by_peers<'a, T>(&self, mut items: &'a [T]) -> impl Iterator<Item = &'a [T]> {
+    pub(in crate::load) fn by_peers<'a, T>(
+        &self,
+        mut items: &'a [T],
+    ) -> impl Iterator<Item = &'a [T]> {
         let sizes = self.peers().map(<[_]>::len);
         sizes.filter_map(move |size| items.split_off(..size))
     }
 
     /// The load of each pod if the zones send `demand`.
-    pub(super) fn loads(&self, demand: &[f64]) -> Vec<f64> {
+    pub(in crate::load) fn loads(&self, demand: &[f64]) -> Vec<f64> {
         // The zones that use all pods add the same load to each.
         let zones = demand.iter().zip(&self.serving);
         let everywhere = zones.filter(|(_, serving)| **serving == 0);
@@ -138,7 +141,7 @@ impl Routing {
     }
 
     /// Equal for Services with the same pods, whatever their hints are.
-    pub(super) fn pod_set(&self, namespace: &str) -> u64 {
+    pub(in crate::load) fn pod_set(&self, namespace: &str) -> u64 {
         let hash =
             |pod: &Pod| foldhash::quality::FixedState::default().hash_one((namespace, pod.id));
         // The hints decide the order of the pods, and a sum does not depend on it.
@@ -162,7 +165,7 @@ pub(crate) fn has_twin_zones(snapshot: &Snapshot<'_>) -> bool {
 }
 
 /// The ports of one address type that have ready endpoints, with their traffic if the zones send `weights`.
-pub(super) fn ports(
+pub(in crate::load) fn ports(
     snapshot: &Snapshot<'_>,
     address_type: AddressType,
     weights: &[u64],
@@ -183,10 +186,10 @@ pub(super) fn ports(
     ports
 }
 
-pub(super) fn float(count: usize) -> f64 {
+pub(in crate::load) fn float(count: usize) -> f64 {
     crate::planner::counts::ratio(count as u64, 1)
 }
 
-pub(super) fn mean(values: impl Iterator<Item = f64> + Clone) -> f64 {
+pub(in crate::load) fn mean(values: impl Iterator<Item = f64> + Clone) -> f64 {
     values.clone().sum::<f64>() / float(values.count())
 }

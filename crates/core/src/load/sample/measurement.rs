@@ -41,7 +41,7 @@ pub struct Fit {
     /// How far the busiest pod's sample exceeds the mean of its region: 0.2 is 20 %.
     pub worst_overload: f64,
     /// Whether the shares in `zones` come from the load. They do not if all pods have the same hints, if an outlier's
-    /// peers are idle, or if a [`Tracker`](super::Tracker) finds that the load does not follow the hints.
+    /// peers are idle, or if a [`Tracker`](crate::load::Tracker) finds that the load does not follow the hints.
     pub reveals_demand: bool,
     /// Each zone with capacity, in zone order.
     pub zones: Box<[ZoneLoad]>,
@@ -95,7 +95,7 @@ impl Fit {
 
 /// The current samples of a Service whose pods are not idle, and the demand that is fitted to them.
 #[derive(Debug)]
-pub(super) struct PodLoads<'a> {
+pub(in crate::load) struct PodLoads<'a> {
     pub routing: &'a Routing,
     /// The sample of each pod, in the order of `routing.pods`.
     pub by_pod: Vec<Option<f64>>,
@@ -114,7 +114,7 @@ pub(super) struct PodLoads<'a> {
 
 impl PodLoads<'_> {
     /// Treats this pod as an outlier. Without peers, it counts like the other pods of the Service.
-    pub(super) fn leave_out(&mut self, id: PodId) {
+    pub(in crate::load) fn leave_out(&mut self, id: PodId) {
         let mut loads = self.by_pod.clone();
         for (load, pod) in loads.iter_mut().zip(&self.routing.pods) {
             if pod.id == Some(id) {
@@ -134,7 +134,7 @@ impl PodLoads<'_> {
 
 /// The pods whose CPU counts as their zones' demand.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Counted {
+pub(in crate::load) enum Counted {
     /// Neither canaries nor outliers, which would pass for more requests.
     Typical,
     /// Connection pools leave a new pod nearly idle, so an outlier can have most of a zone's traffic.
@@ -143,7 +143,7 @@ pub(super) enum Counted {
 
 /// Measures by the routing that explains the samples best: the clients of a dual-stack Service mostly use one address
 /// type. `present` has each zone's present share of the weights.
-pub(super) fn measure<'a>(
+pub(in crate::load) fn measure<'a>(
     routings: &'a [Routing],
     capacity: &MeasuredCapacity,
     present: &[f64],
