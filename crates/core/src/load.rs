@@ -27,34 +27,22 @@
 //! | `Stance` | the loop's state for a Service |
 //! | `Silence` | why a load was not measured |
 
-mod baseline;
-mod busy;
 mod change;
 mod demand;
 pub(crate) mod driver;
-mod fullness;
-mod hold_clock;
-mod lag;
-mod lasting;
+pub(crate) mod judge;
 mod learning;
-mod need;
-mod net_meter;
-pub(crate) mod overload_limit;
-mod pod_shares;
 mod prediction;
 pub(crate) mod preview;
-mod response;
 mod sample;
-mod size;
 mod spread;
 mod state;
-mod threads;
 mod tracker;
 
 pub use self::change::Change;
-pub(crate) use self::fullness::would_be_busy;
-pub use self::hold_clock::NOT_READY_WINDOWS;
-pub use self::lasting::WINDOWS;
+pub(crate) use self::judge::fullness::would_be_busy;
+pub use self::judge::hold_clock::NOT_READY_WINDOWS;
+pub use self::judge::lasting::WINDOWS;
 pub(crate) use self::learning::FALL_WINDOWS;
 pub use self::learning::TOLERANCE;
 pub(crate) use self::sample::measurement::is_overload;

@@ -17,7 +17,7 @@ use std::fmt;
 
 use jiff::Timestamp;
 
-use super::busy::BusyWatch;
+use super::judge::busy::BusyWatch;
 use super::state::cause::ChangeCause;
 use super::state::hold::Hold;
 use crate::words;

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::busy::BusyWatch;
 use super::change::Change;
-use super::lasting::OverloadedPods;
+use super::judge::busy::BusyWatch;
+use super::judge::lasting::OverloadedPods;
+use super::judge::net_meter::{MeterInput, NetMeter};
+use super::judge::overload_limit::OverloadLimit;
 use super::learning::{Learner, ServiceReading};
-use super::net_meter::{MeterInput, NetMeter};
-use super::overload_limit::OverloadLimit;
 use super::sample::measurement::{Measurement, PodLoads};
 use super::sample::namespace::{CachedService, NamespaceLoad};
 use super::sample::pods::PodHistory;

@@ -14,7 +14,7 @@ use super::safety_net::{Evidence, ReplicaFacts};
 use super::{Depth, Filter, Report, Reporter, Sort};
 use crate::decide::policy::Cover;
 use crate::decide::{Snapshot, params_for};
-use crate::load::overload_limit::OverloadLimit;
+use crate::load::judge::overload_limit::OverloadLimit;
 use crate::settings::Mode;
 
 /// A [`ServiceRow`] with its facts. It dereferences to that row.

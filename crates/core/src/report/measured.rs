@@ -9,7 +9,7 @@ use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::gaps;
 use crate::files::Problem;
-use crate::load::overload_limit::OverloadLimit;
+use crate::load::judge::overload_limit::OverloadLimit;
 use crate::load::{Fit, Hold, Measurement, Silence};
 use crate::planner::reason::ReasonName;
 use crate::words;

@@ -34,7 +34,7 @@ use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
 use crate::decide::policy::{Cover, Net};
 use crate::load::Silence;
-use crate::load::overload_limit::fullest;
+use crate::load::judge::overload_limit::fullest;
 use crate::settings::Settings;
 use crate::words::share;
 

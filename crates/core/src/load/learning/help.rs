@@ -6,7 +6,7 @@ use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
 use crate::load::change::{Comparison, WeightsUpdate};
-use crate::load::lag::Response;
+use crate::load::judge::lag::Response;
 use crate::load::sample::namespace::CachedService;
 use crate::load::spread;
 use crate::load::state::cause::ChangeCause;

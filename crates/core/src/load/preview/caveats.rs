@@ -13,7 +13,7 @@ use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
 use crate::decide::policy::net::has_unknown_opt_in;
-use crate::load::fullness::assess;
+use crate::load::judge::fullness::assess;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::{PodHistory, pods};
 use crate::planner::counts::ROUNDING;

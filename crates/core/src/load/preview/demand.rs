@@ -11,16 +11,16 @@ use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::decide::Snapshot;
 use crate::decide::headroom::cached_ready_pods;
-use crate::load::fullness::assess;
-use crate::load::net_meter;
-use crate::load::overload_limit::fullest;
+use crate::load::judge::fullness::assess;
+use crate::load::judge::net_meter;
+use crate::load::judge::overload_limit::fullest;
+use crate::load::judge::size::{PodCpu, PodSize};
 use crate::load::sample::measurement::PodLoads;
 use crate::load::sample::namespace::{CachedService, NamespaceLoad};
 use crate::load::sample::pods::{PodHistory, pods};
 use crate::load::sample::routing::{Routing, float, mean};
 use crate::load::sample::sampling::Moment;
 use crate::load::sample::silence::Silence;
-use crate::load::size::{PodCpu, PodSize};
 use crate::settings::Settings;
 
 /// A sidecar is *steady* if its busiest pod is within the first factor of its mean, while the app's

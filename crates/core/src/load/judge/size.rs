@@ -17,21 +17,21 @@
 //! Under the safety net, no capacity exceeds the allocatable CPU of the pod's node. For the need, a
 //! container that may have one thread (`threads.rs`) has at most one core.
 
-use super::sample::namespace::CachedService;
 use super::threads::Threads;
 use crate::cluster::pod_resources::{LEAST_REQUEST, Usage};
 use crate::cluster::samples::Sample;
 use crate::cluster::slice::EndpointRecord;
 use crate::cluster::utilization::Basis;
+use crate::load::sample::namespace::CachedService;
 
 /// A container above this share of a guessed capacity has disproved the guess.
-pub(super) const DISPROVED: f64 = 1.05;
+pub(in crate::load) const DISPROVED: f64 = 1.05;
 
 /// For so many windows, the loop remembers what pods have shown of their size.
 const MEMORY_WINDOWS: usize = 60;
 
 /// The CPU of one pod whose resources are known. All figures are cores.
-pub(super) struct PodCpu<'a> {
+pub(in crate::load) struct PodCpu<'a> {
     pub sample: &'a Sample,
     /// What each container uses of its capacity.
     pub usages: Vec<Usage>,
@@ -53,7 +53,10 @@ enum Size {
 
 impl<'a> PodCpu<'a> {
     /// `None` if the pod has no current sample, or its resources could not be read.
-    pub(super) fn of(service: &CachedService<'a>, endpoint: &EndpointRecord) -> Option<Self> {
+    pub(in crate::load) fn of(
+        service: &CachedService<'a>,
+        endpoint: &EndpointRecord,
+    ) -> Option<Self> {
         let pod = endpoint.pod?;
         let sample = service.current_sample(pod)?;
         let containers = || service.samples().containers(pod);
@@ -99,7 +102,7 @@ impl<'a> PodCpu<'a> {
 
 /// What the pods of a Service have shown of their size.
 #[derive(Debug, Default)]
-pub(super) struct PodSize {
+pub(in crate::load) struct PodSize {
     /// The last window in which the request was tiny, or the average pod exceeded it.
     small_request_in: Option<usize>,
     threads: Threads,
@@ -107,7 +110,7 @@ pub(super) struct PodSize {
 
 impl PodSize {
     /// `pods` have finished warming up.
-    pub(super) fn observe<'a>(
+    pub(in crate::load) fn observe<'a>(
         &mut self,
         service: &CachedService<'_>,
         pods: impl Iterator<Item = &'a PodCpu<'a>> + Clone,
@@ -135,12 +138,12 @@ impl PodSize {
         }
     }
 
-    pub(super) fn is_request_too_small(&self) -> bool {
+    pub(in crate::load) fn is_request_too_small(&self) -> bool {
         self.small_request_in.is_some()
     }
 
     /// The pod's share of the size that a CPU target refers to.
-    pub(super) fn share_for_target(&self, cpu: &PodCpu<'_>) -> f64 {
+    pub(in crate::load) fn share_for_target(&self, cpu: &PodCpu<'_>) -> f64 {
         let cores = match cpu.size {
             Size::Annotated(cores) => cores,
             Size::Read { request, limit, .. } => match (request, limit) {
@@ -153,7 +156,7 @@ impl PodSize {
     }
 
     /// The busiest container's share of one core; 0 if the pod counts as having more.
-    pub(super) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
+    pub(in crate::load) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
         match cpu.size {
             Size::Read {
                 asks_for_several_cores,

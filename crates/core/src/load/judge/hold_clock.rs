@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::sample::namespace::CachedService;
-use super::state::hold::Hold;
+use crate::load::sample::namespace::CachedService;
+use crate::load::state::hold::Hold;
 
 /// Kubernetes evicts the pods of a NotReady node after five minutes. After this many windows, they and their clients run
 /// elsewhere, so the load shows a demand that will last.
@@ -11,14 +11,14 @@ pub const NOT_READY_WINDOWS: usize = 15;
 
 /// The NotReady zones in which the Service has pods, each with the window in which that began.
 #[derive(Debug, Default)]
-pub(super) struct HoldClock {
+pub(in crate::load) struct HoldClock {
     zones: Box<[(Arc<str>, usize)]>,
     /// The first of them that still holds the weights.
     holding: Option<Arc<str>>,
 }
 
 impl HoldClock {
-    pub(super) fn observe(&mut self, service: &CachedService<'_>, window: usize) {
+    pub(in crate::load) fn observe(&mut self, service: &CachedService<'_>, window: usize) {
         let mut zones = Vec::new();
         for zone in &service.snapshot.capacity().facts.not_ready_zones {
             if service.has_endpoint_in(zone) {
@@ -32,7 +32,7 @@ impl HoldClock {
         self.zones = zones.into();
     }
 
-    pub(super) fn hold(&self, service: &CachedService<'_>) -> Option<Hold> {
+    pub(in crate::load) fn hold(&self, service: &CachedService<'_>) -> Option<Hold> {
         if let Some(hold) = Hold::of_all_services(service.snapshot.capacity()) {
             return Some(hold);
         }

@@ -10,21 +10,21 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::sample::measurement::MARGIN;
-use super::sample::namespace::{CachedService, NamespaceLoad};
-use super::sample::outliers;
-use super::sample::pods::{PodHistory, pods};
-use super::sample::routing::mean;
 use super::size::{DISPROVED, PodCpu};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::cluster::samples::Sample;
 use crate::cluster::utilization::{BUSY, Basis, Pressure, Utilization};
+use crate::load::sample::measurement::MARGIN;
+use crate::load::sample::namespace::{CachedService, NamespaceLoad};
+use crate::load::sample::outliers;
+use crate::load::sample::pods::{PodHistory, pods};
+use crate::load::sample::routing::mean;
 use crate::planner::counts::ROUNDING;
 
 /// Chance can make a container busy that is planned above this share of its capacity.
-pub(super) const NEARLY_BUSY: f64 = BUSY - MARGIN;
+pub(in crate::load) const NEARLY_BUSY: f64 = BUSY - MARGIN;
 
 /// A busy container is this far above its mean. So full pods are busy unless the mean is nearly full too.
 const ABOVE_AVERAGE: f64 = 0.1;
@@ -37,7 +37,7 @@ pub(crate) fn would_be_busy(utilization: &Utilization, overload: f64) -> bool {
 
 /// One container of one pod, or the pod as a whole.
 #[derive(Clone, Copy)]
-pub(super) struct PodUsage<'a> {
+pub(in crate::load) struct PodUsage<'a> {
     pub pod: PodId,
     pub sample: &'a Sample,
     pub usage: Usage,
@@ -52,7 +52,7 @@ pub(super) struct PodUsage<'a> {
 }
 
 /// A container of one pod.
-pub(super) type ContainerId = (PodId, Option<NameHash>);
+pub(in crate::load) type ContainerId = (PodId, Option<NameHash>);
 
 impl PodUsage<'_> {
     fn id(&self) -> ContainerId {
@@ -66,7 +66,7 @@ impl PodUsage<'_> {
 }
 
 /// What one reading shows.
-pub(super) struct Assessment<'a> {
+pub(in crate::load) struct Assessment<'a> {
     pub utilization: Utilization,
     /// The name of the pod behind [`Utilization::busiest`].
     pub busiest: &'a str,
@@ -82,13 +82,13 @@ pub(super) struct Assessment<'a> {
 
 impl Assessment<'_> {
     /// Whether the CPU of this container says anything about the room that its pod has.
-    pub(super) fn is_telling(&self, container: ContainerId) -> bool {
+    pub(in crate::load) fn is_telling(&self, container: ContainerId) -> bool {
         let (_, name) = container;
         !self.ignored.contains(&name) && !self.spinning.contains(&container)
     }
 
     /// Whether traffic may fill pods. It does not fill a container that spins.
-    pub(super) fn is_short_of_cpu(&self) -> bool {
+    pub(in crate::load) fn is_short_of_cpu(&self) -> bool {
         !self.busy.is_empty() || self.utilization.pressure == Some(Pressure::Full)
     }
 }
@@ -103,7 +103,7 @@ impl NamespaceLoad<'_> {
 }
 
 /// `None` if the CPU or the capacity of most pods is unknown. `spinning` is that of the last reading.
-pub(super) fn assess<'a>(
+pub(in crate::load) fn assess<'a>(
     service: &'a CachedService<'_>,
     history: &PodHistory,
     spinning: &[ContainerId],

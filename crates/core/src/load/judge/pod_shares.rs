@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::fullness::NEARLY_BUSY;
 use super::need::{SizedPods, settled};
-use super::sample::namespace::CachedService;
 use crate::cluster::net_reading::Scale;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
+use crate::load::sample::namespace::CachedService;
 
 /// What one pod uses of each [`Scale`]. The share of a scale that does not apply is 0.
-pub(super) struct PodShares {
+pub(in crate::load) struct PodShares {
     capacity: f64,
     one_core: f64,
     target: f64,
@@ -18,7 +18,10 @@ pub(super) struct PodShares {
 
 impl PodShares {
     /// Those of the settled `pods`. Empty unless the Service is under the safety net.
-    pub(super) fn all(service: &CachedService<'_>, pods: &SizedPods<'_>) -> BTreeMap<PodId, Self> {
+    pub(in crate::load) fn all(
+        service: &CachedService<'_>,
+        pods: &SizedPods<'_>,
+    ) -> BTreeMap<PodId, Self> {
         let mut all = BTreeMap::new();
         let Some(mark) = service.net.and(service.mark()) else {
             return all;
@@ -39,7 +42,7 @@ impl PodShares {
     }
 
     /// The share of each scale beyond which a pod of the Service needs help.
-    pub(super) fn marks(service: &CachedService<'_>) -> Option<[(Scale, f64); 3]> {
+    pub(in crate::load) fn marks(service: &CachedService<'_>) -> Option<[(Scale, f64); 3]> {
         let mark = if service.is_sized_by_capacity() {
             service.mark()?
         } else {
@@ -52,7 +55,7 @@ impl PodShares {
         ])
     }
 
-    pub(super) fn of(&self, scale: Scale) -> f64 {
+    pub(in crate::load) fn of(&self, scale: Scale) -> f64 {
         match scale {
             Scale::Capacity => self.capacity,
             Scale::OneCore => self.one_core,

@@ -22,7 +22,7 @@ const PROOF_WINDOWS: usize = 3;
 const MEMORY_WINDOWS: usize = 60;
 
 #[derive(Debug, Default)]
-pub(super) struct Threads {
+pub(in crate::load) struct Threads {
     /// The window of the last reading with pods.
     window: Option<usize>,
     /// The last windows in a row with several cores. Once they are a proof, they may have gaps.
@@ -34,7 +34,7 @@ pub(super) struct Threads {
 
 impl Threads {
     /// `cores` are those of the Service's busiest container.
-    pub(super) fn observe(&mut self, cores: f64, is_helped: bool, window: usize) {
+    pub(in crate::load) fn observe(&mut self, cores: f64, is_helped: bool, window: usize) {
         if self.window.is_none() || !is_helped {
             self.has_inherited_help = is_helped;
         }
@@ -61,7 +61,7 @@ impl Threads {
     }
 
     /// A pod `asks_for_several` cores if a container's request and limit both exceed one.
-    pub(super) fn may_be_one(&self, asks_for_several: bool) -> bool {
+    pub(in crate::load) fn may_be_one(&self, asks_for_several: bool) -> bool {
         if let Some(seen) = &self.several_in
             && (self.is_proven() || self.window == Some(*seen.end()))
         {

@@ -12,11 +12,11 @@
 use std::collections::BTreeMap;
 
 use super::lag::Lag;
-use super::sample::measurement::PodLoads;
-use super::sample::namespace::CachedService;
-use super::sample::routing::{Pod, float, mean};
-use super::sample::zone_means::{quietest, zone_means};
 use crate::cluster::pod_id::PodId;
+use crate::load::sample::measurement::PodLoads;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::{Pod, float, mean};
+use crate::load::sample::zone_means::{quietest, zone_means};
 
 /// A zone's pods must have this fraction of the load of other pods with the same clients.
 const LEAST_OF_OTHERS: f64 = 0.7;
@@ -32,7 +32,10 @@ const LEAST_PLAN: f64 = 0.1;
 ///
 /// Example: a pod in zone a serves a and uses 300 millicores. A pod in zone c serves a and c, so the hints give it at least
 /// as much traffic. If it uses 100, the load does not follow them.
-pub(super) fn find_lag(service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
+pub(in crate::load) fn find_lag(
+    service: &CachedService<'_>,
+    pod_loads: &PodLoads<'_>,
+) -> Option<Lag> {
     // The pods of a group run in the same zone and serve the same zones, so one of them stands for all.
     let mut groups: BTreeMap<_, (&Pod, Vec<f64>)> = BTreeMap::new();
     for (pod, load) in pod_loads.routing.pods.iter().zip(&pod_loads.by_pod) {
@@ -87,7 +90,7 @@ fn is_lower_bound_for(other: &Pod, pod: &Pod) -> bool {
 /// No sample shows the demand of a zone that uses all pods. It may have no clients, and then its new
 /// hints move nothing. So the load lags only if it does so with and without the demand of such zones.
 #[derive(Debug, Default)]
-pub(super) struct StepTest {
+pub(in crate::load) struct StepTest {
     estimated: Step,
     without_unseen: Step,
 }
@@ -110,7 +113,12 @@ struct Load {
 
 impl StepTest {
     /// Adds a window under the starting weights to the mean of so many `windows`. `demand` has each zone's estimated share.
-    pub(super) fn record(&mut self, pod_loads: &PodLoads<'_>, demand: &[f64], windows: usize) {
+    pub(in crate::load) fn record(
+        &mut self,
+        pod_loads: &PodLoads<'_>,
+        demand: &[f64],
+        windows: usize,
+    ) {
         let mut seen = demand.to_vec();
         for (share, serving) in seen.iter_mut().zip(&pod_loads.routing.serving) {
             if *serving == 0 {
@@ -126,7 +134,7 @@ impl StepTest {
     ///
     /// Example: the hints should move two pods from 1.8 and 0.6 to 1.2 each. If they measure 1.7 and 0.7, the load has
     /// moved by a sixth of the plan, which is too little.
-    pub(super) fn find_lag(
+    pub(in crate::load) fn find_lag(
         &self,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,

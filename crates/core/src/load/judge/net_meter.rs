@@ -11,17 +11,17 @@ use jiff::Timestamp;
 use super::busy::{BusyWatch, FULL};
 use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
-use super::sample::estimator::{Peers, Prior, estimate};
-use super::sample::measurement::PodLoads;
-use super::sample::namespace::{CachedService, NamespaceLoad};
-use super::sample::pods::PodHistory;
-use super::sample::routing::{Routing, mean};
-use super::sample::silence::Silence;
-use super::state::cause::ChangeCause;
 use crate::cluster::need::RESERVE;
 use crate::cluster::net_reading::{CpuDemand, NetReading, Scale};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::utilization::Utilization;
+use crate::load::sample::estimator::{Peers, Prior, estimate};
+use crate::load::sample::measurement::PodLoads;
+use crate::load::sample::namespace::{CachedService, NamespaceLoad};
+use crate::load::sample::pods::PodHistory;
+use crate::load::sample::routing::{Routing, mean};
+use crate::load::sample::silence::Silence;
+use crate::load::state::cause::ChangeCause;
 use crate::planner::counts::ROUNDING;
 
 /// The weights only settle what the hints hide. Elsewhere, the samples decide.
@@ -33,7 +33,7 @@ const MEMORY_WINDOWS: usize = 5;
 
 /// Follows one Service from reading to reading.
 #[derive(Debug, Default)]
-pub(super) struct NetMeter {
+pub(in crate::load) struct NetMeter {
     /// `None` if there is nothing to report.
     pub reading: Option<Arc<NetReading>>,
     /// The window of the newest measurement.
@@ -42,7 +42,7 @@ pub(super) struct NetMeter {
 
 /// One read of the source.
 #[derive(Clone, Copy)]
-pub(super) struct MeterInput<'a> {
+pub(in crate::load) struct MeterInput<'a> {
     pub window: usize,
     pub pod_loads: Result<&'a PodLoads<'a>, &'a Silence>,
     pub shares: &'a BTreeMap<PodId, PodShares>,
@@ -51,7 +51,7 @@ pub(super) struct MeterInput<'a> {
 }
 
 impl NetMeter {
-    pub(super) fn observe(&mut self, service: &CachedService<'_>, input: MeterInput<'_>) {
+    pub(in crate::load) fn observe(&mut self, service: &CachedService<'_>, input: MeterInput<'_>) {
         let earlier = self.reading.take().unwrap_or_default();
         let utilization = input.busy.utilization;
         let mut reading = NetReading {
@@ -116,7 +116,7 @@ impl NamespaceLoad<'_> {
 
 impl CachedService<'_> {
     /// The name of the container behind `utilization`, if it is a sidecar.
-    pub(super) fn fullest_sidecar(&self, utilization: Utilization) -> Option<Arc<str>> {
+    pub(in crate::load) fn fullest_sidecar(&self, utilization: Utilization) -> Option<Arc<str>> {
         self.samples().container_name(utilization.sidecar?)
     }
 }
@@ -189,7 +189,11 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
 
 /// Each zone's demand, in the unit of the loads `by_pod`. Outliers count, because a lost pod's
 /// connections go to the others. `None` without any load, or if a group of peers has no sample.
-pub(super) fn fit(routing: &Routing, by_pod: &[Option<f64>], present: &[f64]) -> Option<Vec<f64>> {
+pub(in crate::load) fn fit(
+    routing: &Routing,
+    by_pod: &[Option<f64>],
+    present: &[f64],
+) -> Option<Vec<f64>> {
     let peers = routing.by_peers(by_pod).map(|loads| Peers {
         sampled: loads.iter().flatten().count(),
         load: mean(loads.iter().flatten().copied()),

@@ -3,12 +3,12 @@
 //! An opt-in promises a ceiling above the average. The safety net promises only that pods have
 //! room, so there a pod at twice the average and 10 % of its limit is not overloaded.
 
-use super::sample::measurement::Fit;
-use super::sample::namespace::CachedService;
 use super::size::DISPROVED;
 use crate::cluster::utilization::{BUSY, Utilization};
 use crate::decide::Snapshot;
 use crate::decide::policy::{Net, Policy, configured_threshold};
+use crate::load::sample::measurement::Fit;
+use crate::load::sample::namespace::CachedService;
 use crate::planner::allocation::Threshold;
 use crate::settings::Settings;
 
@@ -41,7 +41,10 @@ impl OverloadLimit {
     }
 
     /// For a Service that the load loop follows.
-    pub(super) fn in_loop(service: &CachedService<'_>, utilization: Option<Utilization>) -> Self {
+    pub(in crate::load) fn in_loop(
+        service: &CachedService<'_>,
+        utilization: Option<Utilization>,
+    ) -> Self {
         let configured = service.configured_threshold();
         Self::new(
             service.net,

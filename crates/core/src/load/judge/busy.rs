@@ -15,17 +15,17 @@ use super::fullness::{Assessment, ContainerId, PodUsage, assess};
 use super::lasting::WINDOWS;
 use super::need::{MeasuredNeed, SizedPods, ready_pods, settled};
 use super::pod_shares::PodShares;
-use super::sample::namespace::CachedService;
-use super::sample::pods::{PodHistory, pods};
-use super::sample::sampling::is_new;
 use super::size::PodSize;
-use super::state::cause::ChangeCause;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::utilization::{Pressure, Utilization};
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::pods::{PodHistory, pods};
+use crate::load::sample::sampling::is_new;
+use crate::load::state::cause::ChangeCause;
 use crate::planner::counts::ROUNDING;
 
 /// Chance does not bring several pods to this share of their capacity at once.
-pub(super) const FULL: f64 = 0.95;
+pub(in crate::load) const FULL: f64 = 0.95;
 
 /// Above this mean share, a move of the clients can fill pods.
 const WATCHED: f64 = 0.4;
@@ -44,7 +44,7 @@ const OWN_WORK_EXPIRY: usize = 180;
 
 /// Follows the pods of one Service from reading to reading.
 #[derive(Debug, Default)]
-pub(super) struct BusyWatch {
+pub(in crate::load) struct BusyWatch {
     /// That of the last reading.
     pub utilization: Option<Utilization>,
     /// That of the last reading, if the Service has a mark.
@@ -86,7 +86,7 @@ struct BusyPod {
 
 impl BusyWatch {
     /// Adds a reading, at the end of `window` or during it. Returns what the safety net reports.
-    pub(super) fn observe(
+    pub(in crate::load) fn observe(
         &mut self,
         service: &CachedService<'_>,
         history: &PodHistory,
@@ -202,7 +202,7 @@ impl BusyWatch {
     }
 
     /// The pod whose CPU says nothing about its traffic.
-    pub(super) fn pod_with_own_work(&self) -> Option<PodId> {
+    pub(in crate::load) fn pod_with_own_work(&self) -> Option<PodId> {
         let container = self.suspect?.container;
         if !self.spinning.contains(&container) {
             return None;
@@ -239,7 +239,7 @@ impl BusyWatch {
     }
 
     /// Counts the last reading as that of a window. Returns its pressure if that lasts.
-    pub(super) fn end_window(&mut self, window: usize) -> Option<Pressure> {
+    pub(in crate::load) fn end_window(&mut self, window: usize) -> Option<Pressure> {
         let pressure = self.utilization.and_then(|it| it.pressure);
         if pressure != self.pressure.map(|(pressure, _)| pressure) {
             self.pressure = pressure.map(|pressure| (pressure, window));
@@ -252,12 +252,12 @@ impl BusyWatch {
     }
 
     /// Whether the last reading shows busy pods, even if only by chance.
-    pub(super) fn is_busy(&self) -> bool {
+    pub(in crate::load) fn is_busy(&self) -> bool {
         self.need.is_some() || !self.busy.is_empty()
     }
 
     /// Whether the pods' capacity is known, and none of them needs help.
-    pub(super) fn has_room(&self) -> bool {
+    pub(in crate::load) fn has_room(&self) -> bool {
         if self.need.is_some() {
             return false;
         }
@@ -270,28 +270,28 @@ impl BusyWatch {
     }
 
     /// Whether pods in this zone are busy, or have lost readiness under load.
-    pub(super) fn is_needy(&self, zone: u16) -> bool {
+    pub(in crate::load) fn is_needy(&self, zone: u16) -> bool {
         self.needy_zone == Some(zone) || self.is_busy_in(zone.into())
     }
 
-    pub(super) fn is_busy_in(&self, zone: usize) -> bool {
+    pub(in crate::load) fn is_busy_in(&self, zone: usize) -> bool {
         let mut zones = self.busy.iter().filter_map(|it| it.zone);
         zones.any(|busy| usize::from(busy) == zone)
     }
 
     /// Whether the utilization is unknown while pods are young, and so may just lack their first sample.
-    pub(super) fn is_warming_up(&self, history: &PodHistory) -> bool {
+    pub(in crate::load) fn is_warming_up(&self, history: &PodHistory) -> bool {
         self.utilization.is_none() && history.has_young_pods()
     }
 
     /// Whether pods could fill up before the next window. That lasts for some windows, because the pods that remain look
     /// quiet while full ones fail their probes.
-    pub(super) fn is_at_risk(&self, history: &PodHistory, window: usize) -> bool {
+    pub(in crate::load) fn is_at_risk(&self, history: &PodHistory, window: usize) -> bool {
         self.is_warming_up(history) || self.loaded_in.is_some_and(|it| window - it <= WINDOWS)
     }
 
     /// The zone whose samples have just ended. Pods on nodes that can't be reached stay ready until Kubernetes notices.
-    pub(super) fn newly_silent_zone(&self, window: usize) -> Option<usize> {
+    pub(in crate::load) fn newly_silent_zone(&self, window: usize) -> Option<usize> {
         let (zone, since) = self.silent?;
         if window - since > SILENT_WINDOWS {
             return None;

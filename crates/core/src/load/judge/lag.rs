@@ -11,20 +11,20 @@
 
 use std::sync::Arc;
 
-use super::state::stance::Stance;
+use crate::load::state::stance::Stance;
 
 /// The loop pauses once the windows with lag outnumber those without by this many.
 const MAX_COUNT: usize = 7;
 
 /// New weights begin with at most this count, so that slow pools do not add up to a pause. The first learned weights begin
 /// with just this count, so that one lucky window does not pass their step test.
-pub(super) const COUNT_AFTER_CHANGE: usize = 2;
+pub(in crate::load) const COUNT_AFTER_CHANGE: usize = 2;
 
 /// The load comes closer if the pods that lag have gained this fraction of the others' load since the last window.
 const MIN_PROGRESS: f64 = 0.05;
 
 /// Pods with less than this fraction of the others' load may do no work at all. A faster CPU does not explain so much.
-pub(super) const NO_WORK: f64 = 0.5;
+pub(in crate::load) const NO_WORK: f64 = 0.5;
 
 /// The length of a pause.
 const PAUSE_WINDOWS: usize = 120;
@@ -34,7 +34,7 @@ const SPARED_WINDOWS: usize = 30;
 
 /// The zone whose pods have the least load, in a window in which the load does not follow the hints.
 #[derive(Debug, Clone)]
-pub(super) struct Lag {
+pub(in crate::load) struct Lag {
     pub zone: Arc<str>,
     /// Their load, as a fraction of that of other pods.
     pub remaining: f64,
@@ -42,7 +42,7 @@ pub(super) struct Lag {
 
 /// How the load responds to the hints. `count` has the windows with lag, minus those without.
 #[derive(Debug)]
-pub(super) enum Response {
+pub(in crate::load) enum Response {
     Follows {
         count: usize,
     },
@@ -72,7 +72,7 @@ impl Default for Response {
 
 /// What else a window with lag shows.
 #[derive(Clone, Copy)]
-pub(super) struct Circumstances {
+pub(in crate::load) struct Circumstances {
     pub window: usize,
     /// Whether the loop has a spread of its own. Under a fixed one, it can spare no zone.
     pub has_spread: bool,
@@ -84,7 +84,7 @@ pub(super) struct Circumstances {
 
 impl Response {
     /// Counts a window in which the load does not follow the hints.
-    pub(super) fn add_lag(&mut self, lag: Lag, now: Circumstances) {
+    pub(in crate::load) fn add_lag(&mut self, lag: Lag, now: Circumstances) {
         let mut has_stayed = false;
         let mut count = self.count() + 1;
         if let Self::Lags { lag: before, .. } = self {
@@ -119,13 +119,13 @@ impl Response {
     }
 
     /// Counts a window in which it does.
-    pub(super) fn add_success(&mut self) {
+    pub(in crate::load) fn add_success(&mut self) {
         let count = self.count().saturating_sub(1);
         *self = Self::Follows { count };
     }
 
     /// Busy pods can't wait for the end of a pause.
-    pub(super) fn end_pause(&mut self, window: usize) {
+    pub(in crate::load) fn end_pause(&mut self, window: usize) {
         if let Self::Paused { lag, idle_load, .. } = self {
             *self = match *idle_load {
                 Some(idle_load) => Self::Sparing {
@@ -138,7 +138,7 @@ impl Response {
         }
     }
 
-    pub(super) fn count(&self) -> usize {
+    pub(in crate::load) fn count(&self) -> usize {
         match self {
             Self::Follows { count } | Self::Lags { count, .. } => *count,
             Self::Paused { .. } | Self::Sparing { .. } => 0,
@@ -146,7 +146,7 @@ impl Response {
     }
 
     /// Ends a pause whose time is up. Spared pods whose load has doubled work again. `load_of` gives a zone's mean load.
-    pub(super) fn end_pause_if_due(
+    pub(in crate::load) fn end_pause_if_due(
         &mut self,
         window: usize,
         load_of: impl Fn(&str) -> Option<f64>,
@@ -169,7 +169,7 @@ impl Response {
     }
 
     /// What users see; `None` while the load follows the hints.
-    pub(super) fn stance(&self) -> Option<Stance> {
+    pub(in crate::load) fn stance(&self) -> Option<Stance> {
         let paused = |lag: &Lag, windows| Stance::Paused {
             zone: lag.zone.clone(),
             remaining: lag.remaining,

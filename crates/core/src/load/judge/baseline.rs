@@ -14,12 +14,12 @@ use jiff::Timestamp;
 
 use super::lag::NO_WORK;
 use super::lasting::WINDOWS;
-use super::sample::measurement::{PodLoads, ZoneLoad};
-use super::sample::namespace::CachedService;
-use super::sample::routing::{float, mean};
-use super::sample::zone_means::{ZoneMean, quietest, zone_means};
-use super::state::failing::{LONGEST_HOLD, LoadDrop};
-use super::state::hold::Hold;
+use crate::load::sample::measurement::{PodLoads, ZoneLoad};
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::{float, mean};
+use crate::load::sample::zone_means::{ZoneMean, quietest, zone_means};
+use crate::load::state::failing::{LONGEST_HOLD, LoadDrop};
+use crate::load::state::hold::Hold;
 
 /// The load has dropped below this fraction of what the zone's baseline leads to expect. So a zone
 /// that never had clients has no drop, and a surge elsewhere causes none either.
@@ -36,7 +36,7 @@ const MOVING_WINDOWS: usize = 2;
 
 /// An exponential moving average of the mean load of each zone's pods. A new leader has none.
 #[derive(Debug)]
-pub(super) struct Baseline {
+pub(in crate::load) struct Baseline {
     zones: Box<[ZoneBaseline]>,
     /// The demand in the last window that moved the average.
     demand: Box<[ZoneLoad]>,
@@ -69,7 +69,7 @@ struct QuietZone {
 }
 
 impl Baseline {
-    pub(super) fn new(window: usize) -> Self {
+    pub(in crate::load) fn new(window: usize) -> Self {
         Self {
             zones: Box::default(),
             demand: Box::default(),
@@ -81,12 +81,12 @@ impl Baseline {
     }
 
     /// New hints move the load, which must not count as a drop.
-    pub(super) fn restart(&mut self, window: usize) {
+    pub(in crate::load) fn restart(&mut self, window: usize) {
         self.moved_in = window;
     }
 
     /// Adds a window, and returns the zone whose load has dropped.
-    pub(super) fn observe(
+    pub(in crate::load) fn observe(
         &mut self,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
@@ -130,13 +130,17 @@ impl Baseline {
     }
 
     /// Whether this sample shows the beginning of a drop. It changes nothing.
-    pub(super) fn is_falling(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> bool {
+    pub(in crate::load) fn is_falling(
+        &self,
+        service: &CachedService<'_>,
+        pod_loads: &PodLoads<'_>,
+    ) -> bool {
         let quiet = self.quiet_zone(service, pod_loads);
         quiet.is_some_and(|it| it.of_expected < BELOW_BASELINE)
     }
 
     /// The hold for a zone that has fallen to idle, until its time is up.
-    pub(super) fn hold(&self, now: Timestamp) -> Option<Hold> {
+    pub(in crate::load) fn hold(&self, now: Timestamp) -> Option<Hold> {
         let (since, remaining) = self.fall?;
         if now.duration_since(since) >= LONGEST_HOLD {
             return None;

@@ -7,13 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::fullness::{Assessment, NEARLY_BUSY};
-use super::sample::namespace::CachedService;
-use super::sample::pods::{PodHistory, pods};
-use super::sample::routing::{float, mean};
 use super::size::{DISPROVED, PodCpu, PodSize};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::cluster::utilization::{BUSY, Basis};
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::pods::{PodHistory, pods};
+use crate::load::sample::routing::{float, mean};
 
 /// Nothing shows how much room pods have that run above a guessed size. They count as at most
 /// this fraction of the mark, so that the configured threshold applies.
@@ -21,7 +21,7 @@ const ROOM_UNKNOWN: f64 = 0.9;
 
 /// What one reading shows.
 #[derive(Debug)]
-pub(super) struct MeasuredNeed {
+pub(in crate::load) struct MeasuredNeed {
     /// It may be less than one.
     pub pods: f64,
     /// Whether the true need may be far higher, because pods are full or are starting.
@@ -35,7 +35,7 @@ pub(super) struct MeasuredNeed {
 }
 
 /// A pod that can take traffic.
-pub(super) struct ReadyPod<'a> {
+pub(in crate::load) struct ReadyPod<'a> {
     zone: Option<u16>,
     region: Option<u16>,
     is_young: bool,
@@ -43,7 +43,7 @@ pub(super) struct ReadyPod<'a> {
 }
 
 /// Empty unless the Service has a mark. The pods of an isolated zone can't help others, so they are left out.
-pub(super) fn ready_pods<'a>(
+pub(in crate::load) fn ready_pods<'a>(
     service: &'a CachedService<'_>,
     history: &PodHistory,
 ) -> Vec<ReadyPod<'a>> {
@@ -69,7 +69,7 @@ pub(super) fn ready_pods<'a>(
 }
 
 /// The CPU of the pods that have finished warming up.
-pub(super) fn settled<'a>(
+pub(in crate::load) fn settled<'a>(
     pods: &'a [ReadyPod<'a>],
 ) -> impl Iterator<Item = &'a PodCpu<'a>> + Clone {
     pods.iter()
@@ -78,7 +78,7 @@ pub(super) fn settled<'a>(
 }
 
 /// The ready pods in one reading, and what is known of their size.
-pub(super) struct SizedPods<'a> {
+pub(in crate::load) struct SizedPods<'a> {
     pub pods: &'a [ReadyPod<'a>],
     pub size: &'a PodSize,
     pub assessment: Option<&'a Assessment<'a>>,
@@ -86,7 +86,7 @@ pub(super) struct SizedPods<'a> {
 
 impl SizedPods<'_> {
     /// `None` if the CPU of most settled pods is unknown.
-    pub(super) fn need(
+    pub(in crate::load) fn need(
         &self,
         service: &CachedService<'_>,
         history: &PodHistory,
@@ -162,7 +162,7 @@ impl SizedPods<'_> {
     }
 
     /// A thread that spins is not full because of traffic.
-    pub(super) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
+    pub(in crate::load) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
         let share = self.size.share_of_thread(cpu);
         let Some(assessment) = self.assessment else {
             return share;
@@ -176,7 +176,10 @@ impl SizedPods<'_> {
     }
 
     /// The containers whose CPU says something about the pod's room.
-    pub(super) fn telling<'b>(&self, cpu: &'b PodCpu<'_>) -> impl Iterator<Item = &'b Usage> {
+    pub(in crate::load) fn telling<'b>(
+        &self,
+        cpu: &'b PodCpu<'_>,
+    ) -> impl Iterator<Item = &'b Usage> {
         let pod = PodId::of(&cpu.sample.pod);
         cpu.usages.iter().filter(move |usage| {
             self.assessment

@@ -4,8 +4,8 @@
 //! An overload lasts if it shows in five windows in a row. More than 50 percentage points above the threshold is beyond
 //! noise. After more than five skipped windows, an overload needs five new windows in a row.
 
-use super::sample::measurement::{PodLoads, is_overload};
 use crate::cluster::pod_id::PodId;
+use crate::load::sample::measurement::{PodLoads, is_overload};
 use crate::planner::allocation::Threshold;
 
 /// How many windows make an overload last. With fewer, noise adds up to changes over a day.
@@ -19,7 +19,7 @@ type Streak = [f64; WINDOWS];
 
 /// The pods that the last measured window showed overloaded.
 #[derive(Debug, Default)]
-pub(super) struct OverloadedPods {
+pub(in crate::load) struct OverloadedPods {
     /// Sorted.
     pods: Box<[(PodId, Streak)]>,
     /// The streak of whichever pod is the busiest in each window, while it is far above the threshold.
@@ -30,7 +30,7 @@ pub(super) struct OverloadedPods {
 
 impl OverloadedPods {
     /// A short gap, as after a pod starts, does not end a streak.
-    pub(super) fn skip(&mut self) {
+    pub(in crate::load) fn skip(&mut self) {
         self.unmeasured += 1;
         if self.unmeasured > WINDOWS {
             self.pods = Box::default();
@@ -39,7 +39,12 @@ impl OverloadedPods {
     }
 
     /// Samples that repeat earlier ones can end a streak, but do not extend it.
-    pub(super) fn observe(&mut self, pod_loads: &PodLoads<'_>, threshold: Threshold, is_new: bool) {
+    pub(in crate::load) fn observe(
+        &mut self,
+        pod_loads: &PodLoads<'_>,
+        threshold: Threshold,
+        is_new: bool,
+    ) {
         // Only the pods that are overloaded in this window are kept, which ends the streaks of all others.
         let mut pods = Vec::new();
         for (pod, overload) in pod_loads.routing.pods.iter().zip(&pod_loads.overloads) {
@@ -69,7 +74,7 @@ impl OverloadedPods {
     }
 
     /// The highest overload that a streak has reached in each of the last [`WINDOWS`].
-    pub(super) fn lasting(&self) -> Option<f64> {
+    pub(in crate::load) fn lasting(&self) -> Option<f64> {
         if self.unmeasured > 0 {
             return None;
         }

@@ -1,0 +1,16 @@
+//! Judges what the samples show: how full the pods are, how many the traffic needs, and whether the
+//! load follows the hints. Nothing here changes a weight.
+
+pub(super) mod baseline;
+pub(super) mod busy;
+pub(super) mod fullness;
+pub(super) mod hold_clock;
+pub(super) mod lag;
+pub(super) mod lasting;
+pub(super) mod need;
+pub(super) mod net_meter;
+pub(crate) mod overload_limit;
+mod pod_shares;
+pub(super) mod response;
+pub(super) mod size;
+mod threads;
