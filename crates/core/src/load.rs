@@ -27,24 +27,21 @@
 //! | `Stance` | the loop's state for a Service |
 //! | `Silence` | why a load was not measured |
 
-mod change;
-mod demand;
 pub(crate) mod driver;
 pub(crate) mod judge;
 mod learning;
-mod prediction;
 pub(crate) mod preview;
 mod sample;
-mod spread;
 mod state;
 mod tracker;
 
-pub use self::change::Change;
 pub(crate) use self::judge::fullness::would_be_busy;
 pub use self::judge::hold_clock::NOT_READY_WINDOWS;
 pub use self::judge::lasting::WINDOWS;
 pub(crate) use self::learning::FALL_WINDOWS;
 pub use self::learning::TOLERANCE;
+pub use self::learning::change::Change;
+pub use self::learning::spread::{SpreadState, SpreadWait};
 pub(crate) use self::sample::measurement::is_overload;
 pub use self::sample::measurement::{Fit, HotPod, MARGIN, Measurement, ZoneLoad};
 pub use self::sample::namespace::NamespaceLoad;
@@ -52,7 +49,6 @@ pub(crate) use self::sample::routing::has_twin_zones;
 pub use self::sample::sampling::{Moment, windows_per_sample};
 pub(crate) use self::sample::shares::{learnable, learned_weights, suggested_weights};
 pub use self::sample::silence::Silence;
-pub use self::spread::{SpreadState, SpreadWait};
 pub use self::state::cause::ChangeCause;
 pub use self::state::failing::{FailingZone, ZoneWatch};
 pub use self::state::hold::Hold;

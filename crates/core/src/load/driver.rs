@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::change::Change;
+use super::learning::change::Change;
 use super::sample::namespace::NamespaceLoad;
 use super::tracker::{Observation, Tracker};
 use crate::cluster::samples::Samples;

@@ -6,22 +6,27 @@
 //!
 //! A new leader keeps the stored weights and spreads, but forgets pauses and relapses.
 
+pub(super) mod change;
 mod confirm;
+mod demand;
 mod help;
 mod net;
+mod prediction;
+pub(super) mod spread;
 mod target;
 mod tuning;
 mod weights;
 
 use std::ops::RangeInclusive;
 
+use self::change::{Review, WeightsUpdate};
+use self::demand::DemandEstimate;
 use self::net::NetMemory;
+use self::spread::{Patience, SpreadState, SpreadWait};
 pub(crate) use self::target::FALL_WINDOWS;
 use self::target::RecentNeeds;
 pub use self::weights::TOLERANCE;
 use self::weights::{Evidence, Streak, is_slight};
-use super::change::{Review, WeightsUpdate};
-use super::demand::DemandEstimate;
 use super::judge::baseline::Baseline;
 use super::judge::busy::BusyWatch;
 use super::judge::hold_clock::HoldClock;
@@ -31,7 +36,6 @@ use super::sample::measurement::PodLoads;
 use super::sample::namespace::CachedService;
 use super::sample::pods::PodHistory;
 use super::sample::zone_means::mean_load;
-use super::spread::{Patience, SpreadState, SpreadWait};
 use super::state::cause::ChangeCause;
 use super::state::failing::ServiceReport;
 use super::state::hold::Hold;

@@ -7,18 +7,18 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::change::Change;
 use super::judge::busy::BusyWatch;
 use super::judge::lasting::OverloadedPods;
 use super::judge::net_meter::{MeterInput, NetMeter};
 use super::judge::overload_limit::OverloadLimit;
+use super::learning::change::Change;
+use super::learning::spread::SpreadState;
 use super::learning::{Learner, ServiceReading};
 use super::sample::measurement::{Measurement, PodLoads};
 use super::sample::namespace::{CachedService, NamespaceLoad};
 use super::sample::pods::PodHistory;
 use super::sample::sampling::is_new;
 use super::sample::silence::Silence;
-use super::spread::SpreadState;
 use super::state::cause::ChangeCause;
 use super::state::failing::ZoneWatch;
 use super::state::hold::Hold;

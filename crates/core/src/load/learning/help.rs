@@ -1,14 +1,14 @@
 //! The changes that can't wait for a window. A spread is only what Kubernetes does without hints, and it ends by itself. So in
 //! doubt, the loop helps first, and takes that back if it was wrong.
 
+use super::change::{Comparison, WeightsUpdate};
+use super::spread;
 use super::{Learner, ServiceReading};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
-use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::judge::lag::Response;
 use crate::load::sample::namespace::CachedService;
-use crate::load::spread;
 use crate::load::state::cause::ChangeCause;
 
 impl Learner {

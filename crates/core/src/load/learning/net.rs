@@ -20,7 +20,10 @@
 
 mod need;
 
+use super::change::{Comparison, Review, WeightsUpdate};
+use super::demand::{DemandEstimate, Learning, is_near};
 use super::help::restore_hints;
+use super::spread::{self, HOUR, SpreadWait};
 use super::target::FALL_WINDOWS;
 use super::tuning::step_to;
 use super::weights::{Evidence, Streak, makes_pods_busy, return_to_start};
@@ -29,8 +32,6 @@ use crate::cluster::need::{Need, RESERVE};
 use crate::cluster::utilization::BUSY;
 use crate::decide::headroom::MARK;
 use crate::decide::policy::Net;
-use crate::load::change::{Comparison, Review, WeightsUpdate};
-use crate::load::demand::{DemandEstimate, Learning, is_near};
 use crate::load::judge::fullness::NEARLY_BUSY;
 use crate::load::judge::lag::Response;
 use crate::load::judge::response::find_lag;
@@ -39,7 +40,6 @@ use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::pods;
 use crate::load::sample::routing::float;
 use crate::load::sample::zone_means::mean_load;
-use crate::load::spread::{self, HOUR, SpreadWait};
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::hold::Hold;
 

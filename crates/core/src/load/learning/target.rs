@@ -6,10 +6,10 @@
 //!
 //! The first need is stored once it raises the threshold, and ends after two windows without samples.
 
+use super::change::{Comparison, WeightsUpdate};
 use super::weights::{TOLERANCE, tolerance};
 use super::{Learner, ServiceReading};
 use crate::cluster::need::{Need, RESERVE};
-use crate::load::change::{Comparison, WeightsUpdate};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
 use crate::load::state::cause::ChangeCause;

@@ -1,14 +1,14 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
+use super::change::{Comparison, WeightsUpdate};
+use super::demand::is_near;
+use super::spread::{self, SpreadWait};
 use super::weights::{has_too_few_pods, makes_pods_busy};
 use super::{Learner, ServiceReading};
-use crate::load::change::{Comparison, WeightsUpdate};
-use crate::load::demand::is_near;
 use crate::load::judge::fullness::would_be_busy;
 use crate::load::judge::lag::{NO_WORK, Response};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
-use crate::load::spread::{self, SpreadWait};
 use crate::load::state::cause::ChangeCause;
 
 impl Learner {

@@ -7,10 +7,11 @@
 //! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
 
+use super::change::{Comparison, Review, WeightsUpdate};
+use super::demand::{Learning, is_near};
+use super::spread::NARROWEST;
 use super::{Learner, ServiceReading, confirm};
 use crate::cluster::need::Need;
-use crate::load::change::{Comparison, Review, WeightsUpdate};
-use crate::load::demand::{Learning, is_near};
 use crate::load::judge::fullness::would_be_busy;
 use crate::load::judge::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, NO_WORK, Response};
 use crate::load::judge::lasting::WINDOWS;
@@ -18,7 +19,6 @@ use crate::load::judge::response;
 use crate::load::sample::measurement::{MARGIN, PodLoads};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::zone_means::mean_load;
-use crate::load::spread::NARROWEST;
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::hold::Hold;
 use crate::planner::counts::ROUNDING;

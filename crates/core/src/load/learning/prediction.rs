@@ -1,12 +1,12 @@
 //! What a Service's hints do under some demand.
 
-use super::sample::routing::{ADDRESS_TYPES, ports};
 use crate::decide::Snapshot;
 use crate::decide::traffic::{PortTraffic, quality};
+use crate::load::sample::routing::{ADDRESS_TYPES, ports};
 use crate::planner::keep::Quality;
 
 /// The traffic of every port of every address type.
-pub(super) struct Prediction<'a> {
+pub(in crate::load) struct Prediction<'a> {
     demand: &'a [f64],
     ports: Vec<PortTraffic>,
     /// Whether zonewise sets hints at all.
@@ -15,7 +15,7 @@ pub(super) struct Prediction<'a> {
 
 impl<'a> Prediction<'a> {
     /// `demand` has each zone's share.
-    pub(super) fn of(snapshot: &Snapshot<'_>, demand: &'a [f64], has_plan: bool) -> Self {
+    pub(in crate::load) fn of(snapshot: &Snapshot<'_>, demand: &'a [f64], has_plan: bool) -> Self {
         // The planner takes integer weights, so the shares become millionths.
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
         let weights: Vec<u64> = demand.iter().map(|share| (share * 1e6) as u64).collect();
@@ -31,18 +31,18 @@ impl<'a> Prediction<'a> {
     }
 
     /// `None` without ready endpoints, or with node hints.
-    pub(super) fn quality(&self) -> Option<Quality> {
+    pub(in crate::load) fn quality(&self) -> Option<Quality> {
         quality(&self.ports)
     }
 
     /// The zones that each ready endpoint serves.
-    pub(super) fn hints(&self) -> impl Iterator<Item = &[usize]> {
+    pub(in crate::load) fn hints(&self) -> impl Iterator<Item = &[usize]> {
         let endpoints = self.ports.iter().flat_map(|port| &port.endpoints);
         endpoints.map(|endpoint| &endpoint.hints[..])
     }
 
     /// The share of the traffic that the pods of `zone` get, on the worst port.
-    pub(super) fn received(&self, zone: usize) -> f64 {
+    pub(in crate::load) fn received(&self, zone: usize) -> f64 {
         let by_port = self
             .ports
             .iter()

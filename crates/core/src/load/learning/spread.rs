@@ -17,26 +17,26 @@ use std::fmt;
 
 use jiff::Timestamp;
 
-use super::judge::busy::BusyWatch;
-use super::state::cause::ChangeCause;
-use super::state::hold::Hold;
+use crate::load::judge::busy::BusyWatch;
+use crate::load::state::cause::ChangeCause;
+use crate::load::state::hold::Hold;
 use crate::words;
 
 /// The spread for busy pods, as a percentage of the region's pods that serves each zone.
-pub(super) const WIDEST: u8 = 100;
+pub(in crate::load) const WIDEST: u8 = 100;
 
 /// Like any spread, this one shares all pods if nothing else has a plan. Otherwise, it costs little.
-pub(super) const NARROWEST: u8 = 50;
+pub(in crate::load) const NARROWEST: u8 = 50;
 
 /// The steps from the widest spread to none.
-pub(super) const STEPS: [u8; 3] = [65, NARROWEST, 0];
+pub(in crate::load) const STEPS: [u8; 3] = [65, NARROWEST, 0];
 
 /// The calm windows before the first step, by the number of relapses. Later steps take the first of these.
 const WAITS: [usize; 7] = [2, 10, 20, 40, 80, 160, 320];
 
 /// After so many windows, the past says nothing about a step: a spread narrows even without samples, and a step that has
 /// stood for so long has not failed.
-pub(super) const HOUR: usize = 60;
+pub(in crate::load) const HOUR: usize = 60;
 
 /// The spread of a Service, and why it stays.
 #[derive(Debug, Clone, PartialEq)]
@@ -103,7 +103,7 @@ impl fmt::Display for SpreadWait {
 
 /// Remembers how often more traffic in zone has ended in an overload, and so how long the next attempt must wait.
 #[derive(Debug, Default)]
-pub(super) struct Patience {
+pub(in crate::load) struct Patience {
     relapses: usize,
     /// The window of the last attempt, until it fails.
     tried_in: Option<usize>,
@@ -117,7 +117,7 @@ pub(super) struct Patience {
 
 impl Patience {
     /// A new leader begins to wait in its first `window`.
-    pub(super) fn new(window: usize) -> Self {
+    pub(in crate::load) fn new(window: usize) -> Self {
         Self {
             calm_since: window,
             ..Self::default()
@@ -125,13 +125,13 @@ impl Patience {
     }
 
     /// The calm windows count from this one.
-    pub(super) fn restart(&mut self, window: usize) {
+    pub(in crate::load) fn restart(&mut self, window: usize) {
         self.calm_since = window;
     }
 
     /// Counts a window without a spread of the loop's own. A calm hour of them ends all relapses. If the last attempt has
     /// failed, that hour begins only once the next is due. Otherwise no wait could exceed an hour.
-    pub(super) fn forgive(&mut self, window: usize) {
+    pub(in crate::load) fn forgive(&mut self, window: usize) {
         let since = self
             .tried_in
             .unwrap_or(self.calm_since + self.gain_windows());
@@ -141,7 +141,7 @@ impl Patience {
     }
 
     /// Takes note of a change. A `setback` is one that ends a clear overload.
-    pub(super) fn note(
+    pub(in crate::load) fn note(
         &mut self,
         cause: ChangeCause,
         is_setback: bool,
@@ -176,12 +176,12 @@ impl Patience {
     }
 
     /// Whether the present weights come from the return after a help, and no calm hour has passed since.
-    pub(super) fn follows_help(&self) -> bool {
+    pub(in crate::load) fn follows_help(&self) -> bool {
         self.helped_zone.is_some()
     }
 
     /// The calm windows that the next step still needs.
-    pub(super) fn windows_left(&self, window: usize) -> usize {
+    pub(in crate::load) fn windows_left(&self, window: usize) -> usize {
         let is_first_step = self.tried_in.is_none();
         let windows = if is_first_step {
             wait(self.relapses)
@@ -192,19 +192,19 @@ impl Patience {
     }
 
     /// The calm windows that are left of the longest wait.
-    pub(super) fn longest_left(&self, window: usize) -> usize {
+    pub(in crate::load) fn longest_left(&self, window: usize) -> usize {
         (self.calm_since + wait(usize::MAX)).saturating_sub(window)
     }
 
     /// The windows in a row in which other weights must promise more traffic in zone. No spread protects such a change, so it
     /// waits as if there had been one more relapse.
-    pub(super) fn gain_windows(&self) -> usize {
+    pub(in crate::load) fn gain_windows(&self) -> usize {
         wait(self.relapses + 1)
     }
 }
 
 /// The steps below the `present` spread, the widest first.
-pub(super) fn steps_below(present: u8) -> impl Iterator<Item = u8> {
+pub(in crate::load) fn steps_below(present: u8) -> impl Iterator<Item = u8> {
     STEPS.into_iter().filter(move |step| *step < present)
 }
 

@@ -3,13 +3,13 @@
 //! Such a zone is called *protected* here. Learned weights always have a plan.
 
 use super::prediction::Prediction;
-use super::sample::namespace::CachedService;
-use super::sample::shares::{in_percent, learnable, normalize};
-use super::state::cause::ChangeCause;
-use super::state::hold::Hold;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::shares::{in_percent, learnable, normalize};
+use crate::load::state::cause::ChangeCause;
+use crate::load::state::hold::Hold;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
@@ -34,7 +34,7 @@ pub struct Change {
 }
 
 /// New weights, and the value that stores them.
-pub(super) struct WeightsUpdate {
+pub(in crate::load) struct WeightsUpdate {
     pub change: Change,
     pub stored: StoredWeights,
     /// False for a return to the starting weights.
@@ -43,10 +43,10 @@ pub(super) struct WeightsUpdate {
 }
 
 /// An update, no update, or the hold that forbids one.
-pub(super) type Review = Result<Option<WeightsUpdate>, Hold>;
+pub(in crate::load) type Review = Result<Option<WeightsUpdate>, Hold>;
 
 /// Compares weights by what their hints would do under one demand.
-pub(super) struct Comparison<'a> {
+pub(in crate::load) struct Comparison<'a> {
     service: &'a CachedService<'a>,
     demand: &'a [f64],
     present: Prediction<'a>,
@@ -56,7 +56,7 @@ pub(super) struct Comparison<'a> {
 
 impl<'a> Comparison<'a> {
     /// `demand` has each zone's share.
-    pub(super) fn new(service: &'a CachedService<'a>, demand: &'a [f64]) -> Self {
+    pub(in crate::load) fn new(service: &'a CachedService<'a>, demand: &'a [f64]) -> Self {
         Self {
             service,
             demand,
@@ -65,39 +65,39 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    pub(super) fn with_spread(mut self, spread: u8) -> Self {
+    pub(in crate::load) fn with_spread(mut self, spread: u8) -> Self {
         self.tuning.spread = spread;
         self.tuning.spared = None;
         self
     }
 
-    pub(super) fn with_need(mut self, need: Option<Need>) -> Self {
+    pub(in crate::load) fn with_need(mut self, need: Option<Need>) -> Self {
         self.tuning = self.service.tuning_with(need);
         self
     }
 
-    pub(super) fn has_same_hints(&self, prediction: &Prediction<'_>) -> bool {
+    pub(in crate::load) fn has_same_hints(&self, prediction: &Prediction<'_>) -> bool {
         self.present.hints().eq(prediction.hints())
     }
 
     /// What the stored hints do.
-    pub(super) fn now(&self) -> Option<Quality> {
+    pub(in crate::load) fn now(&self) -> Option<Quality> {
         self.present.quality()
     }
 
     /// What the hints would do with these shares as weights, or with the starting weights.
-    pub(super) fn with(&self, shares: Option<&[f64]>) -> Option<Prediction<'a>> {
+    pub(in crate::load) fn with(&self, shares: Option<&[f64]>) -> Option<Prediction<'a>> {
         Some(self.predict(self.service.to_store(shares, self.tuning)?))
     }
 
     /// What the hints would do with this stored value.
-    pub(super) fn predict(&self, stored: StoredWeights) -> Prediction<'a> {
+    pub(in crate::load) fn predict(&self, stored: StoredWeights) -> Prediction<'a> {
         let (planned, has_plan) = self.service.planned_with(stored);
         Prediction::of(&planned, self.demand, has_plan)
     }
 
     /// The shares nearest to `target` that give the Service hints.
-    pub(super) fn nearest_with_plan(&self, target: &[f64]) -> Option<Vec<f64>> {
+    pub(in crate::load) fn nearest_with_plan(&self, target: &[f64]) -> Option<Vec<f64>> {
         let capacity = self.service.snapshot.capacity();
         learnable(target, &self.service.starting, capacity)
             .find(|shares| self.with(Some(shares)).is_some_and(|it| it.has_plan))
@@ -105,7 +105,11 @@ impl<'a> Comparison<'a> {
 
     /// The update to a wider spread. Its `tuning` spares a zone that needs that. The pods of a cordoned zone still work, so
     /// they help too.
-    pub(super) fn lend(mut self, tuning: Tuning, cause: ChangeCause) -> Option<WeightsUpdate> {
+    pub(in crate::load) fn lend(
+        mut self,
+        tuning: Tuning,
+        cause: ChangeCause,
+    ) -> Option<WeightsUpdate> {
         self.tuning = tuning;
         let shares = self.nearest_with_plan(self.demand)?;
         let update = self.update_to(Some(&shares), cause)?;
@@ -117,24 +121,24 @@ impl<'a> Comparison<'a> {
     }
 
     /// Whether the pods of this zone would get more traffic.
-    pub(super) fn sends_more_to(&self, zone: usize, prediction: &Prediction<'_>) -> bool {
+    pub(in crate::load) fn sends_more_to(&self, zone: usize, prediction: &Prediction<'_>) -> bool {
         prediction.received(zone) > self.present.received(zone) + ROUNDING
     }
 
     /// Whether they would get less.
-    pub(super) fn sends_less_to(&self, zone: usize, prediction: &Prediction<'_>) -> bool {
+    pub(in crate::load) fn sends_less_to(&self, zone: usize, prediction: &Prediction<'_>) -> bool {
         prediction.received(zone) < self.present.received(zone) - ROUNDING
     }
 
     /// Whether the pods of a failing zone would get more traffic.
-    pub(super) fn burdens_failing_zone(&self, prediction: &Prediction<'_>) -> bool {
+    pub(in crate::load) fn burdens_failing_zone(&self, prediction: &Prediction<'_>) -> bool {
         self.protected_zone_with_more_traffic(prediction, false)
             .is_some()
     }
 
     /// Changes the weights to `target` or the nearest with a plan, or to the starting weights. If that would send more
     /// traffic to a protected zone, that zone gets a higher share, so that its own clients keep its pods.
-    pub(super) fn change_to(&self, target: Option<&[f64]>, cause: ChangeCause) -> Review {
+    pub(in crate::load) fn change_to(&self, target: Option<&[f64]>, cause: ChangeCause) -> Review {
         let Some(prediction) = self.with(target) else {
             // The weights have no valid value to store, so nothing changes.
             return Ok(None);
@@ -223,7 +227,7 @@ impl<'a> Comparison<'a> {
 
     /// The update to these shares, or to the starting weights, whatever it does to protected zones. `None` if the
     /// starting weights are wanted and already apply, with this need.
-    pub(super) fn update_to(
+    pub(in crate::load) fn update_to(
         &self,
         shares: Option<&[f64]>,
         cause: ChangeCause,

@@ -14,11 +14,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::sample::estimator::{Peers, Prior, estimate, total_load};
-use super::sample::measurement::PodLoads;
-use super::sample::namespace::CachedService;
-use super::sample::routing::{Routing, float};
-use super::sample::shares::{NEAR, normalize};
+use crate::load::sample::estimator::{Peers, Prior, estimate, total_load};
+use crate::load::sample::measurement::PodLoads;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::{Routing, float};
+use crate::load::sample::shares::{NEAR, normalize};
 use crate::planner::capacity::Zone;
 
 /// How far each window moves the estimate toward the starting weights.
@@ -55,7 +55,7 @@ const MIN_SHARE: f64 = 1e-6;
 
 /// How a sample moves the estimate.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Learning {
+pub(in crate::load) struct Learning {
     /// Whether all CPU counts as demand.
     pub counts_idle_cpu: bool,
     /// Whether the last estimate weighs almost nothing.
@@ -66,7 +66,7 @@ pub(super) struct Learning {
 
 /// Each zone's estimated share of the traffic, in zone order.
 #[derive(Debug, Clone, Default)]
-pub(super) struct DemandEstimate(Box<[ZoneShare]>);
+pub(in crate::load) struct DemandEstimate(Box<[ZoneShare]>);
 
 #[derive(Debug, Clone)]
 struct ZoneShare {
@@ -78,7 +78,7 @@ struct ZoneShare {
 
 impl DemandEstimate {
     /// Begins with `shares`. Both slices are in zone order.
-    pub(super) fn new(zones: &[Zone], starting: &[f64], shares: &[f64]) -> Self {
+    pub(in crate::load) fn new(zones: &[Zone], starting: &[f64], shares: &[f64]) -> Self {
         let zones = zones.iter().zip(starting).zip(shares);
         let zones = zones.map(|((zone, starting), share)| ZoneShare {
             name: zone.name.clone(),
@@ -88,7 +88,7 @@ impl DemandEstimate {
         Self(zones.collect())
     }
 
-    pub(super) fn shares(&self) -> Vec<f64> {
+    pub(in crate::load) fn shares(&self) -> Vec<f64> {
         normalize(self.0.iter().map(|zone| zone.share.max(MIN_SHARE)))
     }
 
@@ -96,7 +96,12 @@ impl DemandEstimate {
     /// moves as far as its starting share did. Returns whether any moved.
     ///
     /// Example: callers move, and a zone's starting share rises from 0.3 to 0.4. Its estimate of 0.5 becomes 0.6.
-    pub(super) fn rebase(&mut self, zones: &[Zone], starting: &[f64], follow_start: bool) -> bool {
+    pub(in crate::load) fn rebase(
+        &mut self,
+        zones: &[Zone],
+        starting: &[f64],
+        follow_start: bool,
+    ) -> bool {
         let known: BTreeMap<&str, &ZoneShare> =
             self.0.iter().map(|zone| (&*zone.name, zone)).collect();
         let mut has_moved = false;
@@ -121,7 +126,7 @@ impl DemandEstimate {
     }
 
     /// The share of the starting weights that has moved to other zones since [`Self::rebase`].
-    pub(super) fn start_moved(&self, zones: &[Zone], starting: &[f64]) -> f64 {
+    pub(in crate::load) fn start_moved(&self, zones: &[Zone], starting: &[f64]) -> f64 {
         // What one zone gains, another loses, so only the gains count.
         let mut moved = 0.0;
         for (zone, now) in zones.iter().zip(starting) {
@@ -134,12 +139,12 @@ impl DemandEstimate {
         moved
     }
 
-    pub(super) fn fade(&mut self) {
+    pub(in crate::load) fn fade(&mut self) {
         self.fade_by(FADE);
     }
 
     /// Fades fast, because no sample can correct the estimate.
-    pub(super) fn distrust(&mut self) {
+    pub(in crate::load) fn distrust(&mut self) {
         self.fade_by(FAST_FADE);
     }
 
@@ -149,14 +154,14 @@ impl DemandEstimate {
         }
     }
 
-    pub(super) fn forget(&mut self) {
+    pub(in crate::load) fn forget(&mut self) {
         for zone in &mut self.0 {
             zone.share = zone.starting;
         }
     }
 
     /// Takes one damped least-squares step. With ten pods in each zone, it goes four fifths of the way.
-    pub(super) fn learn(
+    pub(in crate::load) fn learn(
         &mut self,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
@@ -203,7 +208,7 @@ impl DemandEstimate {
 }
 
 /// Whether `shares` are near the `starting` ones.
-pub(super) fn is_near(shares: &[f64], starting: &[f64]) -> bool {
+pub(in crate::load) fn is_near(shares: &[f64], starting: &[f64]) -> bool {
     let mut zones = shares.iter().zip(starting);
     zones.all(|(share, starting)| *share <= NEGLIGIBLE_SHARE.max(starting * (1.0 + NEAR)))
 }
