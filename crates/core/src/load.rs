@@ -3,16 +3,14 @@
 //! While hints are in force, an endpoint's load is the sum of `demand(zone) / endpoints(zone)` over the zones that it
 //! serves. zonewise solves this for the demand:
 //!
-//! 1. `routing` finds the zones that each pod serves, `pods` since when, and `sampling` selects the samples that fit.
-//! 2. `measurement` reports the samples, and has `estimator` fit the demand to them, without `outliers`.
-//! 3. `response` checks that the load follows the hints, and `lag` pauses if it does not. `baseline` and `failing` find a
-//!    zone whose load dropped.
-//! 4. `demand` carries an estimate from window to window, `learning` decides when it becomes weights, and `change` which.
-//! 5. `fullness` compares the pods' CPU with their capacity, and `busy` says when they need help. `spread` lends pods while
-//!    the estimate can't be trusted, and `need` counts the pods that the traffic needs. `size` has the sizes for both.
-//! 6. `lasting` tells an overload that deserves an alert from noise.
+//! 1. `sample` finds the zones that each pod serves, selects the samples that fit, and fits the
+//!    demand to them.
+//! 2. `judge` compares the pods' CPU with their capacity, counts the pods that the traffic needs,
+//!    and checks that the load follows the hints.
+//! 3. `learning` carries an estimate from window to window, and decides when it becomes weights, a
+//!    spread or a need. `state` names the reasons.
 //!
-//! [`NamespaceLoad`] runs steps 1 and 2, and a [`Tracker`] adds the others for each window. `driver` says when it does.
+//! [`NamespaceLoad`] runs step 1, and a [`Tracker`] adds the others. `driver` says when it does.
 //! Nothing here reads a clock. The rules of the safety net are in `learning/net.rs`.
 //!
 //! | term | meaning |
