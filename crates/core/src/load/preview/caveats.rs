@@ -56,10 +56,9 @@ const MISTYPED: &str = "An annotation is invalid. It is ignored, or excludes the
                         zonewise.dev/safety-net. --fail-on invalid names it.";
 const UNKNOWN_OPT_IN: &str = "The safety net does not cover a Service with an unknown heuristic \
                               or topology-mode. If that is a typo, --fail-on invalid names it.";
-const ABOVE_LIMIT: &str =
-    "zonewise.dev/cpu-capacity is above the CPU limit, so the pods are fuller than shown.";
+const ABOVE_LIMIT: &str = "zonewise.dev/cpu-capacity is above the CPU limit or the node, so the pods are fuller than shown.";
 const MIXED_LIMITS: &str =
-    "The pods differ in their CPU limit, so the smaller ones fill sooner than shown.";
+    "The pods differ in their CPU limit or their node, so the smaller ones fill sooner than shown.";
 const IGNORED_CONTAINER: &str = "The figures omit a container that is near its limit or above its \
                                  request in most pods. If requests pass through it, give it more CPU.";
 const FULL_NOW: &str = "A pod is full now, so the forecasts are lower bounds.";
@@ -146,12 +145,18 @@ pub(super) fn of_annotations(
 }
 
 pub(super) fn of_pods(service: &CachedService<'_>) -> Option<&'static str> {
-    let limit_of = |pod| {
+    let limit_of = |pod, endpoint| {
         let resources = service.samples().resources(service.current_sample(pod)?)?;
-        Some(resources.limit().unwrap_or(f64::INFINITY))
+        let Some(limit) = resources.limit() else {
+            return Some(f64::INFINITY);
+        };
+        let node = service.snapshot.cores_of_node(endpoint);
+        Some(limit.min(node.unwrap_or(limit)))
     };
     let all = pods(&service.snapshot);
-    let limits = all.iter().filter_map(|(pod, _)| limit_of(*pod));
+    let limits = all
+        .iter()
+        .filter_map(|(pod, endpoint)| limit_of(*pod, *endpoint));
     let least = limits.clone().fold(f64::INFINITY, f64::min);
 
     if let Some(annotated) = service.snapshot.service()?.cpu_capacity() {
