@@ -92,8 +92,8 @@ fn templates_of<'a>(
         wanted.add(cluster, service, samples, false);
         for (revision, pod) in wanted.by_template {
             let pods = wanted.by_service.iter().flatten();
-            let mut sampled = pods.filter_map(|pod| samples.of(*pod));
-            let spare = sampled.find(|it| it.template() == revision && it.pod != pod);
+            let mut with_sample = pods.filter_map(|pod| samples.of(*pod));
+            let spare = with_sample.find(|it| it.template() == revision && it.pod != pod);
             let template = templates.entry((namespace, revision)).or_insert(Template {
                 pod,
                 spare: spare.map(|it| it.pod.clone()),

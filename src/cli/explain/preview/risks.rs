@@ -175,11 +175,11 @@ fn lost_nodes(all: &[LossForecast]) -> Option<String> {
     }
     let figure = |it: &LossForecast| it.if_node_lost.unwrap_or(f64::INFINITY);
     at_risk.sort_by(|one, other| figure(other).total_cmp(&figure(one)));
-    let named = at_risk.iter().map(|it| match it.if_node_lost {
+    let entries = at_risk.iter().map(|it| match it.if_node_lost {
         Some(_) => format!("{} ({})", it.service, words::share(it.if_node_lost)),
         None => format!("{} (no pod is left)", it.service),
     });
-    let names = words::short_list(&named.collect::<Vec<_>>());
+    let names = words::short_list(&entries.collect::<Vec<_>>());
     Some(format!(
         "At risk if a node with several pods is lost: {names}."
     ))

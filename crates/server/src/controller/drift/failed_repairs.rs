@@ -43,7 +43,7 @@ impl FailedRepairs {
             WriteOutcome::Unchanged => tries.unchanged += 1,
             // Only the webhook changes a resubmitted slice. New weights are stored without it too.
             WriteOutcome::Stored(_) if matches!(write, SliceWrite::Resubmit) => {
-                self.forget(&name.service)
+                self.forget(&name.service);
             }
             WriteOutcome::Stored(_) | WriteOutcome::Gone | WriteOutcome::Conflict => {}
         }

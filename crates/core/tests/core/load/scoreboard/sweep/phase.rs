@@ -15,6 +15,10 @@ const SAMPLED_TICKS: usize = 3 * TICKS_IN_WINDOW;
 
 /// Loads are shares of a pod's limit.
 #[derive(Debug, Default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are independent observations"
+)]
 pub struct Phase {
     /// The fullest pod under Kubernetes' hints.
     pub without_help: f64,
