@@ -8,8 +8,8 @@ SHELL := /bin/bash -euo pipefail
 include make/common.mk make/tools.mk
 include $(patsubst %,make/%.mk,test lint long nodes bench generate release help)
 
-# With --examples, of which there are none, cargo gives the dependencies the features that the tests need. So `make test`
-# reuses this whole build.
+# This package has no example programs, but --examples turns on the features of its
+# dev-dependencies. So `make test` reuses this whole build.
 .PHONY: demo
 demo: need-rust ## Run the demo, without a cluster (ARGS=--once exits when done)
 	@cargo build --bins --examples --target-dir '$(TARGET)'
@@ -42,10 +42,10 @@ CI_STEPS := prometheus-tools chart-tools $(filter-out lint-layers $(IDLE_STEPS),
 
 # Cargo locks its folder, so these steps would hold up the tests.
 ifdef IN_CI
-lint-rust docs: export CARGO_TARGET_DIR := $(TARGET)/lint
+LINT_FOLDER := --target-dir '$(TARGET)/lint'
 endif
 
 .PHONY: ci
 ci: need-rust-and-go ## Run all checks that a change must pass
-	@export IN_CI=1; nice -n 19 $(MAKE) --keep-going $(CONTROLPLANE) $(IDLE_STEPS) >/dev/null 2>&1 & \
-		trap 'kill $$! 2>/dev/null || true' EXIT; $(run_steps) $(CI_STEPS)
+	@export IN_CI=1; set -m; nice -n 19 $(MAKE) --keep-going $(CONTROLPLANE) $(IDLE_STEPS) </dev/null >/dev/null 2>&1 & \
+		set +m; trap 'kill -- -$$! 2>/dev/null || true' EXIT; $(run_steps) $(CI_STEPS)

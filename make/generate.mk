@@ -28,4 +28,4 @@ fuzz-corpus: need-rust ## Write fuzz/corpus: the fewest inputs that cover what `
 .PHONY: docs
 docs: need-rust ## Build the documentation of the code
 	$(call step,docs)
-	@RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps
+	@RUSTDOCFLAGS='-D warnings' cargo doc $(LINT_FOLDER) --workspace --no-deps

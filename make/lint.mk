@@ -33,7 +33,7 @@ lint-page: $(PAGE_MODULES)
 .PHONY: lint-rust
 lint-rust: need-rust
 	$(call step,lint: Rust)
-	@cargo clippy --workspace --all-targets -- -D warnings
+	@cargo clippy $(LINT_FOLDER) --workspace --all-targets -- -D warnings
 
 # A workspace build hides a feature that only another crate turns on. That matters once the crates are packaged.
 .PHONY: lint-crates
