@@ -12,8 +12,8 @@ include $(patsubst %,make/%.mk,test lint long nodes bench generate release help)
 # dev-dependencies. So `make test` reuses this whole build.
 .PHONY: demo
 demo: need-rust ## Run the demo, without a cluster (ARGS=--once exits when done)
-	@cargo build --bins --examples --target-dir '$(TARGET)'
-	@'$(TARGET)/debug/zonewise' demo $(ARGS)
+	@cargo build --bins --examples --target-dir "$${CARGO_TARGET_DIR:-target}"
+	@"$${CARGO_TARGET_DIR:-target}/debug/zonewise" demo $(ARGS)
 
 .PHONY: test-core
 test-core: need-rust ## Test only the rules (crates/core), without building the server's dependencies
