@@ -89,12 +89,9 @@ impl Tally {
         }
         for rescue in phases.iter().flat_map(|it| &it.rescues) {
             judge(Scope::Promised, Miss::WrongZone, !rescue.names_a_borrower);
+            // A sample can straddle a move of the clients, and none shows a zone without pods.
             if let Some(figure) = rescue.figure {
-                judge(
-                    Scope::Promised,
-                    Miss::WrongFigure,
-                    (figure - 1.0).abs() > 0.15,
-                );
+                judge(scope, Miss::WrongFigure, (figure - 1.0).abs() > 0.15);
             }
         }
         if last.without_help < AT_EASE {
