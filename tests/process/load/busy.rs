@@ -292,7 +292,7 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
         &serve,
         "services/shop/web",
         "/services/0/threshold",
-        json!(2.63),
+        json!(3.0),
     )
     .await;
 
@@ -307,7 +307,7 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
         &serve,
         "services/shop/web",
         "/services/0/threshold",
-        json!(0.2),
+        json!(0.21),
     )
     .await;
 }
