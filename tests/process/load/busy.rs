@@ -300,7 +300,7 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
     until(
         "the fall",
         || tuning(&api),
-        Some("spread=0,need=10.89".into()),
+        Some("threshold=21,need=10.89".into()),
     )
     .await;
     shows(
