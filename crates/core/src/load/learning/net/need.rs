@@ -171,8 +171,8 @@ impl Traffic {
     /// The measured `shares` of so many `pods`. Broken pods use no CPU although their clients
     /// remain, so an `idle_zone` counts with what is stored for it.
     ///
-    /// Example: one pod is stored for each of three zones, and the samples show 2, 1 and 0. The
-    /// traffic then needs four pods, with the shares 50, 25 and 25 %.
+    /// Example: without the reserve, one pod is stored for each of three zones. The samples show
+    /// 2, 1 and 0. The traffic then needs four pods, with the shares 50, 25 and 25 %.
     fn new(
         service: &CachedService<'_>,
         shares: &[f64],
