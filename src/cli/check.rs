@@ -155,7 +155,12 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     let namespace = discovery.namespace_or(&search.installation.namespace);
     let mut options = decisions.cluster_options_in(namespace);
     options.lacks_cpu_samples = discovery.lacks_cpu_samples();
-    let mut installation = discovery.net_installation(client).await;
+    // The pod of `helm test` may list webhook configurations, but not get one.
+    let mut installation = if scope.is_some() {
+        discovery.net_installation_by_deployment()
+    } else {
+        discovery.net_installation(client).await
+    };
     // The webhook may lead to a replica outside the cluster.
     if discovery.is_absent() && scope.is_some() {
         installation.health = Health::Unknown;

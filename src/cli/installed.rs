@@ -117,6 +117,22 @@ impl<A: Args> Discovery<A> {
 
     /// Whether the safety net can act, as far as the installation's objects show that.
     pub(super) async fn net_installation(&self, client: &Client) -> NetInstallation {
+        let mut installation = self.net_installation_by_deployment();
+        if installation.health != Health::NoReplica
+            && let Some(installed) = self.installed()
+            && let Some(name) = installed.flag("webhook-configuration")
+            && let Err(error) = scopes_of(client, name).await
+        {
+            installation.health = match error {
+                ScopesError::NotFound(_) => Health::NoWebhook,
+                _ => Health::Unknown,
+            };
+        }
+        installation
+    }
+
+    /// The same, for a caller that has already seen the webhook configuration.
+    pub(super) fn net_installation_by_deployment(&self) -> NetInstallation {
         let Some(installed) = self.installed() else {
             let health = if self.is_absent() {
                 Health::NotInstalled
@@ -134,13 +150,6 @@ impl<A: Args> Discovery<A> {
         let mut health = Health::Running;
         if installed.has_ready_replica() == Some(false) {
             health = Health::NoReplica;
-        } else if let Some(name) = installed.flag("webhook-configuration")
-            && let Err(error) = scopes_of(client, name).await
-        {
-            health = match error {
-                ScopesError::NotFound(_) => Health::NoWebhook,
-                _ => Health::Unknown,
-            };
         } else if is_mode_unknown || installed.has_ready_replica().is_none() {
             health = Health::Unknown;
         }
