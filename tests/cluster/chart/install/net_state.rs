@@ -152,6 +152,8 @@ async fn an_unreachable_webhook_ends_the_protection_but_not_the_rescue(env: &Ins
     add_pods(env, "web", "node-a", 1).await;
     has_full_pod(env, true).await;
     leader_says(env, "Unprotected").await;
+    // The first write can go uncounted, because no repair had failed before it.
+    add_pods(env, "web", "node-a", 1).await;
     leader_counts(env, "zonewise_bypassed_writes_total").await;
     explain_says(env, "Unknown", None).await;
     // Ten windows without a borrowing would end the rescue. The leader lists at most seven times in each.
