@@ -61,6 +61,10 @@ use zonewise_core::words;
 /// zonewise is an admission webhook for EndpointSlices. It sets a complete set of topology hints, in proportion to each
 /// zone's CPU, a Service's callers or its measured load, or strips all hints and says why. Hints keep regions apart.
 ///
+/// Its safety net leaves a Service with trafficDistribution: PreferSameZone alone until a pod would
+/// be nearly full, and then lets that pod's zone borrow. `zonewise explain -A --safety-net`
+/// previews it, and changes nothing.
+///
 /// Try `zonewise demo`: it needs no cluster.
 #[derive(Debug, Parser)]
 #[command(
@@ -70,6 +74,7 @@ use zonewise_core::words;
     max_term_width = 100,
     after_help = "Examples:
   zonewise demo --once
+  zonewise explain -A --safety-net
   zonewise explain -A
   zonewise serve --help
 

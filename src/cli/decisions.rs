@@ -64,7 +64,7 @@ pub(super) struct DecisionArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
 pub(super) struct OptInArgs {
-    /// Let a zone of a PreferSameZone or PreferClose Service borrow pods when its own would be full.
+    /// Let a zone of a PreferSameZone or PreferClose Service borrow pods when its own would be nearly full.
     /// zonewise.dev/safety-net overrides this flag, and both override --traffic-distribution
     #[arg(long, default_value_t = false, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set, value_name = "BOOL")]
     safety_net: bool,

@@ -33,8 +33,9 @@ use zonewise_core::words;
 
 /// Stop other zones from using the endpoints in a sick zone
 ///
-/// Applies to all opted-in Services, until it expires. The zone's own clients stay on its own endpoints. The command
-/// first shows who borrows from the zone, each Service's load afterwards, and the Services that it can't help. It then
+/// Until it expires, an isolation applies to all Services that are opted in or that the safety net
+/// protects. The zone's own clients stay on its own endpoints. The command first shows who borrows
+/// from the zone, each Service's load afterwards, and the Services that it can't help. It then
 /// asks, annotates zonewise's Namespace, and waits until the slices follow.
 ///
 /// Without a zone, it shows the present isolations. The installation's settings are the defaults of the flags under

@@ -60,7 +60,7 @@ const KEYS: &[[&str; 4]] = &[
         CPU_CAPACITY,
         VALIDATED,
         "`500m`, `2`: above 0 and below 1000 cores. From 100 cores on, write millicores",
-        "[The CPU that one pod can take](load.md#busy-pods), in place of its limit and request",
+        "Sets each pod's [CPU capacity](glossary.md)",
     ],
     [
         TARGET_CPU,
