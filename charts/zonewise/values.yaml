@@ -38,7 +38,7 @@ validation:
   mode: warn
 
 safetyNet:
-  # -- Let a zone of a `PreferSameZone` (or `PreferClose`) Service borrow pods when its own would be full (docs/safety-net.md). The
+  # -- Let a zone of a `PreferSameZone` (or `PreferClose`) Service borrow pods when its own would be nearly full (docs/safety-net.md). The
   # annotation `zonewise.dev/safety-net` overrides this, and both override `trafficDistribution`. It needs metrics-server and the
   # controller, and does not work with `prometheus.loadQuery`. The leader gets the permission of `measureLoad`.
   # @section -- Behavior
@@ -126,8 +126,9 @@ weightsFrom: auto
 # @section -- Behavior
 loadWindowSeconds: 60
 
-# -- Let the leader get pods, to read their CPU limits and requests. Busy pods then get help sooner. **The permission reveals the
-# environment values of every pod.** Without it, only `zonewise.dev/cpu-capacity` tells what a pod can take.
+# -- Let the leader get pods, to read their CPU limits and requests. The safety net needs them: without this value, it protects only
+# Services with `zonewise.dev/cpu-capacity`. Busy pods of opted-in Services also get help sooner. **The permission reveals the
+# environment values of every pod.**
 # @section -- Behavior
 readPodResources: true
 

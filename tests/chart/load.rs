@@ -18,7 +18,7 @@ fn with_net(values: &Value) -> Value {
     merged(values, &json!({"safetyNet": {"enabled": true}}))
 }
 
-fn without_controller() -> Value {
+pub fn without_controller() -> Value {
     let off = json!({"controller": {"enabled": false}});
     merged(&certificates("provided"), &off)
 }
@@ -57,8 +57,9 @@ fn the_weights_follow_the_load_wherever_the_leader_measures_it() {
         let objects = helm.objects(&Release::usual(), &values);
         let expected = (measures, Some(weights), is_permitted);
         assert_eq!(load_settings(&objects), expected, "{values}");
-        let is_announced = notes(&helm, &values).contains("follow their pods' load");
-        assert_eq!(is_announced, weights == "load", "{values}");
+        let is_advised = notes(&helm, &values).contains("weightsFrom=auto");
+        let has_controller = measures.is_some();
+        assert_eq!(is_advised, has_controller && weights != "load", "{values}");
     }
 }
 

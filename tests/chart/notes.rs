@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::helm::{Helm, Objects, Release, flags, output_of, variables};
+use super::load::without_controller;
 use super::program::zonewise;
 use super::render::test_pod;
 use super::tools::{chart, copy, text_of};
@@ -132,16 +133,13 @@ fn notes_suggest_check_if_there_is_no_helm_test() {
     assert!(notes(&helm, &merged(&without_roles, &given)).contains(test));
 }
 
-#[test]
-fn notes_suggest_live_and_dashboard_if_the_status_api_is_on() {
-    let render = |values: Value| notes(&Helm::four(), &values);
-    for command in ["explain -A --live", "dashboard"] {
-        let command = format!("\n  zonewise {command} --zonewise-namespace=zonewise");
-        assert!(render(json!({})).contains(&format!("{command}\n")));
-        let renamed = format!("{command} --zonewise-selector=app.kubernetes.io/name=edge\n");
-        assert!(render(json!({"nameOverride": "edge"})).contains(&renamed));
-        assert!(!render(json!({"statusApi": {"enabled": false}})).contains(&command));
-    }
+each_helm!(the_usual_notes_fit_a_screen_and_keep_services_in_the_net);
+
+fn the_usual_notes_fit_a_screen_and_keep_services_in_the_net(helm: &Helm) {
+    let values = json!({"image": {"registry": "registry.example.com"}});
+    let output = notes(helm, &values);
+    assert!(output.lines().count() <= 22, "{output}");
+    assert!(!output.contains("zonewise.dev/heuristic"), "{output}");
 }
 
 #[test]
@@ -162,7 +160,9 @@ fn notes_and_manual_recommend_the_opt_in_that_explain_does() {
         .expect("shop/blog would gain");
     let (annotations, _) = rest.split_once('"').expect("the command ends");
     for text in [text_of("docs/opt-in.md"), notes(&Helm::four(), &json!({}))] {
-        let command = text.lines().find(|it| it.contains(" annotate "));
+        let command = text
+            .lines()
+            .find(|it| it.contains(" annotate ") && it.contains(" service "));
         assert!(
             command.is_some_and(|it| it.ends_with(annotations)),
             "{command:?}"
@@ -196,13 +196,27 @@ fn notes_ask_for_an_image_only_if_the_default_is_used() {
 }
 
 #[test]
-fn notes_suggest_gains_only_if_no_value_opts_in() {
-    let render = |values: Value| notes(&Helm::four(), &values);
-    let explain = "\n  zonewise explain -A";
-    assert!(render(json!({})).contains(&format!("{explain} --gains\n")));
-    for opted_in in ["trafficDistribution", "defaultMode"] {
-        let output = render(json!({opted_in: "Overlap"}));
-        assert!(!output.contains("--gains") && output.contains(&format!("{explain}\n")));
+fn notes_suggest_a_pilot_only_if_the_net_is_off_and_can_work() {
+    let query = json!({"prometheus": {"url": "http://prometheus:9090", "loadQuery": "up"}});
+    for (values, has_pilot) in [
+        (json!({}), true),
+        (json!({"safetyNet": {"enabled": true}}), false),
+        (json!({"mode": "Off"}), false),
+        (without_controller(), false),
+        (query, false),
+    ] {
+        let output = notes(&Helm::four(), &values);
+        assert_eq!(output.contains("safety-net=true"), has_pilot, "{values}");
+    }
+}
+
+#[test]
+fn notes_name_the_permissions_that_a_pilot_lacks() {
+    let usual = notes(&Helm::four(), &json!({}));
+    let values = json!({"measureLoad": false, "readPodResources": false});
+    let lacking = notes(&Helm::four(), &values);
+    for part in ["measureLoad=true before", "readPodResources"] {
+        assert!(lacking.contains(part) && !usual.contains(part), "{part}");
     }
 }
 
@@ -217,7 +231,7 @@ fn notes_warn_of_rewrites_with_a_default_mode() {
 #[test]
 fn notes_point_a_local_explain_at_the_installation() {
     let output = notes(&Helm::four(), &json!({"namespaceOverride": "net"}));
-    let explain = "\n  zonewise explain -A --gains --zonewise-namespace=net\n";
+    let explain = "\n  zonewise explain -A --safety-net --zonewise-namespace=net\n";
     assert!(output.contains(explain), "{output}");
     assert!(!output.contains(" exec "), "{output}");
 }

@@ -55,11 +55,7 @@ fn manifests_use_no_lookup_clock_or_randomness() {
         "derivePassword",
     ];
     for file in templates() {
-        let mut text = text_of(&file);
-        // NOTES list Services, but are not part of the manifest.
-        if file.ends_with("/NOTES.txt") {
-            text = text.replace(r#"lookup "v1" "Service""#, "");
-        }
+        let text = text_of(&file);
         let actions = text
             .split("{{")
             .skip(1)

@@ -36,6 +36,7 @@ tests![
     emergency::kubectl_does_not_own_the_annotations_of_an_incident(),
     net_state::the_states_stay_true_without_a_webhook_and_after_the_stop(),
     safety_net::a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled(),
+    safety_net::the_commands_of_the_notes_work_in_their_order(),
     safety_net::the_chart_value_lends_until_it_is_undone_or_uninstalled(),
     ways_out::strip_removes_the_hints_that_a_default_mode_has_left(),
     ways_out::no_documented_way_out_overloads_a_pod(),

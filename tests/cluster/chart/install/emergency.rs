@@ -347,14 +347,10 @@ async fn managers_of(env: &InstallEnv, object: &str, annotation: &str) -> Vec<Va
 pub async fn kubectl_does_not_own_the_annotations_of_an_incident() {
     const WEB: &str = "-n shop service web";
     let env = InstallEnv::start().await;
-    let notes = install(&env, &json!({}));
+    install(&env, &json!({}));
     env.create(&service("web", &[])).await;
 
     let [_, spread] = commands("troubleshooting.md", "A Service is slow");
-    let in_notes = spread[0]
-        .replace("shop", "NAMESPACE")
-        .replace("web", "SERVICE");
-    assert!(notes.contains(&in_notes), "{notes}");
     run(&env, &spread).await;
     assert_eq!(
         managers_of(&env, WEB, "zonewise.dev/spread").await,

@@ -188,9 +188,6 @@ pub async fn is_off_and_on_again(env: &mut InstallEnv) {
     );
     strip(env).await;
     upgrade(env, &chart, &json!({"mode": "Active"}));
-    let notes = env.helm(&["-n", "zonewise", "get", "notes", "zonewise"]);
-    let listed = ":\n  shop/left (PreferSameZone)\n  shop/near (PreferSameZone)\nKubernetes hints";
-    assert!(notes.contains(listed), "{notes}");
     roll_out(env).await;
     assert_eq!(ca(env).await, before);
     hints::all_are_hinted(env, [4, 4, 4]).await;

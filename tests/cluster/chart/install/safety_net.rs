@@ -1,12 +1,14 @@
 //! Runs the manual's commands for the safety net. A fixed spread makes the zones of `shop/web`
 //! borrow without metrics, for as long as the net covers it.
 
+use kube::api::PostParams;
 use serde_json::{Value, json};
 
 use super::cleanup::uninstall;
 use super::emergency::{commands, install, run};
 use super::env::InstallEnv;
 use super::hints::add_pods;
+use super::installation::command;
 use super::pods::roll_out;
 use crate::support::builders::Build as _;
 use crate::support::objects::{service, traffic};
@@ -89,4 +91,53 @@ pub async fn the_chart_value_lends_until_it_is_undone_or_uninstalled() {
         wait_for(&env, hints).await;
     }
     the_cleanup_job_ends_the_borrowing(&env).await;
+}
+
+/// The commands in the notes of the release, with their placeholders filled in.
+fn commands_of_the_notes(env: &InstallEnv) -> Vec<String> {
+    let notes = env.helm(&["-n", "zonewise", "get", "notes", "zonewise"]);
+    let notes = notes
+        .replace("NAMESPACE", "shop")
+        .replace("SERVICE", "plain")
+        .replace("CHART", "charts/zonewise");
+    let lines = notes.lines().filter_map(|line| line.strip_prefix("  "));
+    lines.map(str::to_owned).collect()
+}
+
+pub async fn the_commands_of_the_notes_work_in_their_order() {
+    let mut env = start(&json!({})).await;
+    roll_out(&mut env).await;
+    let lines = commands_of_the_notes(&env);
+    let [rollout, test, preview, pilot, opt_in, stop @ ..] = &lines[..] else {
+        panic!("commands are missing: {lines:?}");
+    };
+
+    run(&env, &[rollout]).await;
+    // This command needs a process for its pod, so `helm_test::passes` runs it.
+    assert_eq!(*test, command("helm -n zonewise test "));
+
+    run(&env, &[preview]).await;
+    wait_for(&env, Hints::OfKubernetes).await;
+    run(&env, &[pilot]).await;
+    wait_for(&env, Hints::Borrowed).await;
+
+    for node in ["node-a", "node-b", "node-c"] {
+        add_pods(&env, "plain", node, 2).await;
+    }
+    let plain = service("plain", &[]);
+    let created = env.api().create(&PostParams::default(), &plain).await;
+    created.expect("the Service is created");
+    run(&env, &[opt_in]).await;
+    eventually("the opted-in Service has hints", async || {
+        let stored = env.slices("plain").await;
+        if slices::ready_count(&stored) != 6 || slices::unhinted(&stored).is_ok() {
+            return Err(slices::describe(&stored));
+        }
+        Ok(())
+    })
+    .await;
+
+    run(&env, stop).await;
+    wait_for(&env, Hints::OfKubernetes).await;
+    slices::assert_unhinted(&env.slices("plain").await);
 }
