@@ -1,7 +1,6 @@
 //! Runs the manual's commands for the safety net. A fixed spread makes the zones of `shop/web`
 //! borrow without metrics, for as long as the net covers it.
 
-use kube::api::PostParams;
 use serde_json::{Value, json};
 
 use super::cleanup::uninstall;
@@ -124,9 +123,7 @@ pub async fn the_commands_of_the_notes_work_in_their_order() {
     for node in ["node-a", "node-b", "node-c"] {
         add_pods(&env, "plain", node, 2).await;
     }
-    let plain = service("plain", &[]);
-    let created = env.api().create(&PostParams::default(), &plain).await;
-    created.expect("the Service is created");
+    env.create(&service("plain", &[])).await;
     run(&env, &[opt_in]).await;
     eventually("the opted-in Service has hints", async || {
         let stored = env.slices("plain").await;
