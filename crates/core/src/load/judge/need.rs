@@ -34,6 +34,13 @@ pub(in crate::load) struct MeasuredNeed {
     pub hot_zones: BTreeSet<u16>,
 }
 
+impl MeasuredNeed {
+    /// Whether one pod could carry all traffic.
+    pub fn is_quiet(&self) -> bool {
+        self.pods <= 1.0
+    }
+}
+
 /// A pod that can take traffic.
 pub(in crate::load) struct ReadyPod<'a> {
     zone: Option<u16>,

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::busy::{BusyWatch, FULL};
+use super::need::MeasuredNeed;
 use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
 use crate::cluster::need::RESERVE;
@@ -67,7 +68,7 @@ impl NetMeter {
 
         // The first samples of young pods look quiet, because they began before the traffic did.
         let need = input.busy.measured_need.as_ref();
-        if need.is_some_and(|it| it.pods <= 1.0) && !input.pods.has_young_pods() {
+        if need.is_some_and(MeasuredNeed::is_quiet) && !input.pods.has_young_pods() {
             reading.quiet_pods = Some(service.ready_pods());
         }
 
@@ -141,7 +142,7 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
     }
     let loads = input.pod_loads.ok()?;
     // The shares would be those of the nodes. That matters unless one pod could carry all traffic.
-    if service.hides_demand() && !service.is_learned() && need.pods > 1.0 {
+    if service.hides_demand() && !service.is_learned() && !need.is_quiet() {
         return None;
     }
 

@@ -57,7 +57,7 @@ impl Learner {
         // stands in for them, so that the first pod of another zone gets help.
         let is_in_one_zone = reading.pod_loads.is_some() && service.is_in_one_zone();
         let knows_shares = has_learned || service.is_learned() || is_in_one_zone;
-        let is_quiet = measured.pods <= 1.0;
+        let is_quiet = measured.is_quiet();
         match service.net? {
             Net::Unmeasured if is_quiet => return None,
             // Pods that warm up are not counted, so the need could be far too low.
