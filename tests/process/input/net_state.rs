@@ -176,6 +176,34 @@ fn an_unprotected_service_has_a_reason_and_a_remedy() {
 }
 
 #[test]
+fn no_help_is_claimed_for_a_zone_that_is_alone_in_its_region() {
+    let state = |pods: Pods| {
+        let mut objects = objects(pods);
+        for (node, region) in objects[2..].iter_mut().zip(["east", "east", "west"]) {
+            *node = node
+                .take()
+                .labelled("topology.kubernetes.io/region", region);
+        }
+        record(&objects)["safetyNet"]["state"].take()
+    };
+    assert_eq!(state(FULL), "Unknown");
+    let only_in_the_east = &FULL[..4];
+    assert_eq!(state(only_in_the_east), "Watching");
+}
+
+#[test]
+fn no_help_is_claimed_while_a_pod_has_no_zone() {
+    let mut objects = objects(FULL);
+    objects[1]["endpoints"][0] = endpoint("10.0.1.0").of_pod("web-0");
+    let net = record(&objects)["safetyNet"].take();
+    assert_eq!(net["state"], "Unknown");
+    assert!(
+        net["message"].as_str().unwrap().contains("no zone"),
+        "{net}"
+    );
+}
+
+#[test]
 fn one_pod_is_never_unprotected_and_an_excluded_service_has_no_state() {
     let single = annotated(
         objects(&[("a", 0)]),

@@ -5,7 +5,8 @@
 //!
 //! 1. `Unprotected`: an `obstacle` keeps the net from helping.
 //! 2. `Borrowing`: the stored hints let a zone use the pods of another (`borrowing`).
-//! 3. `Unknown`: whoever reports can't tell, or the leader has not prepared the help yet.
+//! 3. `Unknown`: whoever reports can't tell, the leader has not prepared the help yet, or the
+//!    `placement` of the pods keeps it from some of them.
 //! 4. `Watching`: a lost pod would get help now.
 //!
 //! No state waits. The alert does.
@@ -13,6 +14,7 @@
 pub(crate) mod borrowing;
 pub(crate) mod installation;
 mod obstacle;
+mod placement;
 pub(super) mod pods;
 pub(crate) mod rescues;
 pub(crate) mod stop;
@@ -236,7 +238,7 @@ impl NetReport {
         } else if let Some(borrowing) = &report.borrowing {
             report.state = NetState::Borrowing;
             report.message = borrowing.message.clone().into();
-        } else if let Some(doubt) = evidence.doubt(run, ready) {
+        } else if let Some(doubt) = placement::doubt(run).or_else(|| evidence.doubt(run, ready)) {
             report.state = NetState::Unknown;
             report.message = doubt.into();
         }
