@@ -1,6 +1,7 @@
 //! `zonewise demo`.
 
 mod burst;
+mod by_cpu;
 mod demand;
 mod rescue;
 mod sample;
@@ -12,8 +13,10 @@ use std::sync::Arc;
 
 use clap::builder::BoolishValueParser;
 use jiff::Timestamp;
-use serde_json::Value;
+use json_patch::Patch;
+use serde_json::{Value, json};
 
+use self::by_cpu::ByCpu;
 use self::rescue::Rescue;
 use self::server::DemoServer;
 use super::files::{self, FileArgs};
@@ -35,7 +38,8 @@ use zonewise_server::status::StatusState;
 /// Run a demo without a cluster
 ///
 /// Starts the webhook on loopback, and calls it as an API server would. A sample Service with PreferSameZone loses a pod, and
-/// the safety net helps it. With -f, sends each EndpointSlice of the files instead. Serves the status page until Ctrl-C.
+/// the safety net helps it. Another gets hints from the zones' CPU, and is then stripped. With -f, sends each EndpointSlice
+/// of the files instead. Serves /metrics, /healthz and the status page until Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise demo
@@ -67,7 +71,8 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
 
 /// zonewise runs in the sample cluster, so the report and the page show the webhook's own cache.
 async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
-    // 1. Lose a pod.
+    // 1. Send the example reviews, and lose a pod.
+    let by_cpu = ByCpu::play().await?;
     let before = sample::read(&[])?;
     let rescue = Rescue::play(&before).await?;
 
@@ -88,11 +93,13 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     submit_all(&after.objects, &demo, &mut writer).await?;
 
     // 3. Print the results.
-    let print = |out: &mut _| {
+    let print = |out: &mut anstream::Stdout| {
         rescue.show(out)?;
         let text = "The cluster after that. Its load, weights and bytes are sample data.";
         render::wrapped(out, render::BOLD, text)?;
         show_services(out, &report)?;
+        writeln!(out)?;
+        by_cpu.show(out)?;
         show_proof(out, after.objects.slices.len(), &demo)
     };
     print(&mut anstream::stdout()).or_else(super::ignore_closed_pipe)?;
@@ -128,6 +135,10 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
         writeln!(out)?;
         show_services(out, &report)?;
         show_gains(out, &report)?;
+        writeln!(out)?;
+        let text = "The report shows what zonewise would do, as in mode Observe. To check it, a \
+                    webhook in mode Active got copies of the slices.";
+        render::wrapped(out, render::PLAIN, text)?;
         show_proof(out, objects.slices.len(), &demo)
     };
     print(&mut anstream::stdout()).or_else(super::ignore_closed_pipe)?;
@@ -267,10 +278,26 @@ fn show_gains(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<()> 
 fn show_proof(out: &mut impl Write, slices: usize, demo: &DemoServer) -> io::Result<()> {
     let verb = if slices == 1 { "was" } else { "were" };
     let text = format!(
-        "{} {verb} sent to {}, certificate verified, and patched as planned.",
+        "{} {verb} sent to {} and answered as planned.",
         words::count(slices, "slice"),
         demo.webhook_url()
     );
-    writeln!(out)?;
+    render::wrapped(out, render::PLAIN, &text)?;
+    let url = demo.metrics_url();
+    let text = format!("Also served: {url}metrics and {url}healthz");
     render::wrapped(out, render::PLAIN, &text)
+}
+
+/// Prints one operation on each line.
+fn show_patch(out: &mut impl Write, title: &str, patch: &Patch) -> io::Result<()> {
+    render::wrapped(out, render::PLAIN, title)?;
+    for operation in json!(patch).as_array().into_iter().flatten() {
+        let op = operation["op"].as_str().unwrap_or_default();
+        let pointer = operation["path"].as_str().unwrap_or_default();
+        match operation.get("value") {
+            Some(value) => writeln!(out, "  {op} {pointer} {value}")?,
+            None => writeln!(out, "  {op} {pointer}")?,
+        }
+    }
+    Ok(())
 }

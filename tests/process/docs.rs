@@ -7,3 +7,4 @@ mod links;
 mod reference;
 mod repository;
 mod saving_query;
+mod serving;

@@ -129,14 +129,8 @@ impl Rescue {
             )
             .print(out, render::width())?;
 
-        writeln!(out)?;
         let text = "The webhook's patch, in the write that removes the pod:";
-        render::wrapped(out, render::BOLD, text)?;
-        for operation in json!(self.patch).as_array().into_iter().flatten() {
-            let op = operation["op"].as_str().unwrap_or_default();
-            let path = operation["path"].as_str().unwrap_or_default();
-            writeln!(out, "  {op} {path} {}", operation["value"])?;
-        }
+        super::show_patch(out, text, &self.patch)?;
         writeln!(out)
     }
 }

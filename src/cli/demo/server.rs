@@ -91,6 +91,10 @@ impl DemoServer {
         format!("https://localhost:{port}/mutate")
     }
 
+    pub(super) fn metrics_url(&self) -> String {
+        format!("http://{}/", self.app.addresses.metrics)
+    }
+
     pub(super) fn page_url(&self) -> String {
         let address = self.app.addresses.status.expect("the status API is on");
         format!("http://{address}/")
@@ -98,10 +102,15 @@ impl DemoServer {
 
     /// Calls the webhook for a write of `slice`, and returns its patch.
     pub(super) async fn patch_for(&self, slice: &Value) -> Result<Patch, Failure> {
-        let answer = self.post(&review(slice)).await?;
+        self.send(&review(slice)).await
+    }
+
+    /// Sends an AdmissionReview, and returns the patch of the response.
+    pub(super) async fn send(&self, review: &Value) -> Result<Patch, Failure> {
+        let answer = self.post(review).await?;
         let response = &answer["response"];
         if response["allowed"] != true {
-            let name = slice_name(slice);
+            let name = slice_name(&review["request"]["object"]);
             return Err(Failure::failed(format!("{name}: not allowed: {answer}")));
         }
         let Some(patch) = response["patch"].as_str() else {
@@ -140,17 +149,14 @@ impl DemoServer {
 
     fn instructions(&self, dir: &Path) -> String {
         format!(
-            "
-Try it by hand; the pipeline decodes the base64 patch:
-  curl --silent --cacert {} \\
-    -H 'Content-Type: application/json' --data @{} \\
-    '{}' |
+            "Try it by hand, or press Ctrl-C to exit. This decodes the base64 patch:
+  curl --silent --cacert {} {} \\
+    -H 'Content-Type: application/json' --data @{} |
     jq -r '.response.patch // empty' | base64 -d | jq -c '.[]'
-Press Ctrl-C to exit.
 ",
             dir.join("ca.crt").display(),
-            dir.join("review.json").display(),
             self.webhook_url(),
+            dir.join("review.json").display(),
         )
     }
 }

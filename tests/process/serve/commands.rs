@@ -9,7 +9,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use serde_json::Value;
 use tempfile::TempDir;
 use zonewise_core::planner::reason::Reason;
-use zonewise_test_support::kubeconfig;
+use zonewise_test_support::{http, kubeconfig};
 
 use crate::binary::{generate_certificates, replace, run, run_with_input, stderr, stdout};
 use crate::builders::{Build as _, service, zoneless_node};
@@ -419,7 +419,6 @@ fn narrow_list(arguments: &str) -> String {
 fn the_demo_begins_with_the_rescue_that_the_preview_forecasts() {
     let played = run(&["demo", "--once"]);
     let played = assert_success(&played);
-    assert!(played.lines().count() <= 42, "{played}");
     let (rescue, rest) = played.split_once("\n\n").unwrap();
     let shares: Vec<_> = rescue
         .split(' ')
@@ -427,7 +426,7 @@ fn the_demo_begins_with_the_rescue_that_the_preview_forecasts() {
         .collect();
     // zone-c spreads 120% over five pods, four of which have 60% of their own.
     assert_eq!(shares, ["60%", "120%", "84%"], "{played}");
-    assert_eq!(rest.matches("replace /endpoints/").count(), 4, "{played}");
+    assert_eq!(rescue.matches("replace /endpoints/").count(), 4, "{played}");
     for state in ["watching", "borrowing", "unprotected"] {
         assert!(rest.contains(state), "{state} in {played}");
     }
@@ -752,7 +751,7 @@ fn a_missing_kubeconfig_is_reported_with_a_remedy() {
 struct Demo(Child);
 
 impl Demo {
-    /// Starts the demo and waits for its last line. Also returns the instructions for trying it by hand.
+    /// Starts the demo and waits for its last line. Also returns the lines before that.
     fn start() -> (Self, String) {
         let mut command = zonewise();
         let mut child = command
@@ -766,11 +765,7 @@ impl Demo {
         let lines: Vec<_> = lines
             .take_while(|line| !line.starts_with("Status page: "))
             .collect();
-        let printed = lines.join("\n");
-        let (_, manual) = printed
-            .split_once("Try it by hand")
-            .expect("a way to try it");
-        (demo, manual.to_owned())
+        (demo, lines.join("\n"))
     }
 }
 
@@ -815,6 +810,22 @@ fn the_request_that_the_demo_suggests_returns_a_patch() {
 }
 
 #[test]
+fn the_demo_shows_both_answers_in_60_lines_and_serves_the_routes_that_it_names() {
+    let (_demo, printed) = Demo::start();
+    assert!(printed.lines().count() < 60, "{printed}");
+    assert_eq!(printed.matches("  add /endpoints/").count(), 4);
+    assert_eq!(printed.matches("  remove /endpoints/").count(), 2);
+    assert!(printed.contains("2 ready endpoints for 3 zones"));
+    for (path, expected) in [("/healthz", "ok"), ("/metrics", "decision=\"Hints\"")] {
+        let (before, _) = printed.split_once(path).unwrap();
+        let port = before.rsplit(':').next().unwrap().parse().unwrap();
+        let (status, body) = http::get(port, path).unwrap();
+        assert_eq!(status, 200);
+        assert!(body.contains(expected), "{body}");
+    }
+}
+
+#[test]
 fn the_demo_removes_its_files_on_exit() {
     for signal in ["-INT", "-TERM"] {
         let (mut demo, manual) = Demo::start();
@@ -850,6 +861,10 @@ fn the_demo_accepts_other_files_and_reports_a_missing_one() {
     let text = assert_success(&output);
     assert!(
         text.contains("2 slices were sent to https://localhost:"),
+        "{text}"
+    );
+    assert!(
+        text.contains("Would hint") && !text.contains("patched"),
         "{text}"
     );
     let one = cluster::sample() + "---\n" + &yaml(&balanced());
