@@ -198,7 +198,7 @@ fn slow_cpu_targets(load: &LoadSummary) -> Option<Finding> {
     ))
 }
 
-/// prometheus-adapter averages over five minutes, and the loop counts no time twice.
+/// prometheus-adapter declares a window of five minutes, and the loop counts no time twice.
 fn long_samples(load: &LoadSummary) -> Option<String> {
     let length = Duration::try_from_secs_f64(load.sample_seconds?.round()).ok()?;
     let window = Duration::try_from_secs_f64(load.window_seconds?).ok()?;

@@ -9,7 +9,7 @@
 //! 1. In `planner/heuristic.rs`, add the variant, and extend `ALL`, `annotation` and `counts_endpoints`. Add the variant to
 //!    `tests/core/released.rs` too.
 //! 2. Write the plan in `planner/NAME.rs`. Declare it in `planner.rs`, and add it to the table of rules in
-//!    `docs/architecture.md`.
+//!    `crates/core/README.md`.
 //! 3. Implement `Strategy` in `decide/heuristics/NAME.rs`, and select it here. Ports, regions, duplicates and slices need
 //!    no code. The compiler reports the other missing arms.
 //! 4. `git grep PreferZone` finds the lists that are written by hand: in messages, help texts, the chart, the fuzzers'
