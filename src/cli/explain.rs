@@ -111,7 +111,7 @@ pub(super) struct ExplainArgs {
     /// do not apply
     #[arg(long, conflicts_with_all = ["files", "PrometheusArgs", "price_per_gb"])]
     live: bool,
-    /// With --live, show only Services that needed help for full pods in the last day
+    /// With --live, show only Services that needed help for busy pods in the last day
     #[arg(long, conflicts_with_all = ["problems", "gains"])]
     needed_help: bool,
     #[command(flatten)]

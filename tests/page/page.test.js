@@ -417,7 +417,7 @@ test("a timeline draws no share before it is known, breaks its lines at a gap, a
 test("the overview counts and lists the Services that needed help, and never gives an unknown count as none", async () => {
   const figure = ".totals > :nth-child(3)";
   await open(priced);
-  await shows(figure, /^Needed help 2 Services for full pods, since .*, when this leader began to measure$/);
+  await shows(figure, /^Needed help 2 Services for busy pods, since .*, when this leader began to measure$/);
   await click("2 Services");
   await shows(NAMES, ["shop/cart", "shop/checkout"]);
   await shows(".tabs [aria-current]", ["Needed help (2)"]);
@@ -427,7 +427,7 @@ test("the overview counts and lists the Services that needed help, and never giv
 
   const { load } = await (await fetch(`${priced.url}api/v1/summary`)).json();
   await answerWith({ load: { ...load, neededHelp: { ...load.neededHelp, services: 0, wholeDay: true } } });
-  await shows(figure, ["Needed help None for full pods, in the last day"]);
+  await shows(figure, ["Needed help None for busy pods, in the last day"]);
   for (const [state, why] of [["Follower", /Unknown Only the leader/], ["Ok", /Unknown This replica is too old/]]) {
     await answerWith({ controller: true, load: { ...load, state, neededHelp: null } });
     await shows(figure, why);

@@ -25,7 +25,7 @@ pub(super) fn note(load: Option<&LoadSummary>, pod: &str, is_filtered: bool) -> 
             return None;
         }
         return Some(format!(
-            "No measured Service needed help for full pods {period}."
+            "No measured Service needed help for busy pods {period}."
         ));
     }
     let services = words::count(count.services, "Service");
@@ -35,7 +35,7 @@ pub(super) fn note(load: Option<&LoadSummary>, pod: &str, is_filtered: bool) -> 
         "For the list: zonewise explain --live -A --needed-help"
     };
     Some(format!(
-        "{services} in the cluster needed help for full pods {period}. {next}"
+        "{services} in the cluster needed help for busy pods {period}. {next}"
     ))
 }
 

@@ -118,7 +118,7 @@ pub async fn a_spike_of_one_sample_is_explained_thirty_windows_later() {
     // The dashboard. Each figure leaves its usual value with the spike, and only for the selected Service.
     for (title, usual, extreme) in [
         ("Peak CPU of the busiest pod", Some(0.5), 0.98),
-        ("Helps for full pods", None, 1.0),
+        ("Helps for busy pods", None, 1.0),
         ("Spread", None, 1.0),
         ("Planned traffic in its zone, by Service", Some(1.0), 0.33),
     ] {
@@ -128,7 +128,7 @@ pub async fn a_spike_of_one_sample_is_explained_thirty_windows_later() {
             series.values().any(|it| is_extreme(*it)),
             "{title}: {series:?}"
         );
-        if title == "Helps for full pods" {
+        if title == "Helps for busy pods" {
             assert_eq!(series.len(), 1, "one help is one bar: {series:?}");
         }
         let first = series.iter().find(|(_, value)| Some(**value) != usual);

@@ -171,7 +171,7 @@ fn encode_timelines(
     ConstCounter::new(loads.rescues_started).encode(rescues)?;
 
     let name = "zonewise_load_helps";
-    let help = "Times that the load loop spread the traffic of a Service because pods were full";
+    let help = "Times that the load loop spread the traffic of a Service because pods were busy";
     let helps = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
     ConstCounter::new(loads.helps).encode(helps)
 }

@@ -47,7 +47,7 @@ pub(super) fn encode_services(
     }
 
     let name = "zonewise_service_helps";
-    let help = "Times that this leader spread the traffic of a Service because pods were full";
+    let help = "Times that this leader spread the traffic of a Service because pods were busy";
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
     for (labels, recent) in &measured {
         ConstCounter::new(u64::from(recent.helps)).encode(family.encode_family(labels)?)?;
