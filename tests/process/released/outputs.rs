@@ -11,7 +11,7 @@ use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in a folder with the inputs of the release.
-const CALLS: [&str; 34] = [
+const CALLS: [&str; 35] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
     "explain -A -f cluster.yaml -o slices",
@@ -46,6 +46,7 @@ const CALLS: [&str; 34] = [
     "simulate --demand together --utilization 0.5 --services 4 --windows 20 -o json",
     "explain -A -f demo.yaml --safety-net -o json",
     "explain -A -f demo.yaml --safety-net --fail-on overload",
+    "explain -A -f demo.yaml --safety-net -o patch",
 ];
 
 #[test]
@@ -154,7 +155,10 @@ fn released_metrics_count_rejections() {
 fn whole_makefile() -> String {
     let mut text = std::fs::read_to_string("Makefile").unwrap();
     for file in std::fs::read_dir("make").unwrap() {
-        text += &std::fs::read_to_string(file.unwrap().path()).unwrap();
+        let path = file.unwrap().path();
+        if path.extension().is_some_and(|it| it == "mk") {
+            text += &std::fs::read_to_string(path).unwrap();
+        }
     }
     text
 }
