@@ -54,7 +54,10 @@ fn flags_of(command: &str) -> BTreeSet<String> {
     flags.map(str::to_owned).collect()
 }
 
-each_helm!(helm_test_and_notes_check_with_the_flags_of_the_replicas);
+each_helm!(
+    the_usual_notes_fit_a_screen_and_keep_services_in_the_net,
+    helm_test_and_notes_check_with_the_flags_of_the_replicas
+);
 
 fn helm_test_and_notes_check_with_the_flags_of_the_replicas(helm: &Helm) {
     let values = json!({
@@ -132,8 +135,6 @@ fn notes_suggest_check_if_there_is_no_helm_test() {
     let given = json!({"helmTest": {"serviceAccountName": "checker"}});
     assert!(notes(&helm, &merged(&without_roles, &given)).contains(test));
 }
-
-each_helm!(the_usual_notes_fit_a_screen_and_keep_services_in_the_net);
 
 fn the_usual_notes_fit_a_screen_and_keep_services_in_the_net(helm: &Helm) {
     let values = json!({"image": {"registry": "registry.example.com"}});
