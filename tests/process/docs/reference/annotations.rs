@@ -60,7 +60,7 @@ const KEYS: &[[&str; 4]] = &[
         CPU_CAPACITY,
         VALIDATED,
         "`500m`, `2`: above 0 and below 1000 cores. From 100 cores on, write millicores",
-        "Sets each pod's [CPU capacity](glossary.md)",
+        "Sets each pod's [CPU capacity](how-it-works.md#cpu-capacity)",
     ],
     [
         TARGET_CPU,
@@ -96,7 +96,7 @@ const KEYS: &[[&str; 4]] = &[
         TUNING,
         "EndpointSlice",
         "`2026-01-01T00:00:00Z spread=65` or `threshold=100,need=2.5`",
-        "The load loop's spread, or the pods that a CPU target needs and the threshold that they allowed, in percent. It counts only beside weights of the same time",
+        "The load loop's spread, or the pods that the safety net or a CPU target needs and the threshold that they allowed, in percent. It counts only beside weights of the same time",
     ],
     [
         "zonewise.dev/webhook-selectors",
