@@ -202,9 +202,9 @@ async fn submit_all<'a>(
             service.row.decision == Verdict::Untouched && service.row.opt_in.is_none();
         let is_applied = service.row.mode == Mode::Active && !is_untouched;
         for ((slice, stored), planned) in slices.into_iter().zip(&stored).zip(&service.stored) {
-            // If zonewise does not apply the plan, the slice must come back unchanged.
+            // The plan has only the hints, but the webhook also copies or removes stored weights.
             let expected = if is_applied { planned } else { slice };
-            if stored != expected {
+            if stored["endpoints"] != expected["endpoints"] {
                 wrong.push(slice_name(slice));
             }
         }

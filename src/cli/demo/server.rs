@@ -14,7 +14,7 @@ use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use serde_json::{Value, json};
 
-use crate::cli::{Failure, Signals, ignore_closed_pipe};
+use crate::cli::{Failure, Signals, ignore_closed_pipe, shell_line};
 use zonewise_client::certs;
 use zonewise_client::certs::serving::{self, ServingCertificate};
 use zonewise_core::cluster::store::Writer;
@@ -139,7 +139,11 @@ impl DemoServer {
     ) -> Result<(), Failure> {
         // Install the handlers first: an unhandled signal would leave the files behind.
         let mut signals = Signals::new()?;
-        let dir = tempfile::tempdir()?;
+        let dir = tempfile::tempdir().map_err(|error| {
+            Failure::usage(format!(
+                "{error}; set TMPDIR to a folder that you may write to"
+            ))
+        })?;
         write_files(dir.path(), &self.ca, slice)?;
         let text = self.instructions(dir.path());
         writeln!(std::io::stdout(), "{text}\n{links}").or_else(ignore_closed_pipe)?;
@@ -150,13 +154,13 @@ impl DemoServer {
     fn instructions(&self, dir: &Path) -> String {
         format!(
             "Try it by hand, or press Ctrl-C to exit. This decodes the base64 patch:
-  curl --silent --cacert {} {} \\
-    -H 'Content-Type: application/json' --data @{} |
-    jq -r '.response.patch // empty' | base64 -d | jq -c '.[]'
+  curl -sS --noproxy localhost -H 'Content-Type: application/json' \\
+    --cacert {} --data @{} \\
+    {} | jq -r '.response.patch // empty | @base64d'
 ",
-            dir.join("ca.crt").display(),
+            shell_line(&[&dir.join("ca.crt").to_string_lossy()]),
+            shell_line(&[&dir.join("review.json").to_string_lossy()]),
             self.webhook_url(),
-            dir.join("review.json").display(),
         )
     }
 }

@@ -43,7 +43,7 @@ async fn curl_gets_complete_hints_for_one_review_and_a_strip_for_the_other() {
     let (_, rest) = page.split_once("In another terminal").unwrap();
     let patches: Vec<Value> = shell(dir, block(rest, "sh\n"))
         .lines()
-        .filter(|line| !line.is_empty())
+        .filter(|line| line.starts_with('['))
         .map(|line| serde_json::from_str(line).unwrap())
         .collect();
     assert_eq!(patches.len(), 2);

@@ -13,7 +13,6 @@ use zonewise_test_support::{http, kubeconfig};
 
 use crate::binary::{generate_certificates, replace, run, run_with_input, stderr, stdout};
 use crate::builders::{Build as _, service, zoneless_node};
-use crate::client::Tls;
 use crate::cluster::{self, ZONES, balanced, document, endpoints, hinted, slice_of};
 use crate::port::Port;
 use crate::program::zonewise;
@@ -753,7 +752,10 @@ struct Demo(Child);
 impl Demo {
     /// Starts the demo and waits for its last line. Also returns the lines before that.
     fn start() -> (Self, String) {
-        let mut command = zonewise();
+        Self::start_as(&mut zonewise())
+    }
+
+    fn start_as(command: &mut Command) -> (Self, String) {
         let mut child = command
             .arg("demo")
             .stdout(Stdio::piped())
@@ -793,18 +795,18 @@ fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
 
 #[test]
 fn the_request_that_the_demo_suggests_returns_a_patch() {
-    let (mut demo, manual) = Demo::start();
-    assert!(
-        manual.contains("| base64 -d | jq -c"),
-        "it says how to read the patch: {manual}"
+    let temporary = TempDir::with_prefix("it's mine").unwrap();
+    let (mut demo, manual) = Demo::start_as(zonewise().env("TMPDIR", temporary.path()));
+    let curl = format!("curl {}", between(&manual, "  curl ", "| jq"));
+    let closed = Port::reserve();
+    let mut shell = Command::new("sh");
+    shell.env(
+        "https_proxy",
+        format!("http://127.0.0.1:{}", closed.number()),
     );
-    let ca = between(&manual, "--cacert ", " ");
-    let review = std::fs::read(between(&manual, "--data @", " ")).unwrap();
-    let port: u16 = between(&manual, "https://localhost:", "/").parse().unwrap();
-    let mut webhook = Tls::trusting(Path::new(ca))
-        .connect((Ipv4Addr::LOCALHOST, port).into())
-        .unwrap();
-    let answer = webhook.post("/mutate?timeout=30s", &review).json();
+    shell.env_remove("no_proxy").env_remove("NO_PROXY");
+    let output = shell.args(["-c", &curl]).output().unwrap();
+    let answer: Value = serde_json::from_str(assert_success(&output)).unwrap();
     assert!(answer["response"]["patch"].is_string(), "{answer}");
     assert!(demo.end("-INT").success());
 }
@@ -883,6 +885,13 @@ fn assert_demo(slices: &[Value]) {
     let documents: Vec<String> = slices.iter().map(yaml).collect();
     let input = cluster::sample() + "---\n" + &documents.join("---\n");
     assert_success(&run_with_input(&["demo", "--once", "-f", "-"], &input));
+}
+
+#[test]
+fn the_demo_accepts_a_patch_of_the_stored_weights() {
+    let weights = "2026-01-01T00:00:00Z zone-a=1,zone-b=1,zone-c=1";
+    assert_demo(&[balanced().annotated("zonewise.dev/weights", weights)]);
+    assert_success(&run(&["demo", "--once", "-f", "examples"]));
 }
 
 #[test]
