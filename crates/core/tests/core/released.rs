@@ -289,7 +289,7 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::cluster::utilization::{Basis, Pressure, Utilization, Utilizations};
-    variants!(Basis: Annotation, Limit, Request, Assumed; _);
+    variants!(Basis: Annotation, Limit, Request, Assumed, Node; _);
     items!(Basis: noun);
     variants!(Pressure: Busy, Full; _);
     let Utilization { busiest, mean, mean_of_request, basis, pressure, .. } = any::<Utilization>();
