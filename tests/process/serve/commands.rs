@@ -891,7 +891,9 @@ fn assert_demo(slices: &[Value]) {
 fn the_demo_accepts_a_patch_of_the_stored_weights() {
     let weights = "2026-01-01T00:00:00Z zone-a=1,zone-b=1,zone-c=1";
     assert_demo(&[balanced().annotated("zonewise.dev/weights", weights)]);
-    assert_success(&run(&["demo", "--once", "-f", "examples"]));
+    // Together, these files give cart two slices, of which only one has weights.
+    let output = run(&["demo", "--once", "-f", "examples"]);
+    assert!(output.status.success(), "{}", stderr(&output));
 }
 
 #[test]
