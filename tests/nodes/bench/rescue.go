@@ -20,7 +20,7 @@ const (
 
 // rescueActions keep what zonewise tells a user before and after the loss of a pod.
 var rescueActions = []action{
-	{podLoss - 20, "preview", (*harmRun).keepPreview},
+	{podLoss - 70, "preview", (*harmRun).keepPreview},
 	{podLoss + 30, "record of the rescue", (*harmRun).keepRescue},
 }
 
@@ -29,13 +29,23 @@ type forecast struct {
 	IfPodLost, WithNet *float64
 }
 
+// keepPreview tries until the Service has a forecast. It has none while its samples are older than
+// the leader's last write, which may have changed the hints.
 func (h *harmRun) keepPreview(service string) (string, error) {
+	err := kube.Eventually(h.timeUntil(podLoss-10), func() error { return h.tryPreview(service) })
+	if err != nil {
+		return "", err
+	}
+	return "it is in `rescue/`", nil
+}
+
+func (h *harmRun) tryPreview(service string) error {
 	preview := []string{"zonewise", "explain", "-A", "--safety-net"}
 	text := h.files.keep("rescue/preview.json", append(preview, "-o", "json")...)
 	h.files.keep("rescue/preview.txt", preview...)
 	// On a busy machine, the commands can end after the loss.
 	if _, err := h.readyPods(service, "2/2/2"); err != nil {
-		return "", err
+		return err
 	}
 
 	var report struct {
@@ -47,17 +57,17 @@ func (h *harmRun) keepPreview(service string) (string, error) {
 		}
 	}
 	if err := json.Unmarshal([]byte(text), &report); err != nil {
-		return "", fmt.Errorf("the output of explain: %w", err)
+		return fmt.Errorf("the output of explain: %w", err)
 	}
 	h.lock.Lock()
 	defer h.lock.Unlock()
 	for _, it := range report.SafetyNetPreview.Services {
 		if it.Service == namespace+"/"+service {
 			h.forecast = &it.forecast
-			return "it is in `rescue/`", nil
+			return nil
 		}
 	}
-	return "", errors.New("it has no forecast for the Service")
+	return errors.New("it has no forecast for the Service")
 }
 
 // keepRescue waits for the Event of the rescue, and keeps it beside the list and the page's data.
