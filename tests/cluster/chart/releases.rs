@@ -177,7 +177,10 @@ fn older_chart(folder: &Path) -> PathBuf {
 /// Installs the values of each release, then upgrades twice with `--reuse-values`.
 async fn reuse_released_values(helm: &Helm, prefix: &str) {
     let plane = plane().await;
-    for (index, released) in releases().iter().enumerate() {
+    // Equal values would only repeat the same calls, and each release would slow the test.
+    let mut distinct = releases();
+    distinct.dedup_by_key(|released| released.read("values.yaml"));
+    for (index, released) in distinct.iter().enumerate() {
         let name = &format!("{prefix}-{index}");
         let installed = Installed {
             helm,
