@@ -4,7 +4,7 @@
 TARGET := $(abspath $(or $(CARGO_TARGET_DIR),target))
 DIST := $(TARGET)/dist/zonewise
 # The commit of the latest release.
-RELEASED := 49f0376a738445841fef03781e108892114d1d1b
+RELEASED := ae35828d2ee06546d3ced9a23921a4b02abecaf3
 
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
