@@ -24,7 +24,6 @@ pub(crate) mod net_totals;
 mod node_notes;
 mod notes;
 mod one_sample;
-pub(crate) mod opt_in;
 mod outage;
 mod patch;
 mod regions;

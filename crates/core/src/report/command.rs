@@ -1,8 +1,8 @@
 //! The shell commands that reports print.
 
-use super::opt_in::AnnotationChange;
 use super::split;
 use crate::cluster::selector::is_name;
+use crate::decide::opt_in::AnnotationChange;
 use crate::planner::counts::gcd;
 use crate::words::printable;
 

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use super::Reporter;
-use super::opt_in::OptInChange;
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
 use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
@@ -11,6 +10,7 @@ use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::decide::drift::SliceWrite;
+use crate::decide::opt_in::OptInChange;
 use crate::decide::policy::uses_confirmed;
 use crate::decide::policy::{Net, OptInSource, PlanParams, Policy, configured_threshold};
 use crate::decide::removal::{is_hinted_elsewhere, with_kubernetes_hints};

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::dry_run::DryRun;
-use super::opt_in::set_mode;
 use super::safety_net::pods::Pods;
 use super::{Keyword, command, regions};
 use crate::cluster::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
@@ -19,6 +18,7 @@ use crate::cluster::slice::SliceRecord;
 use crate::cluster::utilization::BUSY;
 use crate::decide::Verdict;
 use crate::decide::fallback::Fallback;
+use crate::decide::opt_in::set_mode;
 use crate::decide::policy::{OptInSource, Policy, opted_in_heuristic};
 use crate::decide::traffic::{by_port, quality};
 use crate::load::{MARGIN, is_overload, would_be_busy};

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
 
-use super::opt_in::OptInChange;
 use super::replay::{Replay, Step};
 use crate::cluster::annotations::Annotations;
 use crate::cluster::data_plane::Requirement;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{Address, EndpointRecord, HintSet, SliceRecord};
 use crate::decide::endpoint_set::{EndpointZone, duplicate_rank};
+use crate::decide::opt_in::OptInChange;
 use crate::decide::policy::{PlanParams, Policy};
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::traffic::{self, by_port};

@@ -110,6 +110,28 @@ fn no_part_of_decide_imports_its_parent() {
 }
 
 #[test]
+fn the_webhook_and_its_rules_use_no_report() {
+    let mut texts = BTreeMap::new();
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    read(&source, &Vec::new(), &mut texts);
+    let is_in = |module: &Module, folders: &[&str]| {
+        module.first().is_some_and(|it| folders.contains(&&**it))
+    };
+
+    let mut audited = uses(&texts);
+    audited.retain(|it, _| is_in(it, &["webhook", "patch", "decide", "cluster", "planner"]));
+    assert!(audited.len() > 50);
+    for (module, used) in &audited {
+        for other in used {
+            assert!(
+                !is_in(other, &["report", "advice"]),
+                "{module:?} uses {other:?}"
+            );
+        }
+    }
+}
+
+#[test]
 fn no_internal_crate_logs_under_its_own_name() {
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut texts = BTreeMap::new();

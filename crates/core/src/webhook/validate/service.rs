@@ -12,11 +12,11 @@ use crate::cluster::service::{ServiceRecord, TrafficDistribution, is_exposed};
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Metadata, Service, Wire as _};
 use crate::decide::callers::{CallerCounts, CallerProblem};
+use crate::decide::opt_in::OptInChange;
 use crate::decide::policy::{Cover, Gap, NetSwitch, Policy};
 use crate::decide::service::{ServiceDecision, decide_service};
 use crate::decide::{Decision, Snapshot, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
-use crate::report::opt_in::OptInChange;
 use crate::settings::Settings;
 use crate::webhook::review::Request;
 

@@ -97,7 +97,7 @@ impl OptInChange {
 }
 
 /// Sets or removes `topology-mode`. `in_force` is the key that the Service uses now.
-pub(super) fn set_mode(in_force: AnnotationKey, value: Option<&str>) -> Vec<AnnotationChange> {
+pub(crate) fn set_mode(in_force: AnnotationKey, value: Option<&str>) -> Vec<AnnotationChange> {
     let mut values = vec![(TOPOLOGY_MODE, value.map(str::to_owned))];
     // The deprecated annotation takes precedence, and the API server rejects different values of the two.
     if in_force == AnnotationKey::TopologyAwareHints {
