@@ -4,6 +4,7 @@ use super::advice::findings::STAY_OPEN;
 use super::advice::judge::MIN_CHANGE;
 use super::advice::output::DoubtReport;
 use super::full_row::FullRow;
+use super::safety_net::Effect;
 use super::{Depth, Reporter};
 use crate::cluster::signs::ProxiedServices;
 use crate::load::preview::{InZoneGain, Outlook, Protection};
@@ -62,11 +63,11 @@ fn gain(row: &FullRow) -> Option<InZoneGain> {
 
 fn protection(rows: &[FullRow]) -> Protection {
     for net in rows.iter().filter_map(|row| row.facts.safety_net.as_ref()) {
-        match net.reason.as_deref() {
+        match net.effect {
             // Whoever observes wants to know what mode Active would do.
-            None | Some("ModeObserve") => {}
-            Some("DataPlane" | "IstioMesh") => return Protection::IgnoredHints,
-            Some(_) => {
+            None | Some(Effect::OnlyObserved) => {}
+            Some(Effect::IgnoredHints) => return Protection::IgnoredHints,
+            Some(Effect::NoHelp) => {
                 let remedy = net.remedy.as_deref().unwrap_or_default();
                 return Protection::Prevented(format!("{} Fix: {remedy}.", net.message));
             }

@@ -28,6 +28,7 @@ use strum::IntoStaticStr;
 
 use self::borrowing::Borrowing;
 use self::installation::{Health, NetInstallation};
+pub(super) use self::obstacle::Effect;
 use self::obstacle::Obstacle;
 use super::Keyword;
 use super::dry_run::DryRun;
@@ -78,6 +79,9 @@ pub struct NetReport {
     /// The reason in words.
     #[serde(skip)]
     cause: Option<Cow<'static, str>>,
+    /// What the reason does to the hints.
+    #[serde(skip)]
+    pub(super) effect: Option<Effect>,
     #[serde(skip)]
     evidence: Evidence,
 }
@@ -212,6 +216,7 @@ impl NetReport {
             sidecar: None,
             borrowing: None,
             cause: None,
+            effect: None,
             evidence,
         };
         report.read_fullest(run.cluster, run.service);
@@ -229,6 +234,7 @@ impl NetReport {
             report.state = NetState::Unprotected;
             report.reason = Some(obstacle.name.into());
             report.cause = Some(obstacle.cause.into());
+            report.effect = Some(obstacle.effect);
             report.message = obstacle
                 .message(run, evidence.facts.lack, report.borrowing.as_deref())
                 .into();

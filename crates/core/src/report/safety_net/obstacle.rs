@@ -14,6 +14,18 @@ pub(super) struct Obstacle {
     pub name: &'static str,
     pub cause: &'static str,
     pub remedy: &'static str,
+    pub effect: Effect,
+}
+
+/// What an obstacle does to the hints of a Service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::report) enum Effect {
+    /// The clients follow Kubernetes' hints, and the safety net can't change those.
+    NoHelp,
+    /// The safety net would work in mode Active.
+    OnlyObserved,
+    /// The clients follow no hints at all.
+    IgnoredHints,
 }
 
 impl Obstacle {
@@ -28,6 +40,7 @@ impl Obstacle {
                 name: gap.into(),
                 cause: gap.cause(),
                 remedy: gap.remedy(),
+                effect: Effect::NoHelp,
             });
         }
         Self::in_installation(run)
@@ -96,6 +109,7 @@ impl Obstacle {
             name,
             cause,
             remedy,
+            effect: Effect::NoHelp,
         })
     }
 
@@ -111,9 +125,9 @@ impl Obstacle {
             mode = Policy::of(run.snapshot, run.service, &settings).mode;
         }
         if mode != Mode::Active {
-            let (name, cause) = match mode {
-                Mode::Off => ("ModeOff", "the mode is Off"),
-                _ => ("ModeObserve", "the mode is Observe"),
+            let (name, cause, effect) = match mode {
+                Mode::Off => ("ModeOff", "the mode is Off", Effect::NoHelp),
+                _ => ("ModeObserve", "the mode is Observe", Effect::OnlyObserved),
             };
             let remedy = "set the chart value mode to Active, and also the Namespace's \
                           zonewise.dev/mode if it has one; zonewise explain -A --safety-net shows \
@@ -122,6 +136,7 @@ impl Obstacle {
                 name,
                 cause,
                 remedy,
+                effect,
             });
         }
         None
@@ -135,6 +150,7 @@ impl Obstacle {
                 remedy: "change the chart value webhook.namespaceSelector or \
                          webhook.objectSelector, or exclude the Service with \
                          zonewise.dev/safety-net=false",
+                effect: Effect::NoHelp,
             });
         }
         if run
@@ -148,6 +164,7 @@ impl Obstacle {
                 name: "Nodes",
                 cause: "the nodes allow no plan",
                 remedy: "follow what zonewise check says about the nodes",
+                effect: Effect::NoHelp,
             });
         }
         None
@@ -160,6 +177,7 @@ impl Obstacle {
                 cause: "the pods are in an Istio mesh, whose proxies ignore hints",
                 remedy: "use Istio's locality load balancing, and exclude the Service with \
                          zonewise.dev/safety-net=false",
+                effect: Effect::IgnoredHints,
             });
         }
         if !run.has_ignored_hints() {
@@ -175,6 +193,7 @@ impl Obstacle {
             name: "DataPlane",
             cause: "the data plane ignores the hints of the Service",
             remedy,
+            effect: Effect::IgnoredHints,
         })
     }
 
@@ -206,6 +225,7 @@ impl Obstacle {
             name: lack.into(),
             cause,
             remedy,
+            effect: Effect::NoHelp,
         }
     }
 }
