@@ -1,6 +1,6 @@
 //! Checks that the version of the API server supports the features that zonewise needs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::Deserialize;
@@ -8,6 +8,7 @@ use serde::Deserialize;
 use super::opt_ins::ANNOTATE;
 use super::report::{Finding, failure, ok, warning};
 use zonewise_client::api::loader::Listed;
+use zonewise_core::planner::capacity::ZONE_LABEL;
 
 /// Major and minor version of a Kubernetes component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,11 +61,19 @@ pub(super) fn api_server(git_version: &str, server: impl fmt::Display) -> Findin
     }
 }
 
-/// The version of a Node's kubelet. Parses nothing else, because a whole Node is large.
+/// The version of a Node's kubelet. Parses little else, because a whole Node is large.
+///
+/// A node without a zone follows no hints, so its version does not count. The virtual node of AKS
+/// has no zone, and reports 1.25 in a cluster of any version.
 pub(crate) fn kubelet(node: &Listed) -> Option<Version> {
     #[derive(Default, Deserialize)]
     struct Node {
+        metadata: Metadata,
         status: Status,
+    }
+    #[derive(Default, Deserialize)]
+    struct Metadata {
+        labels: BTreeMap<String, String>,
     }
     #[derive(Default, Deserialize)]
     #[serde(rename_all = "camelCase")]
@@ -76,7 +85,11 @@ pub(crate) fn kubelet(node: &Listed) -> Option<Version> {
     struct Info {
         kubelet_version: String,
     }
-    Version::read(&node.read::<Node>().status.node_info.kubelet_version)
+    let node: Node = node.read();
+    if node.metadata.labels.get(ZONE_LABEL)?.is_empty() {
+        return None;
+    }
+    Version::read(&node.status.node_info.kubelet_version)
 }
 
 /// Checks which values of `trafficDistribution` the API server keeps.
@@ -96,7 +109,9 @@ pub(super) fn skew(server: Option<Version>, kubelets: &BTreeSet<Version>) -> Fin
         server.to_string()
     };
     if kubelets.is_empty() {
-        return ok(format!("API server {server}; no node reports its version"));
+        return ok(format!(
+            "API server {server}; no node with a zone reports its version"
+        ));
     }
     let nodes: Vec<String> = kubelets.iter().map(ToString::to_string).collect();
     ok(format!("API server {server}, nodes {}", nodes.join(", ")))

@@ -34,7 +34,7 @@ pub(super) struct Reduced {
     pub fingerprint: u64,
     pub has_selector: bool,
     pub is_patch: bool,
-    /// Only a Node has one.
+    /// Only a Node with a zone has one. A virtual node reports a version of its own.
     pub kubelet_version: Option<Box<str>>,
     pub lean: LeanObject,
     pub original: Original,
@@ -51,7 +51,11 @@ impl Reduced {
     /// `object` must have its namespace.
     pub fn new(resource: Resource, object: Value, retention: Retention) -> Self {
         let selector = object["spec"]["selector"].as_object();
-        let kubelet_version = object["status"]["nodeInfo"]["kubeletVersion"].as_str();
+        let zone = object["metadata"]["labels"][ZONE_LABEL].as_str();
+        let mut kubelet_version = None;
+        if zone.is_some_and(|zone| !zone.is_empty()) {
+            kubelet_version = object["status"]["nodeInfo"]["kubeletVersion"].as_str();
+        }
         Self {
             resource,
             subject: Subject::of(resource, &object),
