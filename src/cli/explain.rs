@@ -161,10 +161,6 @@ impl ExplainArgs {
             Retention::Records
         }
     }
-
-    fn wants_steps(&self) -> bool {
-        self.services.has_gains() || matches!(self.output, ExplainOutput::Patch)
-    }
 }
 
 pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
@@ -217,6 +213,7 @@ async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
     let view = View {
         platform: Platform {
             field: detection.same_zone_field(kubelet),
+            refuses_unnamed_zones: detection.refuses_unnamed_zones(),
             installation: NetInstallation::default(),
             has_net_flag: false,
             lacks_routes: !has_routes(&input.proxied),
@@ -286,6 +283,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     let view = View {
         platform: Platform {
             field: detection.same_zone_field(kubelet),
+            refuses_unnamed_zones: detection.refuses_unnamed_zones(),
             installation: discovery.net_installation(&connection.client).await,
             has_net_flag: matches!(net_flag, Some("" | "true")),
             lacks_routes,
@@ -418,7 +416,7 @@ async fn explain(
         sources = Ok(None);
     }
     let rows = selected().flat_map(|name| decider.rows(name));
-    view.detection.announce(rows, args.wants_steps());
+    view.detection.announce(rows, args);
     let loads = measure_once(&cluster, &settings, sampling.as_ref());
     let (traffic, status) = bytes::read(sources, &cluster, &settings, args.price.price()).await;
     // 3. Decide and print.

@@ -29,6 +29,7 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent, has_kube_proxy: boo
     if version == Some(WITHOUT_FALLBACK) {
         // Comes first, because the advice for the setting would cause the outage.
         guess.finding = cilium.outage().and(guess.finding);
+        guess.refuses_unnamed_zones = true;
     } else if version.is_none() && agent.container.image.is_some() {
         let remark = "its image tag has no version, so check that it is not 1.18.0";
         guess.finding = guess.finding.noting(remark);

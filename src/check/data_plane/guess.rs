@@ -13,6 +13,8 @@ pub(crate) struct Guess {
     pub needs: Option<Needs>,
     /// Whether a node drops external traffic if its pods are hinted only for other zones.
     pub drops_lent_pods: bool,
+    /// Whether a node refuses connections if no hint names its zone.
+    pub refuses_unnamed_zones: bool,
     /// Whether the finding is about another program than kube-proxy.
     pub is_replacement: bool,
     /// A failed read that could have changed the guess.
@@ -33,6 +35,7 @@ impl Guess {
             ignoring: IgnoringNodes::None,
             needs: None,
             drops_lent_pods: false,
+            refuses_unnamed_zones: false,
             is_replacement: false,
             unread: None,
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use kube::Client;
 use tokio::time::timeout;
 
+use super::{ExplainArgs, ExplainOutput};
 use crate::check::data_plane::{self, Guess, Source};
 use crate::check::report::Finding;
 use crate::check::versions::{self, Version};
@@ -21,6 +22,22 @@ use zonewise_core::report::ServiceRow;
 
 /// The report works without the guess, so it waits no longer than this.
 const PATIENCE: Duration = Duration::from_secs(10);
+
+const UNKNOWN: &str = "the data plane is unknown, so it may ignore hints";
+
+impl ExplainArgs {
+    /// Whether the user asks which Services to change.
+    fn wants_steps(&self) -> bool {
+        self.services.has_gains()
+            || matches!(self.output, ExplainOutput::Patch)
+            || self.decisions.cluster_options().safety_net
+    }
+
+    /// Whether the output can advise a change. The long form has the remedies of each Service.
+    fn may_advise(&self) -> bool {
+        self.wants_steps() || (self.is_text() && !self.is_list())
+    }
+}
 
 pub(super) struct Detection(Result<Guess, ApiError>);
 
@@ -77,6 +94,11 @@ impl Detection {
         data_plane
     }
 
+    /// Whether a node refuses connections if no hint names its zone.
+    pub(super) fn refuses_unnamed_zones(&self) -> bool {
+        self.0.as_ref().is_ok_and(|it| it.refuses_unnamed_zones)
+    }
+
     /// The value of `trafficDistribution` that keeps traffic in its zone, if there is one. No API
     /// server is older than the oldest `kubelet`. All that know the field accept its older name.
     pub(super) fn same_zone_field(&self, kubelet: Option<Version>) -> Option<&'static str> {
@@ -93,15 +115,13 @@ impl Detection {
         }
     }
 
-    /// It reads the `rows` only if the data plane needs a setting on each Service. Only a user who `wants_steps` hears of a
-    /// refusal, or of the risks of a data plane that follows hints.
-    pub(super) fn announce(&self, rows: impl Iterator<Item = ServiceRow>, wants_steps: bool) {
+    /// It reads the `rows` only if the data plane needs a setting on each Service. The risks of a
+    /// data plane that follows hints are printed only beside advice.
+    pub(super) fn announce(&self, rows: impl Iterator<Item = ServiceRow>, args: &ExplainArgs) {
         if let Some(error) = self.unread()
-            && (wants_steps || self.has_failed())
+            && (args.wants_steps() || self.has_failed())
         {
-            warn(&format!(
-                "the data plane is unknown, so it may ignore hints: {error}"
-            ));
+            warn(&format!("{UNKNOWN}: {error}"));
         }
         let Ok(guess) = &self.0 else {
             return;
@@ -109,12 +129,17 @@ impl Detection {
         let mut findings = Vec::new();
         if guess.ignoring != IgnoringNodes::None {
             findings.push(guess.finding.clone());
-        } else if wants_steps
-            && guess.is_replacement
-            && guess.unread.is_none()
-            && let Some(advice) = &guess.finding.advice
-        {
-            warn(&format!("{}. Fix: {advice}", guess.finding.message));
+        } else if let Some(advice) = &guess.finding.advice {
+            if guess.is_replacement && args.may_advise() {
+                warn(&format!("{}. Fix: {advice}", guess.finding.message));
+            } else if args.wants_steps() {
+                let cause = if args.files.is_empty() {
+                    "no DaemonSet shows it. zonewise check says more"
+                } else {
+                    "no DaemonSet in the files shows it. Add `kubectl get daemonsets -A -o yaml`"
+                };
+                warn(&format!("{UNKNOWN}: {cause}"));
+            }
         }
         if let Some(needs) = &guess.needs {
             let missed = rows.filter(has_unseen_opt_in);

@@ -118,7 +118,7 @@ async fn show(
     let all = with_all_gains(filter);
     let announce = |mut rows: Vec<&ServiceRow>| {
         rows.retain(|row| all.keeps(row));
-        detection.announce(rows.iter().copied().cloned(), args.wants_steps());
+        detection.announce(rows.iter().copied().cloned(), args);
         warn_of_failing_load(&replica.summary, rows.iter().copied());
     };
     if let ExplainOutput::Patch = args.output {

@@ -39,6 +39,8 @@ const BY_SAMPLE: &str = "Room is judged by one sample, so take it at the peak.";
 pub(super) struct Platform {
     /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
     pub field: Option<&'static str>,
+    /// Whether the data plane refuses connections from a zone that no hint names.
+    pub refuses_unnamed_zones: bool,
     pub installation: NetInstallation,
     /// Whether the installation has `--safety-net`, whatever the flags of this run say.
     pub has_net_flag: bool,
@@ -93,6 +95,7 @@ pub(super) async fn assume(
         history: history.as_ref().ok().and_then(Option::as_ref),
         outlook: &|service| net_outlook(decider, service),
         seeks_candidates: is_asked_by_switch(cluster) && platform.field.is_some(),
+        refuses_unnamed_zones: platform.refuses_unnamed_zones,
     };
     let mut preview = NetPreview::assume(&input, &services);
     preview.history_problem = history.err().map(|problem| problem.to_string());

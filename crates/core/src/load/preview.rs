@@ -217,6 +217,8 @@ pub struct PreviewInput<'a> {
     pub outlook: &'a dyn Fn(&str) -> Outlook,
     /// Whether to judge the Services without hints too.
     pub seeks_candidates: bool,
+    /// Whether the data plane refuses connections from a zone that no hint names.
+    pub refuses_unnamed_zones: bool,
 }
 
 impl PreviewInput<'_> {

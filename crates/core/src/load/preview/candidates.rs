@@ -106,6 +106,12 @@ impl NetPreview {
         let Some(gain) = outlook.gain else {
             return;
         };
+        let pods = ZonePods::counts(&ZonePods::all(&snapshot));
+        // Clients can also run in a zone whose nodes don't count toward the capacity.
+        let named_zones = pods.values().filter(|count| **count > 0).count();
+        if input.refuses_unnamed_zones && named_zones < input.cluster.node_zones().len() {
+            return;
+        }
 
         // Each caveat means that the pods may have less room than the sample shows.
         let load = input.load(name);
@@ -125,7 +131,6 @@ impl NetPreview {
             }
         };
 
-        let pods = ZonePods::counts(&ZonePods::all(&snapshot));
         if !has_room(&demand, &pods, &Peaks::default()) {
             return;
         }
