@@ -120,6 +120,7 @@ impl ExplainArgs {
         let preview = candidates.preview;
         let mut warnings = unjudged("Not judged", &preview.not_judged, !self.files.is_empty());
         warnings.extend(caveats(preview));
+        warnings.extend(just_changed(preview));
         warnings.extend(without_effect(preview));
         warnings.extend(history::warnings(preview));
         if matches!(self.output, ExplainOutput::Patch) && !preview.candidates.is_empty() {
@@ -249,6 +250,17 @@ fn caveats(preview: &NetPreview) -> Vec<String> {
     paragraphs
 }
 
+fn just_changed(preview: &NetPreview) -> Option<String> {
+    if preview.just_changed.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Just changed: {}. If the change affected over one pod in 20, take another sample in two \
+         minutes.",
+        words::short_list(&preview.just_changed)
+    ))
+}
+
 fn without_effect(preview: &NetPreview) -> Option<String> {
     let causes = preview
         .without_effect
@@ -268,8 +280,11 @@ fn cause(unknown: &Unknown, is_from_files: bool) -> String {
         Unknown::Load(Silence::MissingSamples { .. }) => {
             "pods lack metrics. `kubectl top pods` must show them"
         }
-        Unknown::Load(Silence::Rollout | Silence::RecentChange) => {
-            "pods or hints have just changed. Take another sample in two minutes"
+        Unknown::Load(Silence::Rollout) => {
+            "over one pod in 20 is terminating. Take another sample when those are gone"
+        }
+        Unknown::Load(Silence::RecentChange) => {
+            "a recent write may have changed pods or hints. Take another sample in two minutes"
         }
         Unknown::Load(silence) => return silence.to_string(),
         Unknown::Routing => "the data plane ignores the hints",

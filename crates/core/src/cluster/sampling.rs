@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::samples::Samples;
 use super::slice::{SERVICE_NAME_LABEL, TRIGGER_TIME};
 use super::weights::{StoredWeights, WEIGHTS};
+use crate::settings::FIELD_MANAGER;
 
 /// A pod that has just started uses CPU to warm up, and clients take a while to reach it.
 const WARM_UP: Duration = Duration::from_secs(30);
@@ -23,14 +24,30 @@ pub struct Sampling {
     /// The time at which the samples were read.
     pub now: Timestamp,
     /// By `namespace/name` of a Service.
-    steady_since: HashMap<Box<str>, Timestamp>,
+    writes: HashMap<Box<str>, LastWrites>,
+}
+
+/// The newest writes to a slice, or to any slice of a Service.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct LastWrites {
+    /// Such a write can have changed pods or hints. The time includes the warm-up of new pods.
+    pub by_others: Option<Timestamp>,
+    /// Such a write changes no pod, and often no hint.
+    by_zonewise: Option<Timestamp>,
+    pub weights: Option<StoredWeights>,
+}
+
+impl LastWrites {
+    fn newest(&self) -> Option<Timestamp> {
+        self.by_others.max(self.by_zonewise)
+    }
 }
 
 /// The time from which samples describe the pods and hints of a slice.
 #[derive(Debug, Clone)]
 pub struct SteadySlice {
     service: Box<str>,
-    since: Timestamp,
+    writes: LastWrites,
 }
 
 impl SteadySlice {
@@ -39,32 +56,31 @@ impl SteadySlice {
         let metadata = &slice["metadata"];
         let annotations = &metadata["annotations"];
 
-        let mut changes = Vec::new();
+        let weights = annotations[WEIGHTS].as_str().and_then(StoredWeights::parse);
+        let mut writes = LastWrites {
+            by_others: None,
+            by_zonewise: weights.as_ref().and_then(StoredWeights::timestamp),
+            weights,
+        };
         // These two times can mean new pods.
         for field in [&annotations[TRIGGER_TIME], &metadata["creationTimestamp"]] {
-            if let Some(time) = timestamp(field) {
-                changes.push(time.checked_add(WARM_UP).unwrap_or(time));
+            let warm = timestamp(field).map(|time| time.checked_add(WARM_UP).unwrap_or(time));
+            writes.by_others = writes.by_others.max(warm);
+        }
+        for entry in metadata["managedFields"].as_array().into_iter().flatten() {
+            let time = timestamp(&entry["time"]);
+            if entry["manager"] == FIELD_MANAGER {
+                writes.by_zonewise = writes.by_zonewise.max(time);
+            } else {
+                writes.by_others = writes.by_others.max(time);
             }
         }
-        // Any write to the slice, and any new weights, can have changed its hints.
-        if let Some(managers) = metadata["managedFields"].as_array() {
-            changes.extend(
-                managers
-                    .iter()
-                    .filter_map(|manager| timestamp(&manager["time"])),
-            );
-        }
-        if let Some(text) = annotations[WEIGHTS].as_str()
-            && let Some(stored) = StoredWeights::parse(text)
-        {
-            changes.extend(stored.timestamp());
-        }
-        let since = changes.into_iter().max()?;
+        writes.newest()?;
 
         let namespace = metadata["namespace"].as_str()?;
         let name = metadata["labels"][SERVICE_NAME_LABEL].as_str()?;
         let service = format!("{namespace}/{name}").into();
-        Some(Self { service, since })
+        Some(Self { service, writes })
     }
 }
 
@@ -79,20 +95,26 @@ impl Sampling {
         now: Timestamp,
         slices: impl IntoIterator<Item = SteadySlice>,
     ) -> Self {
-        let mut steady_since = HashMap::new();
-        for SteadySlice { service, since } in slices {
-            let latest = steady_since.entry(service).or_insert(since);
-            *latest = since.max(*latest);
+        let mut by_service: HashMap<_, LastWrites> = HashMap::new();
+        for SteadySlice { service, writes } in slices {
+            let last = by_service.entry(service).or_default();
+            last.by_others = last.by_others.max(writes.by_others);
+            last.by_zonewise = last.by_zonewise.max(writes.by_zonewise);
+            last.weights = last.weights.take().max(writes.weights);
         }
         Self {
             samples,
             now,
-            steady_since,
+            writes: by_service,
         }
     }
 
     /// The latest time of any slice of the Service `namespace/name`.
     pub fn steady_since(&self, service: &str) -> Option<Timestamp> {
-        self.steady_since.get(service).copied()
+        self.last_writes(service)?.newest()
+    }
+
+    pub(crate) fn last_writes(&self, service: &str) -> Option<&LastWrites> {
+        self.writes.get(service)
     }
 }

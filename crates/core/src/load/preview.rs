@@ -20,6 +20,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
+use jiff::Timestamp;
 use serde::{Serialize, Serializer};
 
 pub use self::candidates::{Candidate, InZoneGain, may_be_candidate, traffic_distribution};
@@ -28,6 +29,7 @@ use self::demand::Demand;
 pub use self::history::{History, NoHistory, WithoutHistory};
 use self::loss::Losses;
 use super::sample::namespace::NamespaceLoad;
+use super::sample::recent_change::Timing;
 use super::sample::sampling::Moment;
 use super::sample::silence::Silence;
 use super::tracker::Tracker;
@@ -63,6 +65,8 @@ pub struct NetPreview {
     pub candidates_not_judged: Vec<Unjudged>,
     /// The Services that only the history keeps from being candidates.
     pub no_room_at_peak: Vec<Arc<str>>,
+    /// The forecasts and candidates that assume that a recent change was small.
+    pub just_changed: Vec<Arc<str>>,
     /// The forecasts and candidates to which the history does not apply.
     pub without_history: Vec<WithoutHistory>,
     /// Why the history could not be read.
@@ -234,10 +238,16 @@ impl PreviewInput<'_> {
         NamespaceLoad::new(self.cluster, self.settings, &[], self.samples(service))
     }
 
-    fn moment(&self, service: &str) -> Moment {
-        Moment {
-            now: self.sampling.map(|it| it.now).unwrap_or_default(),
-            steady_since: self.sampling.and_then(|it| it.steady_since(service)),
+    fn timing(&self, service: &str) -> Timing {
+        match self.sampling {
+            Some(sampling) => self.load(service).timing(service, sampling),
+            None => Timing {
+                moment: Moment {
+                    now: Timestamp::default(),
+                    steady_since: None,
+                },
+                assumes_small_change: false,
+            },
         }
     }
 }
@@ -279,7 +289,8 @@ impl NetPreview {
 
     fn add_forecast(&mut self, input: &PreviewInput<'_>, name: &Arc<str>) -> Result<(), Unknown> {
         let load = input.load(name);
-        let moment = input.moment(name);
+        let timing = input.timing(name);
+        let moment = timing.moment;
         self.add_caveats(name, caveats::of_pods(&load.service(name, moment.now)));
         let demand = Demand::measure(&load, name, moment);
         let outlook = (input.outlook)(name);
@@ -314,6 +325,9 @@ impl NetPreview {
         }
         for doubt in &outlook.doubts {
             self.caveats.push(Caveat::of_doubt(name, doubt));
+        }
+        if timing.assumes_small_change {
+            self.just_changed.push(name.clone());
         }
         self.services.push(forecast);
         Ok(())

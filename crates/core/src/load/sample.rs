@@ -6,6 +6,7 @@ pub(super) mod measurement;
 pub(super) mod namespace;
 pub(super) mod outliers;
 pub(super) mod pods;
+pub(super) mod recent_change;
 pub(super) mod routing;
 pub(super) mod sampling;
 pub(super) mod shares;

@@ -10,7 +10,7 @@ use crate::cluster::sampling::Sampling;
 use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
-use crate::load::{Moment, NamespaceLoad};
+use crate::load::NamespaceLoad;
 use crate::settings::Settings;
 
 /// The load of each Service, by `namespace/name`.
@@ -37,10 +37,7 @@ pub fn measure_once(
         let samples = samples.unwrap_or(&no_samples);
         let namespace = NamespaceLoad::new(cluster, settings, services, samples);
         for service in services {
-            let moment = Moment {
-                now: sampling.now,
-                steady_since: sampling.steady_since(service),
-            };
+            let moment = namespace.timing(service, sampling).moment;
             let load = ServiceLoad {
                 measurement: namespace.measure(service, moment),
                 hold: None,

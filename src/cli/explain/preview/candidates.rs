@@ -165,6 +165,7 @@ impl Candidates<'_> {
 
     fn explain_patch(&self, chosen: &[Candidate]) {
         let mut warnings = self.notes();
+        warnings.extend(super::just_changed(self.preview));
         warnings.extend(super::history::warnings(self.preview));
         warnings.extend(self.unseen_routes());
         for text in &warnings {

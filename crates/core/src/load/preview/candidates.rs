@@ -115,7 +115,8 @@ impl NetPreview {
 
         // Each caveat means that the pods may have less room than the sample shows.
         let load = input.load(name);
-        let moment = input.moment(name);
+        let timing = input.timing(name);
+        let moment = timing.moment;
         if caveats::of_annotations(input.cluster, name, input.settings).is_some()
             || caveats::of_pods(&load.service(name, moment.now)).is_some()
         {
@@ -139,6 +140,9 @@ impl NetPreview {
         {
             self.no_room_at_peak.push(service);
             return;
+        }
+        if timing.assumes_small_change {
+            self.just_changed.push(name.clone());
         }
         self.candidates.push(Candidate {
             service,

@@ -122,7 +122,7 @@ impl PodHistory {
         let changed = pods - unchanged;
         if changed > 0 && replanned_at.is_some() {
             self.steady_since = self.steady_since.max(replanned_at);
-        } else if changed * PODS_PER_CHANGE > pods && !is_first_look {
+        } else if !is_small_change(changed, pods) && !is_first_look {
             self.steady_since = Some(now);
         }
         self.known = Some(known.into());
@@ -192,6 +192,11 @@ impl PodHistory {
         })?;
         Some(pods[0].0)
     }
+}
+
+/// Whether the load of so many `pods` barely changes if some of them have `changed`.
+pub(in crate::load) fn is_small_change(changed: usize, pods: usize) -> bool {
+    changed * PODS_PER_CHANGE <= pods
 }
 
 fn count_ready(pods: &[(PodId, State)]) -> usize {

@@ -24,7 +24,7 @@ pub enum Silence {
     /// Never returned: shared pods are measured like others.
     #[doc(hidden)]
     SharedPods(Arc<str>),
-    /// An endpoint is terminating. Only a single sample has this reason.
+    /// Over one endpoint in 20 is terminating. Only a single sample has this reason.
     Rollout,
     /// Pods or hints changed after the samples began, or over a fifth of the pods are young.
     RecentChange,
