@@ -30,4 +30,6 @@ pub enum Health {
     NoWebhook,
     /// The leader's writes to the Service's slices keep failing, or change nothing.
     RepairsFail,
+    /// The leader's dry runs succeed without an answer from the webhook.
+    WebhookUnreachable,
 }

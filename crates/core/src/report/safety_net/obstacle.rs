@@ -98,6 +98,11 @@ impl Obstacle {
                 "the webhook configuration is missing",
                 "restore it with helm upgrade, or apply your manifests again",
             ),
+            Health::WebhookUnreachable => (
+                "WebhookUnreachable",
+                "the API server does not reach the webhook",
+                "let the API server reach every replica; zonewise check looks for the cause",
+            ),
             Health::RepairsFail => (
                 "RepairsFail",
                 "the leader can't change the hints",
@@ -205,7 +210,7 @@ impl Obstacle {
             ),
             Lack::NoPermission => (
                 "zonewise may not get pods, so their CPU capacity is unknown",
-                "set the chart value readPodResources=true and wait ten minutes, or set \
+                "set the chart value readPodResources=true and wait up to ten minutes, or set \
                  zonewise.dev/cpu-capacity",
             ),
             Lack::UnreadPods => (
