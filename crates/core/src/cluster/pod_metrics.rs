@@ -46,12 +46,19 @@ impl PodSample {
     pub fn read<T: WireText>(wire: &NamedPodMetrics<T>) -> Option<Self> {
         let mut containers = Vec::new();
         let mut names = ContainerNames::new();
+        let mut listed = Vec::new();
         for container in wire.containers.items() {
             let container = container.get()?;
-            let name = container.name.text().unwrap_or_default();
+            listed.push((container.name.text().unwrap_or_default(), &container.usage));
+        }
+        // Some adapters repeat the sum of the pod as a container without a name.
+        if listed.iter().any(|(name, _)| !name.is_empty()) {
+            listed.retain(|(name, _)| !name.is_empty());
+        }
+        for &(name, usage) in &listed {
             let hash = NameHash::of(name);
-            containers.push((hash, cores(&container.usage)?));
-            if wire.containers.items().len() > 1 {
+            containers.push((hash, cores(usage)?));
+            if listed.len() > 1 {
                 names.insert(hash, name.into());
             }
         }
