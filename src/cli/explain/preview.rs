@@ -30,8 +30,7 @@ const SCREEN: usize = 24;
 const MOST_ROWS: usize = 10;
 const FEWEST_ROWS: usize = 5;
 
-const BY_HISTORY: &str =
-    "Room is judged at the third-highest daily peak, with today's number of pods.";
+const BY_HISTORY: &str = "Room is judged at the highest daily peak, with today's number of pods.";
 const BY_SAMPLE: &str = "Room is judged by one sample, so take it at the peak.";
 
 /// What is known about a cluster beyond its Services.
@@ -287,6 +286,13 @@ fn cause(unknown: &Unknown, is_from_files: bool) -> String {
             "a recent write may have changed pods or hints. Take another sample in two minutes"
         }
         Unknown::Load(silence) => return silence.to_string(),
+        Unknown::Zone(places) => {
+            return format!(
+                "a pod has no zone, on {}. PreferSameZone does nothing while such a pod is ready. \
+                 Move it to a node with a zone",
+                words::short_list(places)
+            );
+        }
         Unknown::Routing => "the data plane ignores the hints",
         Unknown::Cpu => "a load query does not show the pods' CPU",
         Unknown::Resources if is_from_files => {

@@ -1,8 +1,11 @@
 //! The preview of the safety net, and that of `--traffic-distribution`.
 
 mod candidates;
+mod changes;
 mod history;
 mod promises;
+mod random_weeks;
+mod unknowns;
 
 use serde_json::{Value, json};
 
@@ -56,7 +59,7 @@ const QUIET: Loads = [&[100, 100]; 3];
 const ONE_FULL: Loads = [&[330, 330, 330], &[500, 500], &[1000]];
 
 /// A Service with `PreferSameZone`, its PodMetrics and Pods, and its slice. The limit is one core.
-fn workload(name: &str, loads: Loads) -> Vec<Value> {
+fn workload(name: &str, loads: [&[u32]; 3]) -> Vec<Value> {
     let mut objects = vec![service(name).distribution("PreferSameZone")];
     let mut endpoints = Vec::new();
     for (zone, loads) in ZONES.into_iter().zip(loads) {
@@ -122,7 +125,7 @@ fn with_sidecar(usage: &str, limit: &str, mut objects: Vec<Value>) -> Vec<Value>
 }
 
 /// A [`workload`] without the field and its hints.
-fn unhinted(name: &str, loads: Loads) -> Vec<Value> {
+fn unhinted(name: &str, loads: [&[u32]; 3]) -> Vec<Value> {
     let mut objects = workload(name, loads);
     objects[0] = service(name);
     for endpoint in objects.last_mut().unwrap()["endpoints"]
@@ -132,6 +135,11 @@ fn unhinted(name: &str, loads: Loads) -> Vec<Value> {
         *endpoint = endpoint.take().without("/hints");
     }
     objects
+}
+
+/// The EndpointSlice of a [`workload`].
+fn slice_in(objects: &mut [Value]) -> &mut Value {
+    objects.last_mut().unwrap()
 }
 
 fn percent(share: &Value) -> String {

@@ -11,10 +11,14 @@ use crate::samples::source::{Cause, SourceError};
 use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::internal::History;
 
-const DAYS: i32 = 7;
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 const CPU: &str = "container_cpu_usage_seconds_total";
-const LABELS: [&str; 3] = ["namespace", "workload", "container"];
+const LABELS: [&str; 2] = ["namespace", "workload"];
+
+/// A row with this label is no peak, but states one of the next two facts about a workload.
+const FACT: &str = "fact";
+const WHOLE_DAY: &str = "whole_day";
+const NO_CONTAINER: &str = "no_container";
 
 /// The last week of the workloads in `sampling`. A `namespace` spares Prometheus the others.
 pub async fn read(
@@ -28,14 +32,25 @@ pub async fn read(
     let now = Timestamp::now().as_duration();
     let mut history = History::new(sampling);
     let mut survey = Survey::default();
-    let mut is_empty = true;
-    for day in 0..DAYS {
-        let time = (now - DAY * day).as_secs_f64();
+    let mut has_peaks = false;
+    let mut lacks_label = false;
+    for day in 0..History::DAYS {
+        let time = (now - DAY * i32::from(day)).as_secs_f64();
         let add = |labels: &Labels<'_>, cores| {
-            let [namespace, workload, container] = LABELS.map(|name| labels.get(name));
-            history.add(namespace, workload, container, cores);
-            survey.add(labels, time);
-            is_empty = false;
+            let [namespace, workload] = LABELS.map(|name| labels.get(name));
+            let container = labels.get("container");
+            match labels.get(FACT) {
+                WHOLE_DAY => history.add_whole_day(namespace, workload, container, day),
+                NO_CONTAINER => {
+                    history.add_unlabelled(namespace, workload);
+                    lacks_label = true;
+                }
+                _ => {
+                    history.add_peak(namespace, workload, container, day, cores);
+                    survey.add(labels, time);
+                    has_peaks = true;
+                }
+            }
         };
         let warnings = prometheus
             .query_at(&query, Some(time), &LABELS, add)
@@ -49,37 +64,61 @@ pub async fn read(
             return Err(problem);
         }
     }
-    if is_empty {
+    if has_peaks {
+        return Ok(history);
+    }
+    let address = prometheus.address();
+    if lacks_label {
         return Err(SourceError::new(
             Cause::Failed,
-            format!(
-                "Prometheus at {} has no whole day of {CPU}",
-                prometheus.address()
-            ),
-            "let it scrape the kubelets' /metrics/cadvisor for three days, and check any \
-             --prometheus-match",
+            format!("the series of {CPU} at {address} lack the label container"),
+            "check that the kubelets' /metrics/cadvisor has that label, and that no relabeling \
+             rule drops it",
         ));
     }
-    Ok(history)
+    Err(SourceError::new(
+        Cause::Failed,
+        format!("Prometheus at {address} has no whole day of {CPU}"),
+        "let it scrape the kubelets' /metrics/cadvisor for three days, and check any \
+         --prometheus-match",
+    ))
 }
 
-/// The most cores that any pod of a workload has used within a day, for each container.
+/// The most cores that any pod of a workload has used within a day, for each container. The rows
+/// with a [`FACT`] read only single moments, so they cost little.
 fn template(namespace: Option<&str>) -> String {
     let scope = match namespace {
         // Each JSON string is a PromQL string.
         Some(namespace) => format!("namespace={}", serde_json::json!(namespace)),
         None => r#"namespace!="""#.to_owned(),
     };
-    let series =
-        format!(r#"{CPU}{{container!="",container!="POD",pod=~".+-.+",{scope},$matchers}}"#);
-    let labels = [LABELS.join(","), CLUSTER_LABELS.join(",")].join(",");
+    let select = |containers| format!(r#"{CPU}{{{containers},pod=~".+-.+",{scope},$matchers}}"#);
+    let series = select(r#"container!="",container!="POD""#);
+    let labels = format!(
+        "{},container,{}",
+        LABELS.join(","),
+        CLUSTER_LABELS.join(",")
+    );
     let by_workload = |pods: &str| {
         let pattern = History::WORKLOAD;
         format!(r#"max by({labels})(label_replace({pods},"workload","$1","pod","{pattern}"))"#)
     };
+    let fact = |name: &str, pods: &str| {
+        let rows = by_workload(pods);
+        format!(r#"label_replace({rows},"{FACT}","{name}","workload",".*")"#)
+    };
+
     // A pod that starts can use its whole limit without any traffic.
     let warm = by_workload(&format!("rate({series}[5m]) and {series} offset 10m"));
     // A day on which the data begins may lack its peak.
-    let at_start = by_workload(&format!("{series} offset 1410m"));
-    format!("max_over_time({warm}[1d:15m]) and {at_start}")
+    let whole_day = fact(WHOLE_DAY, &format!("{series} offset 1410m"));
+    // cAdvisor's sum for a pod never has the label, so only a pod without other series lacks it.
+    let sums = select(r#"container="""#);
+    let unlabelled = fact(
+        NO_CONTAINER,
+        &format!("{sums} unless on(namespace,pod) {series}"),
+    );
+    // The steps align to the clock. If they were longer than the range of the rate, they would skip
+    // the same minutes of every hour. A burst of ten minutes always contains one whole step.
+    format!("max_over_time({warm}[1d:5m]) or {whole_day} or {unlabelled}")
 }

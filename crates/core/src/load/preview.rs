@@ -15,6 +15,7 @@ mod caveats;
 mod demand;
 mod history;
 mod loss;
+mod zoneless;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -25,7 +26,9 @@ use serde::{Serialize, Serializer};
 
 pub use self::candidates::{Candidate, InZoneGain, may_be_candidate, traffic_distribution};
 pub use self::caveats::Caveat;
+use self::caveats::PodCaveat;
 use self::demand::Demand;
+use self::history::Week;
 pub use self::history::{History, NoHistory, WithoutHistory};
 use self::loss::Losses;
 use super::sample::namespace::NamespaceLoad;
@@ -91,8 +94,10 @@ pub struct LossForecast {
     pub if_pod_lost: f64,
     /// The zone of that lost pod.
     pub lost_in: Arc<str>,
-    /// Like `if_pod_lost`, at the week's peak. `None` without a history.
+    /// Like `if_pod_lost`, at the third-highest daily peak. `None` without a history.
     pub if_pod_lost_at_peak: Option<f64>,
+    /// The same at the highest daily peak.
+    pub if_pod_lost_at_highest_peak: Option<f64>,
     /// After the worst loss of one node, under Kubernetes' hints. `None` if that leaves no pod.
     pub if_node_lost: Option<f64>,
     /// After the worst loss of one pod, under the hints that zonewise decides.
@@ -103,6 +108,8 @@ pub struct LossForecast {
     pub doubted: bool,
     /// Whether the Service gets other hints than Kubernetes' own without any loss.
     pub borrows_now: bool,
+    /// Whether the slices have such hints already.
+    pub borrows_already: bool,
     /// Whether the pods have neither a limit nor `zonewise.dev/cpu-capacity`.
     pub capacity_assumed: bool,
     /// Why the safety net would not help, and the remedy.
@@ -120,6 +127,14 @@ impl LossForecast {
     /// Whether the loss of a pod fills another, now or at the week's peak.
     pub fn is_at_risk(&self) -> bool {
         self.worst_pod_loss() >= FULL
+    }
+
+    /// Whether the loss of a pod fills another only on the week's one or two highest days.
+    pub fn is_at_risk_only_on_highest_days(&self) -> bool {
+        !self.is_at_risk()
+            && self
+                .if_pod_lost_at_highest_peak
+                .is_some_and(|it| it >= FULL)
     }
 
     /// Whether it takes the loss of a node to fill a pod.
@@ -187,6 +202,8 @@ pub enum Unknown {
     Resources,
     /// A pod uses more than the capacity that was assumed for it.
     Capacity,
+    /// Ready pods have no zone. Each item says where some run, as in `node n-0`.
+    Zone(Vec<String>),
 }
 
 impl From<Silence> for Unknown {
@@ -203,6 +220,7 @@ impl Serialize for Unknown {
             Self::Cpu => "NoCpuSamples",
             Self::Resources => "UnknownResources",
             Self::Capacity => "UnknownCapacity",
+            Self::Zone(_) => "PodWithoutZone",
         })
     }
 }
@@ -291,30 +309,39 @@ impl NetPreview {
         let load = input.load(name);
         let timing = input.timing(name);
         let moment = timing.moment;
-        self.add_caveats(name, caveats::of_pods(&load.service(name, moment.now)));
+        let service = load.service(name, moment.now);
+        self.add_caveats(
+            name,
+            caveats::of_pods(&service)
+                .into_iter()
+                .map(PodCaveat::message),
+        );
         let demand = Demand::measure(&load, name, moment);
         let outlook = (input.outlook)(name);
         for (_, weights) in Tracker::default().observe(&load, name, moment.now).writes {
             input.cluster.assume_weights(name, &weights);
         }
+        zoneless::require_zones(&service)?;
         let demand = demand?;
 
-        let mut peaks = None;
-        if !demand.is_idle {
-            peaks = self.peaks(input, name, &demand);
-        } else if input.history.is_some() {
-            self.keep_to_sample(name, NoHistory::Idle);
+        let mut week = Week::of(input, name, &demand);
+        if let Some(week) = &mut week {
+            if demand.is_idle {
+                week.gap = Some(NoHistory::Idle);
+            }
+            self.note_history(name, week.gap);
         }
+        let week = week.filter(|it| it.gap.is_none());
         let losses = Losses {
             name,
             snapshot: Snapshot::take(input.cluster, Some(name)),
             settings: input.settings,
             demand: &demand,
         };
-        let forecast = losses.forecast(&outlook, peaks.as_ref())?;
+        let forecast = losses.forecast(&outlook, week.as_ref())?;
         self.add_caveats(name, caveats::of_forecast(&forecast));
-        if let Some(peaks) = &peaks {
-            self.add_caveats(name, caveats::of_peaks(&forecast, &demand, peaks));
+        if let Some(week) = &week {
+            self.add_caveats(name, caveats::of_peaks(&forecast, &demand, &week.usual));
         }
         if forecast.is_at_risk()
             && let Some(sidecar) = demand.limiting_sidecar()

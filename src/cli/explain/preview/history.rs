@@ -34,6 +34,7 @@ pub(super) fn warnings(preview: &NetPreview) -> Vec<String> {
     let causes = preview.without_history.iter().map(|it| {
         let cause = match it.reason {
             NoHistory::TooShort => "Prometheus has under three days of their CPU",
+            NoHistory::NoContainerLabel => "their series in Prometheus lack the label container",
             NoHistory::Idle => "the pods are idle now",
             NoHistory::PartOfWorkload => "only part of a workload is selected",
         };

@@ -153,15 +153,34 @@ fn findings(all: &[LossForecast]) -> Vec<String> {
         if let Some(why) = &forecast.unprotected {
             add("Unprotected", why);
         }
-        if forecast.borrows_now {
+        if forecast.borrows_already {
+            add("Borrows pods already", "");
+        } else if forecast.borrows_now {
             add("Would borrow pods now", "");
         }
     }
     let mut paragraphs = Vec::from_iter(lost_nodes(all));
+    paragraphs.extend(highest_days(all));
     for ((before, after), names) in by_text(findings) {
         paragraphs.push(format!("{before}: {names}. {after}"));
     }
     paragraphs
+}
+
+/// Names the Services that only a day above that of `PEAK LOSS` puts at risk.
+fn highest_days(all: &[LossForecast]) -> Option<String> {
+    let mut entries = Vec::new();
+    for forecast in all.iter().filter(|it| it.is_at_risk_only_on_highest_days()) {
+        let share = words::share(forecast.if_pod_lost_at_highest_peak);
+        entries.push(format!("{} ({share})", forecast.service));
+    }
+    if entries.is_empty() {
+        return None;
+    }
+    let names = words::short_list(&entries);
+    Some(format!(
+        "At risk if a pod is lost on the week's highest day: {names}."
+    ))
 }
 
 /// Names the Services that only the loss of a node puts at risk, the worst first.

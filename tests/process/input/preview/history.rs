@@ -3,12 +3,12 @@
 use super::*;
 use crate::prometheus_server::{FUTURE, HOUR, Prometheus, Series};
 
-const DAY: i32 = 24 * HOUR;
+pub(super) const DAY: i32 = 24 * HOUR;
 
 /// The third-highest is 0.6.
 const WEEK: [f64; 7] = [0.3, 1.0, 0.2, 0.6, 0.9, 0.2, 0.4];
 
-fn cpu(pod: &str, cores: f64) -> Series {
+pub(super) fn cpu(pod: &str, cores: f64) -> Series {
     let labels = [("namespace", "shop"), ("pod", pod), ("container", "app")];
     Series::counter("container_cpu_usage_seconds_total", &labels, cores).scraped_every(120)
 }
@@ -26,7 +26,7 @@ fn days(pod: &str, peaks: &[f64]) -> Series {
     series
 }
 
-fn with_history(folder: &Folder, server: &Prometheus, more: &str) -> Value {
+pub(super) fn with_history(folder: &Folder, server: &Prometheus, more: &str) -> Value {
     let arguments = format!("--safety-net -f a --prometheus-url {}{more}", server.url());
     folder.report(&arguments)["safetyNetPreview"].take()
 }
@@ -194,5 +194,105 @@ fn a_peak_that_is_too_much_for_the_net_is_named() {
             "{caveats}"
         );
         assert!(!caveats.contains("shop/web"), "{caveats}");
+    }
+}
+
+#[test]
+fn a_burst_of_ten_minutes_counts_at_any_minute() {
+    let mut series = Vec::new();
+    let mut workloads = Vec::new();
+    for minute in 0..15 {
+        let name = format!("at{minute}");
+        let mut pod = cpu(&format!("{name}-0"), 0.1).scraped_every(60);
+        for day in [3, 2, 1] {
+            let start = day * DAY - 9 * HOUR - 60 * minute;
+            pod = pod.rate_from(start, 0.9).rate_from(start - 600, 0.1);
+        }
+        series.push(pod.between(3 * DAY, FUTURE));
+        workloads.push(workload(&name, QUIET));
+    }
+    let folder = dump(&workloads);
+    for server in Prometheus::each_kind(&series) {
+        let found = peaks(&with_history(&folder, &server, ""));
+        assert_eq!(found.matches("=180").count(), 15, "{found}");
+    }
+}
+
+#[test]
+fn one_pod_neither_shrinks_nor_hides_the_peak() {
+    const WITH_TASK: Loads = [&[300, 100], &[100, 100], &[100, 100]];
+    let series = ["even-0", "uneven-0", "plain-0", "large-0"].map(|pod| days(pod, &[0.55; 3]));
+    // One more pod has a sample, but is not in the slice yet.
+    let mut large = workload("large", [&[100; 11]; 3]);
+    large.push(large[1].clone().with("/metadata/name", "large-99"));
+    let folder = dump(&[
+        workload("even", WITH_TASK),
+        workload("uneven", [&[400, 100, 100, 100], &[100; 3], &[100; 3]]),
+        unhinted("plain", WITH_TASK),
+        large,
+    ]);
+    for server in Prometheus::each_kind(&series) {
+        let preview = with_history(&folder, &server, "");
+        // The smallest zones have so many pods, which are all at 55 % before one is lost.
+        for (row, pods) in [2.0, 3.0, 11.0].into_iter().enumerate() {
+            let found = preview["services"][row]["ifPodLostAtPeak"]
+                .as_f64()
+                .unwrap();
+            assert!(
+                (found - 0.55 * pods / (pods - 1.0)).abs() < 0.01,
+                "{preview}"
+            );
+        }
+        assert_eq!(preview["noRoomAtPeak"], json!(["shop/plain"]));
+    }
+}
+
+#[test]
+fn a_weekend_counts_once_and_rules_out_a_candidate() {
+    const WEEKEND: [f64; 4] = [0.2, 0.9, 0.9, 0.2];
+    let series = [
+        days("web-0", &WEEKEND),
+        days("web-0", &WEEKEND).label("cluster", "prod"),
+        days("plain-0", &WEEKEND),
+        days("young-0", &[0.9]).between(12 * HOUR, FUTURE),
+    ];
+    let folder = dump(&[
+        workload("web", QUIET),
+        unhinted("plain", QUIET),
+        unhinted("young", QUIET),
+    ]);
+    for server in Prometheus::each_kind(&series) {
+        let preview = with_history(&folder, &server, "");
+        assert_eq!(peaks(&preview), "web=40");
+        assert_eq!(preview["noRoomAtPeak"], json!(["shop/plain", "shop/young"]));
+        let url = server.url();
+        let answer = text(
+            &folder,
+            &format!("--safety-net -f a --prometheus-url {url}"),
+        );
+        assert!(answer.contains("highest day: shop/web (180%)"), "{answer}");
+    }
+}
+
+#[test]
+fn series_without_the_label_container_are_named_as_the_cause() {
+    let series = [
+        days("web-0", &[0.2; 3]),
+        days("bare-0", &[0.2; 3])
+            .label("container", "")
+            .label("job", "bare"),
+    ];
+    let folder = dump(&[workload("web", QUIET), workload("bare", QUIET)]);
+    for server in Prometheus::each_kind(&series) {
+        assert_eq!(
+            with_history(&folder, &server, "")["withoutHistory"],
+            json!([{"service": "shop/bare", "reason": "NoContainerLabel"}])
+        );
+        let preview = with_history(&folder, &server, " --prometheus-match job=bare");
+        let problem = preview["historyProblem"].as_str().unwrap();
+        assert!(
+            problem.contains("label container") && !problem.contains("days"),
+            "{problem}"
+        );
     }
 }

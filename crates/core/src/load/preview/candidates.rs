@@ -10,10 +10,12 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use super::caveats::PodCaveat;
 use super::demand::Demand;
-use super::history::Peaks;
+use super::history::{Peaks, Week};
 use super::loss::ZonePods;
-use super::{FULL, NetPreview, PreviewInput, Protection, Unjudged, caveats};
+use super::zoneless::require_zones;
+use super::{FULL, NetPreview, PreviewInput, Protection, Unjudged, Unknown, caveats};
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::{Cluster, ServiceState};
@@ -89,68 +91,76 @@ impl NetPreview {
         if cluster.capacity().isolation.is_empty()
             && may_be_candidate(cluster, name, input.settings)
         {
-            cluster.assuming(name, with_field, || self.judge_with_field(input, name));
+            cluster.assuming(name, with_field, || {
+                if let Err(reason) = self.judge_with_field(input, name) {
+                    let service = name.clone();
+                    self.candidates_not_judged
+                        .push(Unjudged { service, reason });
+                }
+            });
         }
     }
 
     /// The cluster has the Service as it would be with the field.
-    fn judge_with_field(&mut self, input: &PreviewInput<'_>, name: &Arc<str>) {
+    fn judge_with_field(
+        &mut self,
+        input: &PreviewInput<'_>,
+        name: &Arc<str>,
+    ) -> Result<(), Unknown> {
         let snapshot = Snapshot::take(input.cluster, Some(name));
         if Cover::of(&snapshot, name, input.settings) != Some(Cover::Protected) {
-            return;
+            return Ok(());
         }
         let outlook = (input.outlook)(name);
         if outlook.protection != Protection::Possible || !outlook.doubts.is_empty() {
-            return;
+            return Ok(());
         }
+        let load = input.load(name);
+        let timing = input.timing(name);
+        let service = load.service(name, timing.moment.now);
+        require_zones(&service)?;
         let Some(gain) = outlook.gain else {
-            return;
+            return Ok(());
         };
         let pods = ZonePods::counts(&ZonePods::all(&snapshot));
         // Clients can also run in a zone whose nodes don't count toward the capacity.
         let named_zones = pods.values().filter(|count| **count > 0).count();
         if input.refuses_unnamed_zones && named_zones < input.cluster.node_zones().len() {
-            return;
+            return Ok(());
         }
 
-        // Each caveat means that the pods may have less room than the sample shows.
-        let load = input.load(name);
-        let timing = input.timing(name);
-        let moment = timing.moment;
+        // A caveat means that the pods may have less headroom than the sample shows. Unequal pods
+        // are no such case, because the smallest one is judged.
         if caveats::of_annotations(input.cluster, name, input.settings).is_some()
-            || caveats::of_pods(&load.service(name, moment.now)).is_some()
+            || caveats::of_pods(&service)
+                .iter()
+                .any(|it| *it != PodCaveat::MixedLimits)
         {
-            return;
+            return Ok(());
         }
-        let service = name.clone();
-        let demand = match Demand::measure(&load, name, moment) {
-            Ok(demand) => demand,
-            Err(reason) => {
-                self.candidates_not_judged
-                    .push(Unjudged { service, reason });
-                return;
-            }
-        };
-
+        let demand = Demand::measure(&load, name, timing.moment)?;
         if !has_room(&demand, &pods, &Peaks::default()) {
-            return;
+            return Ok(());
         }
-        if let Some(peaks) = self.peaks(input, name, &demand)
-            && !has_room(&demand, &pods, &peaks)
-        {
-            self.no_room_at_peak.push(service);
-            return;
+        if let Some(week) = Week::of(input, name, &demand) {
+            if !has_room(&demand, &pods, &week.highest) {
+                self.has_history = true;
+                self.no_room_at_peak.push(name.clone());
+                return Ok(());
+            }
+            self.note_history(name, week.gap);
         }
         if timing.assumes_small_change {
             self.just_changed.push(name.clone());
         }
         self.candidates.push(Candidate {
-            service,
+            service: name.clone(),
             cores: demand.mean_cores * float(pods.values().sum()),
             capacity_assumed: demand.is_capacity_assumed,
             pods,
             gain,
         });
+        Ok(())
     }
 }
 
@@ -180,12 +190,13 @@ fn has_room(demand: &Demand, pods: &BTreeMap<Arc<str>, usize>, peaks: &Peaks) ->
     let fullest = demand.highest(|container| {
         // Idle pods don't show how even the load is, so all count as the busiest one.
         let mean = if demand.is_idle {
-            peaks.cores(container)
+            container.most_cores
         } else {
-            container.mean_cores * peaks.growth(container)
+            container.mean_cores
         };
-        mean * crowding / container.counted_capacity
+        // The history has only the busiest pod, so every pod may have been as busy.
+        mean.max(peaks.cores(container)) * crowding / container.least_capacity
     });
     // A pod that is beyond the mark without any hints has work or connections of its own.
-    fullest < FULL && demand.highest(|it| peaks.cores(it) / it.counted_capacity) < MARK
+    fullest < FULL && demand.highest(|it| it.most_cores / it.least_capacity) < MARK
 }

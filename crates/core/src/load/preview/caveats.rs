@@ -107,7 +107,7 @@ pub(super) fn of_peaks(
         pods: forecast.pods.values().sum::<usize>() - 1,
     };
     if forecast.risk != Risk::NeedsPods
-        && demand.highest(|it| even.cores(it) * peaks.growth(it) / it.capacity) >= FULL
+        && demand.highest(|it| even.cores_at_peak(it, peaks) / it.capacity) >= FULL
     {
         caveats.push(TOO_FEW_AT_PEAK);
     }
@@ -144,7 +144,25 @@ pub(super) fn of_annotations(
     None
 }
 
-pub(super) fn of_pods(service: &CachedService<'_>) -> Option<&'static str> {
+/// Why pods can have less headroom than a forecast shows.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PodCaveat {
+    AboveLimit,
+    MixedLimits,
+    IgnoredContainer,
+}
+
+impl PodCaveat {
+    pub(super) fn message(self) -> &'static str {
+        match self {
+            Self::AboveLimit => ABOVE_LIMIT,
+            Self::MixedLimits => MIXED_LIMITS,
+            Self::IgnoredContainer => IGNORED_CONTAINER,
+        }
+    }
+}
+
+pub(super) fn of_pods(service: &CachedService<'_>) -> Vec<PodCaveat> {
     let limit_of = |pod, endpoint| {
         let resources = service.samples().resources(service.current_sample(pod)?)?;
         let Some(limit) = resources.limit() else {
@@ -159,18 +177,19 @@ pub(super) fn of_pods(service: &CachedService<'_>) -> Option<&'static str> {
         .filter_map(|(pod, endpoint)| limit_of(*pod, *endpoint));
     let least = limits.clone().fold(f64::INFINITY, f64::min);
 
-    if let Some(annotated) = service.snapshot.service()?.cpu_capacity() {
+    let mut caveats = Vec::new();
+    if let Some(annotated) = service.snapshot.service().and_then(|it| it.cpu_capacity()) {
         if annotated > least + ROUNDING {
-            return Some(ABOVE_LIMIT);
+            caveats.push(PodCaveat::AboveLimit);
         }
     } else if limits.fold(0.0, f64::max) > least + ROUNDING {
-        return Some(MIXED_LIMITS);
+        caveats.push(PodCaveat::MixedLimits);
     }
 
     let ignores_requests = false;
-    let assessment = assess(service, &PodHistory::default(), &[], ignores_requests)?;
-    if assessment.ignored.is_empty() {
-        return None;
+    let assessment = assess(service, &PodHistory::default(), &[], ignores_requests);
+    if assessment.is_some_and(|it| !it.ignored.is_empty()) {
+        caveats.push(PodCaveat::IgnoredContainer);
     }
-    Some(IGNORED_CONTAINER)
+    caveats
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::Unknown;
+use super::history::Peaks;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
@@ -17,6 +18,7 @@ use crate::load::judge::overload_limit::fullest;
 use crate::load::judge::size::{PodCpu, PodSize};
 use crate::load::sample::measurement::PodLoads;
 use crate::load::sample::namespace::{CachedService, NamespaceLoad};
+use crate::load::sample::outliers;
 use crate::load::sample::pods::{PodHistory, pods};
 use crate::load::sample::routing::{Routing, float, mean};
 use crate::load::sample::sampling::Moment;
@@ -53,10 +55,51 @@ pub(super) struct Container {
     pub capacity: f64,
     /// The same for the need, which gives a program with one thread at most one core.
     pub counted_capacity: f64,
-    /// The cores that each zone's clients need.
-    by_zone: Vec<f64>,
+    /// Like `counted_capacity`, in the pod that has the least.
+    pub least_capacity: f64,
+    /// With all CPU taken for traffic.
+    sampled: ZoneDemand,
+    /// Without what one pod does on top of its peers.
+    typical: ZoneDemand,
     /// Whether the sample shows that its CPU does not follow the traffic.
     is_steady: bool,
+}
+
+/// The demand on one container, in cores.
+struct ZoneDemand {
+    /// What each zone's clients need.
+    by_zone: Vec<f64>,
+    /// The mean of the busiest pods with the same hints.
+    busiest_mean: f64,
+}
+
+impl ZoneDemand {
+    fn idle(zones: usize) -> Self {
+        Self {
+            by_zone: vec![0.0; zones],
+            busiest_mean: 0.0,
+        }
+    }
+
+    fn fit(routing: &Routing, by_pod: &[Option<f64>], present: &[f64]) -> Self {
+        let Some(by_zone) = net_meter::fit(routing, by_pod, present) else {
+            return Self::idle(present.len());
+        };
+        let groups = routing.by_peers(by_pod);
+        let means = groups.map(|peers| mean(peers.iter().flatten().copied()));
+        Self {
+            by_zone,
+            busiest_mean: means.fold(0.0, f64::max),
+        }
+    }
+
+    /// The factor that takes the pods of the busiest zone to `peak` cores. It is at least 1.
+    fn growth(&self, peak: f64) -> f64 {
+        if self.busiest_mean <= 0.0 {
+            return 1.0;
+        }
+        (peak / self.busiest_mean).max(1.0)
+    }
 }
 
 impl Demand {
@@ -103,13 +146,15 @@ impl Demand {
         let mut size = PodSize::default();
         size.observe(&service, ready.iter(), 0);
         let has_one_thread = ready.iter().any(|cpu| size.share_of_thread(cpu) > 0.0);
+        let usable = if has_one_thread { 1.0 } else { f64::INFINITY };
         // Only idle pods have no loads here, and their CPU is no traffic.
         let loads = service.pod_loads(moment.steady_since, &history).ok();
+        let zones = service.present.len();
         let mut containers = Vec::new();
         for (name, usages) in usages {
-            let by_zone = match &loads {
+            let (sampled, typical) = match &loads {
                 Some(loads) => fit(loads, &usages, &service.present),
-                None => vec![0.0; service.present.len()],
+                None => (ZoneDemand::idle(zones), ZoneDemand::idle(zones)),
             };
             let cores = usages.values().map(|it| it.cores);
             // With the harmonic mean, the smaller of unequal pods count more.
@@ -119,12 +164,10 @@ impl Demand {
                 mean_cores: mean(cores.clone()),
                 most_cores: cores.fold(0.0, f64::max),
                 capacity,
-                counted_capacity: if has_one_thread {
-                    capacity.min(1.0)
-                } else {
-                    capacity
-                },
-                by_zone,
+                counted_capacity: capacity.min(usable),
+                least_capacity: usages.values().map(Usage::capacity).fold(usable, f64::min),
+                sampled,
+                typical,
                 is_steady: false,
             });
         }
@@ -200,12 +243,29 @@ impl Routes {
         if container.is_steady {
             return container.most_cores;
         }
+        self.busiest(&container.sampled)
+    }
+
+    /// Like [`Self::cores`], once the traffic has grown to the `peaks`.
+    ///
+    /// One sample can't tell whether a busy pod has traffic or a task of its own. A task would make
+    /// its zone look like the only one that reaches the peak, so the worse reading counts.
+    pub(super) fn cores_at_peak(&self, container: &Container, peaks: &Peaks) -> f64 {
+        let peak = peaks.cores(container);
+        if container.is_steady {
+            return peak.max(container.most_cores);
+        }
+        let grown = |demand: &ZoneDemand| self.busiest(demand) * demand.growth(peak);
+        grown(&container.sampled).max(grown(&container.typical))
+    }
+
+    fn busiest(&self, demand: &ZoneDemand) -> f64 {
         match self {
             Self::Hinted(routings) => {
-                let loads = routings.iter().flat_map(|it| it.loads(&container.by_zone));
+                let loads = routings.iter().flat_map(|it| it.loads(&demand.by_zone));
                 loads.fold(0.0, f64::max)
             }
-            Self::Even { pods } => container.by_zone.iter().sum::<f64>() / float(*pods),
+            Self::Even { pods } => demand.by_zone.iter().sum::<f64>() / float(*pods),
         }
     }
 
@@ -215,8 +275,12 @@ impl Routes {
     }
 }
 
-/// Each zone's demand on one container, in cores.
-fn fit(loads: &PodLoads<'_>, usages: &BTreeMap<PodId, Usage>, present: &[f64]) -> Vec<f64> {
+/// The sampled and the typical demand on one container.
+fn fit(
+    loads: &PodLoads<'_>,
+    usages: &BTreeMap<PodId, Usage>,
+    present: &[f64],
+) -> (ZoneDemand, ZoneDemand) {
     let routing = loads.routing;
     let usual = mean(usages.values().map(|it| it.cores));
     let mut by_pod = Vec::new();
@@ -225,5 +289,12 @@ fn fit(loads: &PodLoads<'_>, usages: &BTreeMap<PodId, Usage>, present: &[f64]) -
         let usage = pod.id.and_then(|id| usages.get(&id));
         by_pod.push(load.map(|_| usage.map_or(usual, |it| it.cores)));
     }
-    net_meter::fit(routing, &by_pod, present).unwrap_or_else(|| vec![0.0; present.len()])
+    let typical: Vec<_> = routing
+        .by_peers(&by_pod)
+        .flat_map(outliers::replace)
+        .collect();
+    (
+        ZoneDemand::fit(routing, &by_pod, present),
+        ZoneDemand::fit(routing, &typical, present),
+    )
 }

@@ -1,12 +1,13 @@
 //! Scales a sample to the week's peak.
 //!
-//! The history has the cores of each workload's busiest pod at the peak of each day. The
-//! third-highest counts, so that an incident or a load test does not.
+//! The history has the cores of each workload's busiest pod at the peak of each day. For a loss, the
+//! third-highest counts, so that an incident or a load test does not. A candidate is judged by the
+//! highest, because a weekend has only two days.
 //!
-//! Example: the busiest pod uses 0.3 cores now, and a loss would take it to 60 %. Its highest daily
-//! peaks were 1.0, 0.7 and 0.6 cores. So at the peak, a loss would take it to 120 %.
+//! Example: the pods of the busiest zone use 0.3 cores now, and a loss would take one to 60 %. The
+//! highest daily peaks were 1.0, 0.7 and 0.6 cores. So at the peak, a loss would take it to 120 %.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -18,9 +19,9 @@ use crate::cluster::samples::Samples;
 use crate::cluster::sampling::Sampling;
 use crate::cluster::split;
 use crate::decide::Snapshot;
-use crate::load::sample::pods::pods;
+use crate::load::sample::pods::{is_small_change, pods};
 
-/// The daily peak with this rank counts.
+/// The daily peak with this rank counts for a loss.
 const RANK: usize = 3;
 
 /// The daily peaks of the workloads that run now.
@@ -34,8 +35,50 @@ pub struct History {
 struct Workload {
     /// How many of its pods have a sample.
     pods: usize,
-    /// The daily peaks of each container in cores, the highest first.
-    days: BTreeMap<NameHash, Vec<f64>>,
+    containers: BTreeMap<NameHash, Days>,
+    /// Whether all series of some pod lack the label `container`.
+    has_unlabelled_pod: bool,
+}
+
+impl Workload {
+    /// Why the history does not apply to a Service that has `selected` so many of the pods.
+    fn gap(&self, selected: usize) -> Option<NoHistory> {
+        // A pod that starts or ends can have a sample without being in the slices.
+        if !is_small_change(self.pods.saturating_sub(selected), self.pods) {
+            Some(NoHistory::PartOfWorkload)
+        } else if self.containers.values().any(|days| days.usual().is_some()) {
+            None
+        } else if self.containers.is_empty() && self.has_unlabelled_pod {
+            Some(NoHistory::NoContainerLabel)
+        } else {
+            Some(NoHistory::TooShort)
+        }
+    }
+}
+
+/// The week of one container. Day 0 is the last 24 hours.
+#[derive(Debug, Default)]
+struct Days {
+    /// In cores.
+    peaks: BTreeMap<u8, f64>,
+    /// The days that have data from their start.
+    whole: BTreeSet<u8>,
+}
+
+impl Days {
+    fn highest(&self) -> Option<f64> {
+        self.peaks.values().copied().reduce(f64::max)
+    }
+
+    /// The peak of [`RANK`], if there are as many whole days.
+    fn usual(&self) -> Option<f64> {
+        if self.whole.len() < RANK {
+            return None;
+        }
+        let mut peaks: Vec<f64> = self.peaks.values().copied().collect();
+        peaks.sort_by(|one, other| other.total_cmp(one));
+        peaks.get(RANK - 1).copied()
+    }
 }
 
 /// A Service that only the sample has judged, although there is a history.
@@ -56,9 +99,14 @@ pub enum NoHistory {
     Idle,
     /// The peaks may be those of pods that it does not select.
     PartOfWorkload,
+    /// The series of one of its workloads lack the label `container`.
+    NoContainerLabel,
 }
 
 impl History {
+    /// How many days it covers.
+    pub const DAYS: u8 = 7;
+
     /// A regular expression for a pod's name, whose first group is the workload. That is the name
     /// without its last part, and without the hash of a Deployment's template.
     pub const WORKLOAD: &str = "(.+?)(-[4-9bcdf]{6,10})?-[^-]+";
@@ -75,21 +123,46 @@ impl History {
         Self { workloads }
     }
 
-    /// Adds the peak of one day.
-    pub fn add(&mut self, namespace: &str, workload: &str, container: &str, cores: f64) {
-        if let Some(workload) = self.workloads.get_mut(&key(namespace, workload)) {
-            let days = workload.days.entry(NameHash::of(container)).or_default();
-            days.push(cores);
-            days.sort_by(|one, other| other.total_cmp(one));
+    /// Adds a peak of one day. Several scrape jobs can report the same day.
+    pub fn add_peak(
+        &mut self,
+        namespace: &str,
+        workload: &str,
+        container: &str,
+        day: u8,
+        cores: f64,
+    ) {
+        if let Some(days) = self.days(namespace, workload, container) {
+            let peak = days.peaks.entry(day).or_default();
+            *peak = peak.max(cores);
         }
     }
 
-    fn peaks(
-        &self,
-        namespace: &str,
-        snapshot: &Snapshot<'_>,
-        samples: &Samples,
-    ) -> Result<Peaks, NoHistory> {
+    /// Notes that a day has data from its start.
+    pub fn add_whole_day(&mut self, namespace: &str, workload: &str, container: &str, day: u8) {
+        if let Some(days) = self.days(namespace, workload, container) {
+            days.whole.insert(day);
+        }
+    }
+
+    /// Notes that all series of a pod lack the label `container`.
+    pub fn add_unlabelled(&mut self, namespace: &str, workload: &str) {
+        if let Some(workload) = self.workloads.get_mut(&key(namespace, workload)) {
+            workload.has_unlabelled_pod = true;
+        }
+    }
+
+    fn days(&mut self, namespace: &str, workload: &str, container: &str) -> Option<&mut Days> {
+        let workload = self.workloads.get_mut(&key(namespace, workload))?;
+        Some(
+            workload
+                .containers
+                .entry(NameHash::of(container))
+                .or_default(),
+        )
+    }
+
+    fn week(&self, namespace: &str, snapshot: &Snapshot<'_>, samples: &Samples) -> Week {
         let mut selected: BTreeMap<&str, usize> = BTreeMap::new();
         for (pod, _) in pods(snapshot) {
             if let Some(sample) = samples.of(pod) {
@@ -97,26 +170,16 @@ impl History {
             }
         }
 
-        let mut peaks = Peaks::default();
+        let mut week = Week::default();
+        let unknown = Workload::default();
         for (name, pods) in selected {
             let workload = self.workloads.get(&key(namespace, name));
-            let workload = workload.ok_or(NoHistory::TooShort)?;
-            if pods < workload.pods {
-                return Err(NoHistory::PartOfWorkload);
-            }
-            if workload.days.values().all(|days| days.len() < RANK) {
-                return Err(NoHistory::TooShort);
-            }
-            let mut whole_pod = 0.0;
-            for (container, days) in &workload.days {
-                if let Some(&cores) = days.get(RANK - 1) {
-                    peaks.raise(Some(*container), cores);
-                    whole_pod += cores;
-                }
-            }
-            peaks.raise(None, whole_pod);
+            let workload = workload.unwrap_or(&unknown);
+            week.gap = week.gap.or(workload.gap(pods));
+            week.usual.add(workload, Days::usual);
+            week.highest.add(workload, Days::highest);
         }
-        Ok(peaks)
+        week
     }
 }
 
@@ -138,60 +201,69 @@ fn workload_of(pod: &str) -> &str {
     }
 }
 
+/// What the history says about one Service.
+#[derive(Default)]
+pub(super) struct Week {
+    /// On the day of [`RANK`].
+    pub usual: Peaks,
+    /// On the highest day. Even a week with a gap can rule out a candidate by these.
+    pub highest: Peaks,
+    /// Why the peaks allow no forecast.
+    pub gap: Option<NoHistory>,
+}
+
 /// The cores of a Service's busiest pod at the week's peak, by [`Container::name`].
 #[derive(Default)]
 pub(super) struct Peaks(BTreeMap<Option<NameHash>, f64>);
 
 impl Peaks {
+    fn add(&mut self, workload: &Workload, peak_of: fn(&Days) -> Option<f64>) {
+        let mut whole_pod = 0.0;
+        for (container, days) in &workload.containers {
+            if let Some(cores) = peak_of(days) {
+                self.raise(Some(*container), cores);
+                whole_pod += cores;
+            }
+        }
+        self.raise(None, whole_pod);
+    }
+
     fn raise(&mut self, container: Option<NameHash>, cores: f64) {
         let peak = self.0.entry(container).or_default();
         *peak = peak.max(cores);
     }
 
-    /// The peak of a container, or its sample if that is higher.
+    /// The peak of a container, or 0 if it has none.
     pub(super) fn cores(&self, container: &Container) -> f64 {
-        let peak = self.0.get(&container.name).copied().unwrap_or_default();
-        peak.max(container.most_cores)
+        self.0.get(&container.name).copied().unwrap_or_default()
     }
+}
 
-    /// The factor from the sample to the peak, which is at least 1.
-    pub(super) fn growth(&self, container: &Container) -> f64 {
-        if container.most_cores <= 0.0 {
-            return 1.0;
+impl Week {
+    /// `None` without a history.
+    pub(super) fn of(input: &PreviewInput<'_>, name: &str, demand: &Demand) -> Option<Self> {
+        let snapshot = Snapshot::take(input.cluster, Some(name));
+        let mut week = input
+            .history?
+            .week(split(name).0, &snapshot, input.samples(name));
+        // The history of a sidecar says little about an app that was renamed.
+        let has_app = app(&demand.containers).is_some_and(|it| week.usual.0.contains_key(&it.name));
+        if week.gap.is_none() && !has_app {
+            week.gap = Some(NoHistory::TooShort);
         }
-        self.cores(container) / container.most_cores
+        Some(week)
     }
 }
 
 impl NetPreview {
-    /// The peaks of a Service. If there is a history that does not apply, the preview notes why.
-    pub(super) fn peaks(
-        &mut self,
-        input: &PreviewInput<'_>,
-        name: &Arc<str>,
-        demand: &Demand,
-    ) -> Option<Peaks> {
-        let snapshot = Snapshot::take(input.cluster, Some(name));
-        let peaks = input
-            .history?
-            .peaks(split(name).0, &snapshot, input.samples(name));
-        let app = app(&demand.containers);
-        let reason = match peaks {
-            Ok(peaks) if app.is_some_and(|it| peaks.0.contains_key(&it.name)) => {
-                self.has_history = true;
-                return Some(peaks);
-            }
-            // The history of a sidecar says little about an app that was renamed.
-            Ok(_) => NoHistory::TooShort,
-            Err(reason) => reason,
-        };
-        self.keep_to_sample(name, reason);
-        None
-    }
-
-    pub(super) fn keep_to_sample(&mut self, name: &Arc<str>, reason: NoHistory) {
+    /// Notes that the history has judged a Service, or the `gap` for which it has not.
+    pub(super) fn note_history(&mut self, name: &Arc<str>, gap: Option<NoHistory>) {
         let service = name.clone();
-        self.without_history
-            .push(WithoutHistory { service, reason });
+        match gap {
+            Some(reason) => self
+                .without_history
+                .push(WithoutHistory { service, reason }),
+            None => self.has_history = true,
+        }
     }
 }

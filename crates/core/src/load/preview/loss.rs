@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::demand::{Container, Demand, Routes};
-use super::history::Peaks;
+use super::history::{Peaks, Week};
 use super::{FULL, LossForecast, Outlook, Protection, Risk, Unknown};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
@@ -29,7 +29,7 @@ impl Losses<'_> {
     pub(super) fn forecast(
         &self,
         outlook: &Outlook,
-        peaks: Option<&Peaks>,
+        week: Option<&Week>,
     ) -> Result<LossForecast, Unknown> {
         let unprotected = match &outlook.protection {
             Protection::Possible => None,
@@ -45,7 +45,7 @@ impl Losses<'_> {
         let mut lost_in = None;
         let mut alone = 0.0;
         let mut helped: f64 = 0.0;
-        let mut at_peak: f64 = 0.0;
+        let mut after_losses = Vec::new();
         for zone in &zones {
             let Some(&pod) = zone.pods.last() else {
                 continue;
@@ -57,11 +57,6 @@ impl Losses<'_> {
                 alone = fullest;
                 lost_in = Some(zone.name.clone());
             }
-            if let Some(peaks) = peaks {
-                at_peak = at_peak.max(demand.highest(|it| {
-                    routes.cores(it).max(it.most_cores) * peaks.growth(it) / it.capacity
-                }));
-            }
 
             let stored = match unprotected {
                 None => self.decided(&sent),
@@ -70,11 +65,21 @@ impl Losses<'_> {
             helped = helped.max(Routes::of(&stored, self.settings)?.fullest(demand));
             lends_for_thread |=
                 differs_from_fallback(&stored) && self.fills_only_a_thread(|it| routes.cores(it));
+            after_losses.push(routes);
         }
 
         // The figures so far take pods with the same hints for equal. But a loss relieves no pod,
         // and no hints move what one pod does on top of its peers.
         let if_pod_lost = demand.fullest.max(alone);
+        let at_peak = |peaks: &Peaks| {
+            let fullest = demand.highest(|container| {
+                let cores = after_losses
+                    .iter()
+                    .map(|it| it.cores_at_peak(container, peaks));
+                cores.fold(peaks.cores(container), f64::max) / container.capacity
+            });
+            fullest.max(if_pod_lost)
+        };
         let mut with_net = helped;
         if demand.has_hot_pod || helped > alone - ROUNDING {
             with_net = with_net.max(demand.fullest);
@@ -95,13 +100,15 @@ impl Losses<'_> {
             pods: ZonePods::counts(&zones),
             fullest_now: demand.fullest,
             if_pod_lost,
-            if_pod_lost_at_peak: peaks.map(|_| at_peak.max(if_pod_lost)),
+            if_pod_lost_at_peak: week.map(|it| at_peak(&it.usual)),
+            if_pod_lost_at_highest_peak: week.map(|it| at_peak(&it.highest)),
             if_node_lost: self.if_node_lost(&zones).map(|it| it.max(if_pod_lost)),
             lost_in: lost_in.ok_or(Silence::UncountedZone)?,
             with_net,
             risk,
             doubted: !outlook.doubts.is_empty(),
             borrows_now,
+            borrows_already: differs_from_fallback(&self.snapshot),
             capacity_assumed: demand.is_capacity_assumed,
             unprotected,
             lends_for_thread,
