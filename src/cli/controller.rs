@@ -113,10 +113,10 @@ impl ControllerArgs {
         let load_source: Box<dyn SampleSource> = match load_query {
             Some(query) => Box::new(query),
             // A client of its own keeps these lists out of the queue and the connections of the other calls.
-            None => Box::new(MetricsApi::new(
-                connection.separate_client(),
-                load.timeout(),
-            )),
+            None => Box::new(
+                MetricsApi::new(connection.separate_client(), load.timeout())
+                    .with_window(load.window),
+            ),
         };
 
         let namespace = self.lease_namespace.as_ref();

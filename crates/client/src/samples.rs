@@ -4,5 +4,6 @@ mod item_stream;
 pub mod metrics_api;
 mod pods;
 pub mod pods_once;
+mod refusals;
 pub mod source;
 pub mod wanted_pods;

@@ -248,11 +248,12 @@ async fn pods_that_stay_busy_or_are_all_full_are_reported() {
 }
 
 #[tokio::test]
-async fn without_the_permission_the_loop_learns_as_usual_and_asks_only_once() {
+async fn without_the_permission_the_loop_learns_as_usual_and_asks_ever_more_rarely() {
     let api = cluster();
     add(&api, "shop/web", "Overlap", "load");
     api.calls().pod = Some(Fault::status(403, "Forbidden"));
     report(&api, SKEWED, "one");
+    let began = std::time::Instant::now();
     let serve = start(&api, &[]).await;
     at_least("an Event", 1, || events(&api, "ZoneWeightsChanged").len()).await;
     let summary = status(&serve, "summary", "/load");
@@ -261,7 +262,8 @@ async fn without_the_permission_the_loop_learns_as_usual_and_asks_only_once() {
         (&summary["state"], &summary["busy"]),
         (&json!("Ok"), &json!([]))
     );
-    assert_eq!(api.calls().pod_reads.len(), 1);
+    let doublings = (began.elapsed().as_secs() + 2).ilog2() as usize;
+    assert!(api.calls().pod_reads.len() <= 1 + doublings);
 }
 
 #[tokio::test]

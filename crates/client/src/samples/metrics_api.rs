@@ -52,7 +52,7 @@ pub struct MetricsApi {
 impl MetricsApi {
     pub fn new(client: Client, timeout: Duration) -> Self {
         Self {
-            pods: PodReader::new(client.clone()),
+            pods: PodReader::new(client.clone(), Duration::from_mins(1)),
             client,
             timeout,
             timeout_flag: None,
@@ -65,6 +65,13 @@ impl MetricsApi {
     #[must_use]
     pub fn with_signs(mut self) -> Self {
         self.reads_signs = true;
+        self
+    }
+
+    /// Sets the leader's window, which is the first wait after the refused read of a pod.
+    #[must_use]
+    pub fn with_window(mut self, window: Duration) -> Self {
+        self.pods = PodReader::new(self.client.clone(), window);
         self
     }
 

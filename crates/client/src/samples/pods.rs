@@ -16,6 +16,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
+use super::refusals::{Refusals, Turn};
 use super::source::{Cause, SourceError};
 use super::wanted_pods::WantedPods;
 use crate::api::{ApiError, call};
@@ -28,9 +29,9 @@ const BUDGET: Duration = Duration::from_secs(2);
 
 const CONCURRENT_READS: usize = 4;
 
-/// After this time, a refused read is tried again. The figures of pods that may be short of CPU are then read again too,
-/// because a pod can be resized, and its template stays the same.
-const RETRY: Duration = Duration::from_mins(10);
+/// The figures of pods that may be short of CPU are read again after this time, because a pod can
+/// be resized, and its template stays the same.
+const RECENT: Duration = Duration::from_mins(10);
 
 /// A pod that stands out is read again after this time.
 const RECHECK: Duration = Duration::from_mins(2);
@@ -65,18 +66,17 @@ struct Known {
 pub(super) struct PodReader {
     client: Client,
     namespaces: Mutex<BTreeMap<NameHash, Known>>,
-    /// When the API server last refused a read. The chart grants the permission for all namespaces or none.
-    refused_at: Mutex<Option<Instant>>,
+    refusals: Mutex<Refusals>,
     /// When the present period for single reads began, and how many it has left.
     single_reads: Mutex<(Instant, usize)>,
 }
 
 impl PodReader {
-    pub(super) fn new(client: Client) -> Self {
+    pub(super) fn new(client: Client, window: Duration) -> Self {
         Self {
             client,
             namespaces: Mutex::default(),
-            refused_at: Mutex::default(),
+            refusals: Mutex::new(Refusals::new(window)),
             single_reads: Mutex::new((Instant::now(), SINGLE_READS)),
         }
     }
@@ -93,7 +93,7 @@ impl PodReader {
         let known = lock(&self.namespaces).get(&key).cloned();
         let mut templates = Figures::new();
         for (template, resources, read_at) in known.into_iter().flat_map(|it| it.templates) {
-            if wanted.by_template.contains_key(&template) || read_at.elapsed() < RETRY {
+            if wanted.by_template.contains_key(&template) || read_at.elapsed() < RECENT {
                 samples.set_resources(template, resources.clone());
                 templates.insert(template, (resources, read_at));
             }
@@ -102,7 +102,7 @@ impl PodReader {
         let mut due = Vec::new();
         for (template, pod) in &wanted.by_template {
             let lifetime = if wanted.recent.contains(template) {
-                RETRY
+                RECENT
             } else {
                 REFRESH
             };
@@ -178,25 +178,30 @@ impl PodReader {
         if due.is_empty() {
             return Ok(());
         }
-        if lock(&self.refused_at).is_some_and(|at| at.elapsed() < RETRY) {
-            return Err(forbidden());
-        }
+        let key = NameHash::of(namespace);
+        let turn = lock(&self.refusals).turn(key, Instant::now());
+        let concurrent_reads = match turn {
+            Turn::Read => CONCURRENT_READS,
+            Turn::Retry => 1,
+            Turn::Wait => return Err(forbidden()),
+        };
 
         let deadline = Instant::now() + BUDGET;
         let reads = stream::iter(due).map(|(template, pod)| async move {
             let result = read_pod(&self.client, namespace, &pod).await;
             (template, result)
         });
-        let mut reads = reads.buffer_unordered(CONCURRENT_READS);
+        let mut reads = reads.buffer_unordered(concurrent_reads);
         while let Ok(Some((template, result))) = timeout_at(deadline, reads.next()).await {
             match result {
                 Ok(resources) => {
+                    lock(&self.refusals).record_success(key, Instant::now());
                     templates.insert(template, (resources.into(), Instant::now()));
                 }
                 // The pod has just ended. The next call picks another.
                 Err(ApiError::NotFound(_)) => {}
                 Err(ApiError::Forbidden(_)) => {
-                    *lock(&self.refused_at) = Some(Instant::now());
+                    lock(&self.refusals).record_refusal(key, Instant::now());
                     return Err(forbidden());
                 }
                 Err(error) => {
@@ -233,7 +238,7 @@ fn forbidden() -> SourceError {
     SourceError::new(
         Cause::Forbidden,
         "reading pods is forbidden",
-        "grant get on pods, as the chart's readPodResources does, and wait ten minutes; or set zonewise.dev/cpu-capacity",
+        "grant get on pods, as the chart's readPodResources does, and wait up to ten minutes; or set zonewise.dev/cpu-capacity",
     )
 }
 
