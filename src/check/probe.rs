@@ -4,13 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use http_body_util::BodyExt as _;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::Client;
 use kube::api::PostParams;
-use kube::client::Body;
-use kube::core::{Request, Resource as _, Status};
+use kube::core::{Request, Resource as _};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -18,8 +16,9 @@ use super::configuration;
 use super::report::{self, Finding, Outage, failure, ok, warning};
 use super::served::{TRUST_ADVICE, TlsCheck};
 use super::target::{Readyz, pods_advice};
-use zonewise_client::api::{ApiError, call_within};
+use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
+use zonewise_client::probe::{nonce, responder};
 use zonewise_client::webhook_configuration::Webhook;
 use zonewise_client::webhook_configuration::scope::{NamespaceLabels, selects};
 use zonewise_core::VERSION;
@@ -53,8 +52,8 @@ pub(super) async fn send(client: &Client, namespace: &str, webhook: &Webhook) ->
     let slice = slice(&nonce, &labels(&nonce, webhook));
     for attempt in 1..=MAX_ATTEMPTS {
         let started = Instant::now();
-        let warnings = match write(client, namespace, &slice).await {
-            Ok(warnings) => warnings,
+        let answer = match write(client, namespace, &slice, &nonce).await {
+            Ok(answer) => answer,
             // Admission plugins also reject with 403. Only the API server's text shows that the cause is RBAC.
             Err(ApiError::Forbidden(why)) if why.contains("cannot create resource") => {
                 return ProbeOutcome::Forbidden;
@@ -62,7 +61,7 @@ pub(super) async fn send(client: &Client, namespace: &str, webhook: &Webhook) ->
             Err(ApiError::NotFound(_)) => return ProbeOutcome::NoNamespace,
             Err(refused) => return ProbeOutcome::Refused(refused.to_string()),
         };
-        if let Some(answered) = warnings.iter().find_map(|w| probe::read(w, &nonce)) {
+        if let Some(answered) = answer {
             return ProbeOutcome::Answered(answered, attempt, started.elapsed());
         }
         if attempt < MAX_ATTEMPTS {
@@ -70,13 +69,6 @@ pub(super) async fn send(client: &Client, namespace: &str, webhook: &Webhook) ->
         }
     }
     ProbeOutcome::Unanswered
-}
-
-fn nonce() -> String {
-    use std::hash::BuildHasher as _;
-    // Each RandomState has its own keys, which is random enough.
-    let random = std::hash::RandomState::new().hash_one(0);
-    format!("{random:016x}")
 }
 
 /// Returns the probe's labels, including any that the webhook's objectSelector requires.
@@ -118,8 +110,13 @@ fn slice(nonce: &str, labels: &BTreeMap<String, String>) -> Value {
     })
 }
 
-/// Sends the dry run and returns the response's warnings.
-async fn write(client: &Client, namespace: &str, slice: &Value) -> Result<Vec<String>, ApiError> {
+/// Sends the dry run and returns who has answered it.
+async fn write(
+    client: &Client,
+    namespace: &str,
+    slice: &Value,
+    nonce: &str,
+) -> Result<Option<Responder>, ApiError> {
     let dry_run = PostParams {
         dry_run: true,
         field_manager: Some(SERVICE.to_owned()),
@@ -127,22 +124,7 @@ async fn write(client: &Client, namespace: &str, slice: &Value) -> Result<Vec<St
     let path = EndpointSlice::url_path(&(), Some(namespace));
     let request = Request::new(path).create(&dry_run, slice.to_string().into_bytes());
     let request = request.map_err(kube::Error::BuildRequest)?;
-    let sent = async {
-        let (head, body) = client.send(request.map(Body::from)).await?.into_parts();
-        Ok((head, body.collect().await?.to_bytes()))
-    };
-    let (head, body) = call_within(WRITE_TIMEOUT, sent).await?;
-    if head.status.is_success() {
-        // Other warnings may contain non-ASCII characters, which `to_str` rejects.
-        let warnings = head.headers.get_all(hyper::header::WARNING).iter();
-        let text = |value: &hyper::header::HeaderValue| {
-            String::from_utf8_lossy(value.as_bytes()).into_owned()
-        };
-        return Ok(warnings.map(text).collect());
-    }
-    let status: Status = serde_json::from_slice(&body).unwrap_or_default();
-    let code = head.status.as_u16();
-    Err(ApiError::of_status(code, &status.reason, &status.message))
+    responder(client, request, nonce, WRITE_TIMEOUT).await
 }
 
 /// Results of other checks that may explain an unanswered probe.

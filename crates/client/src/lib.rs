@@ -16,6 +16,7 @@ pub mod docs;
 pub mod duration;
 pub mod pace;
 pub mod pricing;
+pub mod probe;
 pub mod prometheus;
 pub mod removal;
 pub mod samples;

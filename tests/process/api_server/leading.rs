@@ -1,5 +1,6 @@
 //! All that a leader calls beyond lists and watches: the Lease, Events, patches of slices, the metrics API and pods.
 
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use futures::FutureExt as _;
@@ -7,6 +8,7 @@ use futures::future::BoxFuture;
 use hyper::Request;
 use hyper::body::Bytes;
 use serde_json::{Value, json};
+use zonewise_core::webhook::probe::LABEL;
 
 use super::lease::Store;
 use super::watches::{ApiServer, Resource};
@@ -26,6 +28,14 @@ pub struct Calls {
     pub events: Vec<Value>,
     /// How many of the next patches fail.
     pub failing_patches: usize,
+    /// The `namespace/name` of the slice in each dry run.
+    pub probes: Vec<String>,
+    /// The responses to the next dry runs.
+    pub probe_faults: VecDeque<Fault>,
+    /// The namespace whose dry runs succeed without the webhook's answer.
+    pub skips_webhook_in: Option<&'static str>,
+    /// The namespace in which reading pods is forbidden.
+    pub forbids_pods_in: Option<&'static str>,
     metrics: Option<Metrics>,
 }
 
@@ -71,7 +81,10 @@ impl LeaderApi {
             ["v1", "namespaces", namespace, "pods", name] => {
                 let mut calls = self.calls();
                 calls.pod_reads.push(format!("{namespace}/{name}"));
-                let fault = calls.pod.clone()?;
+                let mut fault = calls.pod.clone()?;
+                if calls.forbids_pods_in == Some(namespace) {
+                    fault = Fault::status(403, "Forbidden");
+                }
                 return Some(fault.apply(|| refusal(404, "NotFound")).boxed());
             }
             ["coordination.k8s.io", ..] => self.lease.answer(request.method(), request.body()),
@@ -80,11 +93,31 @@ impl LeaderApi {
                 respond(201, sent.to_string())
             }
             [.., namespace, "endpointslices", name] => {
+                let query = request.uri().query().unwrap_or_default();
+                if query.contains("dryRun=All") {
+                    return Some(self.probe(namespace, name, &sent));
+                }
                 self.patch(&format!("{namespace}/{name}"), &sent)
             }
             _ => return None,
         };
         Some(std::future::ready(answer).boxed())
+    }
+
+    /// The answer is that of a 0.1.7 replica, as it can be during an upgrade.
+    fn probe(&self, namespace: &str, name: &str, patch: &Value) -> BoxFuture<'static, Answer> {
+        let mut calls = self.calls();
+        calls.probes.push(format!("{namespace}/{name}"));
+        let mut answer = respond(200, patch.to_string());
+        if calls.skips_webhook_in != Some(namespace) {
+            let nonce = patch["metadata"]["labels"][LABEL].as_str().unwrap();
+            let warning = format!("299 - \"zonewise 0.1.7 (old) answered check {nonce}\"");
+            answer
+                .headers_mut()
+                .insert("warning", warning.parse().unwrap());
+        }
+        let fault = calls.probe_faults.pop_front().unwrap_or(Fault::Nothing);
+        fault.apply(|| answer).boxed()
     }
 
     fn patch(&self, name: &str, patch: &Value) -> Answer {

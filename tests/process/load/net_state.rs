@@ -1,5 +1,7 @@
 //! The state of a Service under the safety net, and the record of its rescues.
 
+mod broken_path;
+
 use std::sync::Arc;
 
 use serde_json::{Value, json};
@@ -20,15 +22,20 @@ const FLAGS: [(&str, &str); 2] = [
 /// A cluster in which `shop/web` is under the safety net.
 fn covered() -> Arc<LeaderApi> {
     let api = cluster();
-    add(&api, "shop/web", "Overlap", "");
-    let mut service = api.objects.get(Resource::Services, "shop/web");
+    cover(&api, "shop/web");
+    api
+}
+
+/// Adds a Service that is under the safety net.
+fn cover(api: &LeaderApi, name: &str) {
+    add(api, name, "Overlap", "");
+    let mut service = api.objects.get(Resource::Services, name);
     service["metadata"]["annotations"] = json!({"zonewise.dev/safety-net": "true"});
     api.objects
         .put(Resource::Services, service.distribution("PreferSameZone"));
-    let slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    let slice = api.objects.get(Resource::EndpointSlices, name);
     api.objects
         .put(Resource::EndpointSlices, slice.by_controller());
-    api
 }
 
 fn annotate(api: &LeaderApi, key: &str, value: impl Into<Value>) {
@@ -320,7 +327,7 @@ async fn without_metrics_the_stored_need_helps_and_the_totals_count_the_borrowin
 }
 
 #[tokio::test]
-async fn a_write_is_a_bypass_only_once_its_repairs_change_nothing() {
+async fn an_unmended_write_is_a_bypass_only_once_its_repairs_change_nothing() {
     let (api, serve) = watching("300m", EVEN).await;
     let bypassed = || {
         serve

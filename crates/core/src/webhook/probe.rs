@@ -1,5 +1,6 @@
-//! Lets `zonewise check` verify that the API server calls the webhook. `check` sends a slice with [`LABEL`] as a dry
-//! run. The webhook replies with a warning, which the API server forwards to `check`.
+//! Lets `zonewise check` and the leader verify that the API server calls the webhook. They write a
+//! slice with [`LABEL`] as a dry run. The webhook replies with a warning, which the API server
+//! forwards. Its wording must stay, because a replica of another version can answer.
 
 use super::review::Request;
 use super::warnings::MAX_CHARS;

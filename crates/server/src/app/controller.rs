@@ -128,6 +128,8 @@ fn measure_load(
         events: drift.events.clone(),
         proposals: drift.proposals.clone(),
         loads: drift.state.loads.clone(),
+        client: drift.client.clone(),
+        controller: drift.state.clone(),
     };
     registry.register_collector(Box::new(LoadCollector {
         loads: load.loads.clone(),

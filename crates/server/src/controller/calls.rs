@@ -1,14 +1,17 @@
-//! The drift controller's API calls: write a slice, read the webhook configuration.
+//! The controller's API calls: write a slice, probe the webhook, read the webhook configuration.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::Client;
 use kube::api::{Patch, PatchParams};
+use kube::core::{Request, Resource as _};
 use serde_json::{Value, json};
 
 use super::work_queue::{SliceName, WriteOutcome};
 use zonewise_client::api::{ApiError, call, objects};
+use zonewise_client::probe::{nonce, responder};
 use zonewise_client::removal::{self, Removal, StoredSlice};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{self, Kind};
@@ -18,9 +21,14 @@ use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::Decision;
 use zonewise_core::decide::drift::SliceWrite;
 use zonewise_core::settings::FIELD_MANAGER;
+use zonewise_core::webhook::probe::{LABEL, Responder};
 
 /// How often to read the webhook configuration.
 pub(super) const CONFIGURATION_PERIOD: Duration = Duration::from_secs(10);
+
+/// If a firewall drops its packets, the API server waits for the webhook for up to 30 s. A dry run
+/// stores nothing, so it may outlast the Lease.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Writes a slice. `version` is the hash of the slice's resourceVersion at evaluation time.
 pub(super) async fn write(
@@ -91,6 +99,20 @@ async fn remove_hints(
         Some(removal) => removal.patch(client, namespace, slice, false).await,
         None => Ok(stored),
     }
+}
+
+/// Sets the probe's label on a slice, as a dry run. `None` if the webhook does not answer.
+pub(super) async fn probe(
+    client: &Client,
+    SliceName { service, slice }: &SliceName,
+) -> Result<Option<Responder>, ApiError> {
+    let nonce = nonce();
+    let patch = Patch::Merge(json!({"metadata": {"labels": {LABEL: nonce}}}));
+    let dry_run = PatchParams::apply(FIELD_MANAGER).dry_run();
+    let slices = EndpointSlice::url_path(&(), Some(split(service).0));
+    let request = Request::new(slices).patch(slice, &dry_run, &patch);
+    let request = request.map_err(kube::Error::BuildRequest)?;
+    responder(client, request, &nonce, PROBE_TIMEOUT).await
 }
 
 /// The rules and selectors of the webhook configuration. Empty if the configuration does not exist.

@@ -8,13 +8,14 @@
 //!
 //! The loop runs on a thread of its own. It reads the metrics API one namespace at a time, or Prometheus with one query.
 //! The drift controller writes new weights like those of callers. After each window, the loop looks for a zone that fails
-//! in many Services.
+//! in many Services. For the safety net, `probes` also tests the path to the webhook.
 
 mod gaps;
 mod glances;
 mod history;
 pub(crate) mod metrics;
 mod notices;
+mod probes;
 pub(crate) mod proposals;
 pub(crate) mod replay;
 mod state;
@@ -30,6 +31,7 @@ use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
+use kube::Client;
 use tokio::time::{Instant, sleep_until};
 
 use self::history::{NamespaceHistory, NamespaceRead, ServiceWindow};
@@ -38,6 +40,7 @@ use self::store::{LoadStore, SourceReport};
 use self::targets::NamespaceTargets;
 use super::events::Events;
 use super::lease::Leadership;
+use super::state::ControllerState;
 use crate::change_log::ChangeLog;
 use crate::log;
 use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
@@ -76,6 +79,8 @@ pub(crate) struct LoadLoop {
     pub events: Arc<Events>,
     pub proposals: Arc<Proposals>,
     pub loads: Arc<LoadStore>,
+    pub client: Client,
+    pub controller: Arc<ControllerState>,
 }
 
 /// What a leader remembers. Windows and glances run on one thread, and neither holds the lock while it waits.
@@ -105,6 +110,7 @@ impl LoadLoop {
                 () = leadership.changed() => {}
                 () = self.run_windows(&term) => {}
                 () = self.run_glances(&term) => {}
+                () = self.run_probes() => {}
             }
             // Another leader may change the weights meanwhile.
             self.proposals.clear();

@@ -114,7 +114,7 @@ const KEYS: &[[&str; 4]] = &[
         probe::LABEL,
         "EndpointSlice (label)",
         "a nonce",
-        "Marks the dry run of `zonewise check`, which is never stored",
+        "Marks the dry runs of `zonewise check` and of the leader, which are never stored",
     ],
     [
         TOPOLOGY_MODE,

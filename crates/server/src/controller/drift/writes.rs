@@ -171,9 +171,7 @@ impl DriftController {
 
         let loads = &self.deps.state.loads;
         if loads.set_lacks_webhook(read.scopes.is_empty()) {
-            for service in self.deps.cluster.service_names() {
-                loads.mark_outdated(&service);
-            }
+            loads.mark_all_outdated(&self.deps.cluster);
         }
         self.deps.state.set_scopes(read.scopes.clone());
         let before = self.term.configuration.replace(read);

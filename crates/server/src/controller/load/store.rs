@@ -12,6 +12,7 @@ use super::timeline::{LoopChange, Reading, Recent, Timeline};
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::cluster::split;
+use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::internal::{
     Health, Lack, NetInstallation, ReplicaFacts, RescueChange, Rescues, Sighting, SlowSamples,
@@ -44,6 +45,8 @@ pub(super) struct Loads {
     failing_repairs: BTreeSet<Arc<str>>,
     /// Whether the webhook configuration is known to be missing.
     lacks_webhook: bool,
+    /// Whether the leader's probes of the webhook go unanswered.
+    is_unreachable: bool,
     /// Each namespace that was read.
     pub namespaces: BTreeMap<Arc<str>, SourceReport>,
     /// Why the cluster has no source of load, if no Service asks for one.
@@ -231,6 +234,8 @@ impl LoadStore {
             Health::NoWebhook
         } else if loads.failing_repairs.contains(service) {
             Health::RepairsFail
+        } else if loads.is_unreachable {
+            Health::WebhookUnreachable
         } else if loads.window.is_some() {
             Health::Running
         } else {
@@ -258,6 +263,17 @@ impl LoadStore {
     /// Returns whether that is news.
     pub(crate) fn set_lacks_webhook(&self, lacks_webhook: bool) -> bool {
         std::mem::replace(&mut self.loads().lacks_webhook, lacks_webhook) != lacks_webhook
+    }
+
+    /// Returns whether that is news.
+    pub(super) fn set_unreachable(&self, is_unreachable: bool) -> bool {
+        std::mem::replace(&mut self.loads().is_unreachable, is_unreachable) != is_unreachable
+    }
+
+    pub(crate) fn mark_all_outdated(&self, cluster: &Cluster) {
+        for service in cluster.service_names() {
+            self.mark_outdated(&service);
+        }
     }
 
     /// Has the rows of a Service updated.
