@@ -17,7 +17,10 @@ pub enum Subscriber {
 
 /// Collects changes separately for each [`Subscriber`]. Nothing is collected before [`Self::subscribe`].
 #[derive(Debug, Default)]
-pub struct Changes([Subscription; 2]);
+pub struct Changes {
+    subscriptions: [Subscription; 2],
+    edited: Mutex<Vec<NameHash>>,
+}
 
 #[derive(Debug, Default)]
 struct Subscription {
@@ -53,17 +56,25 @@ pub struct ServiceChange {
 impl Changes {
     /// Starts to collect changes, and calls `wake` after each change. Subscribing again has no effect.
     pub fn subscribe(&self, subscriber: Subscriber, wake: impl Fn() + Send + Sync + 'static) {
-        let _ = self.0[subscriber as usize].wake.set(Wake(Box::new(wake)));
+        let _ = self.subscriptions[subscriber as usize]
+            .wake
+            .set(Wake(Box::new(wake)));
     }
 
     /// Returns and clears the pending changes.
     pub fn take(&self, subscriber: Subscriber) -> ChangeSet {
-        let pending = &self.0[subscriber as usize].pending;
+        let pending = &self.subscriptions[subscriber as usize].pending;
         std::mem::take(&mut *pending.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
+    /// Returns and clears the Services of which something other than a slice has changed. A
+    /// [`ServiceChange`] hides that if a slice was written too. Only the controller may call this.
+    pub fn take_edited(&self) -> Vec<NameHash> {
+        std::mem::take(&mut *self.edited.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
     fn note(&self, change: impl Fn(&mut ChangeSet)) {
-        for subscription in &self.0 {
+        for subscription in &self.subscriptions {
             subscription.note(&change);
         }
     }
@@ -74,17 +85,22 @@ impl Changes {
 
     /// No decision depends on this capacity, so the controller need not know.
     pub(super) fn note_kubernetes_capacity(&self) {
-        self.0[Subscriber::Status as usize].note(|changed| changed.capacity = true);
+        self.subscriptions[Subscriber::Status as usize].note(|changed| changed.capacity = true);
     }
 
     /// Only the advice for this Service can have changed, so the controller need not know.
     pub(super) fn note_advice(&self, service: &str) {
-        self.0[Subscriber::Status as usize].note(|changed| {
+        self.subscriptions[Subscriber::Status as usize].note(|changed| {
             changed.service(service);
         });
     }
 
     pub(super) fn note_service(&self, service: &str) {
+        let controller = &self.subscriptions[Subscriber::Controller as usize];
+        if controller.wake.get().is_some() {
+            let mut edited = self.edited.lock().unwrap_or_else(PoisonError::into_inner);
+            edited.push(NameHash::of(service));
+        }
         self.note(|changed| {
             changed.service(service);
         });

@@ -5,6 +5,7 @@
 //! `endpointslices.discovery.k8s.io`. With `--webhook-configuration` it also needs `get` on the named configuration.
 
 mod breaches;
+mod bypasses;
 mod evaluate;
 mod events;
 mod failed_repairs;
@@ -24,6 +25,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use self::breaches::Breaches;
+use self::bypasses::Bypasses;
 use self::failed_repairs::FailedRepairs;
 use super::calls::WebhookScopes;
 use super::evaluation::ServiceEvaluation;
@@ -119,6 +121,7 @@ struct Term {
     settling: HashMap<Arc<str>, Settling>,
     queue: WorkQueue,
     breaches: Breaches,
+    bypasses: Bypasses,
     failed_repairs: FailedRepairs,
     /// The last evaluation of each Service with slices to write.
     evaluations: HashMap<Arc<str>, ServiceEvaluation>,
@@ -153,6 +156,7 @@ impl Term {
             settling: HashMap::new(),
             queue: WorkQueue::new(deps.settings.delays),
             breaches: Breaches::new(deps.metrics.clone(), now),
+            bypasses: Bypasses::new(now),
             failed_repairs: FailedRepairs::default(),
             evaluations: HashMap::new(),
             tasks,
@@ -204,6 +208,10 @@ impl DriftController {
         }
 
         let changed = self.deps.cluster.changes().take(Subscriber::Controller);
+        let edited = self.deps.cluster.changes().take_edited();
+        if term.is_some() {
+            self.term.bypasses.record_changes(&changed, edited, now);
+        }
         let mut names = Vec::new();
         for (name, change) in changed.services {
             let name = self.deps.cluster.shared_name(&name);

@@ -40,7 +40,7 @@ pub(super) const FAILING_TRIES: u32 = 2;
 const MAX_BACKOFF: Duration = Duration::from_mins(1);
 
 /// How long to wait for the watch to show a write by this replica.
-const WATCH_WAIT: Duration = Duration::from_secs(5);
+pub(super) const WATCH_WAIT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone)]
 pub(crate) struct SliceName {

@@ -9,7 +9,7 @@ use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::Instant;
 
 use super::DriftController;
-use crate::controller::evaluation::{Bypass, DecisionPanic, ServiceEvaluation, evaluate};
+use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, evaluate};
 use crate::log;
 use crate::telemetry::Labels;
 use zonewise_client::webhook_configuration::scope;
@@ -171,10 +171,14 @@ impl DriftController {
 
         // Until the leader has read the webhook's selectors, the Service may be out of scope.
         let may_repair = self.term.number.is_some() && self.term.configuration.is_some();
-        if may_repair && evaluation.is_active() && !evaluation.drifted.is_empty() {
-            self.count_bypasses(name, &evaluation, written);
-        } else {
+        if !may_repair || !evaluation.is_active() || evaluation.drifted.is_empty() {
             self.term.failed_repairs.forget(name);
+        }
+        if may_repair {
+            let is_in_vain = self.term.failed_repairs.change_nothing(name);
+            let bypasses = &mut self.term.bypasses;
+            let count = bypasses.count(name, &evaluation, written, is_in_vain);
+            self.deps.metrics.bypassed.inc_by(count);
         }
         let fails = self.term.failed_repairs.keep_failing(name);
         self.deps.state.loads.set_failing_repair(name, fails);
@@ -219,28 +223,6 @@ impl DriftController {
         } else {
             self.term.evaluations.insert(name.clone(), evaluation);
         }
-    }
-
-    /// Only a slice that another client has just `written` counts. Otherwise, each evaluation would
-    /// count it again.
-    fn count_bypasses(
-        &mut self,
-        name: &Arc<str>,
-        evaluation: &ServiceEvaluation,
-        written: &HashSet<Box<str>>,
-    ) {
-        let count = |bypass| {
-            let drifted = evaluation.drifted.iter();
-            let slices =
-                drifted.filter(|it| it.bypass == Some(bypass) && written.contains(&it.name));
-            slices.count() as u64
-        };
-        let repairs = &mut self.term.failed_repairs;
-        let confirmed = repairs.confirm_bypasses(name, count(Bypass::Suspected));
-        self.deps
-            .metrics
-            .bypassed
-            .inc_by(count(Bypass::Evident) + confirmed);
     }
 
     /// Counts a Service whose decision panicked as `Kept`, and cancels its writes. A repeated panic is not logged again.

@@ -1,9 +1,5 @@
 //! Finds the Services whose hints the leader can't change, as when the API server does not reach
 //! the webhook. The work queue's counts do not serve for that, because other writes reset them.
-//!
-//! A slice with Kubernetes' hints in place of the decided ones may have bypassed the webhook. But a
-//! replica whose cache lags gives the same result. So such a write counts only once the repairs,
-//! which come later, have changed nothing either.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,17 +7,10 @@ use std::sync::Arc;
 use crate::controller::work_queue::{FAILING_TRIES, SliceName, WriteOutcome};
 use zonewise_core::decide::drift::SliceWrite;
 
-/// Has an entry only while a Service drifts.
+/// By Service and slice, because only the tries for one slice have a pause between them, in which a
+/// cache can catch up. A Service has an entry only while it drifts.
 #[derive(Debug, Default)]
-pub(super) struct FailedRepairs(HashMap<Arc<str>, Writes>);
-
-#[derive(Debug, Default)]
-struct Writes {
-    /// Only the tries for one slice have a pause between them, in which a cache can catch up.
-    by_slice: HashMap<Box<str>, Tries>,
-    /// Those of other clients that may have bypassed the webhook, and are not counted yet.
-    suspected: u64,
-}
+pub(super) struct FailedRepairs(HashMap<Arc<str>, HashMap<Box<str>, Tries>>);
 
 #[derive(Debug, Default)]
 struct Tries {
@@ -36,8 +25,8 @@ impl FailedRepairs {
         write: &SliceWrite,
         outcome: WriteOutcome,
     ) {
-        let writes = self.0.entry(name.service.clone()).or_default();
-        let tries = writes.by_slice.entry(name.slice.clone()).or_default();
+        let slices = self.0.entry(name.service.clone()).or_default();
+        let tries = slices.entry(name.slice.clone()).or_default();
         match outcome {
             WriteOutcome::Failed => tries.failed += 1,
             WriteOutcome::Unchanged => tries.unchanged += 1,
@@ -49,25 +38,22 @@ impl FailedRepairs {
         }
     }
 
-    /// Adds `suspected` writes. Returns how many have now turned out to be bypasses.
-    pub(super) fn confirm_bypasses(&mut self, service: &Arc<str>, suspected: u64) -> u64 {
-        let writes = self.0.entry(service.clone()).or_default();
-        writes.suspected += suspected;
-        let mut tries = writes.by_slice.values();
-        if tries.all(|it| it.unchanged < FAILING_TRIES) {
-            return 0;
-        }
-        std::mem::take(&mut writes.suspected)
-    }
-
     /// The Service needs no repair, or one has worked.
     pub(super) fn forget(&mut self, service: &str) {
         self.0.remove(service);
     }
 
     pub(super) fn keep_failing(&self, service: &str) -> bool {
-        let writes = self.0.get(service).into_iter();
-        let mut tries = writes.flat_map(|it| it.by_slice.values());
-        tries.any(|it| it.failed + it.unchanged >= FAILING_TRIES)
+        self.tries(service)
+            .any(|it| it.failed + it.unchanged >= FAILING_TRIES)
+    }
+
+    /// Whether the repairs keep succeeding without any effect.
+    pub(super) fn change_nothing(&self, service: &str) -> bool {
+        self.tries(service).any(|it| it.unchanged >= FAILING_TRIES)
+    }
+
+    fn tries(&self, service: &str) -> impl Iterator<Item = &Tries> {
+        self.0.get(service).into_iter().flat_map(HashMap::values)
     }
 }

@@ -1,4 +1,5 @@
 mod breaches;
+mod bypasses;
 mod events;
 mod order;
 mod weights;
