@@ -17,8 +17,12 @@ pub fn notes(helm: &Helm, values: &Value) -> String {
     notes_of(helm, &chart(), values)
 }
 
-/// Renders NOTES.txt. `helm template` omits it, so a copy of the chart wraps it in an object.
 pub fn notes_of(helm: &Helm, chart: &Path, values: &Value) -> String {
+    render_notes(helm, chart, values, &[])
+}
+
+/// Renders NOTES.txt. `helm template` omits it, so a copy of the chart wraps it in an object.
+fn render_notes(helm: &Helm, chart: &Path, values: &Value, flags: &[&str]) -> String {
     let folder = TempDir::new().expect("a temporary folder can be made");
     copy(chart, folder.path());
     let release = Release {
@@ -39,7 +43,8 @@ pub fn notes_of(helm: &Helm, chart: &Path, values: &Value) -> String {
         "kind: Notes\nmetadata: {name: notes}\ntext: {{ include \"notes\" . | quote }}\n"
             .to_owned(),
     );
-    let text = helm.template(&release, values).expect("it renders");
+    let text = helm.template_with(&release, &helm.values_file(values), flags);
+    let text = text.expect("it renders");
     let objects = Objects::parse(&text);
     let text = objects.the("Notes")["text"].as_str();
     text.expect("there are NOTES").to_owned()
@@ -209,6 +214,26 @@ fn notes_suggest_a_pilot_only_if_the_net_is_off_and_can_work() {
         let output = notes(&Helm::four(), &values);
         assert_eq!(output.contains("safety-net=true"), has_pilot, "{values}");
     }
+}
+
+#[test]
+fn notes_say_how_to_find_full_pods_after_an_upgrade_that_can_end_a_borrowing() {
+    let helm = Helm::four();
+    let warns = |notes: String| notes.contains("docs/safety-net.md#undo");
+    for (values, expected) in [
+        (json!({}), true),
+        (without_controller(), true),
+        (json!({"safetyNet": {"enabled": true}}), false),
+        (
+            json!({"safetyNet": {"enabled": true}, "mode": "Observe"}),
+            true,
+        ),
+        (json!({"safetyNet": {"enabled": true}, "mode": "Off"}), true),
+    ] {
+        let output = render_notes(&helm, &chart(), &values, &["--is-upgrade"]);
+        assert_eq!(warns(output), expected, "{values}");
+    }
+    assert!(!warns(notes(&helm, &json!({}))));
 }
 
 #[test]

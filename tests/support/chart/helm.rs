@@ -104,7 +104,17 @@ impl Helm {
 
     /// Like `template`, with a values file and without the cache.
     pub fn template_file(&self, release: &Release, values: &Path) -> Result<String, String> {
-        self.run(&[
+        self.template_with(release, values, &[])
+    }
+
+    /// Like `template_file`, with more flags.
+    pub fn template_with(
+        &self,
+        release: &Release,
+        values: &Path,
+        flags: &[&str],
+    ) -> Result<String, String> {
+        let usual = [
             "template",
             &release.name,
             &text(&release.chart),
@@ -115,7 +125,8 @@ impl Helm {
             "1.30.0",
             "--values",
             &text(values),
-        ])
+        ];
+        self.run(&[&usual, flags].concat())
     }
 
     /// The objects of `helm template`.
