@@ -258,3 +258,7 @@ items:
 - {metadata: {name: payments-6d9f7c5b8-shkml, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
 - {metadata: {name: payments-6d9f7c5b8-98cdc, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
 - {metadata: {name: payments-6d9f7c5b8-s2lvw, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: kube-proxy, namespace: kube-system}

@@ -379,7 +379,7 @@ mod tests {
             );
         }
         let no_object = "not a Kubernetes object; zonewise reads -o yaml or -o json, as from \
-            `kubectl get nodes,namespaces,services,endpointslices,pods,podmetrics -A -o json`";
+            `kubectl get nodes,namespaces,services,endpointslices,daemonsets,ingresses,pods,podmetrics -A -o json`";
         assert_eq!(
             error("kind: List\nitems:\n- x\n"),
             format!("cluster.yaml:3: document 1: {no_object}")

@@ -456,7 +456,7 @@ impl<T: FromObject> Contents<T> {
     ) -> Result<(), ContentError> {
         const NO_KIND: &str = "not a Kubernetes object: kind is missing";
         const NO_OBJECT: &str = "not a Kubernetes object; zonewise reads -o yaml or -o json, as from \
-            `kubectl get nodes,namespaces,services,endpointslices,pods,podmetrics -A -o json`";
+            `kubectl get nodes,namespaces,services,endpointslices,daemonsets,ingresses,pods,podmetrics -A -o json`";
 
         // kubectl prints a list's kind after its items, so an item can inherit it only now.
         let entry = match entry {
