@@ -35,7 +35,7 @@ pub enum ChangeCause {
     SpareCpu,
     /// The threshold falls.
     NoSpareCpu,
-    /// The threshold falls or the spread narrows, for lack of samples.
+    /// The threshold falls or the spread changes, for lack of samples.
     Unmeasured,
     /// Several pods of one zone have lost readiness under load.
     Unready,

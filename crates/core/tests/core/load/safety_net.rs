@@ -88,7 +88,7 @@ fn the_write_that_loses_a_pod_lends_others_even_without_samples() {
     assert_eq!(world.send(2, HALF_FROM_A), 0);
     world.is_sampled = false;
     world.change_leader();
-    assert_eq!(world.send(120, HALF_FROM_A), 0);
+    assert_eq!(world.send(200, HALF_FROM_A), 0);
 
     world.set_first_pod_ready(false);
     let busiest = 1.12 / 5.0 * (1.0 + world.overload());
@@ -99,14 +99,22 @@ fn the_write_that_loses_a_pod_lends_others_even_without_samples() {
 }
 
 #[test]
-fn after_three_hours_without_samples_kubernetes_hints_return() {
+fn without_samples_a_borrowing_stays_and_is_spread_after_three_hours() {
     let mut world = net("a b b c c c");
     world.send(10, HALF_FROM_A);
+    let in_zone = world.in_zone();
+    let writes = world.writes;
+
     world.is_sampled = false;
     assert_eq!(world.send(175, HALF_FROM_A), 175);
-    world.send(10, HALF_FROM_A);
-    assert!(world.has_kubernetes_hints());
-    assert_eq!(world.stored_annotation(TUNING), None);
+    assert_eq!(world.writes, writes);
+    assert_eq!(world.send(200, HALF_FROM_A), 200);
+    assert_eq!(world.writes, writes + 1);
+    assert!(world.pods.iter().all(|pod| pod.hints.len() == 3));
+
+    world.is_sampled = true;
+    assert_eq!(world.send(30, HALF_FROM_A), 30);
+    assert!(world.in_zone() > in_zone - 0.05, "{}", world.in_zone());
 }
 
 #[test]

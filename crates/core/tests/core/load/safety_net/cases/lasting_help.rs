@@ -1,6 +1,7 @@
 //! When help begins, and that it stays for as long as a pod needs it.
 
 use super::{Case, GUARANTEED, NOTHING, app};
+use crate::builders::{Build as _, ZONE};
 
 #[test]
 fn help_that_hides_the_shares_stays_until_the_load_falls() {
@@ -95,4 +96,17 @@ fn a_spread_for_the_warm_up_of_a_first_pod_ends_by_itself() {
     case.scale(&[1, 1, 1]);
     assert!(case.send(12, &[0.4; 3]).borrowing > 0);
     assert_eq!(case.send(5, &[0.4; 3]), NOTHING);
+}
+
+#[test]
+fn help_stays_beside_a_zone_that_has_neither_pods_nor_clients() {
+    let demand = [2.0, 2.1, 2.0, 0.0];
+    let mut case = Case::net(&[3, 3, 3], &[GUARANTEED]);
+    let nodes = &mut case.world.scene.nodes;
+    let fourth = nodes[0].clone().with("/metadata/name", "d");
+    nodes.push(fourth.labelled(ZONE, "d"));
+    case.world.publish();
+    case.send(5, &demand);
+    case.scale(&[3, 2, 4]);
+    assert_eq!(case.send(15, &demand).full, 0);
 }
