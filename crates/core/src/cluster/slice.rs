@@ -187,7 +187,7 @@ impl FromIterator<NameHash> for HintSet {
 }
 
 /// The fields of an endpoint that affect decisions.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Eq)]
 #[doc(hidden)]
 pub struct EndpointRecord {
     /// The first address; kube-proxy ignores the others.
@@ -209,7 +209,20 @@ pub struct EndpointRecord {
 // docs/performance.md and benches/memory.sh rely on this size.
 const _: () = assert!(size_of::<EndpointRecord>() <= 56);
 
+impl PartialEq for EndpointRecord {
+    fn eq(&self, other: &Self) -> bool {
+        let place = |it: &Self| (it.address, it.zone, it.node, it.pod);
+        let state = |it: &Self| (it.ready, it.terminating, it.fails_probes());
+        place(self) == place(other) && state(self) == state(other) && self.hints == other.hints
+    }
+}
+
 impl EndpointRecord {
+    /// Whether the endpoint is ready but not `serving`, as with `publishNotReadyAddresses`.
+    pub(crate) fn fails_probes(&self) -> bool {
+        self.pod.is_some_and(PodId::fails_probes)
+    }
+
     /// The zone, or else the node.
     pub fn location(&self) -> Location {
         match (self.zone, self.node) {
@@ -389,17 +402,26 @@ fn read_ports<T: WireText>(wire: &EndpointSlice<T>) -> (Arc<[PortKey]>, Arc<[i64
     (keys.into(), numbers.into())
 }
 
+fn read_pod<T: WireText>(endpoint: &Endpoint<T>) -> Option<PodId> {
+    let name = endpoint.target_ref.get().and_then(|it| it.name.text());
+    let serving = endpoint.conditions.get().and_then(|it| it.serving.get());
+    if serving == Some(&false) && endpoint.is_ready() {
+        // The mark needs an ID, so the address stands in for a missing name.
+        return Some(PodId::of(name.or(endpoint.address())?).failing_probes());
+    }
+    name.map(PodId::of)
+}
+
 /// An item that is not a JSON object becomes an unready endpoint.
 fn read_endpoint<T: WireText>(wire: &Loose<Endpoint<T>>) -> EndpointRecord {
     let endpoint = wire.get();
     let zone = endpoint.and_then(|e| e.zone.text());
     let node = endpoint.and_then(|e| e.node_name.text());
-    let pod = endpoint.and_then(|e| e.target_ref.get()?.name.text());
     EndpointRecord {
         address: Address::of(endpoint.and_then(Endpoint::address).unwrap_or_default()),
         zone: NameHash::of_present(zone),
         node: NameHash::of_present(node),
-        pod: pod.map(PodId::of),
+        pod: endpoint.and_then(read_pod),
         hints: HintSet::of(endpoint.into_iter().flat_map(Endpoint::zone_hints)),
         ready: endpoint.is_some_and(Endpoint::is_ready),
         terminating: endpoint.is_some_and(Endpoint::is_terminating),

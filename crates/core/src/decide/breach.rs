@@ -53,7 +53,7 @@ pub enum Breach {
         /// The address of the first such endpoint.
         address: Box<str>,
     },
-    /// An endpoint on a NotReady node serves another zone than its own, or is all that its zone has.
+    /// A dead endpoint, as on a NotReady node, serves another zone than its own, or is all that its zone has.
     #[non_exhaustive]
     UsesNotReadyNode {
         /// The address of the first such endpoint.
@@ -133,7 +133,9 @@ impl Breach {
                 words::behind_port(port.as_deref())
             ),
             Self::UsesNotReadyNode { address } => {
-                format!("endpoint {address} is on a NotReady node, and clients depend on it")
+                format!(
+                    "endpoint {address} fails its probes or has no Ready node, and clients depend on it"
+                )
             }
             Self::LosesOwnZone { address } => format!(
                 "endpoint {address} is hinted only for other zones, so Calico with eBPF has no backend on its node"

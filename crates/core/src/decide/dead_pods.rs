@@ -3,9 +3,15 @@
 //! A node's CPU leaves the capacity as soon as it is NotReady. But Kubernetes marks only about ten pods a second as unready,
 //! so those of a dark zone can look like spare capacity for a minute.
 //!
-//! A ready endpoint is called *dead* here if its node's Ready condition is `Unknown`, or if its
-//! node is NotReady in a zone that has no counted node left. It is planned as if it were unready,
-//! and is hinted only for its own zone. The other endpoints name every zone that has a Ready node.
+//! A ready endpoint is called *dead* here if:
+//!
+//! - its node's Ready condition is `Unknown`;
+//! - its node is NotReady in a zone that has no counted node left;
+//! - its node is gone, and its zone has no Node at all; or
+//! - it is not `serving`, which Kubernetes writes under `publishNotReadyAddresses`.
+//!
+//! It is planned as if it were unready, and is hinted only for its own zone. The other endpoints
+//! name every zone that has a Ready node.
 //! Otherwise, a zone's clients would use all endpoints, or only the dead ones.
 //!
 //! Example: three zones have two pods each. If all nodes of zone c are `Unknown`, the hints stay `a a b b c c`. If a node
@@ -30,8 +36,7 @@ impl<'a> DeadPods<'a> {
     /// `None` if the rule does not apply.
     pub fn among(snapshot: &'a Snapshot<'a>, slices: &'a [&'a SliceRecord]) -> Option<Self> {
         // During a freeze, the nodes have probably lost only their way to the API server.
-        let capacity = snapshot.capacity();
-        if capacity.frozen || capacity.facts.dead.is_empty() {
+        if snapshot.capacity().frozen {
             return None;
         }
         let pods = Self { snapshot, slices };
@@ -54,17 +59,38 @@ impl<'a> DeadPods<'a> {
         routed.flat_map(|it| &it.endpoints).filter(|it| it.ready)
     }
 
+    #[inline]
     pub(super) fn contains(&self, endpoint: &EndpointRecord) -> bool {
         self.zone_if_dead(endpoint).is_some()
     }
 
     /// No hint can confine an endpoint whose zone is unknown, so that is planned as usual.
+    #[inline]
     fn zone_if_dead(&self, endpoint: &EndpointRecord) -> Option<u16> {
-        let capacity = self.snapshot.capacity();
-        if !endpoint.ready || !capacity.facts.dead.contains(&endpoint.node?) {
+        let is_dead = endpoint.fails_probes() || self.has_lost_node(endpoint);
+        if !endpoint.ready || !is_dead {
             return None;
         }
-        capacity.hint_number(self.snapshot.zone_name_at(endpoint.location())?)
+        let zone = self.snapshot.zone_name_at(endpoint.location())?;
+        self.snapshot.capacity().hint_number(zone)
+    }
+
+    /// An unknown Node in a zone that has others may just be new. It does not count, because
+    /// replicas see a new Node at different times.
+    #[inline]
+    fn has_lost_node(&self, endpoint: &EndpointRecord) -> bool {
+        let Some(node) = endpoint.node else {
+            return false;
+        };
+        let capacity = self.snapshot.capacity();
+        if capacity.facts.dead.contains(&node) {
+            return true;
+        }
+        let emptied = &capacity.zones_without_nodes;
+        // A Node whose zone label has changed or gone still runs its pods.
+        endpoint.zone.is_some_and(|zone| emptied.contains(&zone))
+            && self.snapshot.cluster.zone_of_node(node).is_none()
+            && !capacity.facts.unlabelled.contains(&node)
     }
 
     /// Whether the endpoint is dead, and its hint names only its own zone.

@@ -18,7 +18,7 @@ use crate::settings::{Mode, Settings};
 pub enum Priority {
     /// Other zones use an isolated zone.
     Isolation,
-    /// Clients depend on a pod whose node is NotReady.
+    /// Clients depend on a dead pod.
     DeadPod,
     /// The load loop has found a full pod. Only the leader knows that, so [`Self::of`] never returns this.
     Help,

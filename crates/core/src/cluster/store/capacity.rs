@@ -3,7 +3,7 @@
 mod all_zones;
 mod node_facts;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 pub(super) use self::node_facts::NodeFacts;
@@ -36,6 +36,8 @@ pub struct MeasuredCapacity {
     all_zones: Option<Arc<Self>>,
     /// The [numbers](Self::hint_number) of the zones that have a Ready node, even one that does not count.
     pub(crate) ready_zones: Vec<u16>,
+    /// The zones that have endpoints, but no Node at all.
+    pub(crate) zones_without_nodes: HashSet<NameHash>,
 }
 
 impl MeasuredCapacity {
@@ -55,6 +57,7 @@ impl MeasuredCapacity {
             facts: NodeFacts::default(),
             all_zones: None,
             ready_zones: Vec::new(),
+            zones_without_nodes: HashSet::new(),
             isolation: Isolation::default(),
             frozen,
             capacity,

@@ -1,9 +1,10 @@
 //! Services and slices in the form that the writer stores. They take a fraction of the memory of the wire types.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::cluster::cpu_annotations::CpuAnnotations;
-use crate::cluster::selector::HashedLabels;
+use crate::cluster::selector::{HashedLabels, is_name};
 use crate::cluster::service::{ServiceRecord, is_exposed};
 use crate::cluster::service_facts::ServiceFacts;
 use crate::cluster::slice::{self, SliceRecord};
@@ -45,15 +46,22 @@ pub(crate) struct SliceUpdate {
     pub service: Option<String>,
     pub has_malformed_labels: bool,
     pub record: Arc<SliceRecord>,
+    /// The zones of the endpoints that name a Node. The record has only their hashes.
+    pub zones: Vec<Arc<str>>,
 }
 
 impl SliceUpdate {
     pub fn read(wire: &EndpointSlice<Box<str>>) -> Self {
+        let on_nodes = wire.endpoints().filter(|it| it.node_name.text().is_some());
+        let mut zones: BTreeSet<&str> = on_nodes.filter_map(|it| it.zone.text()).collect();
+        // The API server refuses a hint that is no label value.
+        zones.retain(|zone| is_name(zone));
         Self {
             name: wire.full_name(),
             service: slice::service_of(wire),
             has_malformed_labels: wire.metadata().is_none_or(|m| m.labels.is_malformed()),
             record: SliceRecord::read(wire).into(),
+            zones: zones.into_iter().map(Arc::from).collect(),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Applies lists and watch events to the store.
 
 mod callers;
+mod endpoint_zones;
 mod epoch_map;
 mod isolation;
 mod namespaces;
@@ -40,6 +41,8 @@ pub struct Writer {
     ports: Interner<[PortKey]>,
     port_numbers: Interner<[i64]>,
     zones: Interner<str>,
+    /// The zones of the endpoints that name a Node.
+    endpoint_zones: BTreeSet<Arc<str>>,
     /// The (caller, callee) pairs from all `zonewise.dev/callers` annotations. A caller need not exist yet.
     dependencies: BTreeSet<Dependency>,
     capacity_is_stale: bool,
@@ -102,8 +105,8 @@ impl Writer {
             self.nodes_listed = true;
             self.capacity_is_stale = true;
         }
-        // An isolation must be in force before the store counts as synced.
-        if matches!(resource, Resource::Nodes | Resource::Namespaces) {
+        // An isolation and the zones without Nodes must be known before the store counts as synced.
+        if resource != Resource::Services {
             self.update_capacity(now);
         }
 

@@ -1,4 +1,4 @@
-//! Pods on NotReady nodes that Kubernetes has not marked yet.
+//! Dead pods that Kubernetes lists as ready.
 
 use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::decide::breach::Breach;
@@ -248,4 +248,63 @@ fn hints_also_come_to_rest_with_regions_ports_and_duplicates() {
             assert!(!decision.differs(slice), "{seed}");
         }
     }
+}
+
+#[test]
+fn the_pods_of_a_zone_without_nodes_are_not_lent() {
+    for mode in MODES {
+        let lent = hinted(pods("aabbcc"), "a a b b a b");
+        let mut env = cluster(mode, "ab");
+        env.add(lent.clone());
+        assert_eq!(rewritten(&env, &lent), "a a b b c c");
+        let breach = breach(cluster(mode, "ab"), lent);
+        assert!(matches!(breach, Some(Breach::UsesNotReadyNode { .. })));
+    }
+}
+
+#[test]
+fn the_deletion_of_a_zones_last_node_changes_no_hint() {
+    let mut env = cluster(OVERLAP, "abc");
+    let mut writer = env.add(pods("aabbcc")).writer();
+    writer.remove_node("c");
+    writer.update_capacity(crate::now());
+    let cache = writer.cluster();
+    let snapshot = Snapshot::take(&cache, Some("shop/web"));
+    let stored = snapshot.service().unwrap().slices.get("web-1").unwrap();
+    let decision = decide_stored(&snapshot, Some("shop/web"), stored, &env.settings);
+    assert_eq!(decision.verdict(), Verdict::Hints);
+    assert!(!decision.differs(stored));
+}
+
+#[test]
+fn a_pod_whose_node_may_still_run_is_planned_as_usual() {
+    let on_a_new_node = pods("aab").with("/endpoints/2/nodeName", "new");
+    let on_a_relabelled_node = pods("aab").with("/endpoints/2/zone", "old");
+    let outside = pods("aac").without("/endpoints/2/nodeName");
+    for slice in [on_a_new_node, on_a_relabelled_node, outside] {
+        let mut env = cluster(OVERLAP, "ab");
+        annotate(&mut env.objects.services[0], "zonewise.dev/spread", "100%");
+        env.add(slice.clone());
+        assert_eq!(rewritten(&env, &slice), "ab ab ab");
+    }
+}
+
+#[test]
+fn a_ready_pod_that_does_not_serve_is_not_lent() {
+    let mut env = cluster(OVERLAP, "ab");
+    annotate(&mut env.objects.services[0], "zonewise.dev/spread", "100%");
+    let serving = pods("abb").with("/endpoints/2/targetRef/name", "web-2");
+    let failing = serving
+        .clone()
+        .with("/endpoints/2/conditions/serving", false);
+    assert_eq!(rewritten(&env, &failing), "ab ab b");
+
+    // The cache must store the change, and the pod must keep its samples.
+    let [before, after] =
+        [serving, failing].map(|it| SliceRecord::read(&typed_slice(&it).unwrap()));
+    assert_ne!(before, after);
+    assert_eq!(before.endpoints[2].pod, after.endpoints[2].pod);
+
+    let only_pod = pods("b").with("/endpoints/0/conditions/serving", false);
+    assert_eq!(rewritten(&env, &only_pod), rewritten(&env, &pods("b")));
 }

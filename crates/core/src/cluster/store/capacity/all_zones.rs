@@ -1,4 +1,5 @@
-//! Numbers for the zones that have nodes but no capacity, so that a hint can name them. No plan counts these zones.
+//! Numbers for the zones that have nodes or endpoints but no capacity, so that a hint can name
+//! them. No plan counts these zones.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,10 +10,12 @@ use crate::planner::capacity::{CapacityNode, MAX_ZONES, Zone};
 use crate::planner::quantity::Millicores;
 
 impl MeasuredCapacity {
-    /// Numbers the zones of all `nodes`. Those without capacity come last, so that the others keep their numbers.
+    /// Numbers the zones of all `nodes`, and those `without_nodes`. Zones without capacity come
+    /// last, so that the others keep their numbers.
     pub(in crate::cluster::store) fn index_all_zones<'a>(
         &mut self,
         nodes: impl Iterator<Item = &'a CapacityNode>,
+        without_nodes: &'a [Arc<str>],
     ) {
         let mut has_ready_node: BTreeMap<&Arc<str>, bool> = BTreeMap::new();
         for node in nodes {
@@ -22,6 +25,10 @@ impl MeasuredCapacity {
         }
         if has_ready_node.len() > MAX_ZONES {
             return;
+        }
+        for zone in without_nodes {
+            has_ready_node.entry(zone).or_default();
+            self.zones_without_nodes.insert(NameHash::of(zone));
         }
 
         if has_ready_node.len() > self.capacity.zones.len() {
@@ -57,7 +64,7 @@ impl MeasuredCapacity {
         }
     }
 
-    /// Like [`Self::zone_number`], for any zone that has a node.
+    /// Like [`Self::zone_number`], for any zone that has a node or a pod.
     pub(crate) fn hint_number(&self, zone: NameHash) -> Option<u16> {
         self.all_zones.as_deref().unwrap_or(self).zone_number(zone)
     }

@@ -98,6 +98,7 @@ impl Writer {
 
     /// Publishes the capacity at `now`, and reports it if it can change a decision or advice.
     fn measure(&mut self, now: Timestamp) {
+        let without_nodes = self.zones_without_nodes();
         let nodes = self.nodes.values().map(|record| &**record);
         let mut result = freeze::measure(
             nodes.clone(),
@@ -121,7 +122,7 @@ impl Writer {
         let mut next = MeasuredCapacity::new(result.capacity, result.frozen);
         next.isolation = isolation;
         next.facts = NodeFacts::of(nodes.clone(), &next, self.freeze);
-        next.index_all_zones(nodes.clone().map(|record| &record.node));
+        next.index_all_zones(nodes.clone().map(|record| &record.node), &without_nodes);
         next.index_regions(nodes.map(|record| &record.node));
 
         let current = self.cluster.capacity.load_full();
@@ -147,6 +148,7 @@ impl Writer {
         // Other details, such as the list of ignored nodes, are published without a new evaluation of every Service.
         let has_changed = freeze_changed
             || isolation_changed
+            || next.zones_without_nodes != current.zones_without_nodes
             || next.node_regions != current.node_regions
             || next.facts.affects_services(&current.facts)
             || next.capacity.zones != current.capacity.zones
