@@ -8,14 +8,14 @@ use serde_json::json;
 use zonewise_client::api::{ApiError, call, objects};
 use zonewise_client::docs::doc_link;
 use zonewise_core::cluster::annotations::ISOLATE;
-use zonewise_core::cluster::isolation::Isolation;
+use zonewise_core::cluster::isolation::{Isolation, valid_isolations};
 use zonewise_core::cluster::wire::{Namespace, Wire as _};
 
 /// The annotation, as it was read.
 pub(crate) struct Annotation {
     namespace: String,
     version: Option<String>,
-    /// Empty if the value is invalid.
+    /// The valid entries.
     pub isolation: Isolation,
     pub is_invalid: bool,
 }
@@ -27,12 +27,12 @@ impl Annotation {
             let message = failure("get", namespace, &error);
             anyhow::Error::new(error).context(message)
         })?;
-        let isolation = Isolation::read(read.wire.metadata());
+        let (isolation, error) = valid_isolations(read.wire.metadata());
         Ok(Self {
             namespace: namespace.to_owned(),
             version: read.metadata.resource_version,
-            is_invalid: isolation.is_err(),
-            isolation: isolation.unwrap_or_default(),
+            is_invalid: error.is_some(),
+            isolation,
         })
     }
 

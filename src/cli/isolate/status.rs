@@ -13,7 +13,7 @@ use zonewise_core::words;
 
 pub(super) fn print(isolation: Isolation, is_invalid: bool, output: Output) -> Result<(), Failure> {
     if is_invalid {
-        warn("the annotation zonewise.dev/isolate is invalid and isolates nothing");
+        warn("an entry of the annotation zonewise.dev/isolate is invalid and isolates nothing");
     }
     let zones = IsolatedZoneReport::all(&isolation.at(Timestamp::now()));
     let printed = match output {

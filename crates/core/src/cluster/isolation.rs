@@ -11,7 +11,7 @@ use std::fmt;
 
 use jiff::Timestamp;
 
-use super::annotations::{ISOLATE, ParseResult, invalid};
+use super::annotations::{ISOLATE, InvalidValue, ParseResult, invalid};
 use super::loose::WireText;
 use super::wire::Metadata;
 use crate::planner::capacity::MAX_ZONES;
@@ -38,20 +38,39 @@ impl Isolation {
     /// # Errors
     /// If an entry has another form, or a zone is listed twice.
     pub fn parse(value: &str) -> ParseResult<Self> {
-        let error = |problem: String| Box::new(invalid(ISOLATE, value, problem));
-        let mut zones = BTreeMap::new();
+        match Self::parse_valid(value) {
+            (_, Some(error)) => Err(error.into()),
+            (isolation, None) => Ok(isolation),
+        }
+    }
+
+    /// The valid entries, and the problem of the first other one. A zone that is listed twice gets
+    /// its later expiry.
+    fn parse_valid(value: &str) -> (Self, Option<InvalidValue>) {
+        let mut isolation = Self::default();
+        let mut error = None;
         let entries = value.split([',', '\n']).map(str::trim);
         for entry in entries.filter(|entry| !entry.is_empty()) {
-            let (zone, until) = parse_entry(entry).map_err(error)?;
-            let earlier = zones.insert(zone.into(), until);
-            if earlier.is_some() {
-                return Err(error(format!("zone {zone} is listed twice")));
-            }
-            if zones.len() > MAX_ZONES {
-                return Err(error(format!("more than {MAX_ZONES} zones are listed")));
+            if let Err(problem) = isolation.add(entry)
+                && error.is_none()
+            {
+                error = Some(invalid(ISOLATE, entry, problem));
             }
         }
-        Ok(Self(zones))
+        (isolation, error)
+    }
+
+    fn add(&mut self, entry: &str) -> Result<(), String> {
+        let (zone, until) = parse_entry(entry)?;
+        if let Some(earlier) = self.0.get_mut(zone) {
+            *earlier = until.max(*earlier);
+            return Err(format!("zone {zone} is listed twice"));
+        }
+        if self.0.len() == MAX_ZONES {
+            return Err(format!("more than {MAX_ZONES} zones are listed"));
+        }
+        self.0.insert(zone.into(), until);
+        Ok(())
     }
 
     /// The same, with `zone` isolated until `until`.
@@ -94,6 +113,15 @@ impl Isolation {
     pub fn next_expiry(&self) -> Option<Timestamp> {
         self.0.values().copied().min()
     }
+}
+
+/// The isolations that a Namespace asks for, and its first invalid entry. That one ends no other.
+#[doc(hidden)]
+pub fn valid_isolations<T: WireText>(
+    metadata: Option<&Metadata<T>>,
+) -> (Isolation, Option<InvalidValue>) {
+    let value = metadata.and_then(|metadata| metadata.annotation(ISOLATE));
+    Isolation::parse_valid(value.unwrap_or_default())
 }
 
 fn parse_entry(entry: &str) -> Result<(&str, Timestamp), String> {

@@ -146,7 +146,7 @@ impl Cluster {
         self.capacity.load_full()
     }
 
-    /// Why the annotation that isolates zones is ignored, if its value is invalid.
+    /// The first invalid entry of the annotation that isolates zones.
     pub fn invalid_isolation(&self) -> Option<Arc<InvalidValue>> {
         self.invalid_isolation.load_full()
     }

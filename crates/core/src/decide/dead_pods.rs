@@ -46,6 +46,11 @@ impl<'a> DeadPods<'a> {
         Some(pods)
     }
 
+    /// Whether the hints of `slices` make clients depend on a dead endpoint.
+    pub(super) fn are_in_use(snapshot: &'a Snapshot<'a>, slices: &'a [&'a SliceRecord]) -> bool {
+        Self::among(snapshot, slices).is_some_and(|pods| pods.in_use().is_some())
+    }
+
     pub fn dead(&self) -> impl Iterator<Item = &'a EndpointRecord> {
         self.ready().filter(|it| self.contains(it))
     }

@@ -69,6 +69,16 @@ impl KeptHints {
         Self(vec![EndpointHints::Empty; sent.endpoints.len()])
     }
 
+    /// The `sent` slice with the hints that its ready endpoints keep.
+    pub(super) fn apply(&self, sent: &SliceRecord, stored: &StoredHints) -> SliceRecord {
+        let as_stored = stored.apply_to(sent);
+        sent.with_zone_hints(|index, endpoint| match self.endpoint(index) {
+            EndpointHints::Stored(_) => as_stored.endpoints[index].hints.clone(),
+            EndpointHints::Sent(_) => endpoint.hints.clone(),
+            EndpointHints::Empty | EndpointHints::Zones(_) => HintSet::Empty,
+        })
+    }
+
     /// The hints of the endpoint at `index` of the sent slice.
     pub(super) fn endpoint(&self, index: usize) -> EndpointHints {
         self.0.get(index).copied().unwrap_or(EndpointHints::Empty)

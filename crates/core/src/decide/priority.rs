@@ -1,16 +1,14 @@
 //! The order in which the leader repairs Services. Its writes have a rate limit, so hundreds can wait after nodes join.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use super::breach::{Breach, find_in_stored};
 use super::merge::{Merged, Port};
 use super::overloaded::{self, Overloaded};
 use super::policy::Policy;
 use super::safety;
-use super::siblings::is_ignored;
+use super::siblings::has_partial_hints;
 use super::snapshot::Snapshot;
-use crate::cluster::slice::HintSet;
 use crate::settings::{Mode, Settings};
 
 /// Why a Service's slices need a write, most urgent first.
@@ -53,7 +51,10 @@ impl Priority {
             Some(Breach::Overloaded(overloaded)) => Self::Overload(Reverse(severity(overloaded))),
             None => Self::Drift,
         };
-        if has_partial_hints(snapshot, name, settings) {
+        if let Some(state) = snapshot.service()
+            && has_partial_hints(state, settings)
+            && Policy::of(snapshot, name, settings).mode == Mode::Active
+        {
             return priority.min(Self::PartialHints);
         }
         if lacks_spread(snapshot, name, settings) {
@@ -73,27 +74,6 @@ fn severity(overloaded: &Overloaded) -> u64 {
     let load = 1_000 + u64::from(overloaded.worst_overload.thousandths());
     let ceiling = 1_000_000 + u64::from(overloaded.threshold.millionths());
     load * 1_000_000 / ceiling
-}
-
-/// Whether one port has ready endpoints with hints and without. This needs no plan, because it also happens while a Service
-/// loses its hints.
-fn has_partial_hints(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
-    let Some(state) = snapshot.service() else {
-        return false;
-    };
-    let mut hinted = BTreeSet::new();
-    let mut unhinted = BTreeSet::new();
-    for slice in state.slices.iter().filter(|it| !is_ignored(it, settings)) {
-        let ready = || slice.endpoints.iter().filter(|endpoint| endpoint.ready);
-        let ports = || slice.ports.iter().map(|port| (slice.address_type, port));
-        if ready().any(|endpoint| endpoint.hints != HintSet::Empty) {
-            hinted.extend(ports());
-        }
-        if ready().any(|endpoint| endpoint.hints == HintSet::Empty) {
-            unhinted.extend(ports());
-        }
-    }
-    !hinted.is_disjoint(&unhinted) && Policy::of(snapshot, name, settings).mode == Mode::Active
 }
 
 /// Whether the stored hints are narrower than the spread of the user or of the load loop.

@@ -1,6 +1,8 @@
 //! Selects the slices that are planned together.
 
-use crate::cluster::slice::{AddressType, SliceRecord};
+use std::collections::BTreeSet;
+
+use crate::cluster::slice::{AddressType, HintSet, SliceRecord};
 use crate::cluster::store::ServiceState;
 use crate::helm_test::HELM_TEST_MANAGER;
 use crate::settings::Settings;
@@ -34,4 +36,22 @@ pub(super) fn with_siblings<'a>(
     let siblings = siblings.filter(|s| s.name != slice.name && may_be_sibling(s));
     let siblings = siblings.filter(|s| !is_ignored(s, settings));
     std::iter::once(slice).chain(siblings).collect()
+}
+
+/// Whether one port has ready endpoints with hints and without. This needs no plan, because it also happens while a Service
+/// loses its hints.
+pub(super) fn has_partial_hints(state: &ServiceState, settings: &Settings) -> bool {
+    let mut hinted = BTreeSet::new();
+    let mut unhinted = BTreeSet::new();
+    for slice in state.slices.iter().filter(|it| !is_ignored(it, settings)) {
+        let ready = || slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+        let ports = || slice.ports.iter().map(|port| (slice.address_type, port));
+        if ready().any(|endpoint| endpoint.hints != HintSet::Empty) {
+            hinted.extend(ports());
+        }
+        if ready().any(|endpoint| endpoint.hints == HintSet::Empty) {
+            unhinted.extend(ports());
+        }
+    }
+    !hinted.is_disjoint(&unhinted)
 }

@@ -7,7 +7,8 @@ use super::snapshot::Snapshot;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::{PortKey, SliceRecord};
-use crate::planner::counts::ratio;
+use crate::planner::allocation::Threshold;
+use crate::planner::counts::{ROUNDING, ratio};
 use crate::planner::keep::Quality;
 use crate::planner::kube_proxy::{RoutedEndpoint, Traffic, TrafficMode};
 
@@ -123,4 +124,15 @@ pub fn quality(ports: &[PortTraffic]) -> Option<Quality> {
         worst_overload: one.worst_overload.max(other.worst_overload),
         in_zone: one.in_zone.min(other.in_zone),
     })
+}
+
+/// Whether the hints of `slices` load no pod by more than `threshold` above the average.
+pub(super) fn meets_threshold(
+    snapshot: &Snapshot<'_>,
+    slices: &[&SliceRecord],
+    weights: &[u64],
+    threshold: Threshold,
+) -> bool {
+    let limit = threshold.as_fraction() + ROUNDING;
+    quality(&by_port(snapshot, slices, weights)).is_none_or(|it| it.worst_overload <= limit)
 }

@@ -35,8 +35,8 @@ impl IsolatedZoneReport {
 pub(super) fn invalid(cluster: &Cluster) -> Option<String> {
     if let Some(invalid) = cluster.invalid_isolation() {
         return Some(format!(
-            "{} is invalid, so no zone is isolated: {}",
-            invalid.key, invalid.problem
+            "the entry {:?} of {} is invalid: {}",
+            invalid.value, invalid.key, invalid.problem
         ));
     }
 

@@ -5,6 +5,7 @@ mod callers;
 mod dead_pods;
 mod empty_zones;
 mod heuristics;
+mod invalid;
 mod isolation;
 mod many_zones;
 mod net_help;

@@ -10,6 +10,7 @@
 use super::{
     OptIn, OptInSource, Owner, PlanParams, Policy, by_annotation, read_threshold, read_under,
 };
+use crate::cluster::annotations::Annotations;
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution};
@@ -107,6 +108,8 @@ pub enum Gap {
     NoCpuSamples,
     /// The mode of the Namespace is invalid, or an object is malformed. The stored hints stay.
     NoDecision,
+    /// The Service or its Namespace opts in to a heuristic that does not exist.
+    InvalidHeuristic,
 }
 
 impl Gap {
@@ -124,10 +127,10 @@ impl Gap {
     ) -> Option<Self> {
         let state = snapshot.service()?;
         let own = &state.service.as_deref()?.annotations;
-        if own.zone_weights.is_some() {
+        if matches!(own.zone_weights, Some(Ok(_))) {
             return Some(Self::ZoneWeights);
         }
-        if own.callers.is_some() {
+        if matches!(own.callers, Some(Ok(_))) {
             return Some(Self::Callers);
         }
         let namespace = snapshot.namespace();
@@ -155,6 +158,7 @@ impl Gap {
             Self::ForeignSlices => "Kubernetes does not write all of its slices",
             Self::NoCpuSamples => "the load loop does not read the pods' CPU",
             Self::NoDecision => "zonewise.dev/mode is invalid, or an object is malformed",
+            Self::InvalidHeuristic => "its heuristic or topology-mode is mistyped",
         }
     }
 
@@ -166,6 +170,7 @@ impl Gap {
             Self::ForeignSlices => "opt the Service in, or exclude it",
             Self::NoCpuSamples => "run the controller, without a load query",
             Self::NoDecision => "correct that",
+            Self::InvalidHeuristic => "correct it on the Service or its Namespace",
         }
     }
 }
@@ -229,6 +234,26 @@ pub(crate) fn has_unknown_opt_in(
 ) -> bool {
     let opt_in = read_under(NetSwitch::On, service, namespace, settings);
     matches!(opt_in, Err(_) | Ok(OptIn::Other(_)))
+}
+
+/// Whether the `switch` would cover the Service if its mistyped heuristics were removed.
+pub(super) fn covers_without_typos(
+    switch: NetSwitch,
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> bool {
+    let remove_typos = |annotations: &mut Annotations| {
+        annotations.heuristic.take_if(|it| it.is_err());
+        if annotations.unknown_heuristic().is_some() {
+            annotations.topology_mode = None;
+        }
+    };
+    let mut service = service.clone();
+    let mut namespace = namespace.cloned().unwrap_or_default();
+    remove_typos(&mut service.annotations);
+    remove_typos(&mut namespace.annotations);
+    read_under(switch, &service, Some(&namespace), settings) == Ok(OptIn::SafetyNet)
 }
 
 /// Whether the Namespace would opt the Service in without `--traffic-distribution`.

@@ -4,7 +4,7 @@ use super::annotations::{annotation_faults, overridden_heuristic, padded_mode};
 use super::{Fault, SkipReason, handover, isolation};
 use crate::cluster::annotations::{misplaced_on_namespace, misplaced_on_own_namespace};
 use crate::cluster::cpu_annotations::CpuAnnotations;
-use crate::cluster::isolation::Isolation;
+use crate::cluster::isolation::valid_isolations;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::rewrite_limit::rewrite_warning;
 use crate::cluster::rewrites::{Rewrites, managed};
@@ -56,13 +56,10 @@ pub(super) fn faults(
     let written = [object.metadata(), stored];
     let mut faults = if is_own {
         // Only zonewise's own Namespace can request an isolation.
-        let requested = Isolation::read(object.metadata());
-        let errors = errors.chain(requested.clone().err().map(|error| *error));
+        let (requested, error) = valid_isolations(object.metadata());
+        let errors = errors.chain(error);
         let mut faults = annotation_faults(errors, misplaced_on_own_namespace, written);
-        faults.extend(isolation::without_effect(
-            &requested.unwrap_or_default(),
-            cluster,
-        ));
+        faults.extend(isolation::without_effect(&requested, cluster));
         faults
     } else {
         annotation_faults(errors, misplaced_on_namespace, written)

@@ -65,6 +65,21 @@ fn only_a_valid_value_on_the_own_namespace_isolates() {
 }
 
 #[test]
+fn an_invalid_entry_ends_no_other_isolation() {
+    for bad in [
+        "b until 2099-01-01T10:00:00",
+        "b",
+        "c until 2020-01-01T00:00:00Z",
+    ] {
+        for value in [format!("{C}, {bad}"), format!("{bad}\n{C}")] {
+            let cluster = isolating(OVERLAP, &value).writer().cluster();
+            assert_eq!(cluster.capacity().isolation.to_string(), C);
+            assert!(cluster.invalid_isolation().is_some());
+        }
+    }
+}
+
+#[test]
 fn an_isolation_ends_at_its_expiry_or_with_the_namespace() {
     let expiry = crate::now() + SignedDuration::from_hours(1);
     for is_deleted in [false, true] {

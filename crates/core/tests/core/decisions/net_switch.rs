@@ -148,7 +148,10 @@ fn the_switch_changes_no_other_service() {
     let none = json!({});
     for mut env in [
         net(&json!({HEURISTIC: "Overlap"}), &none),
-        net(&json!({HEURISTIC: "Overlapp"}), &none),
+        net(
+            &json!({HEURISTIC: "Overlapp", TOPOLOGY_MODE: "Auto"}),
+            &none,
+        ),
         net(&json!({TOPOLOGY_MODE: "Disabled"}), &none),
         net(&none, &json!({HEURISTIC: "Auto"})),
         Fixture::new(json!({})),
@@ -194,6 +197,21 @@ fn a_service_that_the_net_cannot_protect_keeps_the_hints_of_kubernetes() {
 }
 
 #[test]
+fn a_mistyped_heuristic_leaves_a_service_unprotected() {
+    let none = json!({});
+    for typo in [
+        json!({HEURISTIC: "Overlapp"}),
+        json!({TOPOLOGY_MODE: "zonewise.dev/Overlapp"}),
+    ] {
+        for mut env in [net(&typo, &none), net(&none, &typo)] {
+            assert_eq!(env.cover(), Some(Cover::Unprotected(Gap::InvalidHeuristic)));
+            env.options.safety_net = false;
+            assert_eq!(env.cover(), None);
+        }
+    }
+}
+
+#[test]
 fn a_foreign_slice_gets_no_hints_even_in_its_first_write() {
     let by_hand = slice_from("web-2", "ab", 100);
     for foreign in [by_hand.clone().labelled(MANAGED_BY_LABEL, "mesh"), by_hand] {
@@ -221,6 +239,8 @@ fn no_other_setting_and_no_typo_ends_the_protection_or_plans_from_the_nodes() {
         (OVERLOAD_THRESHOLD, "much"),
         (SPREAD, "60"),
         (WEIGHTS_FROM, "lod"),
+        (ZONE_WEIGHTS, "a=many"),
+        (CALLERS, "a/b/c"),
     ] {
         cases.push((json!({key: value}), none.clone()));
         cases.push((none.clone(), json!({key: value})));

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::Writer;
-use crate::cluster::annotations::ParseResult;
+use crate::cluster::annotations::InvalidValue;
 use crate::cluster::isolation::Isolation;
 
 impl Writer {
     /// Answers "what if": the store behaves as if the annotation were `isolation`, until the Namespace is applied again.
     pub fn assume_isolation(&mut self, isolation: Isolation, now: Timestamp) {
-        self.request_isolation(Ok(isolation));
+        self.request_isolation(isolation, None);
         self.update_capacity(now);
     }
 
@@ -19,12 +19,9 @@ impl Writer {
         self.cluster.options.store.own_namespace.as_deref() == Some(name)
     }
 
-    /// Takes effect in [`Self::update_capacity`], which knows the time. An invalid value isolates nothing.
-    pub(super) fn request_isolation(&mut self, requested: ParseResult<Isolation>) {
-        let error = match &requested {
-            Ok(_) => None,
-            Err(error) => Some(Arc::from(error.clone())),
-        };
+    /// Takes effect in [`Self::update_capacity`], which knows the time.
+    pub(super) fn request_isolation(&mut self, requested: Isolation, error: Option<InvalidValue>) {
+        let error = error.map(Arc::new);
         let previous_error = self.cluster.invalid_isolation.swap(error.clone());
         // The Namespace is applied again at each relist, so only a change of the error is reported.
         if previous_error != error {
@@ -33,12 +30,11 @@ impl Writer {
                 tracing::warn!(
                     annotation = error.key,
                     problem = &*error.problem,
-                    "invalid value; no zone is isolated"
+                    "invalid value; only its valid entries apply"
                 );
             }
         }
 
-        let requested = requested.unwrap_or_default();
         if requested != self.isolation {
             self.capacity_is_stale = true;
         }

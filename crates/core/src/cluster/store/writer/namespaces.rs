@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Writer;
 use crate::cluster::cpu_annotations::CpuAnnotations;
-use crate::cluster::isolation::Isolation;
+use crate::cluster::isolation::{Isolation, valid_isolations};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::selector::HashedLabels;
@@ -20,7 +20,8 @@ impl Writer {
         self.update_namespace(&name, NamespaceRecord::read(wire));
         self.update_cpu(&name, CpuAnnotations::read(wire.metadata()));
         if self.is_own_namespace(&name) {
-            self.request_isolation(Isolation::read(wire.metadata()));
+            let (isolation, error) = valid_isolations(wire.metadata());
+            self.request_isolation(isolation, error);
         }
 
         let labels = HashedLabels::read(wire.metadata().and_then(|metadata| metadata.labels.get()));
@@ -43,7 +44,7 @@ impl Writer {
         self.update_namespace(name, NamespaceRecord::default());
         self.update_cpu(name, CpuAnnotations::default());
         if self.is_own_namespace(name) {
-            self.request_isolation(Ok(Isolation::default()));
+            self.request_isolation(Isolation::default(), None);
         }
     }
 

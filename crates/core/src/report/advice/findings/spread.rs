@@ -18,9 +18,7 @@ pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
     );
 
     // The decision does not name an invalid annotation while this spread overrides it.
-    let namespace = run.snapshot.namespace();
-    let configured = Policy::resolve(run.service, run.record()?, namespace, run.settings);
-    if let Some(reason @ Reason::InvalidAnnotation { .. }) = configured.obstacle() {
+    if let Some(reason) = Policy::of(run.snapshot, run.service, run.settings).overridden {
         sentence = format!("{sentence} {} Correct that first.", reason.cause());
     }
     Some(sentence)
@@ -31,9 +29,11 @@ pub(super) fn even_by_mistake(advice: &Advice<'_>) -> Option<String> {
     if run.fixed_spread() != EVEN || run.snapshot.fixed_spread(run.service) == EVEN {
         return None;
     }
-    let sentence = "The spread, the CPU target or the CPU capacity is invalid. While a zone is isolated, the other zones' pods \
-                    then share the load evenly. explain --fail-on invalid names the annotation.";
-    Some(sentence.to_owned())
+    let reason = Policy::of(run.snapshot, run.service, run.settings).overridden?;
+    Some(format!(
+        "{} The stored hints could do harm, so the pods share the load evenly until you correct that.",
+        reason.cause()
+    ))
 }
 
 pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {

@@ -1,0 +1,87 @@
+//! An opted-in Service with an invalid annotation keeps its hints, but only while they do no harm.
+//! Otherwise its load is evened, which is safe whatever the annotation was meant to say. Even hints
+//! do no harm, so they are then kept in turn.
+//!
+//! Example: three equal zones have the hints `a a b b c c`, and the threshold has a typo. The write
+//! that removes a pod of zone c would leave the other 67 % above the average. So it hints all five
+//! pods for all zones.
+
+use super::{OptInSource, PlanParams, configured_threshold};
+use crate::cluster::slice::{AddressType, SliceRecord};
+use crate::cluster::weights::StoredWeights;
+use crate::decide::dead_pods::DeadPods;
+use crate::decide::siblings::{has_partial_hints, is_ignored};
+use crate::decide::snapshot::Snapshot;
+use crate::decide::traffic::meets_threshold;
+use crate::decide::zones::Zones;
+use crate::planner::heuristic::Heuristic;
+use crate::planner::zone_weights::ZoneWeights;
+use crate::settings::{Settings, WeightsFrom};
+
+/// Whether the hints of the snapshot's slices may defeat an isolation, lend a dead pod or exceed
+/// the ceiling. Partial hints count too, because evening several slices can pass through them.
+pub(super) fn forbids_keeping(snapshot: &Snapshot<'_>, settings: &Settings) -> bool {
+    let Some(state) = snapshot.service() else {
+        return false;
+    };
+    if !snapshot.capacity().isolation.is_empty() || has_partial_hints(state, settings) {
+        return true;
+    }
+
+    let mut zones = Zones::of(snapshot.capacity(), known_weights(snapshot).as_ref());
+    if zones.with_weight().next().is_none() {
+        zones = Zones::of(snapshot.capacity(), None);
+    }
+    let threshold = configured_threshold(snapshot, settings);
+    for address_type in [AddressType::Ipv4, AddressType::Ipv6] {
+        let mut slices: Vec<&SliceRecord> = state.slices.iter().map(|it| &**it).collect();
+        slices.retain(|it| it.address_type == address_type && !is_ignored(it, settings));
+        if DeadPods::are_in_use(snapshot, &slices)
+            || !meets_threshold(snapshot, &slices, &zones.weights, threshold)
+        {
+            return true;
+        }
+    }
+    false
+}
+
+/// The weights that the hints were planned with, as far as they can be read. `None` means capacity.
+fn known_weights(snapshot: &Snapshot<'_>) -> Option<ZoneWeights> {
+    if let Some(stored) = &snapshot.weights
+        && stored.zones().next().is_some()
+    {
+        return Some(stored.zones().collect());
+    }
+    let own = &snapshot.service()?.service.as_deref()?.annotations;
+    let inherited = snapshot.namespace().map(|it| &it.annotations);
+    let mut all = std::iter::once(own).chain(inherited);
+    let weights = all.find_map(|it| it.zone_weights.as_ref()?.as_ref().ok())?;
+    Some(ZoneWeights::clone(weights))
+}
+
+/// The parameters that stand in for the annotations while the load is evened.
+pub(super) fn default_params(
+    source: OptInSource,
+    snapshot: &Snapshot<'_>,
+    settings: &Settings,
+) -> PlanParams {
+    let service = snapshot.service().and_then(|it| it.service.as_deref());
+    // The slices must keep what the load loop has learned, for the time after the correction.
+    let mut weights_from = WeightsFrom::Capacity;
+    if snapshot
+        .weights
+        .as_ref()
+        .is_some_and(StoredWeights::is_learned)
+    {
+        weights_from = WeightsFrom::Load;
+    }
+    PlanParams {
+        source,
+        heuristic: Heuristic::Overlap,
+        threshold: configured_threshold(snapshot, settings),
+        zone_weights: None,
+        callers: None,
+        names_every_zone: service.is_some_and(|it| it.annotations.says_auto()),
+        weights_from,
+    }
+}
