@@ -21,9 +21,9 @@ pub use self::options::{ClusterOptions, StoreRules};
 pub use self::service_state::ServiceState;
 pub(crate) use self::update::{ServiceUpdate, SliceUpdate};
 pub use self::writer::Writer;
-use super::annotations::{InvalidValue, ParseResult};
+use super::annotations::InvalidValue;
 use super::changes::Changes;
-use super::cpu_annotations::{CpuAnnotations, CpuTarget};
+use super::cpu_annotations::CpuAnnotations;
 use super::name_hash::NameHash;
 use super::namespace::NamespaceRecord;
 use super::provider::Provider;
@@ -211,19 +211,6 @@ impl Cluster {
     /// The settings of a Namespace, if it has any.
     pub fn namespace(&self, name: &str) -> Option<Arc<NamespaceRecord>> {
         self.namespaces.pin().get(name).cloned()
-    }
-
-    /// The CPU target of the Service `namespace/name`: its own, else its Namespace's, else that of the options.
-    pub(crate) fn cpu_target(&self, service: &str) -> ParseResult<CpuTarget> {
-        if let Some(state) = self.service(service)
-            && let Some(cpu) = &state.cpu
-            && let Some(own) = &cpu.target
-        {
-            return own.clone();
-        }
-        let inherited = self.inherited_cpu(service);
-        let target = inherited.and_then(|cpu| cpu.target.clone());
-        target.unwrap_or(Ok(self.options.cpu_target))
     }
 
     /// The annotations that the Service `namespace/name` inherits from its Namespace.

@@ -5,7 +5,7 @@ use super::ports;
 use super::siblings::is_ignored;
 use super::slice::decide_stored;
 use super::snapshot::Snapshot;
-use crate::cluster::slice::{AddressType, SliceRecord};
+use crate::cluster::slice::{AddressType, Manager, SliceRecord};
 use crate::settings::Settings;
 
 /// The decision on all endpoints of one address type.
@@ -63,6 +63,13 @@ pub(crate) fn joined(address_type: AddressType, slices: &[&SliceRecord]) -> Slic
         malformed_field: slices.iter().find_map(|slice| slice.malformed_field),
         ..SliceRecord::empty(address_type)
     };
+    // The safety net covers only the slices of Kubernetes' controller.
+    if slices
+        .iter()
+        .all(|it| it.manager == Manager::EndpointSliceController)
+    {
+        joined.manager = Manager::EndpointSliceController;
+    }
     if let Some(first) = slices.first() {
         joined.ports = first.ports.clone();
         joined.port_numbers = first.port_numbers.clone();

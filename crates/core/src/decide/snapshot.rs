@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::cluster::cpu_annotations::CpuAnnotations;
+use crate::cluster::annotations::ParseResult;
+use crate::cluster::cpu_annotations::{CpuAnnotations, CpuTarget};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::ServiceRecord;
@@ -18,6 +19,8 @@ pub struct Snapshot<'a> {
     pub(super) capacity: Arc<MeasuredCapacity>,
     pub(super) service: Option<Arc<ServiceState>>,
     namespace: Option<Arc<NamespaceRecord>>,
+    /// Replaces the cached annotations of the Namespace that its record lacks.
+    assumed_cpu: Option<Arc<CpuAnnotations>>,
     /// The newest `zonewise.dev/weights` on the Service's slices: the zone weights computed from its callers.
     pub(super) weights: Option<StoredWeights>,
     pub(super) synced: bool,
@@ -33,6 +36,7 @@ impl<'a> Snapshot<'a> {
             weights: state.as_ref().and_then(|state| state.stored_weights()),
             service: state,
             namespace: service.and_then(|name| cluster.namespace(name.split_once('/')?.0)),
+            assumed_cpu: None,
             synced: cluster.all_synced(),
         }
     }
@@ -98,6 +102,15 @@ impl<'a> Snapshot<'a> {
         }
     }
 
+    /// Returns a snapshot in which the Service's Namespace has these annotations.
+    pub(crate) fn with_namespace(&self, record: NamespaceRecord, cpu: CpuAnnotations) -> Self {
+        Self {
+            namespace: Some(Arc::new(record)),
+            assumed_cpu: Some(Arc::new(cpu)),
+            ..self.clone()
+        }
+    }
+
     /// Returns a snapshot in which the Service has node ports, a load balancer or external IPs, or has none.
     pub(crate) fn with_exposure(&self, is_exposed: bool) -> Self {
         let known = self.service.as_deref().cloned();
@@ -144,7 +157,24 @@ impl<'a> Snapshot<'a> {
     /// The share of their CPU request that the pods of the Service `namespace/name` may use, if it has a valid target.
     #[doc(hidden)]
     pub fn cpu_target(&self, name: &str) -> Option<f64> {
-        self.cluster.cpu_target(name).ok()?.share()
+        self.read_cpu_target(name).ok()?.share()
+    }
+
+    /// The Service's own CPU target, else that of its Namespace, else that of the options.
+    pub(crate) fn read_cpu_target(&self, name: &str) -> ParseResult<CpuTarget> {
+        if let Some(own) = self.cpu().target {
+            return own;
+        }
+        let inherited = self.inherited_cpu(name).and_then(|it| it.target.clone());
+        inherited.unwrap_or(Ok(self.cluster.options().cpu_target))
+    }
+
+    /// The annotations that the Service `namespace/name` inherits from its Namespace.
+    pub(super) fn inherited_cpu(&self, name: &str) -> Option<Arc<CpuAnnotations>> {
+        match &self.assumed_cpu {
+            Some(assumed) => Some(assumed.clone()),
+            None => self.cluster.inherited_cpu(name),
+        }
     }
 
     /// The annotations that [`Self::with_cpu`] replaces.
@@ -157,7 +187,7 @@ impl<'a> Snapshot<'a> {
     /// lower limit too, so that one annotation evens all of its Services.
     #[doc(hidden)]
     pub fn fixed_spread(&self, name: &str) -> u8 {
-        let inherited = self.cluster.inherited_cpu(name);
+        let inherited = self.inherited_cpu(name);
         let inherited = inherited.map_or(0, |it| it.valid_spread());
         self.cpu().valid_spread().max(inherited)
     }

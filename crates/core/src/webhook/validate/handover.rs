@@ -1,90 +1,180 @@
-//! Warns about a write that ends zonewise's hints, and so hands a Service to those of Kubernetes. It never denies one.
+//! Warns about a write that ends a borrowing, or hands an opted-in Service to Kubernetes' hints. It
+//! never denies one.
 //!
-//! Both versions are judged under the new switch of the safety net. So a move from an opt-in to the
-//! net gets no warning, and neither does an exclusion, which asks for Kubernetes' hints.
+//! It compares the decisions before and after the write, so it needs no list of the settings that
+//! can do that.
 
 use super::Fault;
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::namespace::NamespaceRecord;
-use crate::cluster::service::ServiceRecord;
+use crate::cluster::slice::SliceRecord;
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
+use crate::cluster::wire::{Namespace, Wire as _};
 use crate::decide::fallback::Fallback;
-use crate::decide::policy::NetSwitch;
+use crate::decide::policy::Policy;
+use crate::decide::removal::is_hinted_elsewhere;
+use crate::decide::{Snapshot, decide_all};
+use crate::planner::heuristic::Heuristic;
 use crate::settings::{Mode, Settings};
 use crate::words;
+
+/// So many Services get a warning of their own. One more counts the rest.
+const MAX_NAMED: usize = 10;
+
+/// What a write takes from a Service.
+enum Loss {
+    /// A zone borrows pods under the safety net, and returns to its own.
+    Borrowing,
+    /// Kubernetes' hints replace those of an opt-in.
+    Ceiling,
+}
 
 /// For a write that changes the Service `name` from `old` to `new`.
 pub(super) fn of_service(
     name: &str,
-    [new, old]: [&ServiceRecord; 2],
-    namespace: Option<&NamespaceRecord>,
-    switch: NetSwitch,
+    [new, old]: [&Snapshot<'_>; 2],
     settings: &Settings,
-) -> Option<Fault> {
-    // A Service that keeps `topology-mode: Auto` stays opted in, so only the field can take over.
-    new.traffic_distribution?;
-    if new.hints_unused.is_some()
-        || !is_managed(name, old, namespace, switch, settings)
-        || is_managed(name, new, namespace, switch, settings)
-    {
-        return None;
+) -> Vec<Fault> {
+    match loss(name, [new, old], settings) {
+        Some(Loss::Borrowing) => ended_borrowings(&[name.to_owned()]),
+        Some(Loss::Ceiling) => vec![handed_over(
+            "Kubernetes now hints this Service without a ceiling; for no hints, remove spec.trafficDistribution"
+                .to_owned(),
+        )],
+        None => Vec::new(),
     }
-    Some(fault(
-        "Kubernetes now hints this Service without a ceiling; for no hints, remove spec.trafficDistribution"
-            .to_owned(),
-    ))
 }
 
-/// For a write that changes the Namespace `name` from `old` to `new`. `cpu` belongs to `new`.
+/// For a write of a Namespace. `versions` has the new one, and then the old one.
 pub(super) fn of_namespace(
-    name: &str,
-    [new, old]: [&NamespaceRecord; 2],
-    cpu: &CpuAnnotations,
+    versions: [&Namespace<Box<str>>; 2],
     cluster: &Cluster,
     settings: &Settings,
-) -> Option<Fault> {
+) -> Vec<Fault> {
+    let namespace = versions[0].full_name();
+    let versions = versions.map(|it| {
+        (
+            NamespaceRecord::read(it),
+            CpuAnnotations::read(it.metadata()),
+        )
+    });
     // Most writes change none of zonewise's annotations, and need no pass over the Services.
-    if new == old {
-        return None;
+    if versions[0] == versions[1] {
+        return Vec::new();
     }
-    let flag = cluster.options().safety_net;
-    let mut handed_over = Vec::new();
-    for key in cluster.service_names() {
-        if split(&key).0 == name
-            && let Some(state) = cluster.service(&key)
-            && let Some(service) = &state.service
-            && Fallback::of(service).is_some()
-            && let switch = NetSwitch::read(state.cpu.as_deref(), Some(cpu), flag)
-            && is_managed(&key, service, Some(old), switch, settings)
-            && !is_managed(&key, service, Some(new), switch, settings)
-        {
-            handed_over.push(split(&key).1.to_owned());
+
+    let mut borrowing = Vec::new();
+    let mut opted_in = Vec::new();
+    for name in cluster.service_names() {
+        if split(&name).0 != namespace {
+            continue;
+        }
+        let cached = Snapshot::take(cluster, Some(&name));
+        let [new, old] = versions
+            .clone()
+            .map(|(record, cpu)| cached.with_namespace(record, cpu));
+        match loss(&name, [&new, &old], settings) {
+            Some(Loss::Borrowing) => borrowing.push(name.to_string()),
+            Some(Loss::Ceiling) => opted_in.push(split(&name).1.to_owned()),
+            None => {}
         }
     }
-    if handed_over.is_empty() {
+
+    let mut faults = ended_borrowings(&borrowing);
+    if !opted_in.is_empty() {
+        let count = words::count(opted_in.len(), "Service");
+        let names = words::short_list(&opted_in);
+        faults.push(handed_over(format!(
+            "Kubernetes now hints {count} without a ceiling, by trafficDistribution or Auto: {names}"
+        )));
+    }
+    faults
+}
+
+fn loss(name: &str, [new, old]: [&Snapshot<'_>; 2], settings: &Settings) -> Option<Loss> {
+    let state = new.service()?;
+    let service = state.service.as_deref()?;
+    let before = Policy::of(old, name, settings);
+    let after = Policy::of(new, name, settings);
+    if !is_managed(&before) || service.hints_unused.is_some() {
         return None;
     }
-    let count = words::count(handed_over.len(), "Service");
-    let names = words::short_list(&handed_over);
-    Some(fault(format!(
-        "Kubernetes now hints {count} without a ceiling, by trafficDistribution or Auto: {names}"
-    )))
+    // Without a fallback, the Service loses all hints, which evens its load.
+    let is_handed_over = !is_managed(&after) && Fallback::of(service).is_some();
+    if before.cover.is_none() {
+        return if is_handed_over {
+            Some(Loss::Ceiling)
+        } else {
+            None
+        };
+    }
+
+    // Few Services lend a pod, and only those are planned.
+    if !state.slices.iter().any(|slice| lends(slice)) || plans_own_zones(old, name, settings) {
+        return None;
+    }
+    if is_handed_over {
+        return Some(Loss::Borrowing);
+    }
+    // Overlap takes over the measured demand, and has a ceiling of its own.
+    let is_overlap = after.net.is_none()
+        && after
+            .params()
+            .is_some_and(|it| it.heuristic == Heuristic::Overlap);
+    if !is_overlap && plans_own_zones(new, name, settings) {
+        return Some(Loss::Borrowing);
+    }
+    None
 }
 
 /// Whether zonewise writes the hints of the Service.
-fn is_managed(
-    name: &str,
-    service: &ServiceRecord,
-    namespace: Option<&NamespaceRecord>,
-    switch: NetSwitch,
-    settings: &Settings,
-) -> bool {
-    let policy = switch.policy(name, service, namespace, settings);
+fn is_managed(policy: &Policy) -> bool {
     policy.source.is_some() && policy.mode == Mode::Active
 }
 
-fn fault(sentence: String) -> Fault {
+fn lends(slice: &SliceRecord) -> bool {
+    let mut endpoints = slice.endpoints.iter();
+    endpoints.any(|it| it.ready && is_hinted_elsewhere(it))
+}
+
+/// Whether zonewise decides on hints under which each pod serves only its own zone.
+fn plans_own_zones(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
+    let slices = snapshot
+        .service()
+        .into_iter()
+        .flat_map(|it| it.slices.iter());
+    let decided = slices.zip(decide_all(snapshot, Some(name), settings));
+    let planned: Vec<SliceRecord> = decided.map(|(slice, it)| it.apply(slice)).collect();
+    planned.iter().any(SliceRecord::has_zone_hints) && !planned.iter().any(lends)
+}
+
+fn ended_borrowings(services: &[String]) -> Vec<Fault> {
+    if services.is_empty() {
+        return Vec::new();
+    }
+    let mut sentences = Vec::new();
+    for name in services.iter().take(MAX_NAMED) {
+        sentences.push(format!(
+            "this ends the borrowing of {name}, so its pods can run out of CPU"
+        ));
+    }
+    if services.len() > MAX_NAMED {
+        let more = words::count(services.len() - MAX_NAMED, "more Service");
+        sentences.push(format!("this also ends the borrowing of {more}"));
+    }
+    sentences.push(
+        "undo this change, and add pods in the zone that borrows before you repeat it".to_owned(),
+    );
+    let fault = |sentence| Fault {
+        reason: "BorrowingEnds",
+        sentence,
+        is_new: false,
+    };
+    sentences.into_iter().map(fault).collect()
+}
+
+fn handed_over(sentence: String) -> Fault {
     Fault {
         reason: "HandedToKubernetes",
         sentence,

@@ -16,8 +16,8 @@ use crate::decide::policy::Policy;
 use crate::planner::reason::ReasonName;
 use crate::settings::{Mode, Settings};
 
-/// Validates a Namespace, given its new and stored JSON. Its Services are not planned, because there may be
-/// thousands.
+/// Validates a Namespace, given its new and stored JSON. It may have thousands of Services, so
+/// only those that borrow pods are planned.
 pub(super) fn faults(
     [object, stored]: [&str; 2],
     cluster: &Cluster,
@@ -34,20 +34,20 @@ pub(super) fn faults(
     let is_own = settings.own_namespace() == Some(&object.full_name());
     // The mode of zonewise's own Namespace says nothing about the Services that an isolation affects.
     let mode = if is_own { settings.mode } else { policy.mode };
-    let mut handover = None;
+    let mut handover = Vec::new();
     let mut rewrites = None;
     if let Some(stored) = &stored {
         let name = object.full_name();
         let old = NamespaceRecord::read(stored);
-        handover = handover::of_namespace(&name, [&record, &old], &cpu, cluster, settings);
+        handover = handover::of_namespace([&object, stored], cluster, settings);
         rewrites = too_many_rewrites(&name, [&record, &old], cluster, settings);
     }
     if mode == Mode::Off {
         // The write that switches a Namespace off is the last chance to warn.
-        return match handover {
-            Some(fault) => Ok(vec![fault]),
-            None => Err(SkipReason(ReasonName::ModeOff.as_str())),
-        };
+        if handover.is_empty() {
+            return Err(SkipReason(ReasonName::ModeOff.as_str()));
+        }
+        return Ok(handover);
     }
 
     let stored = stored.as_ref().and_then(|stored| stored.metadata());

@@ -13,7 +13,7 @@ use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Metadata, Service, Wire as _};
 use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::opt_in::OptInChange;
-use crate::decide::policy::{Cover, Gap, NetSwitch, Policy};
+use crate::decide::policy::{Cover, Gap, Policy};
 use crate::decide::service::{ServiceDecision, decide_service};
 use crate::decide::{Decision, Snapshot, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
@@ -34,7 +34,9 @@ pub(super) fn faults(
     let snapshot = snapshot(cluster, &name, settings)?;
 
     let record = ServiceRecord::read(&object);
-    let old = stored.as_ref().map(ServiceRecord::read);
+    // The cache has another version of the Service, so decisions use those from the request.
+    let old = stored.as_ref().map(|it| with_version(&snapshot, it));
+    let snapshot = with_version(&snapshot, &object);
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors();
     let cpu = CpuAnnotations::read(object.metadata());
@@ -42,16 +44,8 @@ pub(super) fn faults(
     let written = [object.metadata(), stored];
     let mut faults = annotation_faults(errors, misplaced_on_service, written);
     faults.extend(padded_mode(&record.annotations));
-    let snapshot = snapshot.with_cpu(cpu);
     if let Some(old) = &old {
-        let namespace = snapshot.namespace();
-        faults.extend(handover::of_service(
-            &name,
-            [&record, old],
-            namespace,
-            NetSwitch::of(&snapshot, &name),
-            settings,
-        ));
+        faults.extend(handover::of_service(&name, [&snapshot, old], settings));
     }
     faults.extend(overridden_heuristic(&record.annotations));
     if let Some(Ok(callers)) = &record.annotations.callers {
@@ -59,27 +53,30 @@ pub(super) fn faults(
         faults.extend(caller_faults(&counts, &name));
     }
 
-    // The cache still has the old Service, so the decision uses the one from the request.
     let opts_in = has_own_annotations(&record, object.metadata());
-    let snapshot = snapshot.with_service(record);
-    let snapshot = snapshot.with_exposure(is_exposed(&object));
     faults.extend(unused_spread(&snapshot, &name, settings));
-    let cover = Cover::of(&snapshot, &name, settings);
+    let policy = Policy::of(&snapshot, &name, settings);
+    let cover = policy.cover;
     faults.extend(without_safety_net(&snapshot, cover));
     let all = decide_service(&snapshot, &name, settings);
     if let Some(first) = all.first() {
         faults.extend(unused_parameters(&first.decision, cover, object.metadata()));
     }
     // Skip duplicates: both address types may have the same fault, and invalid annotations are already reported.
-    for fault in all
-        .iter()
-        .filter_map(|result| decision_fault(result, opts_in))
-    {
+    let decided = all.iter().filter_map(|it| decision_fault(it, opts_in));
+    for fault in decided.chain(policy.overridden.as_ref().and_then(invalid_fault)) {
         if faults.iter().all(|other| other.sentence != fault.sentence) {
             faults.push(fault);
         }
     }
     Ok(faults)
+}
+
+fn with_version<'a>(snapshot: &Snapshot<'a>, service: &Service<Box<str>>) -> Snapshot<'a> {
+    snapshot
+        .with_cpu(CpuAnnotations::read(service.metadata()))
+        .with_service(ServiceRecord::read(service))
+        .with_exposure(is_exposed(service))
 }
 
 /// Warns about missing or excluded callers. It never denies a write, because a caller may be created later. It skips
@@ -197,29 +194,38 @@ fn decision_fault(result: &ServiceDecision, opts_in: bool) -> Option<Fault> {
     if !deserves_warning(reason, result.ready) {
         return None;
     }
-    let sentence = match (result.decision.verdict(), reason) {
-        (
-            _,
-            Reason::InvalidAnnotation {
-                kind,
-                name,
-                key,
-                value,
-                problem,
-            },
-        ) => {
-            let sentence = unusable(key, value, problem);
-            if *kind == "Namespace" {
-                format!("Namespace {name}: {sentence}")
-            } else {
-                sentence
-            }
-        }
-        (Verdict::Kept, _) => format!("hints stay as they are: {}", message(reason)),
-        (Verdict::Strip, _) => format!("no hints: {}", message(reason)),
-        (Verdict::Untouched, _) if opts_in => format!("no hints: {}", message(reason)),
-        (Verdict::Untouched | Verdict::Hints, _) => return None,
+    if let Some(fault) = invalid_fault(reason) {
+        return Some(fault);
+    }
+    let sentence = match result.decision.verdict() {
+        Verdict::Kept => format!("hints stay as they are: {}", message(reason)),
+        Verdict::Strip => format!("no hints: {}", message(reason)),
+        Verdict::Untouched if opts_in => format!("no hints: {}", message(reason)),
+        Verdict::Untouched | Verdict::Hints => return None,
     };
+    Some(Fault {
+        reason: reason.as_str(),
+        sentence,
+        is_new: false,
+    })
+}
+
+/// `None` unless the `reason` is an invalid annotation.
+fn invalid_fault(reason: &Reason) -> Option<Fault> {
+    let Reason::InvalidAnnotation {
+        kind,
+        name,
+        key,
+        value,
+        problem,
+    } = reason
+    else {
+        return None;
+    };
+    let mut sentence = unusable(key, value, problem);
+    if *kind == "Namespace" {
+        sentence = format!("Namespace {name}: {sentence}");
+    }
     Some(Fault {
         reason: reason.as_str(),
         sentence,

@@ -312,3 +312,78 @@ fn a_pilot_an_exclusion_and_a_move_from_an_opt_in_get_no_warning() {
         assert!(!is_allowed);
     }
 }
+
+#[test]
+fn a_mistyped_switch_defeats_no_isolation() {
+    let isolation = json!({ISOLATE: "c until 2026-01-01T01:00:00Z"});
+    for (value, hints) in [("ture", "ab ab c c"), ("false", "a a c c")] {
+        let mut env = net(&json!({SAFETY_NET: value}), &isolation);
+        env.settings.own_service = Some("shop/zonewise".into());
+        assert_eq!(env.stored_hints(&sent("a a c c"), None), hints);
+    }
+}
+
+/// Zone c has one pod, and borrows others. The Namespace is a pilot.
+fn borrowing() -> Fixture {
+    let mut env = net(&json!({}), &json!({SAFETY_NET: "true"}));
+    env.options.safety_net = false;
+    env.add(measured(sent(LOST_POD), "a=33.4,b=33.3,c=33.3", 4.5));
+    let hints = env.stored_hints(&sent(LOST_POD), None);
+    for (pod, hint) in hints.split(' ').enumerate() {
+        env.objects.slices[0]["endpoints"][pod]["hints"] = crate::builders::hints(hint.chars());
+    }
+    env
+}
+
+#[test]
+fn any_write_that_ends_a_borrowing_warns_and_names_the_service() {
+    let plain = web(&json!({}));
+    let pilot = shop(&json!({SAFETY_NET: "true"}));
+    let with = |object: &Value, key: &str, value: &str| object.clone().annotated(key, value);
+    for (new, ends) in [
+        (with(&plain, SAFETY_NET, "false"), true),
+        (with(&plain, WEIGHTS_FROM, "capacity"), true),
+        (with(&plain, ZONE_WEIGHTS, "a=1,b=1,c=1"), true),
+        (with(&plain, CALLERS, "web"), true),
+        (with(&plain, TOPOLOGY_MODE, "Disabled"), true),
+        (with(&plain, HEURISTIC, "PreferZone"), true),
+        (plain.clone().distribution("PreferSameNode"), true),
+        (shop(&json!({})), true),
+        (with(&pilot, SAFETY_NET, "false"), true),
+        (with(&pilot, WEIGHTS_FROM, "capacity"), true),
+        (with(&pilot, MODE, "Observe"), true),
+        (with(&pilot, MODE, "Off"), true),
+        (with(&plain, HEURISTIC, "Overlap"), false),
+        (with(&pilot, HEURISTIC, "Overlap"), false),
+        (with(&plain, "team", "shop"), false),
+        (with(&pilot, SPREAD, "100%"), false),
+        (service("web"), false),
+    ] {
+        let old = if new["kind"] == "Service" {
+            &plain
+        } else {
+            &pilot
+        };
+        let (is_allowed, warnings) = borrowing().write(&new, old);
+        assert!(is_allowed, "{new}");
+        let warns = warnings
+            .to_string()
+            .contains("ends the borrowing of shop/web");
+        assert_eq!(warns, ends, "{new}: {warnings}");
+    }
+}
+
+#[test]
+fn the_settings_that_the_net_follows_get_no_warning() {
+    for (key, value) in [
+        (SPREAD, "100%"),
+        (CPU_CAPACITY, "500m"),
+        (OVERLOAD_THRESHOLD, "10%"),
+        (TARGET_CPU, "70%"),
+    ] {
+        for mut env in [borrowing(), net(&json!({}), &json!({}))] {
+            let written = env.write(&web(&json!({key: value})), &web(&json!({})));
+            assert_eq!(written, (true, Value::Null), "{key}");
+        }
+    }
+}

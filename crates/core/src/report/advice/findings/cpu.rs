@@ -189,6 +189,8 @@ fn invalid_under_net(run: &DryRun<'_>) -> Option<Box<InvalidValue>> {
     for annotations in std::iter::once(&run.record()?.annotations).chain(inherited) {
         all.extend(annotations.threshold.clone().and_then(Result::err));
         all.extend(annotations.weights_from.clone().and_then(Result::err));
+        all.extend(annotations.zone_weights.clone().and_then(Result::err));
+        all.extend(annotations.callers.clone().and_then(Result::err));
     }
     all.into_iter().next()
 }
@@ -199,7 +201,7 @@ pub(super) fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let own = run.snapshot.service()?.cpu.as_ref();
     let capacity = own.and_then(|cpu| cpu.capacity.clone()?.err());
-    let invalid = capacity.or(run.cluster.cpu_target(run.service).err());
+    let invalid = capacity.or(run.snapshot.read_cpu_target(run.service).err());
     let invalid = invalid_under_net(run).or(invalid)?;
     if let Some(Reason::InvalidAnnotation { key, .. }) = &run.overall.reason
         && *key == invalid.key
