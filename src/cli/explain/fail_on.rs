@@ -211,7 +211,11 @@ fn add_invalid<'a>(
     for row in rows {
         let is_reported = failures.contains_key(&row.key())
             || failures.contains_key(&format!("Namespace {}", row.namespace));
-        if row.reason_name() == Some(ReasonName::InvalidAnnotation) && !is_reported {
+        // While zonewise evens the load for that reason, only a finding names the annotation.
+        let invalid = ReasonName::InvalidAnnotation;
+        let is_evened =
+            row.opt_in.is_some() && row.doubts.iter().any(|it| it.kind == invalid.as_str());
+        if (row.reason_name() == Some(invalid) || is_evened) && !is_reported {
             let cause = "invalid: zonewise.dev/zone-weights names a zone without nodes";
             failures.insert(row.key(), [cause.to_owned()].into());
         }
