@@ -23,11 +23,13 @@ pub(crate) mod net_outlook;
 pub(crate) mod net_totals;
 mod node_notes;
 mod notes;
-mod one_sample;
+pub(crate) mod one_sample;
 mod outage;
 mod patch;
 mod regions;
+mod remeasure;
 mod replay;
+mod reporter;
 mod routing;
 mod row;
 pub(crate) mod safety_net;
@@ -38,6 +40,7 @@ mod source;
 mod spread;
 #[doc(hidden)]
 pub mod summary;
+pub(crate) mod survey;
 mod traffic;
 #[doc(hidden)]
 pub mod trial;
@@ -54,20 +57,22 @@ use self::advice::Measurements;
 use self::dry_run::DryRun;
 use self::full_row::FullRow;
 use self::measured::Measured;
-use self::safety_net::{Evidence, ReplicaFacts};
+use self::safety_net::Evidence;
 use self::service::ServiceAnalysis;
-use crate::cluster::slice::{AddressType, SliceRecord};
+use self::survey::Survey;
+use crate::cluster::slice::AddressType;
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
 use crate::decide::policy::Policy;
-use crate::files::{Objects, Problem};
+use crate::files::{Objects, Problem, Warning};
 use crate::settings::{Mode, Settings};
 
 pub use self::advice::output::Gain;
 pub use self::capacity::{CapacityReport, ZoneCapacityReport};
 pub use self::figures::QualityReport;
 pub use self::list::{Filter, Sort, Totals};
+pub use self::reporter::Reporter;
 pub use self::row::{Category, ServiceRow};
 pub use self::service::ServiceReport;
 
@@ -145,53 +150,18 @@ pub enum Depth {
     TradeOffs,
 }
 
-/// Builds reports from the cache.
-#[derive(Clone, Copy)]
-pub struct Reporter<'a> {
-    /// The cache.
-    pub cluster: &'a Cluster,
-    /// The settings for decisions.
-    pub settings: &'a Settings,
-    /// How much to compute.
-    pub depth: Depth,
-    /// The objects that `cluster` was loaded from. They add details such as patches and notes.
-    pub source: Option<&'a SourceObjects<'a>>,
-    /// Whether the webhook's selectors exclude a slice of the Service `namespace/name`. Such a slice does not change.
-    pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
-    /// The measured load of the Service `namespace/name`; `None` if nothing measures it.
-    pub loads: &'a dyn Fn(&str) -> Option<ServiceLoad>,
-    /// The measured bytes. They rank and price Services, and change no decision.
-    pub traffic: Option<&'a TrafficTable>,
-}
-
-impl<'a> Reporter<'a> {
-    /// A reporter that has no source objects and no measurements, and excludes no slice.
-    pub fn new(cluster: &'a Cluster, settings: &'a Settings, depth: Depth) -> Self {
-        Self {
-            cluster,
-            settings,
-            depth,
-            source: None,
-            excludes: &|_, _| false,
-            loads: &|_| None,
-            traffic: None,
-        }
-    }
-
+impl Survey<'_> {
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
     pub fn rows(&self, service: &str) -> Vec<ServiceRow> {
-        let rows = FullRow::of_service(self, service).into_iter();
+        let rows = self.full_rows(service).into_iter();
         rows.map(|full| full.row).collect()
     }
 
-    /// Like [`Self::rows`], with full records. Their advice assumes that a measured overload may not last.
-    pub fn records(&self, service: &str) -> Vec<ServiceReport> {
-        self.build_records(service, false)
-    }
-
-    /// Like [`Self::records`], for a Service whose measured overload has lasted. They may advise fixed weights or more pods.
-    pub fn records_of_lasting_overload(&self, service: &str) -> Vec<ServiceReport> {
-        self.build_records(service, true)
+    /// Like [`Self::rows`], with their facts.
+    pub fn full_rows(&self, service: &str) -> Vec<FullRow> {
+        // A row has no trade-offs, so a higher depth would add nothing.
+        let depth = self.depth.min(Depth::Remedies);
+        self.by_address_type(service, |run| self.analyze(run, depth).into_row())
     }
 
     /// Like [`Self::rows`], with the annotations for a patch.
@@ -202,7 +172,6 @@ impl<'a> Reporter<'a> {
     }
 
     /// What Kubernetes would do with the Service `namespace/name` without zonewise. `None` unless zonewise writes its hints.
-    #[doc(hidden)]
     pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
         if !self.is_opted_in(service) {
             return None;
@@ -217,43 +186,25 @@ impl<'a> Reporter<'a> {
         all.reduce(|one, other| one.or_worse(&other))
     }
 
-    fn build_records(&self, service: &str, lasts: bool) -> Vec<ServiceReport> {
-        let records = self.full_records(service, lasts).into_iter();
-        records.map(|full| full.record).collect()
-    }
-
-    /// Like [`Self::records`], with all keys of the JSON. `lasts` if the measured overload has lasted.
-    #[doc(hidden)]
-    pub fn full_records(&self, service: &str, lasts: bool) -> Vec<FullRecord> {
-        full_record::records_of_replica(self, service, lasts, ReplicaFacts::default())
-    }
-
     /// The rows of all matching Services.
     pub fn list(&self, filter: &Filter, sort: Sort) -> Report<ServiceRow> {
         self.report(filter, sort, Self::rows, |row| row)
     }
 
-    /// The full records of all matching Services.
-    pub fn full(&self, filter: &Filter, sort: Sort) -> Report {
-        self.report(filter, sort, Self::records, |record| &record.row)
+    /// Like [`Self::list`], with the facts of each row.
+    pub fn full_list(&self, filter: &Filter, sort: Sort) -> Report<FullRow> {
+        self.report(filter, sort, Self::full_rows, |full| &full.row)
     }
 
-    /// Like [`Self::full`], without [`ServiceReport::stored`], which takes most of the memory of a record.
-    #[doc(hidden)]
-    pub fn full_without_stored(&self, filter: &Filter, sort: Sort) -> Report {
-        self.full_record_list(filter, sort, false).into()
-    }
-
-    /// Like [`Self::full`], with all keys of the JSON. Without `keeps_stored`, like [`Self::full_without_stored`].
-    #[doc(hidden)]
+    /// The full records of all matching Services. They have their slices only if `keeps_stored`.
     pub fn full_record_list(
         &self,
         filter: &Filter,
         sort: Sort,
         keeps_stored: bool,
     ) -> Report<FullRecord> {
-        let build = |reporter: &Self, service: &str| {
-            let mut records = reporter.full_records(service, false);
+        let build = |survey: &Self, service: &str| {
+            let mut records = survey.full_records(service, false);
             if !keeps_stored {
                 for record in &mut records {
                     record.stored = Vec::new();
@@ -281,16 +232,6 @@ impl<'a> Reporter<'a> {
 
     /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
     fn analyze<'r>(&self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
-        self.analyze_with(run, depth, ReplicaFacts::default())
-    }
-
-    /// Like [`Self::analyze`], in a replica that knows these `facts`.
-    fn analyze_with<'r>(
-        &self,
-        run: &'r DryRun<'r>,
-        depth: Depth,
-        mut facts: ReplicaFacts,
-    ) -> ServiceAnalysis<'r> {
         let mut measurements = Measurements::default();
         let mut gap = None;
         if let Some(source) = self.source {
@@ -302,9 +243,6 @@ impl<'a> Reporter<'a> {
             measurements.lacks_slice =
                 matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
             measurements.signs = source.signs(run);
-            if let Some(installation) = source.installation {
-                facts.installation = installation;
-            }
         }
         if let Some(table) = self.traffic {
             let bytes = table.get(run.service);
@@ -312,8 +250,8 @@ impl<'a> Reporter<'a> {
             measurements.has_own_bytes = bytes.is_some_and(|bytes| bytes.pods.is_none());
             measurements.clients = table.clients(run.service);
         }
-        let load = (self.loads)(run.service);
-        let evidence = Evidence::of(self.cluster, run.service, load.as_ref(), facts);
+        let load = self.loads.load(run.service);
+        let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer.facts(run.service));
         measurements.load = load.map(|load| Measured::new(run, load, gap));
 
         ServiceAnalysis::new(run, measurements, evidence, self.traffic, depth)
@@ -374,12 +312,25 @@ impl<'a> Reporter<'a> {
 
         let mut results = Vec::new();
         for group in groups {
-            let mut run = DryRun::new(self, &snapshot, service, group);
+            let mut run = DryRun::new(self.run_input(service), &snapshot, group);
             if let Some(source) = self.source {
                 source.gaps.withdraw_decision(&mut run);
             }
             results.push(build(&run));
         }
         results
+    }
+
+    /// Whether a decision says the same as `warning`, so that a report makes it needless.
+    pub fn repeats(&self, warning: &Warning) -> bool {
+        // Only this kind is worth the cost of deciding.
+        if warning.problem != Problem::Malformed {
+            return false;
+        }
+        let Some(service) = warning.service() else {
+            return false;
+        };
+        let named = self.by_address_type(&service, |run| gaps::is_named_by_decision(warning, run));
+        named.contains(&true)
     }
 }

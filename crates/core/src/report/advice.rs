@@ -130,7 +130,7 @@ impl<'a> Advice<'a> {
             overloaded_region: None,
             failing_zone: load.and_then(|it| it.failing_zone.clone()),
             is_one_sample: load.is_some_and(|it| it.report.one_sample),
-            utilization: run.cluster.utilizations().get(run.service),
+            utilization: run.cpu.pods,
             withholds_for_busy_pods: false,
             signs: measurements.signs.clone(),
             bypass: None,

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::Reporter;
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
 use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
+use crate::cluster::utilization::ServiceCpu;
 use crate::decide::drift::SliceWrite;
 use crate::decide::opt_in::OptInChange;
 use crate::decide::policy::uses_confirmed;
@@ -21,14 +21,26 @@ use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::settings::Settings;
 
+/// What a survey knows about one Service. [`DryRun`] describes the fields.
+pub(super) struct RunInput<'a> {
+    pub service: &'a str,
+    pub settings: &'a Settings,
+    pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
+    pub data_plane: DataPlane,
+    pub cpu: ServiceCpu,
+}
+
 /// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct DryRun<'a> {
     pub cluster: &'a Cluster,
     pub snapshot: &'a Snapshot<'a>,
     pub settings: &'a Settings,
+    /// Whether the webhook's selectors exclude a slice.
+    excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
     /// Its requirement is what remains for the annotations of this Service.
     pub data_plane: DataPlane,
+    pub cpu: ServiceCpu,
     /// `namespace/name`; empty for slices without a Service.
     pub service: &'a str,
     pub address_type: AddressType,
@@ -60,9 +72,8 @@ pub(super) struct DryRun<'a> {
 impl<'a> DryRun<'a> {
     /// Decides the slices of one address type, and applies the decisions until they stop changing.
     pub fn new(
-        reporter: &Reporter<'a>,
+        input: RunInput<'a>,
         snapshot: &'a Snapshot<'a>,
-        service: &'a str,
         (address_type, before): (AddressType, Vec<Arc<SliceRecord>>),
     ) -> Self {
         // This placeholder changes nothing. It stays only for the slices that the webhook's selectors exclude.
@@ -70,15 +81,18 @@ impl<'a> DryRun<'a> {
             action: Action::Leave,
             ..Decision::bare(Reason::NotSynced)
         };
-        let mut data_plane = reporter.source.map(|it| it.data_plane).unwrap_or_default();
+        let service = input.service;
+        let mut data_plane = input.data_plane;
         if let Some(state) = snapshot.service() {
             data_plane.requirement = data_plane.requirement.for_annotations(state);
         }
         let mut run = Self {
-            cluster: reporter.cluster,
+            cluster: snapshot.cluster,
             snapshot,
-            settings: reporter.settings,
+            settings: input.settings,
+            excludes: input.excludes,
             data_plane,
+            cpu: input.cpu,
             service,
             address_type,
             applied: vec![Some(unchanged.clone()); before.len()],
@@ -106,7 +120,7 @@ impl<'a> DryRun<'a> {
             name,
             slices,
             settings,
-            |current, index, slice, decision| run.write(reporter, current, index, slice, decision),
+            |current, index, slice, decision| run.write(current, index, slice, decision),
         );
         run.after = replay.slices;
         run.is_settled = replay.is_settled;
@@ -135,13 +149,12 @@ impl<'a> DryRun<'a> {
     /// What the webhook and the controller would do with the decision for the slice at `index`.
     fn write(
         &mut self,
-        reporter: &Reporter<'_>,
         current: &Snapshot<'_>,
         index: usize,
         slice: &SliceRecord,
         decision: &Decision,
     ) -> Step {
-        if (reporter.excludes)(self.service, slice) {
+        if (self.excludes)(self.service, slice) {
             // An ignored slice would not change anyway, so its exclusion is no problem.
             self.is_excluded |= !is_ignored(slice, self.settings);
             return Step::Skip;
@@ -307,19 +320,23 @@ impl<'a> DryRun<'a> {
 mod tests {
     use super::*;
     use crate::decide::rounds::Unsettled;
-    use crate::report::Depth;
+    use crate::report::{Depth, Reporter, Survey};
 
     #[test]
     fn hints_that_do_not_settle_are_a_problem_with_a_note() {
         let cluster = Cluster::default();
         let settings = Settings::default();
-        let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
+        let survey = Survey::from(Reporter::new(&cluster, &settings, Depth::Remedies));
         let snapshot = Snapshot::take(&cluster, None);
         for is_settled in [true, false] {
-            let mut run = DryRun::new(&reporter, &snapshot, "", (AddressType::Ipv4, Vec::new()));
+            let mut run = DryRun::new(
+                survey.run_input(""),
+                &snapshot,
+                (AddressType::Ipv4, Vec::new()),
+            );
             assert!(run.is_settled);
             run.is_settled = is_settled;
-            let report = reporter
+            let report = survey
                 .analyze(&run, Depth::Remedies)
                 .into_report(&run, false);
             let has_note = report.notes.concat().contains(&Unsettled.to_string());

@@ -11,7 +11,7 @@ use super::command::{annotate, quoted, weights_value};
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::row::Category;
-use super::{Depth, Keyword, Reporter};
+use super::{Depth, Keyword, Survey};
 use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{Location, SliceRecord};
@@ -166,7 +166,7 @@ impl Reservation {
     }
 }
 
-impl Reporter<'_> {
+impl Survey<'_> {
     /// One entry for each address type of the Service `namespace/name` whose decided hints reserve endpoints for `zone`.
     pub fn reservations(&self, service: &str, zone: &str) -> Vec<Reservation> {
         let all = self.by_address_type(service, |run| Reservation::of(run, zone));

@@ -42,12 +42,11 @@ impl RowFacts {
         net: Option<NetReport>,
         hides_flaws: bool,
     ) -> Self {
-        let utilization = run.cluster.utilizations().get(run.service);
         Self {
             flaw: if hides_flaws { Flaw::of(run) } else { None },
             added_rewrites: AddedRewrites::of(run, advice),
             safety_net: net.map(Box::new),
-            pressure: utilization.and_then(|it| it.pressure),
+            pressure: run.cpu.pods.and_then(|it| it.pressure),
         }
     }
 }

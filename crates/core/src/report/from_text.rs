@@ -2,7 +2,6 @@
 
 use super::facts::{Flaw, RowFacts};
 use super::full_row::FullRow;
-use super::safety_net::ReplicaFacts;
 use super::{Reporter, ServiceRow};
 use crate::cluster::utilization::Pressure;
 
@@ -43,10 +42,6 @@ impl Reporter<'_> {
             ..RowFacts::default()
         };
         let row = row.clone();
-        Some(
-            FullRow { row, facts }
-                .remeasured(self, ReplicaFacts::default())?
-                .row,
-        )
+        Some(FullRow { row, facts }.remeasured(&(*self).into())?.row)
     }
 }

@@ -4,10 +4,10 @@ use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Serialize};
 
-use super::safety_net::{NetReport, ReplicaFacts};
+use super::safety_net::NetReport;
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
-use super::{Report, Reporter};
+use super::{Report, Survey};
 
 /// A [`ServiceReport`] with the keys that it has no field for. It dereferences to that record.
 #[derive(Debug, Serialize, Deserialize)]
@@ -23,32 +23,29 @@ pub struct FullRecord {
     safety_net: Option<Box<NetReport>>,
 }
 
-/// Like [`Reporter::full_records`], in a replica that knows these `facts`.
-pub fn records_of_replica(
-    reporter: &Reporter<'_>,
-    service: &str,
-    lasts: bool,
-    facts: ReplicaFacts,
-) -> Vec<FullRecord> {
-    reporter.by_address_type(service, |run| {
-        let analysis = reporter.analyze_with(run, reporter.depth, facts);
-        let safety_net = analysis.facts.safety_net.clone();
-        let mut record = analysis.into_report(run, lasts);
-        let spread = SpreadReport::of(run, &record);
-        if safety_net.as_ref().is_some_and(|net| net.fullest.is_some()) {
-            record.omit_relative_loads();
-        } else if let Some(spread) = &spread {
-            record.notes.extend(spread.sentences(&record));
-        }
-        if let Some(source) = reporter.source {
-            source.complete(&mut record, run, reporter.cluster);
-        }
-        FullRecord {
-            record,
-            spread,
-            safety_net,
-        }
-    })
+impl Survey<'_> {
+    /// Like [`Self::rows`], with full records. `lasts` if the measured overload has lasted.
+    pub fn full_records(&self, service: &str, lasts: bool) -> Vec<FullRecord> {
+        self.by_address_type(service, |run| {
+            let analysis = self.analyze(run, self.depth);
+            let safety_net = analysis.facts.safety_net.clone();
+            let mut record = analysis.into_report(run, lasts);
+            let spread = SpreadReport::of(run, &record);
+            if safety_net.as_ref().is_some_and(|net| net.fullest.is_some()) {
+                record.omit_relative_loads();
+            } else if let Some(spread) = &spread {
+                record.notes.extend(spread.sentences(&record));
+            }
+            if let Some(source) = self.source {
+                source.complete(&mut record, run, self.cluster);
+            }
+            FullRecord {
+                record,
+                spread,
+                safety_net,
+            }
+        })
+    }
 }
 
 /// `None` unless the safety net covers the Service.

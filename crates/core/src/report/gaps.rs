@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::capacity::CapacityReport;
 use super::dry_run::DryRun;
-use super::{Reporter, split};
+use super::split;
 use crate::decide::{Action, Verdict};
 use crate::files::{Input, Problem, Warning};
 use crate::planner::reason::{Reason, ReasonName};
@@ -171,27 +171,11 @@ impl<'a> Gaps<'a> {
 }
 
 /// Whether the decision names the same malformed slice as `warning`. It names only the first one.
-fn is_named_by_decision(warning: &Warning, run: &DryRun<'_>) -> bool {
+pub(super) fn is_named_by_decision(warning: &Warning, run: &DryRun<'_>) -> bool {
     let Some(Reason::UnreadableObject { kind, name, .. }) = &run.overall.reason else {
         return false;
     };
     warning.problem == Problem::Malformed && warning.object() == Some((kind, name))
-}
-
-impl Reporter<'_> {
-    /// Whether a decision says the same as `warning`, so that a report makes it needless.
-    #[doc(hidden)]
-    pub fn repeats(&self, warning: &Warning) -> bool {
-        // Only this kind is worth the cost of deciding.
-        if warning.problem != Problem::Malformed {
-            return false;
-        }
-        let Some(service) = warning.service() else {
-            return false;
-        };
-        let named = self.by_address_type(&service, |run| is_named_by_decision(warning, run));
-        named.contains(&true)
-    }
 }
 
 /// The gap in a few words.

@@ -107,13 +107,12 @@ impl Measured {
     /// `gap` is what files lack about the Service.
     pub fn new(run: &DryRun<'_>, load: ServiceLoad, gap: Option<Problem>) -> Self {
         let Some(gap) = gap else {
-            let utilization = run.cluster.utilizations().get(run.service);
             let limit = OverloadLimit::of(
                 run.snapshot,
                 run.service,
                 run.settings,
                 run.threshold(),
-                utilization,
+                run.cpu.pods,
             );
             return Self {
                 report: MeasuredReport::new(&load, limit),

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::measured::ServiceLoad;
-use super::split;
+use super::{Filter, split};
 use crate::cluster::samples::Samples;
 use crate::cluster::sampling::Sampling;
 use crate::cluster::store::Cluster;
+use crate::cluster::utilization::Utilizations;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
 use crate::load::NamespaceLoad;
@@ -15,6 +16,27 @@ use crate::settings::Settings;
 
 /// The load of each Service, by `namespace/name`.
 pub type ServiceLoads = BTreeMap<Arc<str>, ServiceLoad>;
+
+/// What one sample of each pod shows under the stored hints.
+#[derive(Debug)]
+pub struct OneSample {
+    pub(super) loads: ServiceLoads,
+    pub(super) cpu: Utilizations,
+}
+
+impl OneSample {
+    /// Measures the Services of the `filter`. The load of the others stays unknown.
+    pub fn of(
+        cluster: &Cluster,
+        settings: &Settings,
+        sampling: &Sampling,
+        filter: &Filter,
+    ) -> Self {
+        let cpu = Utilizations::default();
+        let loads = measure(cluster, settings, sampling, filter, &cpu);
+        Self { loads, cpu }
+    }
+}
 
 /// Measures every Service under its stored hints. The result is empty without a `sampling`.
 ///
@@ -24,10 +46,21 @@ pub fn measure_once(
     settings: &Settings,
     sampling: Option<&Sampling>,
 ) -> ServiceLoads {
-    let mut loads = ServiceLoads::new();
     let Some(sampling) = sampling else {
-        return loads;
+        return ServiceLoads::new();
     };
+    let all = Filter::default();
+    measure(cluster, settings, sampling, &all, cluster.utilizations())
+}
+
+fn measure(
+    cluster: &Cluster,
+    settings: &Settings,
+    sampling: &Sampling,
+    filter: &Filter,
+    cpu: &Utilizations,
+) -> ServiceLoads {
+    let mut loads = ServiceLoads::new();
 
     let no_samples = Samples::default();
     // The names are sorted, so each chunk has the Services of one namespace.
@@ -36,7 +69,7 @@ pub fn measure_once(
         let samples = sampling.samples.get(split(&services[0]).0);
         let samples = samples.unwrap_or(&no_samples);
         let namespace = NamespaceLoad::new(cluster, settings, services, samples);
-        for service in services {
+        for service in services.iter().filter(|it| filter.selects(cluster, it)) {
             let moment = namespace.timing(service, sampling).moment;
             let load = ServiceLoad {
                 measurement: namespace.measure(service, moment),
@@ -44,12 +77,12 @@ pub fn measure_once(
                 is_one_sample: true,
             };
             let utilization = namespace.utilization(service, sampling.now);
-            cluster.utilizations().set(service, utilization);
+            cpu.set(service, utilization);
             let mut reading = None;
             if Cover::of(&Snapshot::take(cluster, Some(service)), service, settings).is_some() {
                 reading = namespace.net_reading(service, moment.steady_since, moment.now);
             }
-            cluster.utilizations().set_net_reading(service, reading);
+            cpu.set_net_reading(service, reading);
             loads.insert(service.clone(), load);
         }
     }

@@ -179,7 +179,7 @@ fn is_own_choice(run: &DryRun<'_>) -> bool {
 
 /// A measurement replaces the weights here, because those may only be a guess by the nodes.
 fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<bool> {
-    let pods = run.cluster.utilizations().get(run.service)?;
+    let pods = run.cpu.pods?;
     if is_guess(run, measured) || pods.mean_fullness().is_none() {
         return None;
     }
@@ -199,12 +199,8 @@ fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<b
 
 /// The safety net's own measurement also sees a pod that one thread limits.
 fn is_busy_without_help(run: &DryRun<'_>) -> bool {
-    let reading = run.cluster.utilizations().net_reading(run.service);
-    let Some(demand) = reading
-        .newest
-        .as_ref()
-        .filter(|it| it.scale != Scale::Target)
-    else {
+    let newest = run.cpu.net.newest.as_ref();
+    let Some(demand) = newest.filter(|it| it.scale != Scale::Target) else {
         return false;
     };
     let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();

@@ -33,7 +33,7 @@ use self::obstacle::Obstacle;
 use super::Keyword;
 use super::dry_run::DryRun;
 use super::measured::ServiceLoad;
-use crate::cluster::store::Cluster;
+use crate::cluster::utilization::ServiceCpu;
 use crate::decide::Snapshot;
 use crate::decide::policy::{Cover, Net};
 use crate::load::Silence;
@@ -123,12 +123,11 @@ pub(super) struct Evidence {
 
 impl Evidence {
     pub(super) fn of(
-        cluster: &Cluster,
-        service: &str,
+        cpu: &ServiceCpu,
         load: Option<&ServiceLoad>,
         mut facts: ReplicaFacts,
     ) -> Self {
-        let mut is_measured = cluster.utilizations().get(service).is_some();
+        let mut is_measured = cpu.pods.is_some();
         if let Some(load) = load {
             match load.measurement {
                 // The leader can tell new pods from a source that fails, and `facts` has its answer.
@@ -149,7 +148,7 @@ impl Evidence {
             facts,
             is_measured,
             is_idle: load.is_some_and(|it| it.measurement == Err(Silence::Idle)),
-            quiet_pods: cluster.utilizations().net_reading(service).quiet_pods,
+            quiet_pods: cpu.net.quiet_pods,
         }
     }
 
@@ -189,8 +188,9 @@ impl Evidence {
         snapshot: &Snapshot<'_>,
         service: &str,
         settings: &Settings,
+        cpu: &ServiceCpu,
     ) -> Option<Box<Borrowing>> {
-        let mut borrowing = Borrowing::of(snapshot, service, settings)?;
+        let mut borrowing = Borrowing::measured(snapshot, service, settings, &cpu.net)?;
         if borrowing.rescue {
             borrowing.since = self.facts.borrowing_since.map(|time| format!("{time:.0}"));
         }
@@ -219,11 +219,12 @@ impl NetReport {
             effect: None,
             evidence,
         };
-        report.read_fullest(run.cluster, run.service);
+        report.read_fullest(&run.cpu);
         let obstacle = if ready < 2 {
             Obstacle::of_stop(run, evidence.facts.installation)
         } else {
-            report.borrowing = evidence.borrowing(run.snapshot, run.service, run.settings);
+            report.borrowing =
+                evidence.borrowing(run.snapshot, run.service, run.settings, &run.cpu);
             Obstacle::of(run, cover, is_in_mesh(), evidence.facts)
         };
 
@@ -251,11 +252,9 @@ impl NetReport {
         Some(report)
     }
 
-    fn read_fullest(&mut self, cluster: &Cluster, service: &str) {
-        let measured = cluster.utilizations();
-        self.fullest = measured.get(service).and_then(fullest);
-        self.sidecar
-            .clone_from(&measured.net_reading(service).sidecar);
+    fn read_fullest(&mut self, cpu: &ServiceCpu) {
+        self.fullest = cpu.pods.and_then(fullest);
+        self.sidecar.clone_from(&cpu.net.sidecar);
     }
 
     /// This report with the newest figure. `None` if its state or its message may have changed.
@@ -264,15 +263,16 @@ impl NetReport {
         snapshot: &Snapshot<'_>,
         service: &str,
         settings: &Settings,
+        cpu: &ServiceCpu,
         evidence: Evidence,
     ) -> Option<Self> {
         if evidence != self.evidence
-            || evidence.borrowing(snapshot, service, settings) != self.borrowing
+            || evidence.borrowing(snapshot, service, settings, cpu) != self.borrowing
         {
             return None;
         }
         let mut report = self.clone();
-        report.read_fullest(snapshot.cluster, service);
+        report.read_fullest(cpu);
         Some(report)
     }
 

@@ -93,7 +93,7 @@ impl SpreadReport {
 
 impl SafeSpread {
     fn of(run: &DryRun<'_>, record: &ServiceReport) -> Option<Self> {
-        let utilization = run.cluster.utilizations().get(run.service)?;
+        let utilization = run.cpu.pods?;
         // A full pod uses less CPU than its traffic needs, so the mean is too low to promise anything.
         if utilization.pressure.is_some() {
             return None;

@@ -8,14 +8,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::Serialize;
 
 use super::inputs::ReportInputs;
-use zonewise_client::webhook_configuration::scope::is_excluded;
 use zonewise_core::cluster::interner::Interner;
 use zonewise_core::cluster::rewrites::{Rewrites, ServiceRewrites};
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::decide::Verdict;
 use zonewise_core::internal::{FullRow, NetCounts, NetReport};
 use zonewise_core::report::{
-    Category, Depth, Keyword, QualityReport, Reporter, RowDetails, Savings, ServiceRow, Totals,
+    Category, Depth, Keyword, QualityReport, RowDetails, Savings, ServiceRow, Totals,
     kubernetes_in_zone,
 };
 use zonewise_core::settings::Mode;
@@ -118,7 +117,7 @@ impl IndexedService {
             shared.details.share(&mut row.details);
         }
 
-        let is_opted_in = Reporter::new(inputs.cluster, inputs.settings, depth).is_opted_in(name);
+        let is_opted_in = inputs.with_survey(depth, |survey| survey.is_opted_in(name));
         let mut without_hints_since = None;
         if is_opted_in
             && rows
@@ -189,16 +188,12 @@ fn lacks_hints(cluster: &Cluster, name: &str, row: &ServiceRow) -> bool {
 
 /// Whether other zones keep using the Service's endpoints in an isolated zone.
 fn is_unprotected(inputs: &ReportInputs<'_>, service: &str) -> bool {
-    let reporter = Reporter {
-        excludes: &|service, slice| is_excluded(&inputs.scopes, inputs.cluster, service, slice),
-        ..Reporter::new(inputs.cluster, inputs.settings, Depth::Decisions)
-    };
     let capacity = inputs.cluster.capacity();
     capacity.isolation.zones().any(|(zone, _)| {
-        match catch_unwind(AssertUnwindSafe(|| reporter.exposures(service, zone))) {
-            Ok(exposures) => exposures.iter().any(|exposure| exposure.obstacle.is_some()),
+        match inputs.exposures(service, zone) {
+            Some(exposures) => exposures.iter().any(|exposure| exposure.obstacle.is_some()),
             // After a panic, nothing shows that the Service is protected.
-            Err(_) => true,
+            None => true,
         }
     })
 }

@@ -1,4 +1,4 @@
-//! Builds the report for one Service. Applies the webhook's selectors and catches panics.
+//! Fills the [`Survey`] of a replica, builds the reports of one Service, and catches panics.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -6,13 +6,11 @@ use std::sync::Arc;
 use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::files::Objects;
 use zonewise_core::internal::{
-    DataPlane, FullRow, NetInstallation, ReplicaFacts, RowFacts, records_of_replica,
+    DataPlane, FullRow, Loads, NetInstallation, Observer, ReplicaFacts, RowFacts, Survey,
 };
 use zonewise_core::report::{
-    Depth, FullRecord, Reporter, ServiceFallback, ServicePatch, ServiceRow, SourceObjects,
-    TrafficTable,
+    Depth, Exposure, FullRecord, ServiceFallback, ServicePatch, ServiceRow, TrafficTable,
 };
 use zonewise_core::settings::Settings;
 
@@ -31,15 +29,8 @@ pub struct ReportInputs<'a> {
 
 impl ReportInputs<'_> {
     /// Empty if the Service `namespace/name` is unknown.
-    pub fn rows(&self, service: &str, depth: Depth) -> Vec<ServiceRow> {
-        let rows = self.full_rows(service, depth).into_iter();
-        rows.map(|full| full.row).collect()
-    }
-
-    /// Like [`Self::rows`], with their facts.
     pub fn full_rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
-        let build =
-            |reporter: Reporter<'_>| FullRow::of_replica(&reporter, service, self.facts(service));
+        let build = |survey: Survey<'_>| survey.full_rows(service);
         let mut rows = self.report(service, depth, build).unwrap_or_else(|| {
             vec![FullRow {
                 row: ServiceRow::panicked(service, self.settings.mode),
@@ -58,14 +49,11 @@ impl ReportInputs<'_> {
         {
             return None;
         }
-        let reporter = Reporter {
-            loads: &|service| self.loads?.get(service),
-            ..Reporter::new(self.cluster, self.settings, Depth::Decisions)
-        };
-        let rows = rows
-            .iter()
-            .map(|row| row.remeasured(&reporter, self.facts(&row.key())));
-        let mut rows: Box<[FullRow]> = rows.collect::<Option<_>>()?;
+        let mut rows: Box<[FullRow]> = self.with_survey(Depth::Decisions, |survey| {
+            rows.iter()
+                .map(|row| row.remeasured(&survey))
+                .collect::<Option<_>>()
+        })?;
         self.complete(rows.iter_mut().map(|full| &mut full.row));
         Some(rows)
     }
@@ -75,8 +63,8 @@ impl ReportInputs<'_> {
         let lasts = self
             .loads
             .is_some_and(|loads| loads.overload_lasts(service));
-        let mut records = self.report(service, Depth::TradeOffs, |reporter| {
-            records_of_replica(&reporter, service, lasts, self.facts(service))
+        let mut records = self.report(service, Depth::TradeOffs, |survey| {
+            survey.full_records(service, lasts)
         })?;
         self.complete(records.iter_mut().map(|record| &mut record.row));
         Some(records)
@@ -84,15 +72,18 @@ impl ReportInputs<'_> {
 
     /// `None` after a panic.
     pub(super) fn patches(&self, service: &str) -> Option<Vec<ServicePatch>> {
-        self.report(service, Depth::Remedies, |reporter| {
-            reporter.patches(service)
-        })
+        self.report(service, Depth::Remedies, |survey| survey.patches(service))
     }
 
     /// `None` unless zonewise writes the hints of the Service, and after a panic.
     pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
-        let build = |reporter: Reporter<'_>| Vec::from_iter(reporter.fallback(service));
+        let build = |survey: Survey<'_>| Vec::from_iter(survey.fallback(service));
         self.report(service, Depth::Decisions, build)?.pop()
+    }
+
+    /// `None` after a panic.
+    pub(super) fn exposures(&self, service: &str, zone: &str) -> Option<Vec<Exposure>> {
+        self.report(service, Depth::Decisions, |it| it.exposures(service, zone))
     }
 
     fn facts(&self, service: &str) -> ReplicaFacts {
@@ -114,34 +105,35 @@ impl ReportInputs<'_> {
         }
     }
 
-    /// Calls `build` with a reporter for `service`. Empty if the Service is unknown, and `None` after a panic.
+    /// Calls `build` with a survey for `service`. Empty if the Service is unknown, and `None` after a panic.
     fn report<T>(
         &self,
         service: &str,
         depth: Depth,
-        build: impl FnOnce(Reporter<'_>) -> Vec<T>,
+        build: impl FnOnce(Survey<'_>) -> Vec<T>,
     ) -> Option<Vec<T>> {
-        let Some(state) = self.cluster.service(service) else {
+        if self.cluster.service(service).is_none() {
             return Some(Vec::new());
-        };
-
-        let excluded = scope::excluded(&self.scopes, self.cluster, service, &state.slices);
-        let no_objects = Objects::default();
-        let mut source = None;
-        if self.data_plane != DataPlane::default() {
-            self.data_plane
-                .add_to(source.insert(SourceObjects::new(&no_objects)));
         }
         let report = || {
             self.settings.inject_panic(service);
-            build(Reporter {
-                source: source.as_ref(),
-                excludes: &|_, slice| excluded.contains(&*slice.name),
-                loads: &|service| self.loads?.get(service),
-                traffic: self.traffic.as_deref(),
-                ..Reporter::new(self.cluster, self.settings, depth)
-            })
+            self.with_survey(depth, build)
         };
         catch_unwind(AssertUnwindSafe(report)).ok()
+    }
+
+    pub(super) fn with_survey<T>(&self, depth: Depth, read: impl FnOnce(Survey<'_>) -> T) -> T {
+        let cluster = self.cluster;
+        read(Survey {
+            cluster,
+            settings: self.settings,
+            depth,
+            source: None,
+            excludes: &|service, slice| scope::is_excluded(&self.scopes, cluster, service, slice),
+            data_plane: self.data_plane,
+            observer: Observer::Replica(&|service| self.facts(service)),
+            loads: Loads::Followed(&|service| self.loads?.get(service), cluster.utilizations()),
+            traffic: self.traffic.as_deref(),
+        })
     }
 }

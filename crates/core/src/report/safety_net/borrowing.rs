@@ -64,6 +64,17 @@ pub struct Borrowing {
 impl Borrowing {
     /// `None` unless the safety net protects the Service `namespace/name`, and a zone borrows.
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
+        let reading = snapshot.cluster.utilizations().net_reading(name);
+        Self::measured(snapshot, name, settings, &reading)
+    }
+
+    /// Like [`Self::of`], by another `reading` than the load loop's.
+    pub(super) fn measured(
+        snapshot: &Snapshot<'_>,
+        name: &str,
+        settings: &Settings,
+        reading: &NetReading,
+    ) -> Option<Self> {
         let all = &snapshot.service()?.slices;
         let is_lent = |it: &EndpointRecord| it.ready && is_hinted_elsewhere(it);
         let first = all.iter().find(|it| it.endpoints.iter().any(is_lent))?;
@@ -80,7 +91,6 @@ impl Borrowing {
         let mut by_port = ports.iter().map(|port| Pods::new(port, zones));
         let pods = by_port.find(|pods| pods.borrowers().next().is_some())?;
 
-        let reading = snapshot.cluster.utilizations().net_reading(name);
         let newest = reading.newest.as_ref().filter(|it| pods.are_covered_by(it));
         let loads = if let Some(demand) = newest {
             pods.measured_without_help(demand)
@@ -123,8 +133,8 @@ impl Borrowing {
                     .push("At the measured load, the pods would have room without that.".into());
             }
             Cause::Shortage => {
-                borrowing.would_need = would_need(&pods, zone, &reading);
-                sentences.extend(borrowing.about_need(&reading));
+                borrowing.would_need = would_need(&pods, zone, reading);
+                sentences.extend(borrowing.about_need(reading));
             }
             Cause::Unmeasured => {}
         }

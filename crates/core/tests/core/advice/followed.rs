@@ -329,19 +329,19 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
     let (mut dice, tally) = (Dice(42), Tally::default());
     for needs in data_planes(2000) {
         let (scene, _, case) = random(&mut dice, &Seen::ALL, needs);
-        let row = scene.with_reporter(|reporter| {
-            let mut list = reporter.list(&Filter::default(), Sort::Name);
-            let mut full = reporter.full(&Filter::default(), Sort::Name);
+        let row = scene.with_survey(|survey| {
+            let mut list = survey.full_list(&Filter::default(), Sort::Name);
+            let mut full = survey.full_record_list(&Filter::default(), Sort::Name, true);
             assert_eq!(list.totals, full.totals, "{case}");
             let row = list.services.remove(0);
             let mut record = full.services.remove(0);
             if let Some(measured) = &mut record.row.measured {
                 Arc::make_mut(measured).details = None;
             }
-            assert_eq!(row, record.row, "{case}");
+            assert_eq!(row.row, record.row, "{case}");
             assert_eq!(list.totals.gains, usize::from(row.would_gain()), "{case}");
-            let patch = reporter.patches(WEB).remove(0);
-            assert_eq!(row, patch.row, "{case}");
+            let patch = survey.patches(WEB).remove(0);
+            assert_eq!(row.row, patch.row, "{case}");
             if let Some(command) = row.overlap_command() {
                 let remedy = json!(record.remedies.last());
                 assert_eq!(remedy["command"], command, "{case}");
@@ -359,12 +359,12 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
         }
         let demand = numbers(&mut dice, scene.demand.len(), &[4, 5, 6, 8]);
         let seen = dice.pick(&[Seen::Never, Seen::Window, Seen::Window]);
-        scene.under(&demand, seen).with_reporter(|reporter| {
-            let updated = reporter.remeasured(&row);
+        scene.under(&demand, seen).with_survey(|survey| {
+            let updated = row.remeasured(&survey);
             tally.add([updated.as_ref().map_or("built again", |_| "kept")]);
             if let Some(updated) = updated {
-                let built = reporter.rows(WEB).remove(0);
-                assert_eq!(updated, built, "{case} {demand:?} {seen:?}");
+                let built = survey.rows(WEB).remove(0);
+                assert_eq!(updated.row, built, "{case} {demand:?} {seen:?}");
             }
         });
     }

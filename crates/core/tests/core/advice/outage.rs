@@ -40,7 +40,7 @@ fn scene(pods: &[u32], annotations: &Value) -> Scene {
 }
 
 fn fallback(scene: &Scene) -> ServiceFallback {
-    let found = scene.with_reporter(|reporter| reporter.fallback("shop/web"));
+    let found = scene.with_survey(|it| it.fallback("shop/web"));
     found.unwrap()
 }
 

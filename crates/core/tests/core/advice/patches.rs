@@ -12,7 +12,7 @@ use super::{KEY, MODE, OVERLAP, figures};
 const EVEN: [u32; 3] = [8; 3];
 
 fn patch(scene: &Scene) -> ServicePatch {
-    scene.with_reporter(|it| it.patches(WEB).remove(0))
+    scene.with_survey(|it| it.patches(WEB).remove(0))
 }
 
 fn annotated(annotations: Value) -> Scene {
@@ -79,7 +79,7 @@ fn the_step_for_a_problem_has_a_result_only_if_it_is_planned() {
 fn the_flaw_of_a_row_survives_the_json_of_a_list_and_of_a_patch() {
     let mut scene = annotated(json!({}));
     scene.objects.slices[0]["ports"] = json!([]);
-    let row = scene.with_reporter(|it| FullRow::of_service(&it, WEB).remove(0));
+    let row = scene.with_survey(|it| it.full_rows(WEB).remove(0));
     assert_eq!(row.facts.flaw, Some(Flaw::NoPortNumber));
     assert_eq!(row.flaw(), Some(Flaw::NoPortNumber.brief()));
 

@@ -12,7 +12,7 @@ use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::cluster::store::{Cluster, StoreRules};
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::files::Objects;
-use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement};
+use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement, Survey};
 use zonewise_core::load::{Hold, Moment, NamespaceLoad, Stance, Tracker};
 use zonewise_core::report::{
     Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, TrafficTable,
@@ -322,8 +322,7 @@ impl Scene {
         let rates = ByteRates::Services([(WEB.into(), rate)].into());
         let table = TrafficTable::new(&cluster, &rates, Price::default());
         let no_objects = Objects::default();
-        let mut source = SourceObjects::new(&no_objects);
-        self.data_plane.add_to(&mut source);
+        let source = SourceObjects::new(&no_objects);
         read(Reporter {
             source: Some(&source),
             loads: &|service| load.clone().filter(|_| service == WEB),
@@ -332,11 +331,19 @@ impl Scene {
         })
     }
 
-    pub fn record(&self) -> ServiceReport {
-        self.with_reporter(|it| match self.seen {
-            Seen::Lasting => it.records_of_lasting_overload(WEB).remove(0),
-            _ => it.records(WEB).remove(0),
+    /// Like [`Self::with_reporter`], on the scene's data plane.
+    pub fn with_survey<T>(&self, read: impl FnOnce(Survey<'_>) -> T) -> T {
+        self.with_reporter(|it| {
+            read(Survey {
+                data_plane: self.data_plane,
+                ..it.into()
+            })
         })
+    }
+
+    pub fn record(&self) -> ServiceReport {
+        let lasts = self.seen == Seen::Lasting;
+        self.with_survey(|it| it.full_records(WEB, lasts).remove(0).record)
     }
 
     /// The scene after the leader has watched the load for some windows, and whether the loop has paused.

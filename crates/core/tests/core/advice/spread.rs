@@ -15,7 +15,7 @@ fn with(mut scene: Scene, key: &str, value: &str) -> Scene {
 }
 
 fn record(scene: &Scene) -> FullRecord {
-    scene.with_reporter(|it| it.full_records(WEB, false).remove(0))
+    scene.with_survey(|it| it.full_records(WEB, false).remove(0))
 }
 
 /// The pods use one core on average, of a capacity of `millicores`.

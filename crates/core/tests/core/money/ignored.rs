@@ -1,7 +1,7 @@
 //! Hints that the data plane ignores save no money.
 
-use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement};
-use zonewise_core::report::{Filter, Price, Reporter, Savings, Sort, SourceObjects};
+use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement, Survey};
+use zonewise_core::report::{Filter, Price, Savings, Sort};
 
 use super::{PODS, cluster, decided, of_web, with_reporter};
 use crate::decisions::annotate;
@@ -32,15 +32,13 @@ fn ignored_hints_save_nothing_and_their_gains_are_doubted() {
         (&plain, on(IgnoringNodes::All), [0.0, 0.0, 105.0]),
         (&plain, needing(Requirement::Auto), [0.0, 0.0, 105.0]),
     ] {
-        let mut source = SourceObjects::new(objects);
-        ignored.add_to(&mut source);
         let rates = of_web(3.0, &[]);
         let report = with_reporter(objects, Some((&rates, Price::default())), |reporter| {
-            let reporter = Reporter {
-                source: Some(&source),
-                ..reporter
+            let survey = Survey {
+                data_plane: ignored,
+                ..reporter.into()
             };
-            reporter.list(&Filter::default(), Sort::Name)
+            survey.list(&Filter::default(), Sort::Name)
         });
         let totals = report.totals.traffic.unwrap();
         let savings = Savings::of(report.services.iter().map(|row| (row, None)));

@@ -52,12 +52,8 @@ pub(super) fn same_pods(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
     let pods = advice.utilization?;
-    let reading = advice
-        .run
-        .cluster
-        .utilizations()
-        .net_reading(advice.run.service);
-    let capacity = match &reading.sidecar {
+
+    let capacity = match &advice.run.cpu.net.sidecar {
         Some(name) => format!("the {} of its container {name}", pods.basis.noun()),
         None => format!("its {}", pods.basis.noun()),
     };

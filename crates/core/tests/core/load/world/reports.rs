@@ -2,7 +2,7 @@
 
 use zonewise_core::decide::Snapshot;
 use zonewise_core::internal::{
-    Borrowing, FullRow, Health, NetInstallation, NetState, ReplicaFacts, Sighting,
+    Borrowing, Health, NetInstallation, NetState, Observer, Sighting, Survey,
 };
 use zonewise_core::report::{Depth, Reporter};
 
@@ -13,14 +13,15 @@ impl World {
     pub fn is_called_watching(&self) -> bool {
         let cluster = self.cache.cluster();
         let reporter = Reporter::new(&cluster, &self.settings, Depth::Decisions);
-        let facts = ReplicaFacts {
-            installation: NetInstallation {
-                mode: None,
-                health: Health::Running,
-            },
-            ..ReplicaFacts::default()
+        let installation = NetInstallation {
+            mode: None,
+            health: Health::Running,
         };
-        let rows = FullRow::of_replica(&reporter, NAME, facts);
+        let survey = Survey {
+            observer: Observer::Command(installation),
+            ..reporter.into()
+        };
+        let rows = survey.full_rows(NAME);
         rows[0].facts.safety_net.as_ref().unwrap().state == NetState::Watching
     }
 

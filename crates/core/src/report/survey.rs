@@ -1,0 +1,104 @@
+//! The one input of every report: a cache, and all that is known about it.
+//!
+//! A new fact is a field of [`Survey`], with a value that says "unknown". The type has no default,
+//! so no caller builds until it says what it knows.
+
+use super::Depth;
+use super::dry_run::RunInput;
+use super::measured::ServiceLoad;
+use super::one_sample::OneSample;
+use super::safety_net::ReplicaFacts;
+use super::safety_net::installation::NetInstallation;
+use super::source::SourceObjects;
+use super::traffic::TrafficTable;
+use crate::cluster::data_plane::DataPlane;
+use crate::cluster::slice::SliceRecord;
+use crate::cluster::store::Cluster;
+use crate::cluster::utilization::{ServiceCpu, Utilizations};
+use crate::settings::Settings;
+
+/// All facts that a report needs. Services are named as `namespace/name`.
+#[derive(Clone, Copy)]
+pub struct Survey<'a> {
+    /// The cache.
+    pub cluster: &'a Cluster,
+    /// The settings for decisions.
+    pub settings: &'a Settings,
+    /// How much to compute.
+    pub depth: Depth,
+    /// The objects that `cluster` was loaded from; `None` if they were not kept.
+    pub source: Option<&'a SourceObjects<'a>>,
+    /// Whether the webhook's selectors exclude a slice of a Service.
+    pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
+    /// Which hints the nodes follow.
+    pub data_plane: DataPlane,
+    /// Who reports.
+    pub observer: Observer<'a>,
+    /// The load and the CPU of the pods.
+    pub loads: Loads<'a>,
+    /// The measured bytes; `None` if they are unknown.
+    pub traffic: Option<&'a TrafficTable>,
+}
+
+/// Who reports, and what it knows of the zonewise that would have to act.
+#[derive(Clone, Copy)]
+pub enum Observer<'a> {
+    /// It sees the installation from outside.
+    Command(NetInstallation),
+    /// It knows its own state for each Service.
+    Replica(&'a dyn Fn(&str) -> ReplicaFacts),
+}
+
+/// What is known about the load of the pods.
+#[derive(Clone, Copy)]
+pub enum Loads<'a> {
+    /// No samples were read.
+    Unknown,
+    /// A command has read samples once.
+    Sampled(&'a OneSample),
+    /// The load of each Service and the CPU of its pods, which the load loop keeps up to date.
+    Followed(&'a dyn Fn(&str) -> Option<ServiceLoad>, &'a Utilizations),
+}
+
+impl<'a> Survey<'a> {
+    pub(super) fn run_input(&self, service: &'a str) -> RunInput<'a> {
+        RunInput {
+            service,
+            settings: self.settings,
+            excludes: self.excludes,
+            data_plane: self.data_plane,
+            cpu: self.loads.cpu(service),
+        }
+    }
+}
+
+impl Loads<'_> {
+    pub(super) fn load(self, service: &str) -> Option<ServiceLoad> {
+        match self {
+            Self::Unknown => None,
+            Self::Sampled(sample) => sample.loads.get(service).cloned(),
+            Self::Followed(load, _) => load(service),
+        }
+    }
+
+    pub(super) fn cpu(self, service: &str) -> ServiceCpu {
+        match self {
+            Self::Unknown => ServiceCpu::default(),
+            Self::Sampled(sample) => sample.cpu.of_service(service),
+            Self::Followed(_, cpu) => cpu.of_service(service),
+        }
+    }
+}
+
+impl Observer<'_> {
+    pub(super) fn facts(self, service: &str) -> ReplicaFacts {
+        match self {
+            Self::Command(installation) => ReplicaFacts {
+                lack: None,
+                borrowing_since: None,
+                installation,
+            },
+            Self::Replica(facts) => facts(service),
+        }
+    }
+}
