@@ -11,13 +11,15 @@ use super::{
     service_name, traffic, width,
 };
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{has_unseen_opt_in, ignored_hints_doubt, lends_a_pod, net_of_record};
+use zonewise_core::internal::{
+    has_unseen_opt_in, ignored_hints_doubt, lends_a_pod, net_of_record, omits_threshold,
+};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::weights::WeightsSource;
 use zonewise_core::report::{
-    CapacityReport, Category, DoubtReport, FullRecord, QualityReport, RegionalReport, RemedyReport,
+    CapacityReport, Category, FullRecord, QualityReport, RegionalReport, RemedyReport,
     ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport, port_list,
 };
 use zonewise_core::settings::Mode;
@@ -313,10 +315,9 @@ fn remedies(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
 /// The remedies to print. A higher threshold is left out if a doubt speaks against it; [`trade_offs`] still shows its
 /// figures.
 fn advised(service: &FullRecord) -> impl Iterator<Item = &RemedyReport> {
-    let mut doubts = service.row.doubts.iter();
-    let is_doubted = doubts.any(DoubtReport::is_about_threshold);
+    let is_omitted = omits_threshold(service, net_of_record(service));
     service.remedies.iter().filter(move |remedy| match remedy {
-        RemedyReport::Threshold { .. } => !is_doubted && is_relative(service),
+        RemedyReport::Threshold { .. } => !is_omitted,
         _ => true,
     })
 }

@@ -29,6 +29,9 @@ pub struct RowFacts {
     /// `None` unless the safety net covers the Service.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub safety_net: Option<Box<NetReport>>,
+    /// For readers of the JSON.
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    pub labels: Labels,
     /// Whether the pods were short of CPU when the row was built.
     #[serde(skip)]
     pub(super) pressure: Option<Pressure>,
@@ -46,8 +49,25 @@ impl RowFacts {
             flaw: if hides_flaws { Flaw::of(run) } else { None },
             added_rewrites: AddedRewrites::of(run, advice),
             safety_net: net.map(Box::new),
+            labels: Labels::default(),
             pressure: run.cpu.pods.and_then(|it| it.pressure),
         }
+    }
+}
+
+/// The results of a row's rules, so that the page need not repeat them.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Labels {
+    pub(super) preview: bool,
+    pub(super) lacks_ceiling: bool,
+    pub(super) loses_by_decision: bool,
+}
+
+impl Labels {
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
+    pub(super) fn is_empty(&self) -> bool {
+        *self == Self::default()
     }
 }
 

@@ -4,6 +4,8 @@ use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Serialize};
 
+use super::advice::output::DoubtReport;
+use super::facts::Labels;
 use super::safety_net::NetReport;
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
@@ -21,6 +23,10 @@ pub struct FullRecord {
     pub spread: Option<SpreadReport>,
     #[serde(default, rename = "safetyNet", skip_serializing_if = "Option::is_none")]
     safety_net: Option<Box<NetReport>>,
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    labels: Labels,
+    #[serde(default, rename = "omitsThreshold")]
+    omits_threshold: bool,
 }
 
 impl Survey<'_> {
@@ -29,6 +35,7 @@ impl Survey<'_> {
         self.by_address_type(service, |run| {
             let analysis = self.analyze(run, self.depth);
             let safety_net = analysis.facts.safety_net.clone();
+            let labels = analysis.facts.labels;
             let mut record = analysis.into_report(run, lasts);
             let spread = SpreadReport::of(run, &record);
             if safety_net.as_ref().is_some_and(|net| net.fullest.is_some()) {
@@ -40,12 +47,21 @@ impl Survey<'_> {
                 source.complete(&mut record, run, self.cluster);
             }
             FullRecord {
+                omits_threshold: omits_threshold(&record, safety_net.as_deref()),
                 record,
                 spread,
                 safety_net,
+                labels,
             }
         })
     }
+}
+
+/// Whether advice leaves out a higher threshold: a caveat speaks against it, or the safety net
+/// judges the pods by their capacity.
+pub fn omits_threshold(record: &ServiceReport, net: Option<&NetReport>) -> bool {
+    let mut doubts = record.row.doubts.iter();
+    doubts.any(DoubtReport::is_about_threshold) || net.is_some_and(|it| it.fullest.is_some())
 }
 
 /// `None` unless the safety net covers the Service.

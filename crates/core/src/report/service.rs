@@ -10,7 +10,7 @@ use super::advice::output::{
 };
 use super::advice::{Advice, Measurements};
 use super::dry_run::DryRun;
-use super::facts::RowFacts;
+use super::facts::{Labels, RowFacts};
 use super::figures::{PortsReport, ServiceFigures, ZoneReport};
 use super::full_row::FullRow;
 use super::measured::MeasuredDetails;
@@ -143,8 +143,13 @@ impl<'a> ServiceAnalysis<'a> {
             Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
         );
         let net = NetReport::of(run, now.ready, evidence, || advice.is_in_mesh());
-        let facts = RowFacts::of(run, &advice, net, hides_flaws);
+        let mut facts = RowFacts::of(run, &advice, net, hides_flaws);
         let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
+        facts.labels = Labels {
+            preview: row.is_preview(),
+            lacks_ceiling: row.lacks_ceiling(),
+            loses_by_decision: row.loses_by_decision(),
+        };
         Self {
             row: row.with_traffic(traffic),
             facts,

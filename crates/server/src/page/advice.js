@@ -1,7 +1,6 @@
 // The remedies of a Service, and the result at each threshold.
 
 import { h } from "./dom.js";
-import { hasFullest } from "./net.js";
 import { busiest, card, command, count, effect, portList, setting, share } from "./parts.js";
 
 /** A chart with more points than this labels only the selected one. */
@@ -19,8 +18,7 @@ export function remedies(service, app) {
       h("div.between", h("h3", title(remedy, service)), remedy.inZoneShare != null && effect(service.now, remedy)),
       price(service.now, remedy),
       remedy.command ? command(remedy.command, app) : h("p.muted", addedPods(remedy)));
-  const hidesThreshold = hasFullest(service) || service.doubts?.some(isAboutThreshold);
-  const advised = service.remedies.filter((remedy) => !hidesThreshold || remedy.kind !== "Threshold");
+  const advised = service.remedies.filter((remedy) => !service.omitsThreshold || remedy.kind !== "Threshold");
   const subtitle = `${advised.length > 1 ? "Choose one. " : ""}The results are planned.`;
   return advised.length > 0 && card("What to do", subtitle, h("ul.items.remedies", advised.map(item)));
 }

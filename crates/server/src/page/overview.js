@@ -186,10 +186,10 @@ function whyNoGain({ mode, capacity, totals: { services, withheld } }) {
 
 /**
  * A step can be a gain only because it prevents a loss.
- * @param {Record<"now" | "after", {inZoneShare: number | null}>} row
+ * @param {{labels?: {losesByDecision: boolean}, after: {inZoneShare: number | null}}} row
  */
-function lostByDecision({ now, after }) {
-  return now.inZoneShare - after.inZoneShare >= 0.01 &&
+function lostByDecision({ labels, after }) {
+  return labels?.losesByDecision &&
     h("p.hint", `Without this change, zonewise would keep only ${share(after.inZoneShare)} in zone.`);
 }
 

@@ -83,9 +83,9 @@ export function badge(category, isPreview, prefix) {
   return isPreview ? h("span.badge.quiet", prefix, `Would be ${label.toLowerCase()}`) : h(`span.badge.${tone}`, prefix, label);
 }
 
-/** @param {{category: string, mode: string, problem: boolean, changes: boolean}} row */
-export function rowBadge({ category, mode, problem, changes: hasChanges }) {
-  const isPreview = mode !== "Active" && ["Hinted", "Stripped"].includes(category);
+/** @param {{category: string, labels?: {preview: boolean}, problem: boolean, changes: boolean}} row */
+export function rowBadge({ category, labels, problem, changes: hasChanges }) {
+  const isPreview = labels?.preview ?? false;
   if (category !== "Stripped") return badge(category, isPreview);
   // Without a problem, hints can't help the Service.
   const tone = problem && !isPreview ? "bad" : "quiet";

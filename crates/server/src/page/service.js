@@ -65,7 +65,7 @@ function details(service, answer, app) {
   const failing = ({ name, tries, parked }) =>
     notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries are paused" : ""}. Run zonewise check.`);
   const costs = serviceCosts(service, app.summary);
-  const lacksCeiling = !hasFullest(service) && service.problem && !service.drifted && service.category === "LeftToKubernetes";
+  const lacksCeiling = service.labels?.lacksCeiling;
   // The safety net has no starting weights.
   const usesWeights = !service.safetyNet || hasLearned(service.weights);
   const changes = past(service.addressType, answer, !hasFullest(service));
