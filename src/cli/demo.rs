@@ -25,7 +25,7 @@ use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
 use zonewise_core::decide::Verdict;
 use zonewise_core::decide::rounds::Rounds;
 use zonewise_core::files::{Input, Objects, typed_slice};
-use zonewise_core::internal::{FullRow, NetReports};
+use zonewise_core::internal::{FullRow, NetReports, uneven_services};
 use zonewise_core::report::{
     Depth, Filter, Report, Reporter, Savings, ServiceRow, Sort, SourceObjects, TrafficTable,
     measure_once, slice_name,
@@ -255,7 +255,14 @@ fn show_services(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<(
     let rows = report.services.iter().map(|row| row.with_traffic(None));
     let nets = NetReports::of(&report.services);
     render::rows(out, &rows.collect::<Vec<_>>(), &nets, render::width())?;
-    render::totals(out, &report.totals, Savings::default(), render::width())
+    let uneven = uneven_services(&report.services).len();
+    render::totals(
+        out,
+        &report.totals,
+        uneven,
+        Savings::default(),
+        render::width(),
+    )
 }
 
 fn show_gains(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<()> {

@@ -143,6 +143,7 @@ pub(super) fn details(out: &mut impl Write, report: &Report<FullRecord>) -> io::
 pub(super) fn wide(
     out: &mut impl Write,
     report: &Report<FullRecord>,
+    uneven: usize,
     savings: Savings,
 ) -> io::Result<()> {
     services(out, report)?;
@@ -150,7 +151,7 @@ pub(super) fn wide(
     omitted(out, &report.totals, rows)?;
     writeln!(out)?;
     capacity(out, &report.capacity)?;
-    totals(out, &report.totals, savings, width())?;
+    totals(out, &report.totals, uneven, savings, width())?;
     let mut legend = vec![
         "An arrow leads from the stored hints to a result. Busiest: the busiest pod's load above the average.",
     ];
@@ -487,12 +488,12 @@ mod tests {
             let settings = Settings::default();
             let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
             let records = reporter.full_record_list(&Filter::default(), Sort::Name, true);
-            assert_round_trip(&records, wide);
+            assert_round_trip(&records, |out, it, savings| wide(out, it, 0, savings));
             let rows = reporter.list(&Filter::default(), Sort::Problems);
             assert_round_trip(&rows, |out, rows, savings| {
-                list(out, rows, &NetReports::default(), savings)
+                list(out, rows, &NetReports::default(), 0, savings)
             });
-            assert_round_trip(&rows, gain_totals);
+            assert_round_trip(&rows, |out, it, savings| gain_totals(out, it, 0, savings));
             assert_round_trip(&rows, |out, rows, _| gains(out, rows, Moves::All));
         }
     }

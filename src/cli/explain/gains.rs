@@ -9,7 +9,7 @@ use super::rewrites::Forecast;
 use super::services::cut;
 use super::show::{explain_absent, print_mode};
 use crate::cli::{Failure, ignore_closed_pipe, render};
-use zonewise_core::internal::{FullRow, has_doubted_gain};
+use zonewise_core::internal::{FullRow, has_doubted_gain, uneven_services};
 use zonewise_core::report::{Filter, Report, ServiceRow};
 use zonewise_core::settings::Mode;
 
@@ -32,7 +32,8 @@ impl ExplainArgs {
         cut(&mut report.services, self.services.limit(), |row| row);
 
         let mut summary = Vec::new();
-        render::gain_totals(&mut summary, &report, basis.savings())?;
+        let uneven = uneven_services(selected.iter().filter(|row| filter.keeps(row)));
+        render::gain_totals(&mut summary, &report, uneven.len(), basis.savings())?;
         print_mode(&mut summary, mode)?;
         render::losses(&mut summary, selected.iter().map(|full| &full.row))?;
         let warn = |report: &Report<ServiceRow>| {

@@ -7,8 +7,8 @@ use super::preview::Platform;
 use crate::cli::render;
 use zonewise_core::decide::Snapshot;
 use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{Cover, NetSwitch, may_be_candidate};
-use zonewise_core::report::{Category, Depth, Filter, Reporter, ServiceRow};
+use zonewise_core::internal::{Cover, FullRow, NetSwitch, may_be_candidate};
+use zonewise_core::report::{Category, Depth, Filter, Reporter};
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
@@ -77,8 +77,9 @@ impl ExplainArgs {
             traffic: None,
             ..*reporter
         };
-        let is_overloaded =
-            |row: &ServiceRow| row.category == Category::LeftToKubernetes && row.is_overloaded();
+        let is_overloaded = |row: &FullRow| {
+            row.category == Category::LeftToKubernetes && row.is_overloaded() && !row.facts.uneven
+        };
 
         let cluster = reporter.cluster;
         let known = cluster.service_names();
@@ -100,7 +101,11 @@ impl ExplainArgs {
                 || (platform.field.is_some() && may_be_candidate(cluster, name, &settings));
             if Cover::of(&snapshot, name, &settings).is_some() {
                 has_observed |= under_net.mode == Mode::Observe;
-            } else if under_net.source.is_some() && decider.rows(name).iter().any(is_overloaded) {
+            } else if under_net.source.is_some()
+                && FullRow::of_service(&decider, name)
+                    .iter()
+                    .any(is_overloaded)
+            {
                 overloaded.push(name);
             }
         }

@@ -1,6 +1,6 @@
 //! Prints the result of `explain` in the requested format, and then checks `--fail-on`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use serde::Serialize;
@@ -13,7 +13,7 @@ use super::rewrites::{Budget, Forecast};
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::{FullRow, NetPreview, NetReports};
+use zonewise_core::internal::{FullRow, NetPreview, NetReports, uneven_services};
 use zonewise_core::report::{
     CapacityReport, Filter, FullRecord, Report, Reporter, Savings, ServicePatch, ServiceReport,
     ServiceRow, Sort, Totals,
@@ -110,6 +110,7 @@ impl ExplainArgs {
         let selected = report.services;
         let kept = selected.iter().filter(|row| filter.keeps(row));
         basis.nets = NetReports::of(kept.clone());
+        let uneven = uneven_services(kept.clone()).len();
         let kept: Vec<ServiceRow> = kept.map(|full| full.row.clone()).collect();
         let mut report = Report {
             schema_version: report.schema_version,
@@ -126,8 +127,15 @@ impl ExplainArgs {
         }
         let rest = self.services.cut(&mut report.services, |row| row);
 
-        print_list(&report, &basis.nets, basis.savings(), if_empty, mode)
-            .or_else(ignore_closed_pipe)?;
+        print_list(
+            &report,
+            &basis.nets,
+            uneven,
+            basis.savings(),
+            if_empty,
+            mode,
+        )
+        .or_else(ignore_closed_pipe)?;
         let rows = selected.iter().map(|full| &full.row);
         render::losses(&mut anstream::stdout(), rows.clone()).or_else(ignore_closed_pipe)?;
         self.show_bytes(&report.totals, basis.bytes.as_ref())?;
@@ -278,6 +286,7 @@ pub(super) fn with_all_gains(filter: &Filter) -> Filter {
 fn print_list(
     report: &Report<ServiceRow>,
     nets: &NetReports,
+    uneven: usize,
     savings: Savings,
     if_empty: &str,
     mode: Mode,
@@ -286,7 +295,7 @@ fn print_list(
     if report.services.is_empty() {
         print_empty(out, report, if_empty)?;
     } else {
-        render::list(out, report, nets, savings)?;
+        render::list(out, report, nets, uneven, savings)?;
     }
     print_mode(out, mode)
 }
@@ -359,7 +368,11 @@ fn print_text(
         ExplainOutput::Json | ExplainOutput::Yaml | ExplainOutput::Slices => Ok(()),
         _ if report.services.is_empty() => print_empty(out, report, if_empty),
         ExplainOutput::Table | ExplainOutput::Patch => render::details(out, report),
-        ExplainOutput::Wide => render::wide(out, report, basis.savings()),
+        ExplainOutput::Wide => {
+            let uneven = report.services.iter().filter(|it| it.uneven);
+            let uneven: BTreeSet<_> = uneven.map(|it| it.row.key()).collect();
+            render::wide(out, report, uneven.len(), basis.savings())
+        }
     }
 }
 

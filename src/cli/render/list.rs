@@ -36,11 +36,12 @@ pub(in crate::cli) fn list(
     out: &mut impl Write,
     report: &Report<ServiceRow>,
     nets: &NetReports,
+    uneven: usize,
     savings: Savings,
 ) -> io::Result<()> {
     rows(out, &report.services, nets, list_width())?;
     omitted(out, &report.totals, report.services.iter())?;
-    totals(out, &report.totals, savings, list_width())?;
+    totals(out, &report.totals, uneven, savings, list_width())?;
     safety_net::counts(out, nets, list_width())?;
     ignored_hints(out, &report.services)?;
     let zones = report.capacity.zones.iter();
@@ -270,11 +271,12 @@ pub(in crate::cli) fn gains(
 pub(in crate::cli) fn gain_totals(
     out: &mut impl Write,
     report: &Report<ServiceRow>,
+    uneven: usize,
     savings: Savings,
 ) -> io::Result<()> {
     let services = words::count(report.totals.services, "Service");
     wrapped(out, PLAIN, &format!("For the {services} that would gain:"))?;
-    headline(out, &report.totals, savings, list_width())?;
+    headline(out, &report.totals, uneven, savings, list_width())?;
     ignored_hints(out, &report.services)?;
     node_problems(out, &report.capacity, Indent::NONE)
 }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use super::safety_net::is_relative;
 use super::{BOLD, Column, DIM, Indent, PLAIN, RED, Table, YELLOW, command, paragraph, width};
 use zonewise_core::load::Silence;
-use zonewise_core::report::{FullRecord, LoadRemedy, MeasuredDetails, ServiceReport, ServiceRow};
+use zonewise_core::report::{FullRecord, LoadRemedy, MeasuredDetails, ServiceRow};
 use zonewise_core::words::{busiest, in_percent, share};
 
 pub(super) fn measured(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
@@ -35,7 +35,12 @@ pub(super) fn measured(out: &mut impl Write, service: &FullRecord) -> io::Result
         }
     }
     if service.row.is_overloaded() && service.load_remedies.len() > 1 {
-        paragraph(out, PLAIN, indent, "Against the overload, choose one:")?;
+        let text = if service.uneven {
+            "To even the load, choose one:"
+        } else {
+            "Against the overload, choose one:"
+        };
+        paragraph(out, PLAIN, indent, text)?;
     }
     for remedy in &service.load_remedies {
         step(out, remedy)?;
@@ -79,11 +84,7 @@ pub(super) fn source(is_one_sample: bool) -> &'static str {
 }
 
 /// Prints the measured load of the busiest pod, if there is one. `scope` says which pods it is compared with.
-pub(super) fn headline(
-    out: &mut impl Write,
-    service: &ServiceReport,
-    scope: &str,
-) -> io::Result<()> {
+pub(super) fn headline(out: &mut impl Write, service: &FullRecord, scope: &str) -> io::Result<()> {
     let Some(measured) = &service.row.measured else {
         return Ok(());
     };
@@ -98,6 +99,10 @@ pub(super) fn headline(
     }
     let threshold = in_percent(service.threshold);
     let text = format!("{text}, above the threshold of {threshold}%.");
+    if service.uneven {
+        let text = format!("{text} The load is uneven, but every pod has headroom.");
+        return paragraph(out, YELLOW, Indent::BLOCK, &text);
+    }
     paragraph(out, RED, Indent::BLOCK, &text)
 }
 

@@ -82,6 +82,8 @@ fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
         "the nodes allow no hints"
     } else if !capacity.isolated_zones.is_empty() {
         "a zone is isolated"
+    } else if row.facts.uneven {
+        "its load is uneven; `zonewise explain NAMESPACE/NAME` shows the ways out"
     } else if row.is_overloaded() || row.lacks_ceiling() {
         "it has an overload; `zonewise explain NAMESPACE/NAME` shows the ways out"
     } else if let Some(doubt) = row.doubts.iter().find(|doubt| doubt.withholds_advice) {

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use super::{BOLD, CYAN, Indent, PLAIN, paragraph, traffic};
-use zonewise_core::report::{Placement, ServiceReport};
+use zonewise_core::report::{FullRecord, Placement};
 use zonewise_core::words::printable;
 
 /// The summary with a capital letter.
@@ -13,13 +13,22 @@ pub(super) fn sentence(placement: &Placement) -> String {
     first.chain(letters).collect()
 }
 
-pub(super) fn placement(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+/// How a step against a load above the threshold begins.
+pub(super) fn goal(service: &FullRecord) -> &'static str {
+    if service.uneven {
+        "To even the load,"
+    } else {
+        "To end the overload,"
+    }
+}
+
+pub(super) fn placement(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     if let Some(placement) = &service.row.placement {
         let text = format!("{}.", sentence(placement));
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
     } else if service.row.lacks_ceiling() && !service.placement_steps.is_empty() {
-        let text = "To end the overload, move pods. These results are planned:";
-        paragraph(out, PLAIN, Indent::BLOCK, text)?;
+        let text = format!("{} move pods. These results are planned:", goal(service));
+        paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }
     for step in &service.placement_steps {
         let result = traffic::change(&service.row, step.result, "");

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use super::measured::{self, measured};
-use super::placement::placement;
+use super::placement::{goal, placement};
 use super::safety_net::is_relative;
 use super::{
     BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, Table, YELLOW, command, decision,
@@ -291,7 +291,7 @@ fn remedies(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
             Verdict::Strip | Verdict::Kept => "To get hints,",
         }
     } else if service.placement_steps.is_empty() {
-        "To end the overload,"
+        goal(service)
     } else {
         "Or"
     };

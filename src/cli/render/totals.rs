@@ -12,6 +12,7 @@ use zonewise_core::words::{self, share};
 pub(in crate::cli) fn totals(
     out: &mut impl Write,
     totals: &Totals,
+    uneven: usize,
     savings: Savings,
     width: usize,
 ) -> io::Result<()> {
@@ -19,7 +20,7 @@ pub(in crate::cli) fn totals(
         return Ok(());
     }
     writeln!(out)?;
-    headline(out, totals, savings, width)?;
+    headline(out, totals, uneven, savings, width)?;
     lines(out, PLAIN, &counts(totals), width)
 }
 
@@ -27,6 +28,7 @@ pub(in crate::cli) fn totals(
 pub(super) fn headline(
     out: &mut impl Write,
     totals: &Totals,
+    uneven: usize,
     savings: Savings,
     width: usize,
 ) -> io::Result<()> {
@@ -34,8 +36,12 @@ pub(super) fn headline(
         lines(out, BOLD, &text, width)?;
     }
     if let Some(measured) = totals.measured {
-        let style = if measured.overloaded > 0 { RED } else { BOLD };
-        lines(out, style, &overloads(measured), width)?;
+        let style = if measured.overloaded > uneven {
+            RED
+        } else {
+            BOLD
+        };
+        lines(out, style, &overloads(measured, uneven), width)?;
     }
     if let Some(traffic) = &totals.traffic {
         for text in traffic::money(traffic, savings) {
@@ -64,10 +70,17 @@ fn in_zone(totals: &Totals) -> Option<String> {
     Some(format!("Traffic in zone: {shares}"))
 }
 
-fn overloads(measured: MeasuredTotals) -> String {
+/// The totals count the `uneven` Services as overloaded, although their pods have headroom.
+fn overloads(measured: MeasuredTotals, uneven: usize) -> String {
     let all = words::count(measured.services, "Service");
     let source = measured::source(measured.one_sample);
-    match measured.overloaded {
+    match measured.overloaded.saturating_sub(uneven) {
+        0 if uneven > 0 => {
+            format!("Measured overloads: none of {all}, in {source}; {uneven} uneven")
+        }
+        some if uneven > 0 => {
+            format!("Measured overloads: {some} of {all}, in {source}; {uneven} more uneven")
+        }
         0 => format!("Measured overloads: none of {all}, in {source}"),
         // Under the safety net, pods that are all nearly full are overloaded too.
         some if measured.worst_overload < MARGIN => {
@@ -142,7 +155,7 @@ mod tests {
             ..Totals::default()
         };
         let mut out = Vec::new();
-        headline(&mut out, &totals, Savings::default(), 80).unwrap();
+        headline(&mut out, &totals, 0, Savings::default(), 80).unwrap();
         let text = String::from_utf8(out).unwrap();
         assert_eq!(
             anstream::adapter::strip_str(&text).to_string(),

@@ -38,6 +38,9 @@ pub struct ReplicaSummary {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub safety_net: Option<NetCounts>,
     pub totals: Totals,
+    /// Those of the overloaded Services in `totals` whose pods all have headroom.
+    #[serde(default)]
+    pub uneven_services: usize,
     pub pending_gains: usize,
     pub failing_services: Vec<Arc<str>>,
     /// Absent unless a zone is isolated.

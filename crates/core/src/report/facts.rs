@@ -9,12 +9,14 @@ use serde::{Deserialize, Serialize};
 use super::advice::Advice;
 use super::dry_run::DryRun;
 use super::gaps;
+use super::measured::MeasuredReport;
 use super::safety_net::NetReport;
 use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::slices::Slices;
-use crate::cluster::utilization::Pressure;
+use crate::cluster::utilization::{BUSY, Pressure, Utilization};
+use crate::load::judge::overload_limit::fullest;
 
 /// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -29,6 +31,9 @@ pub struct RowFacts {
     /// `None` unless the safety net covers the Service.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub safety_net: Option<Box<NetReport>>,
+    /// Whether the measured load is above the threshold, but every pod is known to have headroom.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub uneven: bool,
     /// For readers of the JSON.
     #[serde(skip_serializing_if = "Labels::is_empty")]
     pub labels: Labels,
@@ -43,16 +48,23 @@ impl RowFacts {
         run: &DryRun<'_>,
         advice: &Advice<'_>,
         net: Option<NetReport>,
+        measured: Option<&MeasuredReport>,
         hides_flaws: bool,
     ) -> Self {
+        let is_above_threshold = measured.is_some_and(|it| it.overloaded);
         Self {
             flaw: if hides_flaws { Flaw::of(run) } else { None },
             added_rewrites: AddedRewrites::of(run, advice),
             safety_net: net.map(Box::new),
+            uneven: is_above_threshold && run.cpu.pods.is_some_and(has_headroom),
             labels: Labels::default(),
             pressure: run.cpu.pods.and_then(|it| it.pressure),
         }
     }
+}
+
+fn has_headroom(pods: Utilization) -> bool {
+    pods.pressure.is_none() && fullest(pods).is_some_and(|share| share <= BUSY)
 }
 
 /// The results of a row's rules, so that the page need not repeat them.

@@ -5,7 +5,7 @@ use std::ops::{Deref, DerefMut};
 use serde::{Deserialize, Serialize};
 
 use super::advice::output::DoubtReport;
-use super::facts::Labels;
+use super::facts::{Labels, RowFacts};
 use super::safety_net::NetReport;
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
@@ -21,6 +21,9 @@ pub struct FullRecord {
     /// `None` unless the Service is opted in.
     #[serde(default)]
     pub spread: Option<SpreadReport>,
+    /// Whether the measured load is above the threshold, but every pod is known to have headroom.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub uneven: bool,
     #[serde(default, rename = "safetyNet", skip_serializing_if = "Option::is_none")]
     safety_net: Option<Box<NetReport>>,
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
@@ -35,7 +38,7 @@ impl Survey<'_> {
         self.by_address_type(service, |run| {
             let analysis = self.analyze(run, self.depth);
             let safety_net = analysis.facts.safety_net.clone();
-            let labels = analysis.facts.labels;
+            let RowFacts { uneven, labels, .. } = analysis.facts;
             let mut record = analysis.into_report(run, lasts);
             let spread = SpreadReport::of(run, &record);
             if safety_net.as_ref().is_some_and(|net| net.fullest.is_some()) {
@@ -50,6 +53,7 @@ impl Survey<'_> {
                 omits_threshold: omits_threshold(&record, safety_net.as_deref()),
                 record,
                 spread,
+                uneven,
                 safety_net,
                 labels,
             }

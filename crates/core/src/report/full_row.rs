@@ -1,5 +1,6 @@
 //! A row as zonewise's own programs see it.
 
+use std::collections::BTreeSet;
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
@@ -73,4 +74,10 @@ pub fn is_about_data_plane(doubt: &DoubtReport) -> bool {
 /// Whether Auto hints a pod behind a node port only for other zones, so that some data planes drop external traffic.
 pub fn lends_a_pod(row: &ServiceRow) -> bool {
     row.doubts.iter().any(|it| it.kind == LENT_POD)
+}
+
+/// The `namespace/name` of the Services whose load is only uneven.
+pub fn uneven_services<'a>(rows: impl IntoIterator<Item = &'a FullRow>) -> BTreeSet<String> {
+    let uneven = rows.into_iter().filter(|row| row.facts.uneven);
+    uneven.map(|row| row.key()).collect()
 }

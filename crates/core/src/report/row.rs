@@ -485,7 +485,9 @@ fn why(
         parts.push("less stays in zone");
     }
     parts.extend(facts.pressure.map(Pressure::brief));
-    if is_overloaded {
+    if facts.uneven {
+        parts.push("uneven");
+    } else if is_overloaded {
         parts.push("overloaded");
     } else if advice.has_overloaded_region() {
         parts.push("a region is overloaded");

@@ -143,7 +143,7 @@ impl<'a> ServiceAnalysis<'a> {
             Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
         );
         let net = NetReport::of(run, now.ready, evidence, || advice.is_in_mesh());
-        let mut facts = RowFacts::of(run, &advice, net, hides_flaws);
+        let mut facts = RowFacts::of(run, &advice, net, measured.as_ref(), hides_flaws);
         let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
         facts.labels = Labels {
             preview: row.is_preview(),

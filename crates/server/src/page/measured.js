@@ -63,14 +63,19 @@ export function holdNotices({ load }) {
   ];
 }
 
-/** @param {{ services: number, overloaded: number, worstOverload: number, oneSample: boolean }} [measured] the totals */
-export function measuredTotal(measured) {
+/**
+ * @param {{ services: number, overloaded: number, worstOverload: number, oneSample: boolean }} [measured] the totals
+ * @param {number} [uneven] those of the overloaded Services whose pods have headroom
+ */
+export function measuredTotal(measured, uneven = 0) {
   const label = "Measured overloads";
   if (!measured) return unmeasured(label, "All loads on this page are planned.");
-  const { overloaded, services, worstOverload } = measured;
+  const { services, worstOverload } = measured;
+  const overloaded = measured.overloaded - uneven;
   return figure(label, overloaded > 0 ? h("span.overloaded", number(overloaded)) : "None",
     h("p", `of ${count(services, "measured Service")}, in ${source(measured)}`),
-    overloaded > 0 && h("p", `The busiest pod is ${share(worstOverload)} above average.`));
+    uneven > 0 && h("p", `${number(uneven)} uneven, with headroom in every pod.`),
+    overloaded > 0 && uneven === 0 && h("p", `The busiest pod is ${share(worstOverload)} above average.`));
 }
 
 /**
@@ -90,11 +95,11 @@ export function neededHelpTotal({ controller, load }) {
     h("p", "for busy pods, ", period));
 }
 
-/** @param {{ measured?: Measured, safetyNet?: Net }} row */
-export function measuredCell({ measured, safetyNet }) {
+/** @param {{ measured?: Measured, safetyNet?: Net, uneven?: boolean }} row */
+export function measuredCell({ measured, safetyNet, uneven }) {
   const load = safetyNet?.fullest == null ? busiest(measured?.worstOverload) : `${share(safetyNet.fullest)} full`;
   return h("td.measured", { "data-label": "Measured", title: measured?.why },
-    h(measured?.overloaded ? "span.badge.bad" : "span", load));
+    h(measured?.overloaded && !uneven ? "span.badge.bad" : "span", load));
 }
 
 /** @param {{ measured?: Measured, safetyNet?: Net, threshold: number }} service */
@@ -105,14 +110,14 @@ function overloadText({ measured, safetyNet, threshold }) {
 }
 
 /**
- * @param {{ measured?: Measured, loadRemedies?: Remedy[], safetyNet?: Net, threshold: number }} service a full record
+ * @param {{ measured?: Measured, loadRemedies?: Remedy[], safetyNet?: Net, threshold: number, uneven?: boolean }} service a full record
  * @param {App} app
  */
 export function measuredLoad(service, app) {
   const { measured, loadRemedies } = service;
   const subject = measured?.zones ? "demand" : "load";
   return [
-    measured?.overloaded && notice("Overloaded.", overloadText(service)),
+    measured?.overloaded && notice(service.uneven ? "Uneven, with headroom." : "Overloaded.", overloadText(service)),
     measured?.hold && notice("The weights stay:", `${measured.hold.message}.`),
     measured?.why && h("p.hint.unmeasured", `The ${subject} is not measured: ${measured.why}.`),
     measured?.zones && hasFullest(service) && h("p.hint.pods", measured.message),

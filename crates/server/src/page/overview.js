@@ -72,7 +72,7 @@ const pending = (services) => `Still planning ${count(services, "Service")}…`;
 
 function totals(summary) {
   const costs = totalCosts(summary);
-  const figures = [inZoneTotal(summary), measuredTotal(summary.totals.measured), neededHelpTotal(summary), costs.figure];
+  const figures = [inZoneTotal(summary), measuredTotal(summary.totals.measured, summary.unevenServices), neededHelpTotal(summary), costs.figure];
   return [h("dl.figures.totals", figures), costs.basis];
 }
 

@@ -8,7 +8,7 @@ use zonewise_client::status_api::summary::{
 };
 use zonewise_core::VERSION;
 use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::NetCounts;
+use zonewise_core::internal::{NetCounts, uneven_services};
 use zonewise_core::report::CapacityReport;
 
 const MAX_NAMES: usize = 100;
@@ -59,6 +59,7 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
             counts => counts,
         },
         totals: index.totals.clone(),
+        uneven_services: uneven_services(index.services.iter().flat_map(|it| &it.rows)).len(),
         pending_gains: index.pending_gains,
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),
         unprotected: unprotected(state, &index),
