@@ -22,6 +22,7 @@ import { card, count, effect, heuristic, share, shortTime, time } from "./parts.
  * @property {string} decision
  * @property {string | null} reason
  * @property {string | null} heuristic
+ * @property {boolean} [safetyNet]
  * @property {number} readyEndpoints
  * @property {{ inZoneShare: number | null }} after
  * @typedef {{ history: Decision[], timeline?: Timeline | null, withoutHintsSince: string | null }} Answer
@@ -86,7 +87,8 @@ function decisionItem(entry, isRelative) {
   const result = isRelative ? effect(entry.after) : h("p.effect", h("span", "In zone ", h("b", share(entry.after.inZoneShare))));
   return h("li", { key: entry.time },
     h("div.between", h("span", h("b", entry.decision === "Strip" ? "No hints" : entry.decision), " ", entry.reason), result),
-    h("p.hint", time(entry.time), entry.heuristic && ` · ${heuristic(entry.heuristic)}`, ` · ${count(entry.readyEndpoints, "ready endpoint")}`));
+    h("p.hint", time(entry.time), entry.heuristic && ` · ${entry.safetyNet ? "Safety net" : heuristic(entry.heuristic)}`,
+      ` · ${count(entry.readyEndpoints, "ready endpoint")}`));
 }
 
 /** @param {Timeline} timeline */

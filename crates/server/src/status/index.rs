@@ -198,11 +198,12 @@ fn is_unprotected(inputs: &ReportInputs<'_>, service: &str) -> bool {
     })
 }
 
-fn is_same_decision(a: &ServiceRow, b: &ServiceRow) -> bool {
+fn is_same_decision(a: &FullRow, b: &FullRow) -> bool {
     a.address_type == b.address_type
         && a.decision == b.decision
         && a.reason == b.reason
         && a.heuristic == b.heuristic
+        && a.facts.safety_net.is_some() == b.facts.safety_net.is_some()
 }
 
 /// An entry of a Service's history. Outcomes repeat, so entries share them. The figures rarely repeat, so they are inline.
@@ -225,15 +226,18 @@ struct PastOutcome {
     decision: Verdict,
     reason: Option<Keyword>,
     heuristic: Option<Keyword>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    safety_net: bool,
 }
 
 impl PastDecision {
-    fn new(row: &ServiceRow, now: Timestamp, shared: &mut SharedValues) -> Self {
+    fn new(row: &FullRow, now: Timestamp, shared: &mut SharedValues) -> Self {
         let mut outcome = Arc::new(PastOutcome {
             address_type: row.address_type.clone(),
             decision: row.decision,
             reason: row.reason.clone(),
             heuristic: row.heuristic.clone(),
+            safety_net: row.facts.safety_net.is_some(),
         });
         shared.outcomes.share(&mut outcome);
         Self {

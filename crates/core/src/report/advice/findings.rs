@@ -163,6 +163,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
     rule(Blocker, "InvalidAnnotation", "an annotation is invalid", spread::even_by_mistake),
+    rule(Blocker, "Spread", "the slices lack the spread for busy pods", cpu::missing_spread),
     rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
     rule(Blocker, "SamePods", "the load can't tell two zones apart", cpu::same_pods),
     rule(Futile, "OnePod", "hints can't help one pod", one_pod),

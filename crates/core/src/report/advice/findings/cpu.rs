@@ -21,18 +21,31 @@ fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
     Some(advice.run.snapshot.service()?.stored_weights()?.tuning())
 }
 
-/// Plans under a spread say nothing about the usual ones, so there is no advice meanwhile.
-pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
+/// The pods that the load loop's spread gives each zone, in words.
+fn spread_pods(advice: &Advice<'_>) -> Option<String> {
     let spread = tuning(advice)?.spread;
     // The leader also stores a fixed spread, so that it can narrow it in steps later.
     if spread <= advice.run.snapshot.fixed_spread(advice.run.service) {
         return None;
     }
-    let pods = at_least_of_pods(spread);
-    if advice.run.net().is_some() && advice.run.needs_write {
-        return Some(format!(
-            "Pods were busy, so each zone should be served by {pods}. The stored hints differ."
-        ));
+    Some(at_least_of_pods(spread))
+}
+
+pub(super) fn missing_spread(advice: &Advice<'_>) -> Option<String> {
+    let pods = spread_pods(advice)?;
+    if !advice.run.needs_write {
+        return None;
+    }
+    Some(format!(
+        "Pods were busy, so each zone should be served by {pods}. The stored hints differ."
+    ))
+}
+
+/// Plans under a spread say nothing about the usual ones, so there is no advice meanwhile.
+pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
+    let pods = spread_pods(advice)?;
+    if advice.run.needs_write {
+        return None;
     }
     Some(format!(
         "Pods were busy, so each zone is served by {pods}. The load loop lowers that step by step, and \
