@@ -240,8 +240,8 @@ impl ClusterState {
             (
                 &self.capacity.cordoned_zones,
                 "cordoned, but still counts as capacity",
-                "if pods still run there, run zonewise isolate ZONE --for 1h; otherwise set the zone weights that zonewise \
-                 explain -A prints",
+                "if pods still run there, zonewise explain -A -o wide advises an isolation for the \
+                 Services that it would help; otherwise set the zone weights that it prints",
             ),
         ];
         let mut finding = self.usable_capacity(is_installed);

@@ -8,6 +8,7 @@ pub mod advice;
 mod capacity;
 mod command;
 mod cost;
+mod dependence;
 mod dry_run;
 mod exposure;
 pub(crate) mod facts;
@@ -86,7 +87,8 @@ pub use self::{
     },
     capacity::{IgnoredNodeReport, InsufficientNodeReport},
     cost::{Savings, TrafficTotals, kubernetes_in_zone},
-    exposure::{Borrower, Dependence, Exposure, Obstacle, Reservation},
+    dependence::{Borrower, Dependence},
+    exposure::{Exposure, Obstacle, Reservation},
     figures::{PortsReport, ZoneReport},
     full_record::FullRecord,
     isolation::IsolatedZoneReport,

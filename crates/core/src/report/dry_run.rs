@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
+
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
 use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
@@ -133,6 +135,24 @@ impl<'a> DryRun<'a> {
             None => run.params_after_opt_in(),
         };
         run
+    }
+
+    /// Gives `read` the same dry run under an isolation of `zone`.
+    pub fn with_isolation<T>(&self, zone: u16, read: impl FnOnce(&DryRun<'_>) -> T) -> T {
+        let capacity = self.snapshot.capacity();
+        let name = &capacity.capacity.zones[usize::from(zone)].name;
+        let isolation = capacity.isolation.clone().with(name, Timestamp::MAX);
+        let capacity = Arc::new(capacity.with_isolation(isolation));
+        let snapshot = self.snapshot.with_capacity(capacity);
+        let input = RunInput {
+            service: self.service,
+            settings: self.settings,
+            excludes: self.excludes,
+            data_plane: self.data_plane,
+            cpu: ServiceCpu::default(),
+        };
+        let slices = (self.address_type, self.before.clone());
+        read(&DryRun::new(input, &snapshot, slices))
     }
 
     /// The parameters that the Service would have with Overlap.

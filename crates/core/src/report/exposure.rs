@@ -3,11 +3,10 @@
 //! Example: three equal zones, and pods 1/1/4. Zones a and b each borrow one pod of zone c, so half of their connections
 //! fail if zone c does. Once zone c is isolated, their own pods carry twice the average load.
 
-use std::sync::Arc;
-
 use serde::Serialize;
 
 use super::command::{annotate, quoted, weights_value};
+use super::dependence::Dependence;
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::row::Category;
@@ -16,9 +15,7 @@ use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{Location, SliceRecord};
 use crate::decide::endpoint_set::{EndpointSet, Member};
-use crate::decide::traffic::PortTraffic;
-use crate::planner::counts::ratio;
-use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
+use crate::planner::kube_proxy::RoutedEndpoint;
 use crate::planner::reason::Reason;
 use crate::settings::Mode;
 
@@ -64,31 +61,10 @@ impl Exposure {
     }
 }
 
-/// The traffic under one set of hints. Each figure is that of the worst port.
-#[derive(Debug, Clone, Default, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Dependence {
-    /// The other zones that use the zone's endpoints, sorted by name.
-    pub borrowers: Vec<Borrower>,
-    /// The load of the busiest endpoint in another zone, above the average of all the Service's endpoints.
-    pub overload_outside: Option<f64>,
-    /// The same for the endpoints in the zone.
-    pub overload_inside: Option<f64>,
-}
-
-/// A zone that uses the endpoints of another.
-#[derive(Debug, Clone, Serialize)]
-pub struct Borrower {
-    /// The zone of the clients.
-    pub zone: Arc<str>,
-    /// The fraction of their connections that goes to the other zone.
-    pub share: f64,
-}
-
 /// Why hints do not keep other zones away from a zone.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Obstacle {
-    /// `NoEndpointElsewhere`, `Observe`, `Excluded`, or the reason of the decision.
+    /// `NoEndpointElsewhere`, `Observe`, `Excluded`, `DataPlane`, or the reason of the decision.
     pub reason: Keyword,
     /// The same in a few words.
     pub summary: Keyword,
@@ -204,10 +180,10 @@ impl Survey<'_> {
         // A zone without capacity has no number, and so matches the endpoints of all such zones. The count rules that
         // out if the zone itself has none.
         let is_inside = |endpoint: &RoutedEndpoint| ready_inside > 0 && endpoint.zone == number;
-        let now = Dependence::of(&ServiceFigures::now(run), number, is_inside);
+        let now = Dependence::of(run, &ServiceFigures::now(run), number, is_inside);
         let after = match writes {
             0 => now.clone(),
-            _ => Dependence::of(&ServiceFigures::after(run), number, is_inside),
+            _ => Dependence::of(run, &ServiceFigures::after(run), number, is_inside),
         };
         let obstacle = if after.borrowers.is_empty() {
             None
@@ -235,6 +211,9 @@ impl Survey<'_> {
         let row = self.analyze(run, Depth::Decisions).row;
         match (row.category, &row.reason) {
             _ if has_all_inside => obstacle(NO_ENDPOINT_ELSEWHERE, "no endpoint in another zone"),
+            _ if run.has_ignored_hints() && row.opt_in.is_some() => {
+                obstacle("DataPlane", "the data plane ignores the hints")
+            }
             (Category::Excluded, _) => obstacle("Excluded", row.category.label()),
             _ if row.opt_in.is_some() && row.mode == Mode::Observe => {
                 obstacle("Observe", "mode Observe")
@@ -267,60 +246,4 @@ fn count_ready(run: &DryRun<'_>, zone: NameHash) -> (usize, usize) {
     };
     let members = set.members();
     (members.len(), members.iter().filter(is_inside).count())
-}
-
-impl Dependence {
-    /// `zone` is `None` if the zone has no capacity.
-    fn of(
-        figures: &ServiceFigures,
-        zone: Option<usize>,
-        is_inside: impl Fn(&RoutedEndpoint) -> bool,
-    ) -> Self {
-        let mut result = Self::default();
-        let total = figures.weights.iter().sum();
-        // For each zone, the largest fraction of its connections that one port sends into `zone`.
-        let mut shares = vec![0.0_f64; figures.weights.len()];
-        for port in figures.ports.iter().filter(|it| !it.endpoints.is_empty()) {
-            let mut loads = vec![0.0; port.endpoints.len()];
-            for (from, weight) in figures.weights.iter().enumerate() {
-                let used = used_by(port, from, figures.proxied);
-                let inside = used.iter().filter(|it| is_inside(&port.endpoints[**it]));
-                let share = ratio(inside.count() as u64, used.len() as u64);
-                shares[from] = shares[from].max(share);
-
-                // The zone's share spreads evenly over the endpoints that it uses. A load of 1 is the average.
-                let load = ratio(*weight, total) * ratio(loads.len() as u64, used.len() as u64);
-                for index in used {
-                    loads[index] += load;
-                }
-            }
-
-            for (endpoint, load) in port.endpoints.iter().zip(loads) {
-                let worst = if is_inside(endpoint) {
-                    &mut result.overload_inside
-                } else {
-                    &mut result.overload_outside
-                };
-                *worst = Some(worst.unwrap_or(f64::MIN).max(load - 1.0));
-            }
-        }
-
-        let all = figures.capacity.capacity.zones.iter().zip(shares);
-        for (number, (from, share)) in all.enumerate() {
-            if share > 0.0 && Some(number) != zone {
-                let zone = from.name.clone();
-                result.borrowers.push(Borrower { zone, share });
-            }
-        }
-        result
-    }
-}
-
-/// The endpoints that a zone's nodes use, unless a node hint names them.
-fn used_by(port: &PortTraffic, from: usize, is_proxied: bool) -> Vec<usize> {
-    let mode = port.traffic.modes_elsewhere[from];
-    let follows_hints = is_proxied && mode == TrafficMode::PreferSameZone;
-    let all = 0..port.endpoints.len();
-    all.filter(|index| !follows_hints || port.endpoints[*index].hints.contains(&from))
-        .collect()
 }

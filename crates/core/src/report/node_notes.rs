@@ -132,9 +132,9 @@ fn cordoned_nodes(cluster: &Cluster, capacity: &MeasuredCapacity) -> Option<Stri
         )
     } else {
         format!(
-            "{counted} Pods still run in {}. {}",
-            zone_names(capacity, &with_pods),
-            isolation(capacity, &with_pods)
+            "{counted} Pods still run in {}. The long form of a Service advises an isolation if \
+             that would keep other zones away from them.",
+            zone_names(capacity, &with_pods)
         )
     })
 }

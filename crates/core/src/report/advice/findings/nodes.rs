@@ -13,6 +13,7 @@ use crate::report::advice::Advice;
 use crate::report::advice::demand::{nodes_left_out, ready};
 use crate::report::advice::judge::{Source, Verdict};
 use crate::report::command::weights_value;
+use crate::report::dependence::Dependence;
 use crate::report::node_notes::{self, capacity_as_weights, isolation, tainted_share, zone_names};
 use crate::report::unfit_nodes::without_unfit;
 use crate::words::short_list;
@@ -47,11 +48,15 @@ pub(super) fn pods_in_cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     if zones.is_empty() {
         return None;
     }
-    Some(format!(
-        "Every node in {} is cordoned, but pods of this Service still run there. {}",
-        zone_names(capacity, &zones),
-        isolation(capacity, &zones)
-    ))
+    let names = zone_names(capacity, &zones);
+    let state =
+        format!("Every node in {names} is cordoned, but pods of this Service still run there.");
+    // An isolation also keeps the zone from borrowing, so one without a benefit can only harm.
+    zones.retain(|zone| Dependence::falls_by_isolation(run, *zone));
+    if zones.is_empty() {
+        return Some(state);
+    }
+    Some(format!("{state} {}", isolation(capacity, &zones)))
 }
 
 /// Applies if counting the control plane gives another demand, so that the sentence has figures.

@@ -1,0 +1,119 @@
+//! Which zones use the endpoints of one zone, and the load on either side.
+
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use super::dry_run::DryRun;
+use super::figures::ServiceFigures;
+use crate::decide::traffic::PortTraffic;
+use crate::planner::counts::ratio;
+use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
+use crate::settings::Mode;
+
+/// The traffic under one set of hints. Each figure is that of the worst port.
+#[derive(Debug, Clone, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Dependence {
+    /// The other zones that use the zone's endpoints, sorted by name.
+    pub borrowers: Vec<Borrower>,
+    /// The load of the busiest endpoint in another zone, above the average of all the Service's endpoints.
+    pub overload_outside: Option<f64>,
+    /// The same for the endpoints in the zone.
+    pub overload_inside: Option<f64>,
+}
+
+/// A zone that uses the endpoints of another.
+#[derive(Debug, Clone, Serialize)]
+pub struct Borrower {
+    /// The zone of the clients.
+    pub zone: Arc<str>,
+    /// The fraction of their connections that goes to the other zone.
+    pub share: f64,
+}
+
+impl Dependence {
+    /// With the stored hints, and with those of an isolation of `zone`, if the zones send by
+    /// `weights`. `None` if zonewise would not write the hints.
+    pub(super) fn around_isolation(
+        run: &DryRun<'_>,
+        zone: u16,
+        weights: &[u64],
+    ) -> Option<[Self; 2]> {
+        if run.overall.mode != Mode::Active || run.gap.is_some() || run.has_ignored_hints() {
+            return None;
+        }
+        let number = Some(usize::from(zone));
+        run.with_isolation(zone, |isolated| {
+            isolated.overall.params.as_ref()?;
+            let both = [ServiceFigures::now(run), ServiceFigures::after(isolated)];
+            Some(both.map(|mut figures| {
+                figures.weights = weights.to_vec();
+                Self::of(run, &figures, number, |it| it.zone == number)
+            }))
+        })
+    }
+
+    /// Whether other zones use the pods of `zone`, and a new isolation would reduce that.
+    pub(super) fn falls_by_isolation(run: &DryRun<'_>, zone: u16) -> bool {
+        let Some([now, after]) = Self::around_isolation(run, zone, &run.weights()) else {
+            return false;
+        };
+        !run.snapshot.capacity().is_isolated(zone) && after.borrowers.len() < now.borrowers.len()
+    }
+
+    /// `zone` is `None` if the zone has no capacity.
+    pub(super) fn of(
+        run: &DryRun<'_>,
+        figures: &ServiceFigures,
+        zone: Option<usize>,
+        is_inside: impl Fn(&RoutedEndpoint) -> bool,
+    ) -> Self {
+        let mut result = Self::default();
+        let total = figures.weights.iter().sum();
+        // For each zone, the largest fraction of its connections that one port sends into `zone`.
+        let mut shares = vec![0.0_f64; figures.weights.len()];
+        for port in figures.ports.iter().filter(|it| !it.endpoints.is_empty()) {
+            let mut loads = vec![0.0; port.endpoints.len()];
+            for (from, weight) in figures.weights.iter().enumerate() {
+                let used = used_by(port, from, figures.proxied && !run.has_ignored_hints());
+                let inside = used.iter().filter(|it| is_inside(&port.endpoints[**it]));
+                let share = ratio(inside.count() as u64, used.len() as u64);
+                shares[from] = shares[from].max(share);
+
+                // The zone's share spreads evenly over the endpoints that it uses. A load of 1 is the average.
+                let load = ratio(*weight, total) * ratio(loads.len() as u64, used.len() as u64);
+                for index in used {
+                    loads[index] += load;
+                }
+            }
+
+            for (endpoint, load) in port.endpoints.iter().zip(loads) {
+                let worst = if is_inside(endpoint) {
+                    &mut result.overload_inside
+                } else {
+                    &mut result.overload_outside
+                };
+                *worst = Some(worst.unwrap_or(f64::MIN).max(load - 1.0));
+            }
+        }
+
+        let all = figures.capacity.capacity.zones.iter().zip(shares);
+        for (number, (from, share)) in all.enumerate() {
+            if share > 0.0 && Some(number) != zone {
+                let zone = from.name.clone();
+                result.borrowers.push(Borrower { zone, share });
+            }
+        }
+        result
+    }
+}
+
+/// The endpoints that a zone's nodes use, unless a node hint names them.
+fn used_by(port: &PortTraffic, from: usize, is_proxied: bool) -> Vec<usize> {
+    let mode = port.traffic.modes_elsewhere[from];
+    let follows_hints = is_proxied && mode == TrafficMode::PreferSameZone;
+    let all = 0..port.endpoints.len();
+    all.filter(|index| !follows_hints || port.endpoints[*index].hints.contains(&from))
+        .collect()
+}
