@@ -42,7 +42,7 @@ impl Survey<'_> {
             let mut record = analysis.into_report(run, lasts);
             let spread = SpreadReport::of(run, &record);
             if safety_net.as_ref().is_some_and(|net| net.fullest.is_some()) {
-                record.omit_relative_loads();
+                record.omit_relative_loads(run);
             } else if let Some(spread) = &spread {
                 record.notes.extend(spread.sentences(&record));
             }

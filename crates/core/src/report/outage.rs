@@ -39,6 +39,30 @@ pub struct OutageReport {
     pub message: String,
 }
 
+/// Who decides the hints of a Service while zonewise is down.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Successor {
+    Unaffected,
+    OtherManager,
+    Kubernetes(Fallback),
+    NoHints,
+}
+
+impl Successor {
+    /// `None` if the Service does not exist.
+    fn of(run: &DryRun<'_>) -> Option<Self> {
+        let service = run.record()?;
+        // A Service whose hints are kept may be opted in, although its decision has no parameters.
+        if run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept {
+            return Some(Self::Unaffected);
+        }
+        if !run.before.is_empty() && run.before.iter().all(|slice| slice.manager.is_foreign()) {
+            return Some(Self::OtherManager);
+        }
+        Some(Fallback::of(service).map_or(Self::NoHints, Self::Kubernetes))
+    }
+}
+
 /// What `check` and `strip` need to know about the fallback of an opted-in Service.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -66,8 +90,7 @@ impl ServiceFallback {
     pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Self {
         let report = OutageReport::of(run, measured);
         let worst_overload = report.as_ref().and_then(|it| it.worst_overload);
-        let has_hints = report
-            .is_some_and(|it| matches!(&*it.fallback, "KubernetesAuto" | "SameZone" | "SameNode"));
+        let has_hints = matches!(Successor::of(run), Some(Successor::Kubernetes(_)));
         let mut avoidable_rewrites = run.cluster.rewrites(run.service).avoidable();
         if avoidable_rewrites > 0
             && let Some(Load::Busiest(load)) = Load::of(Fallback::Auto, run, measured)
@@ -107,20 +130,15 @@ impl ServiceFallback {
 impl OutageReport {
     /// `None` if the Service does not exist. `measured` has the zones' weights by each measurement.
     pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<Self> {
-        let service = run.record()?;
-        // A Service whose hints are kept may be opted in, although its decision has no parameters.
-        let is_unaffected = run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept;
-        let has_other_manager =
-            !run.before.is_empty() && run.before.iter().all(|slice| slice.manager.is_foreign());
-
-        let fallback = Fallback::of(service);
-        let (keyword, effect) = match fallback {
-            _ if is_unaffected => ("Unaffected", "nothing changes"),
-            _ if has_other_manager => ("OtherManager", "hints stay until their slice is rewritten"),
-            Some(Fallback::Auto) => ("KubernetesAuto", "Kubernetes' Auto, without a ceiling"),
-            Some(Fallback::SameZone) => ("SameZone", "own-zone hints, without a ceiling"),
-            Some(Fallback::SameNode) => ("SameNode", "own-node hints, without a ceiling"),
-            None => ("NoHints", "Kubernetes removes the hints at its next sync"),
+        use Successor::{Kubernetes, NoHints, OtherManager, Unaffected};
+        let successor = Successor::of(run)?;
+        let (keyword, effect) = match successor {
+            Unaffected => ("Unaffected", "nothing changes"),
+            OtherManager => ("OtherManager", "hints stay until their slice is rewritten"),
+            Kubernetes(Fallback::Auto) => ("KubernetesAuto", "Kubernetes' Auto, without a ceiling"),
+            Kubernetes(Fallback::SameZone) => ("SameZone", "own-zone hints, without a ceiling"),
+            Kubernetes(Fallback::SameNode) => ("SameNode", "own-node hints, without a ceiling"),
+            NoHints => ("NoHints", "Kubernetes removes the hints at its next sync"),
         };
         let mut report = Self {
             fallback: keyword.into(),
@@ -128,9 +146,7 @@ impl OutageReport {
             message: format!("If zonewise is down: {effect}."),
         };
         // The traffic of single nodes is unknown, so node hints have no figure.
-        if let Some(fallback @ (Fallback::Auto | Fallback::SameZone)) = fallback
-            && !is_unaffected
-            && !has_other_manager
+        if let Kubernetes(fallback @ (Fallback::Auto | Fallback::SameZone)) = successor
             && run.is_proxied()
             && run.gap.is_none()
             && !run.has_ignored_hints()
@@ -141,8 +157,8 @@ impl OutageReport {
     }
 
     /// For a Service under the safety net. The JSON keeps the figure.
-    pub(super) fn omit_relative_load(&mut self) {
-        if self.fallback == "SameZone" {
+    pub(super) fn omit_relative_load(&mut self, run: &DryRun<'_>) {
+        if Successor::of(run) == Some(Successor::Kubernetes(Fallback::SameZone)) {
             self.message =
                 "If zonewise is down: own-zone hints, so no zone can borrow pods.".into();
         }

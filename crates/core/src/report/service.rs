@@ -104,10 +104,10 @@ const UNPLANNED: &str = "zonewise does not plan these hints, so they have no cei
 impl ServiceReport {
     /// For a Service under the safety net whose CPU capacity is known. Beside a share of that, a
     /// load above the average would read as a full pod.
-    pub(super) fn omit_relative_loads(&mut self) {
+    pub(super) fn omit_relative_loads(&mut self, run: &DryRun<'_>) {
         self.notes.retain(|note| note != UNPLANNED);
         if let Some(if_down) = &mut self.if_down {
-            if_down.omit_relative_load();
+            if_down.omit_relative_load(run);
         }
     }
 }
