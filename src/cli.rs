@@ -54,6 +54,7 @@ use tokio::signal::unix::{Signal as Interrupt, Signal as Terminate, SignalKind, 
 use tokio::signal::windows::{CtrlBreak as Terminate, CtrlC as Interrupt, ctrl_break, ctrl_c};
 
 use self::variables::with_variable;
+use crate::warning::warn;
 use zonewise_core::words;
 
 /// Keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods.
@@ -143,11 +144,6 @@ impl fmt::Display for Failure {
 fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Runtime::new()?;
     runtime.block_on(work)
-}
-
-/// Prints a warning on standard error. The text may come from the cluster or a file, so control characters are escaped.
-fn warn(text: &str) {
-    anstream::eprintln!("warning: {}", words::printable(text));
 }
 
 /// A command that a user can paste into a shell.

@@ -1,7 +1,6 @@
 //! Removes the hints that zonewise may have set: selects the slices, rehearses, and writes them one by one.
 
 pub(crate) mod candidate;
-pub(crate) mod fallbacks;
 pub(crate) mod helm_hook;
 pub(crate) mod opt_ins;
 pub(crate) mod rehearsal;

@@ -1,12 +1,12 @@
 //! Checks the nodes' zones and CPU, the opted-in Services, and drift (outdated hints).
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use hyper::StatusCode;
 use kube::Client;
 
 use super::Rules;
+use super::data_plane::Detection;
 use super::load;
 use super::net_state;
 use super::report::{
@@ -15,19 +15,18 @@ use super::report::{
 use super::versions::{Version, kubelet};
 use crate::replicas::live::LiveReplica;
 use crate::replicas::{Installation, ReplicaError};
+use crate::survey::{Context, Lists, Surveyor};
 use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::{self, Listed};
 use zonewise_client::status_api::list::Detail;
-use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::rewrites::Rewrites;
-use zonewise_core::cluster::store::{Cluster, Resource, Writer};
+use zonewise_core::cluster::store::Resource;
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{DataPlane, FullRow, NetInstallation, NetReports, lends_a_pod};
+use zonewise_core::internal::{FullRow, NetReports, Survey, lends_a_pod};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceFallback, ServiceRow};
-use zonewise_core::settings::{Mode, Settings};
+use zonewise_core::settings::Mode;
 use zonewise_core::words;
-use zonewise_server::status::inputs::ReportInputs;
 
 /// The decisions for all Services, read from a replica or computed locally. Also holds any list errors.
 pub(super) struct ClusterState {
@@ -40,6 +39,7 @@ pub(super) struct ClusterState {
     /// Only a replica knows this.
     pub load: Option<Finding>,
     net: Option<Finding>,
+    covered: NetReports,
     mode: Mode,
     pub ignored_slice_managers: Vec<String>,
     nodes: Result<(), ApiError>,
@@ -76,6 +76,9 @@ impl ClusterState {
         // The user may lack the permission to list nodes. The check of versions then has no kubelets to compare.
         let listed = loader::list(client, Resource::Nodes, None, add).await;
 
+        // A replica does not know the data plane.
+        let detection = Detection::of_cluster(client, async || kubelets.first().copied()).await;
+        replica.data_plane = detection.data_plane();
         let all = Filter::default();
         let fallbacks = replica.services::<ServiceFallback>(&all, Detail::Fallbacks);
         let mut fallbacks = match fallbacks.await {
@@ -89,9 +92,16 @@ impl ClusterState {
         }
 
         let rows: Vec<FullRow> = replica.services(&all, Detail::Rows).await?;
-        let oldest = kubelets.first().copied();
+        let covered = NetReports::of(&rows);
+        // A replica of 0.1.7 tells of a borrowing only in its rows. Ignored hints have no figure.
+        for fallback in fallbacks.iter_mut().flatten() {
+            if let Some(net) = covered.get(&fallback.service) {
+                fallback.borrows |= net.borrowing.is_some() && fallback.worst_overload.is_some();
+            }
+        }
         let state = Self {
-            net: net_state::of_replica(client, &mut replica, &rows, oldest).await?,
+            net: net_state::of_replica(&replica, &rows).await?,
+            covered,
             fallbacks,
             rows: rows.into_iter().map(|full| full.row).collect(),
             capacity: replica.summary.capacity,
@@ -114,10 +124,10 @@ impl ClusterState {
 
     /// Lists nodes, namespaces, Services and slices. A failed list does not stop the others.
     pub(super) async fn read(client: &Client, rules: Rules) -> Self {
-        let mut writer = Writer::with_options(rules.options);
+        let mut lists = Lists::new(rules.options);
         let mut kubelets = BTreeSet::new();
         let add = |node: &Listed| kubelets.extend(kubelet(node));
-        let nodes = loader::load(client, &mut writer, Resource::Nodes, None, add).await;
+        let nodes = loader::load(client, &mut lists.writer, Resource::Nodes, None, add).await;
 
         let mut others = Ok(());
         for resource in Resource::ALL {
@@ -125,48 +135,37 @@ impl ClusterState {
             if resource == Resource::Nodes {
                 continue;
             }
-            let listed = loader::load(client, &mut writer, resource, None, |_| {}).await;
+            let listed = lists.read(client, resource, None).await;
             if others.is_ok() {
                 others = listed;
             }
         }
+        let detection = Detection::of_cluster(client, async || kubelets.first().copied()).await;
+        let context = Context {
+            settings: rules.settings,
+            scopes: rules.scopes,
+            installation: rules.installation,
+            data_plane: detection.data_plane(),
+        };
+        let names = lists.writer.cluster().service_names();
+        let mut surveyor = Surveyor::new(lists.writer.cluster(), context);
+        let fallbacks = surveyor.fallbacks(client, &names, lists.steady).await;
         Self {
             nodes,
             others,
             kubelets,
             lacks_settings: rules.lacks_settings,
-            ..Self::decide(
-                &writer.cluster(),
-                rules.settings,
-                rules.scopes,
-                rules.installation,
-            )
+            ..Self::decide(&surveyor.survey(Depth::Decisions), fallbacks)
         }
     }
 
-    /// Decides for every Service in `cluster`. The caller fills in the list errors and the kubelets.
-    fn decide(
-        cluster: &Cluster,
-        settings: Settings,
-        scopes: Vec<Scope>,
-        installation: NetInstallation,
-    ) -> Self {
-        let inputs = ReportInputs {
-            data_plane: DataPlane::default(),
-            cluster,
-            settings: &settings,
-            scopes: Arc::new(scopes),
-            loads: None,
-            installation,
-            traffic: None,
-        };
+    /// Decides for every Service. The caller fills in the list errors and the kubelets.
+    fn decide(survey: &Survey<'_>, fallbacks: Vec<ServiceFallback>) -> Self {
+        let cluster = survey.cluster;
         let names = cluster.service_names().into_iter();
         let mut rewrites: Rewrites = names.clone().map(|name| cluster.rewrites(&name)).collect();
         let mut rows = Vec::new();
-        for full in names
-            .clone()
-            .flat_map(|name| inputs.full_rows(&name, Depth::Decisions))
-        {
+        for full in names.flat_map(|name| survey.full_rows(&name)) {
             // Before an installation, the Services of a Namespace's opt-in or of the default mode have no hints yet.
             // `check` tells what holds in the present mode, while the budget of `explain` also reserves room for Observe.
             if full.mode == Mode::Active {
@@ -176,6 +175,7 @@ impl ClusterState {
             }
             rows.push(full);
         }
+        let covered = NetReports::of(&rows);
         Self {
             capacity: CapacityReport {
                 // `new` leaves this field empty, and the isolation check needs it.
@@ -183,12 +183,13 @@ impl ClusterState {
                 ..CapacityReport::new(&cluster.capacity())
             },
             rewrites: Some(rewrites),
-            fallbacks: Some(names.filter_map(|name| inputs.fallback(&name)).collect()),
+            fallbacks: Some(fallbacks),
             load: None,
-            net: net_state::check(&NetReports::of(&rows), cluster.options().safety_net),
+            net: net_state::check(&covered, cluster.options().safety_net),
+            covered,
             rows: rows.into_iter().map(|full| full.row).collect(),
-            mode: settings.mode,
-            ignored_slice_managers: settings.ignored_slice_managers,
+            mode: survey.settings.mode,
+            ignored_slice_managers: survey.settings.ignored_slice_managers.clone(),
             nodes: Ok(()),
             others: Ok(()),
             kubelets: BTreeSet::new(),
@@ -392,8 +393,11 @@ impl ClusterState {
 
     /// `active` is the number of Services in mode Active.
     fn services(&self, active: usize, has_webhook: bool) -> Finding {
-        let opted_in = self.having(is_managed).count();
-        let inactive = self.having(|row| row.opt_in.is_some()).count() - opted_in;
+        let has_opt_in =
+            |row: &ServiceRow| row.opt_in.is_some() && self.covered.get(&row.key()).is_none();
+        let opted_in = self.having(|it| has_opt_in(it) && is_managed(it)).count();
+        let inactive = self.having(has_opt_in).count() - opted_in;
+        let covered = self.having(is_managed).count() - opted_in;
         let excluded = self.names(|row| is_managed(row) && row.category == Category::Excluded);
         let foreign = self.names(|row| row.reason_name() == Some(ReasonName::OtherHeuristic));
         let with_reason =
@@ -402,6 +406,9 @@ impl ClusterState {
 
         let all = words::count(active, "Service");
         let mut parts = vec![format!("{opted_in} of {all} opted in")];
+        if covered > 0 {
+            parts.push(format!("{covered} under the safety net"));
+        }
         if !without.is_empty() {
             let number = without.len();
             let names = words::short_list(&without);
@@ -432,7 +439,7 @@ impl ClusterState {
             let advice = "label the Services to match the selectors (see webhook-scope); slices inherit the labels";
             return warning(parts.join("; "), advice);
         }
-        if !has_webhook && opted_in > 0 {
+        if !has_webhook && opted_in + covered > 0 {
             parts.push("found no webhook that sets their hints".to_owned());
             return warning(parts.join("; "), "see webhook-configuration");
         }
@@ -495,6 +502,7 @@ fn no_hints_reason(rows: &[ServiceRow]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use std::slice::from_ref;
+    use std::sync::Arc;
 
     use jiff::Timestamp;
     use serde_json::{Value, json};
@@ -502,8 +510,12 @@ mod tests {
     use super::*;
     use crate::builders::{self, Build as _, endpoint};
     use crate::check::report::Status;
+    use zonewise_client::webhook_configuration::scope::Scope;
+    use zonewise_core::cluster::store::Cluster;
     use zonewise_core::cluster::store::StoreRules;
     use zonewise_core::files::Objects;
+    use zonewise_core::internal::DataPlane;
+    use zonewise_core::settings::Settings;
 
     const ZONES: [&str; 2] = ["zone-a", "zone-b"];
 
@@ -539,22 +551,22 @@ mod tests {
 
     fn state_with(objects: &Objects, rules: StoreRules, settings: Settings) -> ClusterState {
         let cluster = objects.load(rules, Timestamp::now()).cluster();
-        ClusterState::decide(
-            &cluster,
-            settings,
-            vec![everything()],
-            NetInstallation::default(),
-        )
+        decide(cluster, settings, everything())
+    }
+
+    fn decide(cluster: Arc<Cluster>, settings: Settings, scope: Scope) -> ClusterState {
+        let mut context = Context::assumed(settings, DataPlane::default());
+        context.scopes.push(scope);
+        let names = cluster.service_names();
+        let surveyor = Surveyor::new(cluster, context);
+        let survey = surveyor.survey(Depth::Decisions);
+        let fallbacks = names.iter().filter_map(|name| survey.fallback(name));
+        ClusterState::decide(&survey, fallbacks.collect())
     }
 
     fn state(services: &[Value], slices: &[Value], scope: &Scope) -> ClusterState {
         let writer = objects(services, slices).load(StoreRules::default(), Timestamp::now());
-        ClusterState::decide(
-            &writer.cluster(),
-            Settings::default(),
-            vec![scope.clone()],
-            NetInstallation::default(),
-        )
+        decide(writer.cluster(), Settings::default(), scope.clone())
     }
 
     /// The scope of a webhook that is called for every write.

@@ -1,9 +1,10 @@
-//! Guesses whether the cluster's data plane follows zone hints, for `check` and `explain`. docs/data-planes.md has the rules and
+//! Guesses whether the cluster's data plane follows zone hints, for all commands. docs/data-planes.md has the rules and
 //! their sources.
 
 mod agent;
 mod calico;
 mod cilium;
+mod detection;
 mod guess;
 mod source;
 #[cfg(test)]
@@ -12,6 +13,7 @@ mod tests;
 use kube::Client;
 
 use self::agent::{Agent, UNVERSIONED};
+pub(crate) use self::detection::Detection;
 pub(crate) use self::guess::Guess;
 pub(crate) use self::source::Source;
 use super::api_groups::ApiGroups;

@@ -26,16 +26,31 @@ pub(super) fn check(fallbacks: Option<&[ServiceFallback]>) -> Finding {
 /// These Services had their `trafficDistribution` before zonewise, so an uneven load alone is no reason to warn. The finding
 /// has no `services`, because scripts remove the field from those.
 fn own_choices(fallbacks: &[&ServiceFallback]) -> Finding {
-    let busy = fallbacks
-        .iter()
-        .filter(|it| it.makes_pods_busy == Some(true));
-    let busy: Vec<String> = busy.map(|it| it.service.clone()).collect();
-    if !busy.is_empty() {
+    let mut busy = Vec::new();
+    let mut unmeasured = Vec::new();
+    for fallback in fallbacks {
+        if fallback.makes_pods_busy == Some(true) {
+            busy.push(fallback.service.clone());
+        } else if fallback.relies_on_borrowing() {
+            unmeasured.push(fallback.service.clone());
+        }
+    }
+    let mut effects = Vec::new();
+    for (services, effect) in [
+        (busy, "makes pods busy"),
+        (
+            unmeasured,
+            "ends the borrowing of pods, at an unknown load,",
+        ),
+    ] {
+        if !services.is_empty() {
+            effects.push(format!("{effect} in {}", count_and_list(&services)));
+        }
+    }
+    if !effects.is_empty() {
+        let effects = effects.join("; it also ");
         return warning(
-            format!(
-                "if zonewise is down, their own trafficDistribution makes pods busy in {}",
-                count_and_list(&busy)
-            ),
+            format!("if zonewise is down, their own trafficDistribution {effects}"),
             "where pods would be busy, add pods in the zone that borrows, which zonewise explain --live shows",
         );
     }

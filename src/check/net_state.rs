@@ -1,10 +1,6 @@
 //! Checks that the safety net protects the Services that it covers.
 
-use kube::Client;
-
-use super::data_plane::{self, Source};
 use super::report::{Finding, ok, warning};
-use super::versions::Version;
 use crate::replicas::ReplicaError;
 use crate::replicas::live::LiveReplica;
 use zonewise_client::status_api::list::Detail;
@@ -42,23 +38,14 @@ pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {
     })
 }
 
-/// A replica does not know the data plane. The check `data-plane` reports a guess that fails.
-async fn guess_data_plane(client: &Client, kubelet: Option<Version>) -> DataPlane {
-    let guess = data_plane::guess(Source::Cluster(client), async || kubelet).await;
-    guess.map(|it| it.data_plane()).unwrap_or_default()
-}
-
 /// The states that a replica reports under the guessed data plane. `rows` are its indexed ones.
 pub(super) async fn of_replica(
-    client: &Client,
-    replica: &mut LiveReplica,
+    replica: &LiveReplica,
     rows: &[FullRow],
-    kubelet: Option<Version>,
 ) -> Result<Option<Finding>, ReplicaError> {
     if replica.summary.safety_net.is_none() {
         return Ok(None);
     }
-    replica.data_plane = guess_data_plane(client, kubelet).await;
     if replica.data_plane == DataPlane::default() {
         return Ok(check(&NetReports::of(rows), true));
     }

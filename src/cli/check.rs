@@ -152,9 +152,7 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     };
 
     let decisions = discovery.args_or(&args.decisions);
-    let namespace = discovery.namespace_or(&search.installation.namespace);
-    let mut options = decisions.cluster_options_in(namespace);
-    options.lacks_cpu_samples = discovery.lacks_cpu_samples();
+    let options = discovery.options(decisions, &search.installation.namespace);
     // The pod of `helm test` may list webhook configurations, but not get one.
     let mut installation = if scope.is_some() {
         discovery.net_installation_by_deployment()

@@ -21,14 +21,14 @@ use self::rescue::Rescue;
 use self::server::DemoServer;
 use super::files::{self, FileArgs};
 use super::{Failure, render};
+use crate::survey::{Context, Surveyor};
 use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
 use zonewise_core::decide::Verdict;
 use zonewise_core::decide::rounds::Rounds;
 use zonewise_core::files::{Input, Objects, typed_slice};
-use zonewise_core::internal::{FullRow, NetReports, uneven_services};
+use zonewise_core::internal::{DataPlane, FullRow, NetReports, Survey, uneven_services};
 use zonewise_core::report::{
-    Depth, Filter, Report, Reporter, Savings, ServiceRow, Sort, SourceObjects, TrafficTable,
-    measure_once, slice_name,
+    Depth, Filter, Report, Savings, ServiceRow, Sort, SourceObjects, TrafficTable, slice_name,
 };
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
@@ -162,21 +162,22 @@ fn settings(mode: Mode) -> Arc<Settings> {
 /// Also prints the warnings about the input that the report does not repeat.
 fn report(
     input: &Input,
-    cluster: &Cluster,
+    cluster: &Arc<Cluster>,
     settings: &Settings,
     traffic: Option<&TrafficTable>,
 ) -> Report<FullRow> {
-    let loads = measure_once(cluster, settings, input.sampling.as_ref());
-    let reporter = Reporter {
+    let context = Context::assumed(settings.clone(), DataPlane::default());
+    let mut surveyor = Surveyor::new(cluster.clone(), context);
+    surveyor.measure(input.sampling.as_ref(), &Filter::default());
+    let survey = Survey {
         source: Some(&SourceObjects::of_files(input)),
-        loads: &|service| loads.get(service).cloned(),
         traffic,
-        ..Reporter::new(cluster, settings, Depth::Remedies)
+        ..surveyor.survey(Depth::Remedies)
     };
     let mut warnings = input.warnings.clone();
-    warnings.retain(|warning| !reporter.repeats(warning));
+    warnings.retain(|warning| !survey.repeats(warning));
     files::warn(&warnings);
-    FullRow::list(&reporter, &Filter::default(), Sort::Problems)
+    survey.full_list(&Filter::default(), Sort::Problems)
 }
 
 /// Submits the slices in the order of the plan, because each result depends on the earlier ones. Fails unless they end as

@@ -8,7 +8,6 @@ mod input;
 mod invalid;
 mod listing;
 mod live;
-pub(super) mod metrics;
 mod needed_help;
 mod offer;
 mod patch;
@@ -24,7 +23,6 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use self::data_plane::Detection;
 use self::fail_on::{Basis, FailOn};
 use self::input::InputReport;
 use self::listing::Listing;
@@ -37,21 +35,24 @@ use self::services::ServiceArgs;
 use super::connect::{ApiConnection, ClusterArgs};
 use super::decisions::DecisionArgs;
 use super::files::FileArgs;
-use super::installed::Discovery;
+use super::installed::{Discovery, is_given};
 use super::price::PriceArgs;
 use super::prometheus::{PrometheusArgs, Sources};
 use super::replicas::ReplicaArgs;
 use super::{Failure, values};
+use crate::check::data_plane::Detection;
+use crate::survey::{Context, Surveyor, metrics};
+use zonewise_client::api::PAGE_TIMEOUT;
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
-use zonewise_client::webhook_configuration::scope::{self, Scope};
+use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::rewrites::Rewrites;
 use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{FullRow, NetInstallation, NetReports, has_routes};
-use zonewise_core::report::{Depth, Filter, Reporter, SourceObjects, measure_once};
+use zonewise_core::internal::{NetInstallation, NetReports, Survey, has_routes};
+use zonewise_core::report::{Depth, Filter, SourceObjects};
 use zonewise_core::settings::Settings;
 
 /// Explain the decision for each Service
@@ -240,9 +241,7 @@ async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
     let search = args.replicas.search(args.decisions.own_service());
     let discovery = Discovery::run(&connection.client, &search).await;
     let decisions = discovery.args_or(&args.decisions);
-    let mut options =
-        decisions.cluster_options_in(discovery.namespace_or(&args.replicas.zonewise_namespace));
-    options.lacks_cpu_samples = discovery.lacks_cpu_samples();
+    let options = discovery.options(decisions, &args.replicas.zonewise_namespace);
     let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
     // Only full records need whole slices, so a list keeps none in memory. If the filter is invalid, `explain` reports that.
     let shown = |cluster: &Cluster| {
@@ -359,7 +358,14 @@ async fn explain(
     // 1. Select the Services.
     let known = cluster.service_names();
     let filter = args.services.filter(default_namespace, Some(&known))?;
-    let plain = Reporter::new(&cluster, &settings, Depth::Decisions);
+    let is_preview = preview::is_asked(&settings, &cluster);
+    let mut context = Context::assumed(settings.clone(), view.detection.data_plane());
+    context.scopes = view.scopes;
+    if !is_preview {
+        context.installation = view.platform.installation;
+    }
+    let mut surveyor = Surveyor::new(cluster.clone(), context);
+    let plain = surveyor.survey(Depth::Decisions);
     let input = match origin {
         Origin::Cluster { refusals, .. } => InputReport::announce_refusals(refusals),
         Origin::Files(files) => Some(InputReport::announce(files, &filter, &plain)),
@@ -375,19 +381,18 @@ async fn explain(
         ExplainOutput::Slices => Depth::Remedies,
         _ => Depth::TradeOffs,
     };
-    let is_preview = preview::is_asked(&settings, &cluster);
     let needs_load =
         is_preview || depth == Depth::TradeOffs || args.fail_on.contains(&FailOn::Overload);
     let prometheus = sources.as_ref().ok().and_then(Option::as_ref);
     let sampling = if needs_load && let Some(source) = load_source(args, origin, prometheus) {
-        metrics::read(&*source, &cluster, &filter, view.steady, &settings).await
+        metrics::read(&*source, &plain, &filter, view.steady, is_preview).await
     } else if let Some(input) = files {
         input.sampling.clone()
     } else {
         None
     };
     let selected = || known.iter().filter(|name| filter.selects(&cluster, name));
-    let mut source = match origin {
+    let source = match origin {
         Origin::Cluster { refusals, .. } => {
             let mut source = SourceObjects::new(objects);
             if refusals.hides_callers() && !settings.callers_in_namespace_only {
@@ -397,13 +402,8 @@ async fn explain(
         }
         Origin::Files(input) => SourceObjects::of_files(input),
     };
-    view.detection.data_plane().add_to(&mut source);
-    if !is_preview {
-        view.platform.installation.add_to(&mut source);
-    }
-    let decider = Reporter {
+    let decider = Survey {
         source: Some(&source),
-        excludes: &|service, slice| scope::is_excluded(&view.scopes, &cluster, service, slice),
         ..plain
     };
     let mut preview = None;
@@ -417,15 +417,13 @@ async fn explain(
     }
     let rows = selected().flat_map(|name| decider.rows(name));
     view.detection.announce(rows, args);
-    let loads = measure_once(&cluster, &settings, sampling.as_ref());
+    surveyor.measure(sampling.as_ref(), &Filter::default());
     let (traffic, status) = bytes::read(sources, &cluster, &settings, args.price.price()).await;
     // 3. Decide and print.
-    let reporter = Reporter {
+    let survey = Survey {
         traffic: traffic.as_ref(),
         source: Some(&source),
-        excludes: decider.excludes,
-        loads: &|service| loads.get(service).cloned(),
-        ..Reporter::new(&cluster, &settings, depth)
+        ..surveyor.survey(depth)
     };
     let if_empty = services::empty_message(&filter, &known, input.as_ref());
     let basis = Basis {
@@ -439,43 +437,43 @@ async fn explain(
         nets: NetReports::default(),
         lacks_settings: view.lacks_settings,
         has_zones: !capacity.zones.is_empty(),
-        rewrites: count_rewrites(args, &filter, &reporter, origin),
+        rewrites: count_rewrites(args, &filter, &survey, origin),
     };
-    answer(args, &reporter, &filter, &if_empty, basis, view.platform)
+    answer(args, &survey, &filter, &if_empty, basis, view.platform)
 }
 
 /// Prints the preview, the report or both, and checks `--fail-on`.
 fn answer(
     args: &ExplainArgs,
-    reporter: &Reporter<'_>,
+    survey: &Survey<'_>,
     filter: &Filter,
     if_empty: &str,
     mut basis: Basis,
     platform: Platform,
 ) -> Result<(), Failure> {
     if args.fail_on.contains(&FailOn::Overload) {
-        let decider = Reporter {
+        let decider = Survey {
             depth: Depth::Decisions,
-            ..*reporter
+            ..*survey
         };
-        basis.nets = NetReports::of(&FullRow::list(&decider, filter, args.sort()).services);
+        basis.nets = NetReports::of(&decider.full_list(filter, args.sort()).services);
     }
     let Some(preview) = &basis.preview else {
-        let offer = args.offer_net(reporter, filter, platform, basis.has_samples);
+        let offer = args.offer_net(survey, filter, platform, basis.has_samples);
         // The gains end with their own command, so they print the offer themselves.
         if filter.gains {
-            return args.show(reporter, filter, if_empty, Basis { offer, ..basis });
+            return args.show(survey, filter, if_empty, Basis { offer, ..basis });
         }
-        let result = args.show(reporter, filter, if_empty, basis);
+        let result = args.show(survey, filter, if_empty, basis);
         offer
             .print(&mut anstream::stdout())
             .or_else(super::ignore_closed_pipe)?;
         return result;
     };
-    let is_alone = args.wants_only_preview(reporter.cluster, filter);
+    let is_alone = args.wants_only_preview(survey.cluster, filter);
     let candidates = Candidates {
         args,
-        reporter,
+        survey,
         preview,
         platform,
     };
@@ -486,12 +484,12 @@ fn answer(
     };
     printed.or_else(super::ignore_closed_pipe)?;
     if !is_alone {
-        return args.show(reporter, filter, if_empty, basis);
+        return args.show(survey, filter, if_empty, basis);
     }
     if args.fail_on.is_empty() {
         return Ok(());
     }
-    let report = reporter.list(filter, args.sort());
+    let report = survey.list(filter, args.sort());
     basis.add_rows(report.services.iter(), &report.totals);
     fail_on::check(&args.fail_on, report.services.iter(), &basis)
 }
@@ -524,22 +522,20 @@ fn find_mistakes(
 fn count_rewrites(
     args: &ExplainArgs,
     filter: &Filter,
-    reporter: &Reporter<'_>,
+    survey: &Survey<'_>,
     origin: Origin<'_>,
 ) -> ClusterRewrites {
-    let cluster = reporter.cluster;
+    let cluster = survey.cluster;
     let known = cluster.service_names();
     let stored: Rewrites = known.iter().map(|name| cluster.rewrites(name)).collect();
     let mut pending = None;
     if args.services.hides_rewrites(filter) {
-        let decider = Reporter {
+        let decider = Survey {
             depth: Depth::Decisions,
             traffic: None,
-            ..*reporter
+            ..*survey
         };
-        let rows = known
-            .iter()
-            .flat_map(|name| FullRow::of_service(&decider, name));
+        let rows = known.iter().flat_map(|name| decider.full_rows(name));
         pending = Some(rows.map(|row| row.pending_rewrites()).sum());
     }
     let is_whole = match origin {
@@ -577,7 +573,16 @@ fn load_source(
         return None;
     };
     let client = connection.client.clone();
-    let api = MetricsApi::new(client, metrics::timeout(args.metrics_timeout));
+    let api = MetricsApi::new(client, metrics_timeout(args.metrics_timeout));
     let api = api.with_timeout_flag("--metrics-timeout");
     Some(Box::new(api.with_signs()))
+}
+
+/// How long to wait for the metrics API, where `flag` is the value of `--metrics-timeout`.
+fn metrics_timeout(flag: Duration) -> Duration {
+    // The preview has no answer without metrics, so it waits as long as for any other list.
+    if is_given("safety_net") && !is_given("metrics_timeout") {
+        return PAGE_TIMEOUT;
+    }
+    flag
 }

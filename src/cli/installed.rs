@@ -4,9 +4,11 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 
+use super::decisions::DecisionArgs;
 use super::traffic_distribution;
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
 use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_core::cluster::store::ClusterOptions;
 use zonewise_core::internal::{Health, NetInstallation};
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -107,12 +109,15 @@ impl<A: Args> Discovery<A> {
         self.found.as_ref().map(|(installed, _)| installed)
     }
 
-    /// Whether the installation has no load loop, or one that reads a query. `serve` decides that in the same way.
-    pub(super) fn lacks_cpu_samples(&self) -> bool {
-        let Some(installed) = self.installed() else {
-            return false;
-        };
-        installed.flags.contains_key("load-query") || installed.flag("controller") == Some("false")
+    /// The options of the cache. `namespace` is zonewise's, unless the installation was found.
+    pub(super) fn options(&self, decisions: &DecisionArgs, namespace: &str) -> ClusterOptions {
+        let mut options = decisions.cluster_options_in(self.namespace_or(namespace));
+        if let Some(installed) = self.installed() {
+            // `serve` decides this in the same way.
+            options.lacks_cpu_samples = installed.flags.contains_key("load-query")
+                || installed.flag("controller") == Some("false");
+        }
+        options
     }
 
     /// Whether the safety net can act, as far as the installation's objects show that.

@@ -19,6 +19,7 @@ use super::installed::{Discovery, is_given};
 use super::render::{self, Output};
 use super::replicas::ReplicaArgs;
 use super::{Failure, ignore_closed_pipe, interaction, values, warn};
+use crate::check::data_plane::Detection;
 use crate::isolate::annotation::Annotation;
 use crate::isolate::change::Change;
 use crate::isolate::installation;
@@ -95,7 +96,7 @@ pub(super) fn run(args: &IsolateArgs) -> Result<(), Failure> {
         if args.writes() {
             return Err(Failure::usage("files allow only a preview: pass --dry-run"));
         }
-        return preview_files(args);
+        return super::block_on(preview_files(args));
     }
     if args.writes() && !args.yes {
         interaction::require_terminal("what would happen")?;
@@ -104,10 +105,13 @@ pub(super) fn run(args: &IsolateArgs) -> Result<(), Failure> {
 }
 
 /// Shows the isolations in the files, or previews the change on them.
-fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
-    let input = args.files.read(None)?;
+async fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
+    let mut input = args.files.read(None)?;
     files::warn(&input.warnings);
-    let rules = args.installed.rules(&args.replicas.zonewise_namespace);
+    let (detection, _) = Detection::of_files(&mut input).await;
+    let namespace = &args.replicas.zonewise_namespace;
+    let options = args.installed.decisions.cluster_options_in(namespace);
+    let rules = args.installed.rules(options, &detection);
     let mut copy = ClusterCopy::of_files(&input, rules);
     let current = copy.cluster().capacity().isolation.clone();
     if args.only_shows() {
@@ -158,19 +162,19 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     }
     // 2. Copy the cluster for the preview. The preview promises writes, and the command waits for them. So it must know
     // if the installation's mode holds them back.
-    let mut rules = installed.rules(namespace);
-    rules.options.lacks_cpu_samples = discovery.lacks_cpu_samples();
+    let options = discovery.options(&installed.decisions, namespace);
+    let mut rules = installed.rules(options, &Detection::without_nodes(client).await);
     let mode_flag = discovery.installed().and_then(|found| found.flag("mode"));
     let mode = mode_flag.and_then(|name| values::named(values::MODES, name));
     let is_off = mode == Some(Mode::Off);
     if is_off {
         warn("zonewise is in mode Off, so no slice follows until it is on again");
     } else if mode == Some(Mode::Observe) && !is_given("mode") {
-        rules.settings.mode = Mode::Observe;
+        rules.context.settings.mode = Mode::Observe;
     }
-    let mut copy = ClusterCopy::list(client, rules).await?;
     let configuration = installed.webhook_configuration.as_deref();
-    copy.scopes = discovery.scopes_or_warn(client, configuration).await;
+    rules.context.scopes = discovery.scopes_or_warn(client, configuration).await;
+    let mut copy = ClusterCopy::list(client, rules, &args.change()).await?;
     if args.dry_run {
         let current = copy.cluster().capacity().isolation.clone();
         let preview = copy.try_out(&args.change(), &current)?;
@@ -245,6 +249,8 @@ async fn annotate(
     if !args.yes {
         // A dry run reveals a missing permission before the user is asked.
         replace(true).await?;
+        // A long table has pushed this warning off the screen.
+        table::filled_pods(&mut anstream::stderr(), &preview)?;
         interaction::confirm(&words::printable(&args.question()))?;
     }
     let next = replace(false).await?;

@@ -145,7 +145,10 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
         leftovers::report(args, &scope, ignored, slices);
     };
     let fallbacks = match &decisions {
-        Some(decisions) => handover::predict(&client, &scope, &plan, &services, decisions).await,
+        Some(decisions) => {
+            let options = discovery.options(decisions, &args.replicas.zonewise_namespace);
+            handover::predict(&client, &scope, &plan, &services, decisions, options).await
+        }
         None => handover::Fallbacks::new(),
     };
     handover::report(args, &plan, &services, &fallbacks);

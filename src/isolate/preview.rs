@@ -9,23 +9,19 @@ use kube::Client;
 use serde::Serialize;
 
 use super::change::Change;
+use crate::survey::{Context, Lists, Surveyor};
 use zonewise_client::api::ApiError;
-use zonewise_client::api::loader::load;
 use zonewise_client::docs::doc_link;
 use zonewise_client::pace::writes_per_second;
-use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::cluster::store::{Cluster, ClusterOptions, Resource, Writer};
+use zonewise_core::cluster::store::{Cluster, ClusterOptions, Resource};
 use zonewise_core::files::Input;
-use zonewise_core::internal::Priority;
-use zonewise_core::report::{
-    CapacityReport, Depth, Exposure, Reporter, Reservation, SourceObjects,
-};
-use zonewise_core::settings::Settings;
+use zonewise_core::internal::{FilledPods, Priority, Survey};
+use zonewise_core::report::{CapacityReport, Depth, Exposure, Filter, Reservation, SourceObjects};
 
 /// How the installation decides and writes.
 pub(crate) struct Rules {
-    pub settings: Settings,
+    pub context: Context,
     pub options: ClusterOptions,
     /// The value of `--drift-qps`.
     pub qps: Option<f64>,
@@ -46,6 +42,8 @@ pub(crate) struct Preview {
     pub services: Vec<Exposure>,
     /// If the zone is cordoned or empty: the Services that have no pod there, but reserve pods for its clients.
     pub reservations: Vec<Reservation>,
+    /// The pods that would or may run short of CPU, the fullest first.
+    pub filled_pods: Vec<FilledPods>,
 }
 
 /// The order of [`Preview::services`].
@@ -57,42 +55,49 @@ fn by_harm(a: &Exposure, b: &Exposure) -> std::cmp::Ordering {
 }
 
 pub(crate) struct ClusterCopy<'a> {
-    writer: Writer,
-    settings: Settings,
+    lists: Lists,
+    surveyor: Surveyor,
     qps: Option<f64>,
-    /// The webhook's selectors; empty if they are unknown.
-    pub scopes: Vec<Scope>,
     files: Option<SourceObjects<'a>>,
 }
 
 impl<'a> ClusterCopy<'a> {
     pub(crate) fn of_files(input: &'a Input, rules: Rules) -> Self {
         let mut copy = Self::empty(rules);
-        input.objects.apply(&mut copy.writer, Timestamp::now());
+        input
+            .objects
+            .apply(&mut copy.lists.writer, Timestamp::now());
+        copy.surveyor
+            .measure(input.sampling.as_ref(), &Filter::default());
         copy.files = Some(SourceObjects::of_files(input));
         copy
     }
 
-    pub(crate) async fn list(client: &Client, rules: Rules) -> Result<Self> {
+    /// Also samples the Services whose pods the `change` may fill.
+    pub(crate) async fn list(client: &Client, rules: Rules, change: &Change) -> Result<Self> {
         let mut copy = Self::empty(rules);
         for resource in Resource::ALL {
             copy.relist(client, resource).await?;
         }
+        let filled = copy.filled_pods(change).into_iter();
+        let names = filled.map(|it| it.service).collect();
+        let steady = std::mem::take(&mut copy.lists.steady);
+        copy.surveyor.sample(client, names, steady).await;
         Ok(copy)
     }
 
     fn empty(rules: Rules) -> Self {
+        let lists = Lists::new(rules.options);
         Self {
-            writer: Writer::with_options(rules.options),
-            settings: rules.settings,
+            surveyor: Surveyor::new(lists.writer.cluster(), rules.context),
+            lists,
             qps: rules.qps,
-            scopes: Vec::new(),
             files: None,
         }
     }
 
     pub(crate) async fn relist(&mut self, client: &Client, resource: Resource) -> Result<()> {
-        let listed = load(client, &mut self.writer, resource, None, |_| {});
+        let listed = self.lists.read(client, resource, None);
         listed.await.map_err(|error| {
             let plural = resource.as_str();
             let message = match &error {
@@ -107,7 +112,7 @@ impl<'a> ClusterCopy<'a> {
     }
 
     pub(crate) fn cluster(&self) -> Arc<Cluster> {
-        self.writer.cluster()
+        self.lists.writer.cluster()
     }
 
     /// Checks the change, and applies it to this copy. `current` has the isolations that are in force.
@@ -115,8 +120,10 @@ impl<'a> ClusterCopy<'a> {
         let cluster = self.cluster();
         let now = Timestamp::now();
         change.check(current, &cluster)?;
+        let filled_pods = self.filled_pods(change);
         // `cluster` shares the writer's state, so from here on it decides as if the change were made.
-        self.writer
+        self.lists
+            .writer
             .assume_isolation(change.apply(current, now), now);
 
         let (zone, priority) = match change {
@@ -138,11 +145,9 @@ impl<'a> ClusterCopy<'a> {
         let mut reservations = Vec::new();
         // After a zonal shift, the zone is cordoned or has no endpoints, but hints still reserve pods elsewhere for its clients.
         if (is_cordoned || is_empty) && matches!(change, Change::Start { .. }) {
-            self.with_reporter(|reporter| {
-                for name in &names {
-                    reservations.extend(reporter.reservations(name, zone));
-                }
-            });
+            for name in &names {
+                reservations.extend(self.survey().reservations(name, zone));
+            }
         }
 
         let is_affected = |exposure: &Exposure| {
@@ -167,6 +172,7 @@ impl<'a> ClusterCopy<'a> {
             write_seconds,
             services,
             reservations,
+            filled_pods,
         })
     }
 
@@ -183,15 +189,25 @@ impl<'a> ClusterCopy<'a> {
     }
 
     fn exposures(&self, service: &str, zone: &str) -> Vec<Exposure> {
-        self.with_reporter(|reporter| reporter.exposures(service, zone))
+        self.survey().exposures(service, zone)
     }
 
-    fn with_reporter<T>(&self, report: impl FnOnce(Reporter<'_>) -> T) -> T {
-        let cluster = self.cluster();
-        report(Reporter {
+    fn filled_pods(&self, change: &Change) -> Vec<FilledPods> {
+        let mut all = Vec::new();
+        if let Change::Start { zone, .. } = change {
+            for name in self.cluster().service_names() {
+                all.extend(self.survey().filled_pods(&name, zone));
+            }
+        }
+        let share = |pods: &FilledPods| pods.fullest.unwrap_or_default();
+        all.sort_by(|a, b| share(b).total_cmp(&share(a)));
+        all
+    }
+
+    fn survey(&self) -> Survey<'_> {
+        Survey {
             source: self.files.as_ref(),
-            excludes: &|service, slice| scope::is_excluded(&self.scopes, &cluster, service, slice),
-            ..Reporter::new(&cluster, &self.settings, Depth::Decisions)
-        })
+            ..self.surveyor.survey(Depth::Decisions)
+        }
     }
 }

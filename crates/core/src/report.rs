@@ -13,6 +13,7 @@ mod dry_run;
 mod exposure;
 pub(crate) mod facts;
 mod figures;
+pub(crate) mod filled_pods;
 mod from_text;
 pub(crate) mod full_record;
 pub(crate) mod full_row;
@@ -182,7 +183,8 @@ impl Survey<'_> {
             if run.overall.mode != Mode::Active || run.is_excluded {
                 return None;
             }
-            Some(self.analyze(run, Depth::Decisions).fallback(run))
+            let analysis = self.analyze(run, Depth::Decisions);
+            Some(analysis.fallback(run, self.loads.are_outdated(service)))
         });
         let all = all.into_iter().flatten();
         all.reduce(|one, other| one.or_worse(&other))

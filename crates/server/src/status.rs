@@ -20,7 +20,7 @@
 pub mod guard;
 mod index;
 mod indexer;
-pub mod inputs;
+mod inputs;
 mod list;
 pub(crate) mod metrics;
 pub(crate) mod refresh;

@@ -1,27 +1,14 @@
-//! Finds the data plane by the guess of `check`, and warns if it ignores hints or could not be read.
+//! Warns if the data plane ignores hints or could not be read.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
-
-use kube::Client;
-use tokio::time::timeout;
 
 use super::{ExplainArgs, ExplainOutput};
-use crate::check::data_plane::{self, Guess, Source};
+use crate::check::data_plane::Detection;
 use crate::check::report::Finding;
 use crate::check::versions::{self, Version};
 use crate::cli::warn;
-use zonewise_client::api::ApiError;
-use zonewise_client::api::loader::{self, Listed};
-use zonewise_core::cluster::store::Resource;
-use zonewise_core::files::Input;
-use zonewise_core::internal::{
-    DataPlane, DataPlaneEvidence, IgnoringNodes, Requirement, has_unseen_opt_in,
-};
+use zonewise_core::internal::{IgnoringNodes, Requirement, has_unseen_opt_in};
 use zonewise_core::report::ServiceRow;
-
-/// The report works without the guess, so it waits no longer than this.
-const PATIENCE: Duration = Duration::from_secs(10);
 
 const UNKNOWN: &str = "the data plane is unknown, so it may ignore hints";
 
@@ -39,61 +26,7 @@ impl ExplainArgs {
     }
 }
 
-pub(super) struct Detection(Result<Guess, ApiError>);
-
 impl Detection {
-    /// Also returns the version of the oldest kubelet.
-    pub(super) async fn of_files(input: &mut Input) -> (Self, Option<Version>) {
-        let evidence = DataPlaneEvidence::take(input);
-        let kubelets = evidence.kubelet_versions.iter();
-        let kubelet = kubelets.filter_map(|text| Version::read(text)).min();
-        let guess = data_plane::guess(Source::Files(&evidence.objects), async || kubelet).await;
-        (Self(guess), kubelet)
-    }
-
-    pub(super) async fn of_cluster(
-        client: &Client,
-        kubelet: impl AsyncFnOnce() -> Option<Version>,
-    ) -> Self {
-        let guess = data_plane::guess(Source::Cluster(client), kubelet);
-        let guess = timeout(PATIENCE, guess).await;
-        Self(guess.unwrap_or_else(|_| Err(ApiError::timeout(PATIENCE))))
-    }
-
-    /// A replica does not report the versions of the nodes, so this lists them if the guess needs them.
-    pub(super) async fn beside_replica(client: &Client) -> Self {
-        let mut listed = Ok(());
-        let oldest_kubelet = async || {
-            let mut kubelets = BTreeSet::new();
-            let add = |node: &Listed| kubelets.extend(versions::kubelet(node));
-            listed = loader::list(client, Resource::Nodes, None, add).await;
-            kubelets.pop_first()
-        };
-        let Self(guess) = Self::of_cluster(client, oldest_kubelet).await;
-        Self(listed.and(guess))
-    }
-
-    fn unread(&self) -> Option<&ApiError> {
-        match &self.0 {
-            Ok(guess) => guess.unread.as_ref(),
-            Err(ApiError::NotFound(_)) => None,
-            Err(error) => Some(error),
-        }
-    }
-
-    /// The permissions are optional, so a refusal is no failure.
-    fn has_failed(&self) -> bool {
-        self.unread().is_some_and(|error| !error.is_refusal())
-    }
-
-    pub(super) fn data_plane(&self) -> DataPlane {
-        let mut data_plane = self.0.as_ref().map(Guess::data_plane).unwrap_or_default();
-        if self.has_failed() && data_plane.ignoring == IgnoringNodes::None {
-            data_plane.ignoring = IgnoringNodes::Unknown;
-        }
-        data_plane
-    }
-
     /// Whether a node refuses connections if no hint names its zone.
     pub(super) fn refuses_unnamed_zones(&self) -> bool {
         self.0.as_ref().is_ok_and(|it| it.refuses_unnamed_zones)

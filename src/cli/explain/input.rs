@@ -5,8 +5,9 @@ use serde::Serialize;
 use super::refusals::Refusals;
 use crate::cli::Failure;
 use zonewise_core::files::{Input, Problem, Warning};
+use zonewise_core::internal::Survey;
 use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{Filter, Reporter, ServiceRow};
+use zonewise_core::report::{Filter, ServiceRow};
 use zonewise_core::words;
 
 /// The key `input` of the JSON output.
@@ -31,11 +32,11 @@ pub(super) struct InputReport {
 
 impl InputReport {
     /// Prints the warnings, except those about Services that the filter does not select.
-    pub(super) fn announce(input: &Input, filter: &Filter, reporter: &Reporter<'_>) -> Self {
-        let is_selected = |service: String| filter.selects(reporter.cluster, &service);
+    pub(super) fn announce(input: &Input, filter: &Filter, survey: &Survey<'_>) -> Self {
+        let is_selected = |service: String| filter.selects(survey.cluster, &service);
         let mut warnings = input.warnings.clone();
         warnings.retain(|warning| warning.service().is_none_or(is_selected));
-        warnings.retain(|warning| !reporter.repeats(warning));
+        warnings.retain(|warning| !survey.repeats(warning));
         crate::cli::files::warn(&warnings);
         Self {
             complete: !warnings.iter().any(|warning| warning.problem.is_gap()),

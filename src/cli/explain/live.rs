@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::bytes::ByteStatus;
-use super::data_plane::Detection;
 use super::fail_on::{Basis, FailOn};
 use super::rewrites::ClusterRewrites;
 use super::services::{self, ServiceArgs};
 use super::show::with_all_gains;
 use super::{ExplainArgs, ExplainOutput, needed_help};
+use crate::check::data_plane::Detection;
 use crate::cli::{Failure, warn};
 use crate::replicas::live::LiveReplica;
 use zonewise_client::status_api::list::Detail;
@@ -50,7 +50,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         if_empty = needed_help::empty_message(load, &replica.pod.name)?;
         replica.only_needed_help = true;
     }
-    let detection = Detection::beside_replica(&connection.client).await;
+    let detection = Detection::without_nodes(&connection.client).await;
     replica.data_plane = detection.data_plane();
     // `show` consumes the replica, but this note and the warnings come last.
     let note = needed_help::note(load, &replica.pod.name, args.needed_help);

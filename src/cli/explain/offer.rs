@@ -7,8 +7,8 @@ use super::preview::Platform;
 use crate::cli::render;
 use zonewise_core::decide::Snapshot;
 use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{Cover, FullRow, NetSwitch, may_be_candidate};
-use zonewise_core::report::{Category, Depth, Filter, Reporter};
+use zonewise_core::internal::{Cover, FullRow, NetSwitch, Survey, may_be_candidate};
+use zonewise_core::report::{Category, Depth, Filter};
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
@@ -59,7 +59,7 @@ impl Offer {
 impl ExplainArgs {
     pub(super) fn offer_net(
         &self,
-        reporter: &Reporter<'_>,
+        survey: &Survey<'_>,
         filter: &Filter,
         platform: Platform,
         has_samples: bool,
@@ -68,20 +68,20 @@ impl ExplainArgs {
             return Offer::None;
         }
         // Reports don't adopt the installation's mode.
-        let mut settings = reporter.settings.clone();
+        let mut settings = survey.settings.clone();
         if platform.installation.mode == Some(Mode::Observe) {
             settings.mode = Mode::Observe;
         }
-        let decider = Reporter {
+        let decider = Survey {
             depth: Depth::Decisions,
             traffic: None,
-            ..*reporter
+            ..*survey
         };
         let is_overloaded = |row: &FullRow| {
             row.category == Category::LeftToKubernetes && row.is_overloaded() && !row.facts.uneven
         };
 
-        let cluster = reporter.cluster;
+        let cluster = survey.cluster;
         let known = cluster.service_names();
         let mut overloaded = Vec::new();
         let mut has_observed = false;
@@ -102,9 +102,7 @@ impl ExplainArgs {
             if Cover::of(&snapshot, name, &settings).is_some() {
                 has_observed |= under_net.mode == Mode::Observe;
             } else if under_net.source.is_some()
-                && FullRow::of_service(&decider, name)
-                    .iter()
-                    .any(is_overloaded)
+                && decider.full_rows(name).iter().any(is_overloaded)
             {
                 overloaded.push(name);
             }

@@ -18,10 +18,10 @@ use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::internal::{
-    NetInstallation, NetPreview, PreviewInput, Unjudged, Unknown, net_outlook,
+    NetInstallation, NetPreview, PreviewInput, Survey, Unjudged, Unknown, net_outlook,
 };
 use zonewise_core::load::Silence;
-use zonewise_core::report::{Filter, Reporter};
+use zonewise_core::report::Filter;
 use zonewise_core::settings::{Settings, WeightsFrom};
 use zonewise_core::words;
 
@@ -74,7 +74,7 @@ pub(super) fn with_load_loop(mut settings: Settings, cluster: &Cluster) -> Setti
 /// Makes the preview of the selected Services. The cluster of `decider` then has what the leader
 /// would have stored.
 pub(super) async fn assume(
-    decider: &Reporter<'_>,
+    decider: &Survey<'_>,
     filter: &Filter,
     sampling: Option<&Sampling>,
     sources: &Result<Option<Sources>, SourceError>,

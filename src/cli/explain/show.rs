@@ -13,10 +13,10 @@ use super::rewrites::{Budget, Forecast};
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::{FullRow, NetPreview, NetReports, uneven_services};
+use zonewise_core::internal::{FullRow, NetPreview, NetReports, Survey, uneven_services};
 use zonewise_core::report::{
-    CapacityReport, Filter, FullRecord, Report, Reporter, Savings, ServicePatch, ServiceReport,
-    ServiceRow, Sort, Totals,
+    CapacityReport, Filter, FullRecord, Report, Savings, ServicePatch, ServiceReport, ServiceRow,
+    Sort, Totals,
 };
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -44,46 +44,47 @@ impl ExplainArgs {
     /// Builds and prints the report that the output needs: patches, full records or rows.
     pub(super) fn show(
         &self,
-        reporter: &Reporter<'_>,
+        survey: &Survey<'_>,
         filter: &Filter,
         if_empty: &str,
         basis: Basis,
     ) -> Result<(), Failure> {
         if let ExplainOutput::Patch = self.output {
-            let report = reporter.patch_list(&with_all_gains(filter), self.sort());
+            let report = survey.patch_list(&with_all_gains(filter), self.sort());
             return self.show_patch(&report, filter, if_empty, basis);
         }
         if !self.is_list() {
-            let (report, rest) = self.records(reporter, filter);
+            let (report, rest) = self.records(survey, filter);
             if !self.needs_causes(filter, &report.services) {
                 // Full records lack the facts that the budget needs.
                 let mut selected = Vec::new();
                 if filter.gains {
-                    selected =
-                        FullRow::list(reporter, &with_all_gains(filter), Sort::Name).services;
+                    selected = survey
+                        .full_list(&with_all_gains(filter), Sort::Name)
+                        .services;
                 }
                 return self.show_full(report, &rest, &selected, if_empty, basis);
             }
         }
-        let report = FullRow::list(reporter, &with_all_gains(filter), self.sort());
-        self.show_list(report, filter, if_empty, reporter.settings.mode, basis)
+        let report = survey.full_list(&with_all_gains(filter), self.sort());
+        self.show_list(report, filter, if_empty, survey.settings.mode, basis)
     }
 
     /// Builds full records only for the Services that are printed. Also returns the rows of those that `--limit` cuts.
     fn records(
         &self,
-        reporter: &Reporter<'_>,
+        survey: &Survey<'_>,
         filter: &Filter,
     ) -> (Report<FullRecord>, Vec<ServiceRow>) {
         let full = |filter: &Filter| {
             let keeps_stored = matches!(self.output, ExplainOutput::Slices);
-            reporter.full_record_list(filter, self.sort(), keeps_stored)
+            survey.full_record_list(filter, self.sort(), keeps_stored)
         };
         if self.services.limit().is_none() {
             return (full(filter), Vec::new());
         }
 
-        let mut list = reporter.list(filter, self.sort());
+        let mut list = survey.list(filter, self.sort());
         let rest = self.services.cut(&mut list.services, |row| row);
         if rest.is_empty() {
             return (full(filter), rest);

@@ -1,8 +1,11 @@
 //! The flags of `serve` that decide what an isolation does. They come from the installation where possible.
 
+use crate::check::data_plane::Detection;
 use crate::cli::decisions::DecisionArgs;
 use crate::cli::values;
 use crate::isolate::preview::Rules;
+use crate::survey::Context;
+use zonewise_core::cluster::store::ClusterOptions;
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Installation")]
@@ -24,10 +27,10 @@ pub(super) struct InstalledArgs {
 }
 
 impl InstalledArgs {
-    pub(super) fn rules(&self, namespace: &str) -> Rules {
+    pub(super) fn rules(&self, options: ClusterOptions, detection: &Detection) -> Rules {
         Rules {
-            settings: self.decisions.settings(),
-            options: self.decisions.cluster_options_in(namespace),
+            context: Context::assumed(self.decisions.settings(), detection.data_plane()),
+            options,
             qps: self.drift_qps,
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use crate::cli::render::{
-    BOLD, Column, DIM, Indent, PLAIN, Table, UNLIMITED, YELLOW, paragraph, wrapped,
+    BOLD, Column, DIM, Indent, PLAIN, RED, Table, UNLIMITED, YELLOW, paragraph, wrapped,
 };
 use crate::isolate::preview::Preview;
 use zonewise_core::report::{Dependence, Exposure};
@@ -21,6 +21,7 @@ pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
         .iter()
         .filter(|it| it.is_helped())
         .collect();
+    filled_pods(out, preview)?;
     worst_case(out, preview)?;
     if preview.services.is_empty() {
         wrapped(
@@ -38,9 +39,39 @@ pub(super) fn start(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
         );
         wrapped(out, DIM, &legend)?;
     }
+    if let Some(pods) = pod_list(preview, Option::is_none) {
+        let text = format!("It is unknown whether the isolation would fill a pod of {pods}.");
+        wrapped(out, YELLOW, &text)?;
+    }
     obstacles(out, preview)?;
     reservations(out, preview)?;
     writes(out, preview)
+}
+
+/// Names the Services whose pods would run short of CPU.
+pub(super) fn filled_pods(out: &mut impl Write, preview: &Preview) -> io::Result<()> {
+    let Some(pods) = pod_list(preview, Option::is_some) else {
+        return Ok(());
+    };
+    let text = format!("The isolation would fill a pod of {pods}.");
+    wrapped(out, RED, &text)
+}
+
+/// The filled pods whose share `matches`. `None` if there are none.
+fn pod_list(preview: &Preview, matches: fn(&Option<f64>) -> bool) -> Option<String> {
+    let mut names = Vec::new();
+    for pods in preview.filled_pods.iter().filter(|it| matches(&it.fullest)) {
+        let side = if pods.inside { "in" } else { "outside" };
+        let name = format!("{} {side} {}", pods.service, preview.zone);
+        names.push(match pods.fullest {
+            None => name,
+            share => format!("{name} ({} of its CPU)", words::share(share)),
+        });
+    }
+    if names.is_empty() {
+        return None;
+    }
+    Some(listed(&names))
 }
 
 /// Prints the Services that fail with the zone, and the highest load outside it afterwards.

@@ -1,30 +1,25 @@
 //! Names the Services that get Kubernetes' own hints after `strip`, their load, and the commands that prevent this.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use kube::Client;
 
 use super::{StripArgs, connection_suffix};
+use crate::check::data_plane::Detection;
 use crate::cli::decisions::DecisionArgs;
-use crate::cli::explain::metrics;
 use crate::cli::warn;
-use crate::strip::fallbacks;
 use crate::strip::opt_ins::OptIns;
 use crate::strip::selection::{Selection, StripPlan};
-use zonewise_client::api::PAGE_TIMEOUT;
-use zonewise_client::samples::metrics_api::MetricsApi;
-use zonewise_core::cluster::store::Cluster;
+use crate::survey::{Context, Lists, Surveyor};
+use zonewise_core::cluster::store::{ClusterOptions, Resource};
 use zonewise_core::internal::DistributionCommands;
-use zonewise_core::report::{Filter, ServiceFallback};
-use zonewise_core::settings::Settings;
+use zonewise_core::report::ServiceFallback;
+use zonewise_core::settings::{Settings, WeightsFrom};
 use zonewise_core::words;
-
-/// An emergency can't wait long for the pods' CPU. Without it, the load is unknown.
-const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) type Fallbacks = BTreeMap<String, ServiceFallback>;
 
+/// Predicts the load under Kubernetes' hints. It must run before the stored weights are stripped.
 /// Empty if the cluster can't be read, because that must not keep `strip` from its work.
 pub(super) async fn predict(
     client: &Client,
@@ -32,6 +27,7 @@ pub(super) async fn predict(
     plan: &StripPlan,
     services: &OptIns,
     decisions: &DecisionArgs,
+    mut options: ClusterOptions,
 ) -> Fallbacks {
     if plan.handed_over.is_empty() && plan.may_have_help().is_empty() {
         return Fallbacks::new();
@@ -40,40 +36,47 @@ pub(super) async fn predict(
     let settings = Settings {
         threshold: installed.threshold,
         region_overload: installed.region_overload,
+        // Learned weights show the demand best, also if the installation's settings are gone.
+        weights_from: WeightsFrom::Load,
         ..services.settings().clone()
     };
-    let namespace = scope.namespace.as_deref();
-    let options = decisions.cluster_options();
-    let sample = async |cluster: &Cluster, filter: &Filter, steady, settings: &Settings| {
-        let source = MetricsApi::new(client.clone(), PAGE_TIMEOUT);
-        let read = metrics::read(&source, cluster, filter, steady, settings);
-        let Ok(sampling) = tokio::time::timeout(SAMPLE_TIMEOUT, read).await else {
-            warn(
-                "no load is measured, because reading the pods' CPU takes too long; -n reads less",
-            );
-            return None;
-        };
-        sampling
-    };
-    match fallbacks::predict(client, namespace, plan, settings, options, sample).await {
-        Ok(fallbacks) => fallbacks,
-        Err(error) => {
+    // Without --traffic-distribution, only the safety net can have claimed a returning Service.
+    options.safety_net |= settings.traffic_distribution.is_none();
+    let mut lists = Lists::new(options);
+    for resource in Resource::ALL {
+        if let Err(error) = lists
+            .read(client, resource, scope.namespace.as_deref())
+            .await
+        {
             warn(&format!(
                 "can't predict the load under Kubernetes' own hints: {error}"
             ));
-            Fallbacks::new()
+            return Fallbacks::new();
         }
     }
+    // The plan has applied the webhook's selectors, and the installation is about to stop.
+    let data_plane = Detection::without_nodes(client).await.data_plane();
+    let context = Context::assumed(settings, data_plane);
+    let mut surveyor = Surveyor::new(lists.writer.cluster(), context);
+    let mut names = Vec::from_iter(plan.may_have_help());
+    names.extend(plan.handed_over.keys());
+    let all = surveyor.fallbacks(client, &names, lists.steady).await;
+    all.into_iter().map(|it| (it.service.clone(), it)).collect()
 }
 
 /// Prints the Services that borrow, and then the others with the highest load first.
 pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallbacks: &Fallbacks) {
     let is_busy = |name: &String| fallbacks.get(name).and_then(|it| it.makes_pods_busy);
-    let mut helped = plan.may_have_help();
-    helped.retain(|name| plan.hinted_by_zonewise.contains(*name) || fallbacks.contains_key(*name));
-    let (with_room, endangered): (Vec<_>, Vec<_>) = helped
-        .into_iter()
-        .partition(|name| is_busy(name) == Some(false));
+    let mut with_room = Vec::new();
+    let mut endangered = Vec::new();
+    for name in plan.may_have_help() {
+        match fallbacks.get(name) {
+            Some(fallback) if fallback.relies_on_borrowing() => endangered.push(name),
+            Some(fallback) if fallback.borrows => with_room.push(name),
+            None if plan.hinted_by_zonewise.contains(name) => endangered.push(name),
+            _ => {}
+        }
+    }
     report_returning(plan.returning.len() - endangered.len(), &with_room);
     if plan.handed_over.is_empty() && endangered.is_empty() {
         return;

@@ -87,7 +87,9 @@ async fn the_way_out_keeps_a_traffic_distribution_that_is_the_only_opt_in() {
     let safety_net = "--traffic-distribution=Overlap";
     for (web, is_removed) in [(own.clone(), false), (own.mode(OVERLAP), true)] {
         let line = finding_with(shop(web.clone(), SHARED), "fallback", &[safety_net]).await;
-        assert_eq!(line["status"] == "warning", is_removed, "{line:#}");
+        assert_eq!(line["status"], "warning", "{line:#}");
+        let advice = line["advice"].as_str().unwrap();
+        assert_eq!(advice.contains("remove"), is_removed, "{line:#}");
 
         let output = run_on(shop(web, OWN), &["strip", "-A", "--dry-run", safety_net]).await;
         let text = stderr(&output);

@@ -5,18 +5,18 @@ use super::advice::judge::MIN_CHANGE;
 use super::advice::output::DoubtReport;
 use super::full_row::FullRow;
 use super::safety_net::Effect;
-use super::{Depth, Reporter};
+use super::{Depth, Survey};
 use crate::cluster::signs::ProxiedServices;
 use crate::load::preview::{InZoneGain, Outlook, Protection};
 
 /// For the Service `namespace/name`, which the safety net covers.
-pub fn net_outlook(reporter: &Reporter<'_>, service: &str) -> Outlook {
+pub fn net_outlook(survey: &Survey<'_>, service: &str) -> Outlook {
     // A lower depth finds only some of the doubts.
-    let reporter = Reporter {
+    let survey = Survey {
         depth: Depth::Remedies,
-        ..*reporter
+        ..*survey
     };
-    let rows = FullRow::of_service(&reporter, service);
+    let rows = survey.full_rows(service);
 
     let mut doubts = Vec::new();
     for doubt in rows.iter().flat_map(|row| &row.doubts) {
@@ -25,7 +25,7 @@ pub fn net_outlook(reporter: &Reporter<'_>, service: &str) -> Outlook {
         }
     }
     // A row has the first of these only beside advice, and words the second for an opt-in.
-    let state = reporter.cluster.service(service).unwrap_or_default();
+    let state = survey.cluster.service(service).unwrap_or_default();
     if state
         .slices
         .iter()

@@ -2,6 +2,7 @@
 //! controller writes them, so the Service gets its [`Fallback`].
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -20,7 +21,10 @@ use crate::decide::Verdict;
 use crate::decide::fallback::Fallback;
 use crate::decide::opt_in::set_mode;
 use crate::decide::policy::{OptInSource, Policy, opted_in_heuristic};
+use crate::decide::removal::is_hinted_elsewhere;
+use crate::decide::safety_net::is_split_by_isolation;
 use crate::decide::traffic::{by_port, quality};
+use crate::load::judge::overload_limit::fullest;
 use crate::load::{MARGIN, is_overload, would_be_busy};
 use crate::planner::heuristic::Heuristic;
 use crate::settings::Settings;
@@ -67,6 +71,7 @@ impl Successor {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent keys")]
 pub struct ServiceFallback {
     /// `namespace/name`.
     pub service: String,
@@ -83,11 +88,20 @@ pub struct ServiceFallback {
     pub is_own_choice: bool,
     /// For such a Service, whether the fallback would make a pod busy. `None` unless the demand and the pods' CPU are known.
     pub makes_pods_busy: Option<bool>,
+    /// For such a Service, whether a zone borrows pods, or should by the stored measurement.
+    #[serde(default)]
+    pub borrows: bool,
 }
 
 impl ServiceFallback {
-    /// `measured` has the zones' weights by each measurement.
-    pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Self {
+    /// Whether the Service borrows pods, and is not known to have headroom without them.
+    pub fn relies_on_borrowing(&self) -> bool {
+        self.borrows && self.makes_pods_busy != Some(false)
+    }
+
+    /// `measured` has the zones' weights by each measurement. `is_outdated` if the samples do not
+    /// describe the present pods and hints.
+    pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>], is_outdated: bool) -> Self {
         let report = OutageReport::of(run, measured);
         let worst_overload = report.as_ref().and_then(|it| it.worst_overload);
         let has_hints = matches!(Successor::of(run), Some(Successor::Kubernetes(_)));
@@ -103,8 +117,13 @@ impl ServiceFallback {
         if is_own_choice && worst_overload.is_some() {
             makes_pods_busy = own_zones_make_pods_busy(run, measured);
         }
+        // Samples from before the loss of a pod understate what the others need.
+        if is_outdated && makes_pods_busy == Some(false) {
+            makes_pods_busy = None;
+        }
         Self {
             is_own_choice,
+            borrows: is_own_choice && borrows(run),
             makes_pods_busy,
             service: run.service.to_owned(),
             worst_overload,
@@ -119,6 +138,7 @@ impl ServiceFallback {
         if other.worst_overload > self.worst_overload {
             self.worst_overload = other.worst_overload;
         }
+        self.borrows |= other.borrows;
         self.overloads |= other.overloads;
         self.is_unknown |= other.is_unknown;
         self.makes_pods_busy = self.makes_pods_busy.max(other.makes_pods_busy);
@@ -188,6 +208,19 @@ impl OutageReport {
     }
 }
 
+fn borrows(run: &DryRun<'_>) -> bool {
+    let lends = |slice: &Arc<SliceRecord>| {
+        slice
+            .endpoints
+            .iter()
+            .any(|it| it.ready && is_hinted_elsewhere(it))
+    };
+    let is_measured = run.before.iter().any(|slice| slice.weights.is_some());
+    // A webhook that can't be reached leaves the decided hints out, and is a likely cause of a stop.
+    let should_borrow = is_measured && run.after.iter().any(lends);
+    !run.has_ignored_hints() && (should_borrow || run.before.iter().any(lends))
+}
+
 fn is_own_choice(run: &DryRun<'_>) -> bool {
     Policy::of(run.snapshot, run.service, run.settings).source
         == Some(OptInSource::TrafficDistribution)
@@ -199,6 +232,12 @@ fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<b
     if is_guess(run, measured) || pods.mean_fullness().is_none() {
         return None;
     }
+    // The mean leaves out isolated pods, so it can't show that all pods have headroom.
+    let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+    let mut otherwise = Some(false);
+    if is_split_by_isolation(run.snapshot, &slices) {
+        otherwise = (fullest(pods)? > BUSY).then_some(true);
+    }
     let weights = [run.weights()];
     let demands = if measured.is_empty() {
         &weights[..]
@@ -206,10 +245,9 @@ fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<b
         measured
     };
     match Load::under(Fallback::SameZone, run, demands)? {
-        Load::Busiest(load) => {
-            Some(would_be_busy(&pods, load) || (load > MARGIN && is_busy_without_help(run)))
-        }
-        Load::WithoutHints => Some(false),
+        Load::Busiest(load) if would_be_busy(&pods, load) => Some(true),
+        Load::Busiest(load) if load > MARGIN && is_busy_without_help(run) => Some(true),
+        _ => otherwise,
     }
 }
 

@@ -41,14 +41,8 @@ impl<'a> From<Reporter<'a>> for Survey<'a> {
             depth: reporter.depth,
             source: reporter.source,
             excludes: reporter.excludes,
-            data_plane: reporter
-                .source
-                .map_or_else(DataPlane::default, |it| it.data_plane),
-            observer: Observer::Command(
-                reporter.source.map_or_else(NetInstallation::default, |it| {
-                    it.installation.unwrap_or_default()
-                }),
-            ),
+            data_plane: DataPlane::default(),
+            observer: Observer::Command(NetInstallation::default()),
             loads: Loads::Followed(reporter.loads, reporter.cluster.utilizations()),
             traffic: reporter.traffic,
         }
@@ -158,17 +152,5 @@ impl<'a> Reporter<'a> {
     #[doc(hidden)]
     pub fn repeats(&self, warning: &Warning) -> bool {
         Survey::from(*self).repeats(warning)
-    }
-}
-
-impl super::FullRow {
-    /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
-    pub fn of_service(reporter: &Reporter<'_>, service: &str) -> Vec<Self> {
-        Survey::from(*reporter).full_rows(service)
-    }
-
-    /// The rows of all matching Services.
-    pub fn list(reporter: &Reporter<'_>, filter: &Filter, sort: Sort) -> Report<Self> {
-        Survey::from(*reporter).full_list(filter, sort)
     }
 }

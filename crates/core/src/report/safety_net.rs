@@ -33,6 +33,7 @@ use self::obstacle::Obstacle;
 use super::Keyword;
 use super::dry_run::DryRun;
 use super::measured::ServiceLoad;
+use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::utilization::ServiceCpu;
 use crate::decide::Snapshot;
 use crate::decide::policy::{Cover, Net};
@@ -171,6 +172,9 @@ impl Evidence {
                 "This report can't tell whether zonewise runs. The leader knows the state: \
                  zonewise explain --live.",
             ),
+            _ if run.data_plane.ignoring == IgnoringNodes::Unknown => {
+                Some("This report can't tell whether the data plane follows hints.")
+            }
             _ if run.net() != Some(Net::Measured) && !is_quiet => Some(
                 "The leader has not stored the pods' need yet. Until it does, a lost pod gets no \
                  help before the next samples.",

@@ -184,8 +184,12 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
-    pub fn fallback(&self, run: &DryRun<'_>) -> ServiceFallback {
-        ServiceFallback::of(run, &self.advice.measured_weights(self.fit.as_ref()))
+    pub fn fallback(&self, run: &DryRun<'_>, is_outdated: bool) -> ServiceFallback {
+        ServiceFallback::of(run, &self.measured_weights(), is_outdated)
+    }
+
+    pub fn measured_weights(&self) -> Vec<Vec<u64>> {
+        self.advice.measured_weights(self.fit.as_ref())
     }
 
     /// `lasts` if the leader has seen the overload last.
@@ -255,7 +259,7 @@ impl<'a> ServiceAnalysis<'a> {
             placement_steps: advice.placement_steps(),
             remedies: advice.remedies(),
             trade_offs,
-            if_down: OutageReport::of(run, &advice.measured_weights(self.fit.as_ref())),
+            if_down: OutageReport::of(run, &self.measured_weights()),
             notes,
             row: self.row,
             regional,

@@ -9,14 +9,12 @@ use serde_json::Value;
 use super::advice::ServiceSigns;
 use super::dry_run::DryRun;
 use super::gaps::Gaps;
-use super::safety_net::installation::NetInstallation;
 use super::service::ServiceReport;
 use super::slices::{SliceReport, slice_name};
 use super::{notes, split};
 use crate::cluster::annotations::{
     ISOLATE, misplaced_on_namespace, misplaced_on_service, own_keys,
 };
-use crate::cluster::data_plane::DataPlane;
 use crate::cluster::sampling::Sampling;
 use crate::cluster::signs::{PodSign, ProxiedServices};
 use crate::cluster::slice::{SliceRecord, service_of};
@@ -40,22 +38,6 @@ pub struct SourceObjects<'a> {
     pub(super) gaps: Gaps<'a>,
     proxied: Option<&'a ProxiedServices>,
     sampling: Option<&'a Sampling>,
-    pub(super) data_plane: DataPlane,
-    pub(super) installation: Option<NetInstallation>,
-}
-
-impl DataPlane {
-    /// Makes this the data plane of the reports from `source`. The released `Reporter` can't get a field for it.
-    pub fn add_to(self, source: &mut SourceObjects<'_>) {
-        source.data_plane = self;
-    }
-}
-
-impl NetInstallation {
-    /// Makes this the installation of the reports from `source`.
-    pub fn add_to(self, source: &mut SourceObjects<'_>) {
-        source.installation = Some(self);
-    }
 }
 
 impl<'a> SourceObjects<'a> {
@@ -85,8 +67,6 @@ impl<'a> SourceObjects<'a> {
             gaps: Gaps::default(),
             proxied: None,
             sampling: None,
-            data_plane: DataPlane::default(),
-            installation: None,
         }
     }
 

@@ -15,6 +15,7 @@ use crate::cluster::data_plane::DataPlane;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Cluster;
 use crate::cluster::utilization::{ServiceCpu, Utilizations};
+use crate::load::Silence;
 use crate::settings::Settings;
 
 /// All facts that a report needs. Services are named as `namespace/name`.
@@ -79,6 +80,12 @@ impl Loads<'_> {
             Self::Sampled(sample) => sample.loads.get(service).cloned(),
             Self::Followed(load, _) => load(service),
         }
+    }
+
+    /// Whether there are samples that do not describe the present pods and hints.
+    pub(super) fn are_outdated(self, service: &str) -> bool {
+        let load = self.load(service);
+        load.is_some_and(|it| !matches!(it.measurement, Ok(_) | Err(Silence::Idle)))
     }
 
     pub(super) fn cpu(self, service: &str) -> ServiceCpu {

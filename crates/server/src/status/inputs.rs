@@ -6,22 +6,18 @@ use std::sync::Arc;
 use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{
-    DataPlane, FullRow, Loads, NetInstallation, Observer, ReplicaFacts, RowFacts, Survey,
-};
+use zonewise_core::internal::{DataPlane, FullRow, Loads, Observer, RowFacts, Survey};
 use zonewise_core::report::{
     Depth, Exposure, FullRecord, ServiceFallback, ServicePatch, ServiceRow, TrafficTable,
 };
 use zonewise_core::settings::Settings;
 
-pub struct ReportInputs<'a> {
+pub(super) struct ReportInputs<'a> {
     pub cluster: &'a Cluster,
     pub settings: &'a Settings,
     /// The webhook's selectors; empty if they are unknown.
     pub scopes: Arc<Vec<Scope>>,
-    pub loads: Option<&'a LoadStore>,
-    /// What a command has found. The `loads` of a replica take its place.
-    pub installation: NetInstallation,
+    pub loads: &'a LoadStore,
     pub traffic: Option<Arc<TrafficTable>>,
     /// A replica does not read it, so only a request can name another than the default.
     pub data_plane: DataPlane,
@@ -29,7 +25,7 @@ pub struct ReportInputs<'a> {
 
 impl ReportInputs<'_> {
     /// Empty if the Service `namespace/name` is unknown.
-    pub fn full_rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
+    pub(super) fn full_rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
         let build = |survey: Survey<'_>| survey.full_rows(service);
         let mut rows = self.report(service, depth, build).unwrap_or_else(|| {
             vec![FullRow {
@@ -43,9 +39,8 @@ impl ReportInputs<'_> {
 
     /// `rows` with the newest load, without planning. `None` if that is not enough.
     pub(super) fn remeasured(&self, rows: &[FullRow]) -> Option<Box<[FullRow]>> {
-        if let Some(loads) = self.loads
-            && let Some(row) = rows.first()
-            && loads.take_outdated_advice(&row.key())
+        if let Some(row) = rows.first()
+            && self.loads.take_outdated_advice(&row.key())
         {
             return None;
         }
@@ -60,9 +55,7 @@ impl ReportInputs<'_> {
 
     /// `None` after a panic.
     pub(super) fn records(&self, service: &str) -> Option<Vec<FullRecord>> {
-        let lasts = self
-            .loads
-            .is_some_and(|loads| loads.overload_lasts(service));
+        let lasts = self.loads.overload_lasts(service);
         let mut records = self.report(service, Depth::TradeOffs, |survey| {
             survey.full_records(service, lasts)
         })?;
@@ -76,7 +69,7 @@ impl ReportInputs<'_> {
     }
 
     /// `None` unless zonewise writes the hints of the Service, and after a panic.
-    pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
+    pub(super) fn fallback(&self, service: &str) -> Option<ServiceFallback> {
         let build = |survey: Survey<'_>| Vec::from_iter(survey.fallback(service));
         self.report(service, Depth::Decisions, build)?.pop()
     }
@@ -86,22 +79,10 @@ impl ReportInputs<'_> {
         self.report(service, Depth::Decisions, |it| it.exposures(service, zone))
     }
 
-    fn facts(&self, service: &str) -> ReplicaFacts {
-        match self.loads {
-            Some(loads) => loads.facts(service),
-            None => ReplicaFacts {
-                installation: self.installation,
-                ..ReplicaFacts::default()
-            },
-        }
-    }
-
     /// Adds what only the load loop knows: why the weights stay.
     fn complete<'r>(&self, rows: impl IntoIterator<Item = &'r mut ServiceRow>) {
-        if let Some(loads) = self.loads {
-            for row in rows {
-                loads.complete(row);
-            }
+        for row in rows {
+            self.loads.complete(row);
         }
     }
 
@@ -131,8 +112,8 @@ impl ReportInputs<'_> {
             source: None,
             excludes: &|service, slice| scope::is_excluded(&self.scopes, cluster, service, slice),
             data_plane: self.data_plane,
-            observer: Observer::Replica(&|service| self.facts(service)),
-            loads: Loads::Followed(&|service| self.loads?.get(service), cluster.utilizations()),
+            observer: Observer::Replica(&|service| self.loads.facts(service)),
+            loads: Loads::Followed(&|service| self.loads.get(service), cluster.utilizations()),
             traffic: self.traffic.as_deref(),
         })
     }

@@ -14,7 +14,7 @@ use crate::controller::load::replay::Replay;
 use crate::controller::state::ControllerState;
 use zonewise_client::status_api::traffic::TrafficState;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{DataPlane, NetInstallation};
+use zonewise_core::internal::DataPlane;
 use zonewise_core::report::{FullRecord, ServicePatch, TrafficTable};
 use zonewise_core::settings::Settings;
 
@@ -52,12 +52,11 @@ impl StatusState {
 
     pub(super) fn inputs_for(&self, data_plane: DataPlane) -> ReportInputs<'_> {
         ReportInputs {
-            installation: NetInstallation::default(),
             data_plane,
             cluster: &self.cluster,
             settings: &self.settings,
             scopes: self.controller.scopes.load_full(),
-            loads: Some(&self.controller.loads),
+            loads: &self.controller.loads,
             traffic: self.traffic_table(),
         }
     }

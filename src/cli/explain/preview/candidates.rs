@@ -11,8 +11,10 @@ use crate::cli::explain::{ExplainArgs, ExplainOutput, patch};
 use crate::cli::render::{self, Column, Table};
 use crate::cli::{shell_line, warn};
 use zonewise_core::cluster::split;
-use zonewise_core::internal::{Candidate, Health, NetPreview, NetSwitch, traffic_distribution};
-use zonewise_core::report::{Filter, Reporter};
+use zonewise_core::internal::{
+    Candidate, Health, NetPreview, NetSwitch, Survey, traffic_distribution,
+};
+use zonewise_core::report::Filter;
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
@@ -35,7 +37,7 @@ const OPT_IN_WINS: &str =
 
 pub(in crate::cli::explain) struct Candidates<'a> {
     pub args: &'a ExplainArgs,
-    pub reporter: &'a Reporter<'a>,
+    pub survey: &'a Survey<'a>,
     pub preview: &'a NetPreview,
     pub platform: Platform,
 }
@@ -135,7 +137,7 @@ impl Candidates<'_> {
             entries.push((&candidate.service, comment, self.platform.field));
         }
         // The file replaces an earlier one, so it must not drop the field where that has set it.
-        let cluster = self.reporter.cluster;
+        let cluster = self.survey.cluster;
         let mut selected = cluster.service_names();
         selected.retain(|name| filter.selects(cluster, name));
         for name in &selected {
@@ -247,12 +249,12 @@ impl Candidates<'_> {
         if installation.health != Health::Running {
             return false;
         }
-        let cluster = self.reporter.cluster;
+        let cluster = self.survey.cluster;
         let name = &candidate.service;
         let Some(service) = cluster.service(name).and_then(|it| it.service.clone()) else {
             return false;
         };
-        let mut settings = self.reporter.settings.clone();
+        let mut settings = self.survey.settings.clone();
         settings.mode = installation.mode.unwrap_or(Mode::Active);
         let namespace = cluster.namespace(split(name).0);
         let switch = NetSwitch::cached(cluster, name, self.platform.has_net_flag);

@@ -21,7 +21,7 @@ use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
 use zonewise_core::report::{ServiceLoad, ServiceRow};
 
 #[derive(Debug)]
-pub struct LoadStore {
+pub(crate) struct LoadStore {
     loads: Mutex<Loads>,
     /// Wakes the status indexer.
     changed: Arc<Notify>,

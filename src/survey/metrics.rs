@@ -1,23 +1,20 @@
-//! Reads one sample of each pod from the cluster. If that fails, `explain` says why and works without it.
+//! Reads one sample of each pod from the cluster. If that fails, the command says why and works without it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
 
-use super::preview;
-use crate::cli::installed::is_given;
-use zonewise_client::api::{ApiError, PAGE_TIMEOUT, Progress};
+use crate::warning::warn;
+use zonewise_client::api::{ApiError, Progress};
 use zonewise_client::samples::pods_once::add_resources;
 use zonewise_client::samples::source::{SampleSource, SamplesByNamespace};
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::{Cover, may_be_candidate};
+use zonewise_core::internal::{Cover, Survey, may_be_candidate};
 use zonewise_core::report::Filter;
-use zonewise_core::settings::Settings;
 use zonewise_core::words;
 
 /// For more namespaces, one list of all namespaces is faster.
@@ -30,13 +27,15 @@ const NO_PODS: &str =
     "the metrics API lists no pods; if metrics-server has just started, try again in a minute";
 
 /// Reads the namespaces of the selected Services that have pods or hints. `None` if there are no samples.
-pub(in crate::cli) async fn read(
+pub(crate) async fn read(
     source: &dyn SampleSource,
-    cluster: &Cluster,
+    survey: &Survey<'_>,
     filter: &Filter,
     slices: Vec<SteadySlice>,
-    settings: &Settings,
+    is_preview: bool,
 ) -> Option<Sampling> {
+    let cluster = survey.cluster;
+    let settings = survey.settings;
     let names = cluster.service_names();
     let selected = names.iter().filter(|name| filter.selects(cluster, name));
     let measurable = selected.filter(|name| has_pods_or_hints(cluster, name));
@@ -59,7 +58,6 @@ pub(in crate::cli) async fn read(
     // Reading the pods can take minutes, which must not make the samples look stale.
     let read_at = Timestamp::now();
     let samples = lists.map(|lists| lists.into_iter().flatten().collect::<SamplesByNamespace>());
-    let is_preview = preview::is_asked(settings, cluster);
     let problem = match samples {
         Ok(mut samples) if !samples.is_empty() => {
             if measurable.len() > MAX_WITH_RESOURCES {
@@ -73,24 +71,15 @@ pub(in crate::cli) async fn read(
                     let unread = add_resources(client, cluster, &measurable, &mut samples).await;
                     warn_of_unread(&unread, is_preview);
                 }
-                Err(error) => crate::cli::warn(&format!("busy pods may go unnoticed: {error}")),
+                Err(error) => warn(&format!("busy pods may go unnoticed: {error}")),
             }
             return Some(Sampling::new(samples, read_at, slices));
         }
         Ok(_) => NO_PODS.into(),
         Err(error) => error.to_string(),
     };
-    crate::cli::warn(&format!("no load is measured: {problem}"));
+    warn(&format!("no load is measured: {problem}"));
     None
-}
-
-/// How long to wait for the metrics API, where `flag` is the value of `--metrics-timeout`.
-pub(super) fn timeout(flag: Duration) -> Duration {
-    // The preview has no answer without metrics, so it waits as long as for any other list.
-    if is_given("safety_net") && !is_given("metrics_timeout") {
-        return PAGE_TIMEOUT;
-    }
-    flag
 }
 
 /// Names the Services whose pods could not be read, in one warning for each kind of cause.
@@ -111,7 +100,7 @@ fn warn_of_unread(unread: &BTreeMap<&str, ApiError>, is_preview: bool) {
     for services in by_status.values() {
         let names = words::short_list(services);
         let cause = cause(&unread[services[0]]);
-        crate::cli::warn(&format!("the CPU limits of {names} are unknown: {cause}"));
+        warn(&format!("the CPU limits of {names} are unknown: {cause}"));
     }
 }
 

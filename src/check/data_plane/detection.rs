@@ -1,0 +1,74 @@
+//! The guess of the data plane as an input of reports. Every command takes it from here.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use kube::Client;
+use tokio::time::timeout;
+
+use super::{Guess, Source};
+use crate::check::versions::{self, Version};
+use zonewise_client::api::ApiError;
+use zonewise_client::api::loader::{self, Listed};
+use zonewise_core::cluster::store::Resource;
+use zonewise_core::files::Input;
+use zonewise_core::internal::{DataPlane, DataPlaneEvidence, IgnoringNodes};
+
+/// The report works without the guess, so it waits no longer than this.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+pub(crate) struct Detection(pub Result<Guess, ApiError>);
+
+impl Detection {
+    /// Also returns the version of the oldest kubelet.
+    pub(crate) async fn of_files(input: &mut Input) -> (Self, Option<Version>) {
+        let evidence = DataPlaneEvidence::take(input);
+        let kubelets = evidence.kubelet_versions.iter();
+        let kubelet = kubelets.filter_map(|text| Version::read(text)).min();
+        let guess = super::guess(Source::Files(&evidence.objects), async || kubelet).await;
+        (Self(guess), kubelet)
+    }
+
+    pub(crate) async fn of_cluster(
+        client: &Client,
+        kubelet: impl AsyncFnOnce() -> Option<Version>,
+    ) -> Self {
+        let guess = super::guess(Source::Cluster(client), kubelet);
+        let guess = timeout(PATIENCE, guess).await;
+        Self(guess.unwrap_or_else(|_| Err(ApiError::timeout(PATIENCE))))
+    }
+
+    /// For a caller that lacks the versions of the nodes. This lists them if the guess needs them.
+    pub(crate) async fn without_nodes(client: &Client) -> Self {
+        let mut listed = Ok(());
+        let oldest_kubelet = async || {
+            let mut kubelets = BTreeSet::new();
+            let add = |node: &Listed| kubelets.extend(versions::kubelet(node));
+            listed = loader::list(client, Resource::Nodes, None, add).await;
+            kubelets.pop_first()
+        };
+        let Self(guess) = Self::of_cluster(client, oldest_kubelet).await;
+        Self(listed.and(guess))
+    }
+
+    pub(crate) fn unread(&self) -> Option<&ApiError> {
+        match &self.0 {
+            Ok(guess) => guess.unread.as_ref(),
+            Err(ApiError::NotFound(_)) => None,
+            Err(error) => Some(error),
+        }
+    }
+
+    /// The permissions are optional, so a refusal is no failure.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.unread().is_some_and(|error| !error.is_refusal())
+    }
+
+    pub(crate) fn data_plane(&self) -> DataPlane {
+        let mut data_plane = self.0.as_ref().map(Guess::data_plane).unwrap_or_default();
+        if self.has_failed() && data_plane.ignoring == IgnoringNodes::None {
+            data_plane.ignoring = IgnoringNodes::Unknown;
+        }
+        data_plane
+    }
+}
