@@ -32,6 +32,7 @@ use zonewise_core::words;
 /// A slice does not record who set its hints. strip removes all hints of a slice if its Service is opted in at the time
 /// of the write, by an annotation, --traffic-distribution or --default-mode. It skips Services that name another
 /// implementation, opt out, or never opted in. A Service under the safety net counts as opted in by its trafficDistribution.
+/// That holds while its slices store the net's measurement, even after an uninstall.
 ///
 /// It also keeps hints that Kubernetes would write again: the Service opts in only by trafficDistribution, the
 /// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone.

@@ -7,6 +7,7 @@ use zonewise_core::cluster::slice::{Manager, SliceRecord, service_of};
 use zonewise_core::cluster::wire::Wire as _;
 use zonewise_core::decide::removal::{has_kubernetes_hints, is_hinted_elsewhere};
 use zonewise_core::decide::{Decision, is_eligible};
+use zonewise_core::internal::has_required_pods;
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::settings::Settings;
 
@@ -55,6 +56,7 @@ pub(crate) struct Candidate {
     pub(super) has_kubernetes_hints: bool,
     /// Whether Kubernetes' EndpointSlice controller manages the slice. Its other controllers write no hints.
     pub(super) is_of_controller: bool,
+    pub(super) has_required_pods: bool,
     pub(super) reach: Reach,
     /// `None` if the slice has no hints.
     pub(super) hints: Option<Removal>,
@@ -77,6 +79,7 @@ impl Candidate {
             service: service_of(slice).unwrap_or_default(),
             has_kubernetes_hints: has_kubernetes_hints(&record),
             is_of_controller: record.manager == Manager::EndpointSliceController,
+            has_required_pods: has_required_pods(&record),
             reach: Reach::of(&record),
             labels: record.labels,
             hints: removal_of(slice),

@@ -103,7 +103,9 @@ impl OptIns {
         let namespace = self.cluster.namespace(&slice.namespace);
         // The safety net writes only the slices of Kubernetes' controller.
         let mut switch = NetSwitch::Unset;
-        if slice.is_of_controller {
+        if slice.is_of_controller && slice.has_required_pods {
+            switch = NetSwitch::On;
+        } else if slice.is_of_controller {
             switch = NetSwitch::cached(&self.cluster, &slice.service, flags.safety_net);
         }
         switch.policy(

@@ -123,3 +123,25 @@ async fn strip_has_a_command_for_a_borrower_unless_its_pods_have_room() {
         assert_eq!(text.contains("Keep that field"), commands == 0, "{text}");
     }
 }
+
+#[tokio::test]
+async fn after_an_uninstall_the_stored_measurement_shows_strip_a_borrower() {
+    for (mut objects, switch, finding) in [
+        (with_need(objects(LENT)), None, Some("would be busy")),
+        (
+            with_need(objects(LENT)),
+            Some("false"),
+            Some("load is unknown"),
+        ),
+        (objects(LENT), None, None),
+    ] {
+        objects[0] = objects[0]
+            .take()
+            .annotated("zonewise.dev/safety-net", switch);
+        let server = with_objects(FixedServer::new(), &objects);
+        let output = run(server, "strip -A --dry-run").await;
+        let text = stderr(&output);
+        assert_eq!(text.contains("kubectl patch"), finding.is_some(), "{text}");
+        assert!(finding.is_none_or(|it| text.contains(it)), "{text}");
+    }
+}

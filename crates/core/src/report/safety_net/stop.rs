@@ -2,6 +2,7 @@
 
 use serde_json::json;
 
+use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Cluster;
 use crate::report::command;
 
@@ -27,4 +28,11 @@ impl DistributionCommands {
             restore: set(Some(value)),
         }
     }
+}
+
+/// Whether the slice stores a required pod count. On a Service that has only `PreferSameZone`, that
+/// proves the work of the safety net, even after zonewise is uninstalled.
+pub fn has_required_pods(slice: &SliceRecord) -> bool {
+    let stored = slice.weights.as_ref();
+    stored.is_some_and(|it| it.tuning().need.is_some())
 }
