@@ -4,6 +4,7 @@ mod arguments;
 mod budget;
 mod folders;
 mod forms;
+mod full_pods;
 mod gaps;
 mod gate;
 mod limits;

@@ -1,5 +1,6 @@
 //! Commands take their settings from the installation.
 
+mod agreement;
 mod net_state;
 
 use std::process::Output;

@@ -21,13 +21,13 @@ const LOADED: [(&str, u32); 6] = [
     ("c", 600),
 ];
 
-fn running(ready: u32, flags: &[&str]) -> FixedServer {
+pub(super) fn running(ready: u32, flags: &[&str]) -> FixedServer {
     let flags = [&["--mode=Active"], flags].concat();
     let status = json!({"status": {"readyReplicas": ready}});
     installed(&[deployment("zonewise", "z", &flags).merged(&status)])
 }
 
-fn with_objects(server: FixedServer, objects: &[Value]) -> FixedServer {
+pub(super) fn with_objects(server: FixedServer, objects: &[Value]) -> FixedServer {
     let [web, slice, rest @ ..] = objects else {
         panic!("a Service and its slice come first");
     };

@@ -249,6 +249,9 @@ impl NetReport {
         } else if let Some(borrowing) = &report.borrowing {
             report.state = NetState::Borrowing;
             report.message = borrowing.message.clone().into();
+            if !evidence.is_measured {
+                report.message += " The pods' CPU is unknown to this report.";
+            }
         } else if let Some(doubt) = placement::doubt(run).or_else(|| evidence.doubt(run, ready)) {
             report.state = NetState::Unknown;
             report.message = doubt.into();

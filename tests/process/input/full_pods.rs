@@ -1,0 +1,122 @@
+//! No report hides a full pod, or invents a problem.
+
+use serde_json::{Value, json};
+
+use super::net_state::{LENT, UNEVEN, objects, with_need};
+use crate::binary::stdout;
+use crate::builders::Build as _;
+use crate::dumps::{Folder, documents};
+
+const SWITCH: &str = "zonewise.dev/safety-net";
+const CAPACITY: &str = "zonewise.dev/cpu-capacity";
+const C_IS_FULL: &[(&str, u32)] = &[("a", 600), ("a", 600), ("b", 600), ("b", 600), ("c", 1000)];
+const C_LENDS: &[(&str, u32)] = &[
+    ("a", 300),
+    ("b", 600),
+    ("b", 600),
+    ("ca", 700),
+    ("ca", 700),
+    ("ca", 700),
+];
+
+/// The exit status, and the output as one line.
+fn run(objects: &[Value], line: &str) -> (i32, String) {
+    let output = Folder::with("a", documents(objects)).run(&format!("{line} -f a"));
+    let words: Vec<_> = stdout(&output).split_whitespace().collect();
+    (output.status.code().unwrap(), words.join(" "))
+}
+
+fn annotated(mut objects: Vec<Value>, key: &str, value: Option<&str>) -> Vec<Value> {
+    objects[0] = objects[0].take().annotated(key, value);
+    objects
+}
+
+fn with_c_isolated(mut objects: Vec<Value>) -> Vec<Value> {
+    let own = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "zonewise"}});
+    objects.push(own.annotated("zonewise.dev/isolate", "c until 2999-01-01T00:00:00Z"));
+    objects
+}
+
+#[test]
+fn a_full_pod_in_an_isolated_zone_is_an_overload() {
+    let objects = with_c_isolated(objects(C_IS_FULL));
+    let (status, text) = run(&objects, "explain web --fail-on overload");
+    assert!(text.contains("uses 100%"), "{text}");
+    assert_eq!(status, 1);
+}
+
+#[test]
+fn a_load_is_uneven_only_if_the_pods_are_known_to_have_headroom() {
+    for (capacity, is_uneven) in [(Some("1"), true), (Some("105m"), false), (None, false)] {
+        let objects = annotated(annotated(objects(UNEVEN), SWITCH, None), CAPACITY, capacity);
+        let (status, list) = run(&objects, "explain --fail-on overload");
+        assert_eq!(status, 1);
+        assert_eq!(list.contains("uneven"), is_uneven, "{list}");
+        assert_eq!(list.contains("overloads: none"), is_uneven, "{list}");
+        assert_eq!(
+            list.to_lowercase().contains("overloaded"),
+            !is_uneven,
+            "{list}"
+        );
+        let (_, json) = run(&objects, "explain -ojson");
+        assert!(json.contains(r#""overloaded": true"#), "{json}");
+    }
+}
+
+#[test]
+fn a_cordoned_zone_is_to_be_isolated_only_if_that_keeps_other_zones_away() {
+    let lending = || with_need(objects(C_LENDS));
+    for (mut objects, flags, is_advised) in [
+        (lending(), "", true),
+        (lending(), " --mode Observe", false),
+        (with_c_isolated(lending()), "", false),
+        (annotated(lending(), SWITCH, None), "", false),
+        (with_need(objects(LENT)), "", false),
+        (objects(C_IS_FULL), "", false),
+    ] {
+        objects[4]["spec"]["unschedulable"] = true.into();
+        let (_, text) = run(&objects, &format!("explain web{flags}"));
+        assert!(text.contains("Every node in c is cordoned"), "{text}");
+        assert_eq!(text.contains("isolate c --for"), is_advised, "{text}");
+    }
+}
+
+#[test]
+fn isolate_begins_with_the_pods_that_it_would_fill() {
+    // Each zone needs 1.2 cores.
+    for (pods, capacity, start) in [
+        (
+            LENT,
+            Some("1"),
+            "The isolation would fill a pod of shop/web in c (120% ",
+        ),
+        (
+            C_LENDS,
+            Some("800m"),
+            "The isolation would fill a pod of shop/web outside c",
+        ),
+        (LENT, None, "Worst case"),
+        (LENT, Some("2"), "Worst case"),
+    ] {
+        let objects = annotated(with_need(objects(pods)), CAPACITY, capacity);
+        let (_, text) = run(&objects, "isolate c --dry-run");
+        assert!(text.starts_with(start), "{text}");
+        assert_eq!(text.contains("unknown"), capacity.is_none(), "{text}");
+    }
+}
+
+#[test]
+fn the_list_claims_a_spread_only_if_the_slices_have_it() {
+    for (is_stored, words) in [(false, "lack the spread"), (true, "spreads the traffic")] {
+        let mut objects = with_need(objects(C_IS_FULL));
+        if is_stored {
+            for pod in objects[1]["endpoints"].as_array_mut().unwrap() {
+                *pod = pod.take().hinted(["a", "b", "c"]);
+            }
+        }
+        let tuning = "2026-01-01T00:00:00Z spread=100,need=5";
+        objects[1] = objects[1].take().annotated("zonewise.dev/tuning", tuning);
+        let (_, list) = run(&objects, "explain");
+        assert!(list.contains(words), "{list}");
+    }
+}
