@@ -19,7 +19,7 @@ use super::{Failure, Signals, interaction, values, warn};
 use crate::replicas::installed::ScopesError;
 use crate::strip::candidate::Candidate;
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptIns};
-use crate::strip::rehearsal::{Obstacle, rehearse};
+use crate::strip::rehearsal::{RehearsalFailure, rehearse};
 use crate::strip::selection::{Selection, StripPlan};
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_link;
@@ -328,14 +328,14 @@ async fn refuse_if_restored(
 ) -> Result<(), Failure> {
     match rehearse(client, services, plan).await {
         Ok(()) => Ok(()),
-        Err(Obstacle::Restored(_)) if args.dry_run => {
+        Err(RehearsalFailure::Restored(_)) if args.dry_run => {
             warn(
                 "zonewise still writes hints, so this dry run shows what strip does once zonewise is stopped",
             );
             Ok(())
         }
-        Err(Obstacle::Restored(slice)) => Err(Failure::failed(restored(&slice))),
-        Err(Obstacle::AllFail(errors)) => Err(Failure::failed(format!(
+        Err(RehearsalFailure::Restored(slice)) => Err(Failure::failed(restored(&slice))),
+        Err(RehearsalFailure::AllFail(errors)) => Err(Failure::failed(format!(
             "no slice can be stripped, as dry runs show: {}",
             errors.join("; ")
         ))),

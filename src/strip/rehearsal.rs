@@ -8,7 +8,7 @@ use super::write::{self, StripOutcome};
 
 const MAX_DRY_RUNS: usize = 10;
 
-pub(crate) enum Obstacle {
+pub(crate) enum RehearsalFailure {
     /// A webhook restores the hints of this slice.
     Restored(String),
     /// The error of each slice.
@@ -20,7 +20,7 @@ pub(crate) async fn rehearse(
     client: &Client,
     services: &OptIns,
     plan: &StripPlan,
-) -> Result<(), Obstacle> {
+) -> Result<(), RehearsalFailure> {
     let mut failed = Vec::new();
     // Slices with hints go first. One that has only weights may belong to a Service that the webhook leaves alone.
     let mut candidates: Vec<_> = plan.candidates.iter().collect();
@@ -29,14 +29,16 @@ pub(crate) async fn rehearse(
         match write::strip(client, services, candidate, true).await {
             Ok(StripOutcome::Skipped) => {}
             Ok(StripOutcome::Stripped(_)) => return Ok(()),
-            Ok(StripOutcome::Restored(_)) => return Err(Obstacle::Restored(candidate.full_name())),
+            Ok(StripOutcome::Restored(_)) => {
+                return Err(RehearsalFailure::Restored(candidate.full_name()));
+            }
             Err(why) => failed.push(format!("{}: {why}", candidate.full_name())),
         }
     }
 
     // With more candidates than dry runs, the untried ones may still work.
     if failed.len() == plan.candidates.len() {
-        return Err(Obstacle::AllFail(failed));
+        return Err(RehearsalFailure::AllFail(failed));
     }
     Ok(())
 }

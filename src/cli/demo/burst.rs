@@ -4,7 +4,7 @@
 
 use jiff::Timestamp;
 
-use super::demand::Demand;
+use super::demand::DemoDemand;
 use super::sample;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::cluster::weights::StoredWeights;
@@ -19,8 +19,9 @@ const WINDOWS: u32 = 60;
 const BURST: std::ops::Range<u32> = 20..22;
 
 /// It matches the samples in `examples/demo.yaml`.
-const USUAL_DEMAND: Demand = Demand([("zone-a", 0.77), ("zone-b", 0.215), ("zone-c", 0.215)]);
-const BURST_DEMAND: Demand = Demand([("zone-a", 0.77), ("zone-b", 0.215), ("zone-c", 0.8)]);
+const USUAL_DEMAND: DemoDemand =
+    DemoDemand([("zone-a", 0.77), ("zone-b", 0.215), ("zone-c", 0.215)]);
+const BURST_DEMAND: DemoDemand = DemoDemand([("zone-a", 0.77), ("zone-b", 0.215), ("zone-c", 0.8)]);
 
 /// Plays the last hour into the timeline of `status`.
 pub(super) fn play(sample: &Objects, status: &StatusState) {

@@ -16,9 +16,9 @@ const SAMPLE_LENGTH: SignedDuration = SignedDuration::from_secs(15);
 
 /// The cores that the clients of each zone need.
 #[derive(Clone, Copy)]
-pub(super) struct Demand(pub [(&'static str, f64); 3]);
+pub(super) struct DemoDemand(pub [(&'static str, f64); 3]);
 
-impl Demand {
+impl DemoDemand {
     /// Each pod's name, and the cores that it needs if clients follow the hints.
     pub(super) fn by_pod(self, slice: &Value) -> Vec<(&str, f64)> {
         let endpoints = || slice["endpoints"].as_array().into_iter().flatten();

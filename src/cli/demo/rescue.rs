@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use json_patch::Patch;
 use serde_json::{Value, json};
 
-use super::demand::{Demand, LIMIT};
+use super::demand::{DemoDemand, LIMIT};
 use super::sample;
 use super::server::DemoServer;
 use crate::cli::Failure;
@@ -23,7 +23,7 @@ use zonewise_server::status::{Replay, StatusState};
 pub(super) const SERVICE: &str = "shop/checkout";
 
 /// It matches the samples in `examples/demo.yaml`.
-const DEMAND: Demand = Demand([("zone-a", 0.6), ("zone-b", 0.6), ("zone-c", 0.6)]);
+const DEMAND: DemoDemand = DemoDemand([("zone-a", 0.6), ("zone-b", 0.6), ("zone-c", 0.6)]);
 
 /// The length of the timeline, and the window in which the pod is lost.
 const WINDOWS: u32 = 20;

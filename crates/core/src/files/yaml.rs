@@ -94,8 +94,8 @@ fn describe(error: &Error, text: &str) -> ContentError {
     let position = error.location().map(|at| (at.line(), at.column()));
     let (line, column) = position.unwrap_or((1, 1));
     let (problem, position) = match cause(error) {
-        Cause::Limit(problem) => return ContentError::at(text, line, problem),
-        Cause::Syntax(problem) => match paste_mistake(text, line) {
+        YamlFault::Limit(problem) => return ContentError::at(text, line, problem),
+        YamlFault::Syntax(problem) => match paste_mistake(text, line) {
             Some((problem, line)) => (problem.to_owned(), (line, 1)),
             None => (format!("invalid YAML: {problem}"), (line, column)),
         },
@@ -103,24 +103,24 @@ fn describe(error: &Error, text: &str) -> ContentError {
     ContentError::at(text, position.0, quoting(&problem, text, position))
 }
 
-enum Cause {
+enum YamlFault {
     Limit(String),
     Syntax(&'static str),
 }
 
 const UNKNOWN_CAUSE: &str = "check the indentation, colons and quotes";
 
-fn cause(error: &Error) -> Cause {
-    Cause::Syntax(match error {
+fn cause(error: &Error) -> YamlFault {
+    YamlFault::Syntax(match error {
         Error::AliasError { error, .. } => return cause(error),
         Error::Budget {
             breach: BudgetBreach::Depth { .. },
             ..
-        } => return Cause::Limit(too_deep()),
+        } => return YamlFault::Limit(too_deep()),
         Error::Budget { .. }
         | Error::AliasReplayLimitExceeded { .. }
         | Error::AliasReplayStackDepthExceeded { .. } => {
-            return Cause::Limit(format!(
+            return YamlFault::Limit(format!(
                 "aliases exceed the limit of {MAX_ALIAS_VALUES} values or {} MiB of text; use fewer nested aliases",
                 MAX_ALIAS_BYTES >> 20
             ));
@@ -140,9 +140,9 @@ fn cause(error: &Error) -> Cause {
     })
 }
 
-fn syntax_cause(kind: &ErrorKind) -> Cause {
-    Cause::Syntax(match kind {
-        ErrorKind::RecursionLimitExceeded => return Cause::Limit(too_deep()),
+fn syntax_cause(kind: &ErrorKind) -> YamlFault {
+    YamlFault::Syntax(match kind {
+        ErrorKind::RecursionLimitExceeded => return YamlFault::Limit(too_deep()),
         ErrorKind::UnclosedQuotedScalar
         | ErrorKind::DocumentIndicatorInQuotedScalar
         | ErrorKind::InvalidQuotedScalarIndent => "a quote is not closed",

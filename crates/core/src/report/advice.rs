@@ -34,7 +34,7 @@ mod suggestion;
 
 use std::sync::Arc;
 
-use self::demand::{Clients, Demand, MIN_COVERAGE};
+use self::demand::{Clients, DemandEstimate, MIN_COVERAGE};
 use self::findings::{DATA_PLANE, Finding, RULES, Severity};
 use self::judge::{Source, Verdict};
 use self::overload::{Overload, overloaded_region};
@@ -99,9 +99,9 @@ pub(super) struct Advice<'a> {
     bypass: Option<Bypass>,
     clients: Option<Clients>,
     /// The demand that the pods' load shows.
-    load: Option<Demand>,
+    load: Option<DemandEstimate>,
     /// The demands that can reject a suggestion: the measured ones, and then the guesses from the nodes.
-    demands: Vec<Demand>,
+    demands: Vec<DemandEstimate>,
     /// `None` if no change is tried.
     proposer: Option<Proposer<'a>>,
     /// The recommended opt-in if it gives hints, whatever its verdict.
@@ -230,7 +230,8 @@ impl<'a> Advice<'a> {
         {
             self.demands.push(load.clone());
         }
-        let guesses = Demand::of_nodes(self.run, self.is_weakly_measured(), self.uses_node_ports());
+        let guesses =
+            DemandEstimate::of_nodes(self.run, self.is_weakly_measured(), self.uses_node_ports());
         self.demands.extend(guesses);
     }
 
@@ -248,19 +249,19 @@ impl<'a> Advice<'a> {
         state.facts.has_node_port && !stays_on_node && !targets_pods
     }
 
-    fn demand_of_load(&self, fit: Option<&Fit>) -> Option<Demand> {
+    fn demand_of_load(&self, fit: Option<&Fit>) -> Option<DemandEstimate> {
         // The pods of a failing zone may do little work however much its clients send, so their load shows no demand.
         // Neither does a load that no hint has shaped.
         if self.failing_zone.is_some() || self.run.has_ignored_hints() {
             return None;
         }
-        Demand::of_load(self.run, fit?)
+        DemandEstimate::of_load(self.run, fit?)
     }
 
     /// The zones' weights by the pods' load and by the clients' bytes, as far as these are known.
     pub fn measured_weights(&self, fit: Option<&Fit>) -> Vec<Vec<u64>> {
         let load = self.demand_of_load(fit);
-        let weights = |demand: &Demand| {
+        let weights = |demand: &DemandEstimate| {
             // A demand that agrees with the weights is too noisy to speak against them.
             if demand.differs {
                 demand.millionths()
@@ -282,7 +283,7 @@ impl<'a> Advice<'a> {
     }
 
     /// The demand that the clients' bytes show, if enough of them come from known zones.
-    fn bytes(&self) -> Option<&Demand> {
+    fn bytes(&self) -> Option<&DemandEstimate> {
         let clients = self.clients.as_ref()?;
         if clients.coverage < MIN_COVERAGE {
             return None;
@@ -466,7 +467,7 @@ impl<'a> Advice<'a> {
     }
 
     /// The demands that the pods' load and the clients' bytes show.
-    fn measured(&self) -> Vec<&Demand> {
+    fn measured(&self) -> Vec<&DemandEstimate> {
         self.load.iter().chain(self.bytes()).collect()
     }
 
@@ -478,7 +479,7 @@ impl<'a> Advice<'a> {
         self.suggestions.iter().find(|it| it.kind == kind)
     }
 
-    fn demand_of(&self, source: Source) -> Option<&Demand> {
+    fn demand_of(&self, source: Source) -> Option<&DemandEstimate> {
         self.demands.iter().find(|it| it.source == source)
     }
 

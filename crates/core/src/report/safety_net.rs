@@ -29,7 +29,7 @@ use strum::IntoStaticStr;
 use self::borrowing::Borrowing;
 use self::installation::{Health, NetInstallation};
 pub(super) use self::obstacle::Effect;
-use self::obstacle::Obstacle;
+use self::obstacle::NetObstacle;
 use super::Keyword;
 use super::dry_run::DryRun;
 use super::measured::ServiceLoad;
@@ -225,11 +225,11 @@ impl NetReport {
         };
         report.read_fullest(&run.cpu);
         let obstacle = if ready < 2 {
-            Obstacle::of_stop(run, evidence.facts.installation)
+            NetObstacle::of_stop(run, evidence.facts.installation)
         } else {
             report.borrowing =
                 evidence.borrowing(run.snapshot, run.service, run.settings, &run.cpu);
-            Obstacle::of(run, cover, is_in_mesh(), evidence.facts)
+            NetObstacle::of(run, cover, is_in_mesh(), evidence.facts)
         };
 
         if run.gap.is_some() {

@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::float;
-use super::population::Demand;
+use super::population::TrueDemand;
 
 /// For each pod, the share of each zone's connections that it gets.
-pub(super) type Split = BTreeMap<u32, Demand>;
+pub(super) type Split = BTreeMap<u32, TrueDemand>;
 
 pub(super) struct Connections {
     /// In minutes. With 0, each request has a connection of its own.
@@ -58,9 +58,12 @@ impl Connections {
         if self.lifetime == 0.0 {
             return newest.clone();
         }
-        let mut open: Split = newest.keys().map(|pod| (*pod, Demand::default())).collect();
+        let mut open: Split = newest
+            .keys()
+            .map(|pod| (*pod, TrueDemand::default()))
+            .collect();
         // The connections of a pod that is gone are opened again, like new ones.
-        let mut reopened = Demand::default();
+        let mut reopened = TrueDemand::default();
         let mut until = time;
         for (since, split) in splits {
             // The connections that were opened from `from` to `until` follow this split.

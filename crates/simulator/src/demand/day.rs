@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use self::workload::{DayPod, Moves};
 use super::leader::{PodUsage, Usage};
-use super::population::{self, Demand, ZONES};
+use super::population::{self, TrueDemand, ZONES};
 use super::service::{PlacedPod, SimulatedService};
 use super::{Model, float};
 use crate::random::SplitMix64;
@@ -41,7 +41,7 @@ struct Outage {
 
 impl Outage {
     /// If the zone's clients leave too, it moves their `demand` to the other zones.
-    fn draw(random: &mut SplitMix64, demand: &mut [Demand]) -> Self {
+    fn draw(random: &mut SplitMix64, demand: &mut [TrueDemand]) -> Self {
         // It begins after the warm-up and, if the day is long enough, at least five hours before its end.
         let possible_starts = demand.len().saturating_sub(WARM_UP + 300).max(1);
         let start = WARM_UP + random.below(possible_starts);
@@ -63,7 +63,7 @@ pub(super) struct Day {
     /// For each minute. Minutes without a change share their list.
     pods: Vec<Rc<[DayPod]>>,
     /// For each minute.
-    demand: Vec<Demand>,
+    demand: Vec<TrueDemand>,
     outage: Option<Outage>,
     model: Model,
     is_hot: bool,
@@ -76,7 +76,7 @@ impl Day {
     pub(super) fn new(random: &mut SplitMix64, model: Model) -> Self {
         let size = float(population::size(random));
         let mut demand = demand(random, size, model.windows);
-        let relative_load = |sent: &Demand| sent.iter().sum::<f64>() / size;
+        let relative_load = |sent: &TrueDemand| sent.iter().sum::<f64>() / size;
         let load: Vec<f64> = demand.iter().map(relative_load).collect();
         let pods = workload::history(random, size, &load, &Moves::default());
 
@@ -151,12 +151,12 @@ impl Day {
 }
 
 /// The traffic of one to three callers, each a workload of its own. On average, it keeps `size` pods busy.
-fn demand(random: &mut SplitMix64, size: f64, minutes: usize) -> Vec<Demand> {
+fn demand(random: &mut SplitMix64, size: f64, minutes: usize) -> Vec<TrueDemand> {
     // All callers share the phase of the daily wave, and move at the same times.
     let phase = random.fraction();
     let moves = moves(random, minutes);
 
-    let mut demand = vec![Demand::default(); minutes];
+    let mut demand = vec![TrueDemand::default(); minutes];
     let mut usual = 0.0;
     // A repeated value is twice as likely: half of the Services have one caller, and half of the callers send at the base rate.
     for _ in 0..random.choose(&[1, 1, 2, 3]) {
@@ -171,7 +171,7 @@ fn demand(random: &mut SplitMix64, size: f64, minutes: usize) -> Vec<Demand> {
         }
         usual += callers * rate;
     }
-    let scaled = |zones: Demand| zones.map(|sent| sent * size / usual);
+    let scaled = |zones: TrueDemand| zones.map(|sent| sent * size / usual);
     demand.into_iter().map(scaled).collect()
 }
 

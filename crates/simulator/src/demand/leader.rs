@@ -8,7 +8,7 @@ use std::sync::Arc;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use super::population::{self, Demand};
+use super::population::{self, TrueDemand};
 use super::service::SimulatedService;
 use super::{Model, float};
 use crate::random::SplitMix64;
@@ -31,7 +31,7 @@ const CORES: f64 = 0.25;
 #[derive(Default)]
 pub(super) struct Usage {
     /// The traffic of each zone.
-    pub demand: Demand,
+    pub demand: TrueDemand,
     pub pods: Vec<PodUsage>,
 }
 

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::day::WARM_UP;
-use super::population::{Demand, ZONES};
+use super::population::{TrueDemand, ZONES};
 use super::service::{SimulatedService, Truth};
 use super::{Model, Scenario, float};
 use zonewise_core::planner::counts::ratio;
@@ -53,7 +53,7 @@ pub struct Outcome {
 pub struct Member {
     pub pods: [u32; ZONES.len()],
     /// The share of the traffic that each zone sends.
-    pub demand: Demand,
+    pub demand: TrueDemand,
     pub in_zone_share: f64,
     pub overload: f64,
 }

@@ -7,7 +7,7 @@ use crate::random::SplitMix64;
 pub(super) const ZONES: [(&str, u32); 3] = [("zone-a", 110), ("zone-b", 100), ("zone-c", 90)];
 
 /// Each zone's share of the traffic.
-pub(super) type Demand = [f64; ZONES.len()];
+pub(super) type TrueDemand = [f64; ZONES.len()];
 
 /// The number of pods of a workload: from 2 to 24, and uniform in its logarithm, so that small workloads are common.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
@@ -28,8 +28,8 @@ pub(super) fn workload(random: &mut SplitMix64) -> Vec<usize> {
 }
 
 /// The demand of one to three callers. All pods of a caller send alike.
-pub(super) fn callers(random: &mut SplitMix64) -> Demand {
-    let mut demand = Demand::default();
+pub(super) fn callers(random: &mut SplitMix64) -> TrueDemand {
+    let mut demand = TrueDemand::default();
     // A repeated value is twice as likely: half of the Services have one caller, and half of the callers send at the base rate.
     for _ in 0..random.choose(&[1, 1, 2, 3]) {
         let rate = random.choose(&[1.0, 1.0, 2.0, 5.0]);
@@ -40,12 +40,12 @@ pub(super) fn callers(random: &mut SplitMix64) -> Demand {
     shares(demand)
 }
 
-pub(super) fn by_cpu() -> Demand {
+pub(super) fn by_cpu() -> TrueDemand {
     shares(ZONES.map(|(_, cpu)| cpu.into()))
 }
 
 /// The demand after the clients of `zone` have moved to the other two.
-pub(super) fn without(mut demand: Demand, zone: usize) -> Demand {
+pub(super) fn without(mut demand: TrueDemand, zone: usize) -> TrueDemand {
     let half = demand[zone] / 2.0;
     demand = demand.map(|sent| sent + half);
     demand[zone] = 0.0;
@@ -53,7 +53,7 @@ pub(super) fn without(mut demand: Demand, zone: usize) -> Demand {
 }
 
 /// The traffic that reaches a pod which gets these `parts` of each zone's `demand`.
-pub(super) fn received(parts: Demand, demand: Demand) -> f64 {
+pub(super) fn received(parts: TrueDemand, demand: TrueDemand) -> f64 {
     parts
         .iter()
         .zip(demand)
@@ -61,7 +61,7 @@ pub(super) fn received(parts: Demand, demand: Demand) -> f64 {
         .sum()
 }
 
-pub(super) fn shares(demand: Demand) -> Demand {
+pub(super) fn shares(demand: TrueDemand) -> TrueDemand {
     let total: f64 = demand.iter().sum();
     demand.map(|sent| sent / total)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::connections::{Connections, Split};
 use super::float;
-use super::population::{self, Demand, ZONES};
+use super::population::{self, TrueDemand, ZONES};
 use crate::ReplayConfig;
 use crate::event::{Event, Pod, SimulatedNode};
 use crate::simulator::Simulator;
@@ -41,9 +41,9 @@ pub(super) struct Truth {
     pub overload: f64,
     pub in_zone: f64,
     /// The share of the traffic that each zone's pods receive.
-    pub received: Demand,
+    pub received: TrueDemand,
     pub pods: [u32; ZONES.len()],
-    pub demand: Demand,
+    pub demand: TrueDemand,
     /// The zone whose pods do no work.
     pub dead: Option<usize>,
 }
@@ -124,7 +124,7 @@ impl SimulatedService {
     }
 
     /// Begins a window in which the zones send these shares, and records its truth.
-    pub(super) fn route(&mut self, demand: Demand, dead: Option<usize>) {
+    pub(super) fn route(&mut self, demand: TrueDemand, dead: Option<usize>) {
         self.follow_hints(float(self.truths.len()));
         let new_connections = self.connections.newest().expect("a Service has pods");
         let mut truth = Truth {
@@ -151,7 +151,7 @@ impl SimulatedService {
 fn split(endpoints: &[SliceEndpoint]) -> Split {
     let mut split: Split = endpoints
         .iter()
-        .map(|endpoint| (number(endpoint), Demand::default()))
+        .map(|endpoint| (number(endpoint), TrueDemand::default()))
         .collect();
     let is_hinted = endpoints.iter().all(|endpoint| !endpoint.hints.is_empty());
     for (zone, (name, _)) in ZONES.iter().enumerate() {

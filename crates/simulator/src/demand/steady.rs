@@ -2,7 +2,7 @@
 
 use super::day::WARM_UP;
 use super::leader::{PodUsage, Usage};
-use super::population::{self, Demand, ZONES};
+use super::population::{self, TrueDemand, ZONES};
 use super::service::{PlacedPod, SimulatedService};
 use super::{Model, Scenario};
 use crate::random::SplitMix64;
@@ -10,7 +10,7 @@ use crate::random::SplitMix64;
 const LAST_ZONE: usize = ZONES.len() - 1;
 
 /// The requests of each zone in the phases of [`Scenario::Together`], as in `make bench-nodes`.
-const PHASES: [Demand; 3] = [[30., 10., 10.], [10., 10., 30.], [45., 8., 8.]];
+const PHASES: [TrueDemand; 3] = [[30., 10., 10.], [10., 10., 30.], [45., 8., 8.]];
 
 pub(super) struct Steady {
     /// The zone of each pod, and its lasting factor on the CPU.
@@ -68,7 +68,7 @@ impl Steady {
 /// What a Service faces in one window.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Window {
-    pub demand: Demand,
+    pub demand: TrueDemand,
     /// The CPU for a request in the last zone. In the others, it is 1.
     last_cost: f64,
 }

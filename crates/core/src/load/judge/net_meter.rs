@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::busy::{BusyWatch, FULL};
+use super::busy::{BusyWatch, SATURATED};
 use super::need::MeasuredNeed;
 use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
@@ -184,7 +184,7 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
         empty_zones: empty_zones.into(),
         scale,
         mark,
-        is_lower_bound: highest(Scale::Capacity).max(highest(Scale::OneCore)) > FULL,
+        is_lower_bound: highest(Scale::Capacity).max(highest(Scale::OneCore)) > SATURATED,
     })
 }
 

@@ -107,7 +107,7 @@ struct Bins {
 
 /// How many more endpoints a zone needs.
 #[derive(Clone, Copy)]
-struct Demand {
+struct MissingEndpoints {
     own: u32,
     foreign: u32,
 }
@@ -178,10 +178,10 @@ impl<'a> Attempt<'a> {
     }
 
     /// The items of a zone that [`Self::start`] has not placed.
-    fn demand(&self, zone: usize) -> Demand {
+    fn demand(&self, zone: usize) -> MissingEndpoints {
         let Choice { own, foreign, .. } = self.choices[zone];
         let is_placed = self.uses_all_own(zone);
-        Demand {
+        MissingEndpoints {
             own: if is_placed { 0 } else { own },
             foreign,
         }
@@ -205,7 +205,7 @@ impl<'a> Attempt<'a> {
 
     /// Lists the bins that can hold a zone's item, least loaded first. This order leaves the most space for other
     /// zones.
-    fn find_usable(&mut self, zone: usize, demand: Demand) {
+    fn find_usable(&mut self, zone: usize, demand: MissingEndpoints) {
         let first = self.usable.len();
         for (index, bins) in self.bins.iter().enumerate() {
             let wants = demand.of(bins.group.home == zone);
@@ -222,7 +222,12 @@ impl<'a> Attempt<'a> {
     }
 
     /// Puts one zone's items into the `usable` bins, preferring the first bins, and then places the remaining zones.
-    fn distribute(&mut self, next: usize, mut usable: Range<usize>, demand: Demand) -> bool {
+    fn distribute(
+        &mut self,
+        next: usize,
+        mut usable: Range<usize>,
+        demand: MissingEndpoints,
+    ) -> bool {
         // A step is one complete placement of one zone.
         if demand.own + demand.foreign == 0 {
             self.steps = self.steps.saturating_sub(1);
@@ -321,7 +326,7 @@ impl<'a> Attempt<'a> {
     }
 }
 
-impl Demand {
+impl MissingEndpoints {
     fn of(self, own: bool) -> u32 {
         if own { self.own } else { self.foreign }
     }

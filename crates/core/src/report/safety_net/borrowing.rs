@@ -25,7 +25,7 @@ const TOLERANCE: f64 = 0.1;
 
 /// Why a zone borrows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(super) enum BorrowingCause {
     FixedSpread,
     Isolation,
     /// By the newest measurement, every pod would be under the mark without the help.
@@ -58,7 +58,7 @@ pub struct Borrowing {
     #[serde(skip)]
     pub would_need: Option<f64>,
     #[serde(skip)]
-    pub(super) cause: Cause,
+    pub(super) cause: BorrowingCause,
 }
 
 impl Borrowing {
@@ -103,11 +103,13 @@ impl Borrowing {
             .borrowers()
             .max_by(|one, other| loads[*one].total_cmp(&loads[*other]))?;
         let cause = match newest {
-            _ if has_fixed_spread => Cause::FixedSpread,
-            _ if is_split_by_isolation(snapshot, &slices) => Cause::Isolation,
-            Some(demand) if loads.iter().all(|load| *load < demand.mark) => Cause::Precaution,
-            Some(_) => Cause::Shortage,
-            None => Cause::Unmeasured,
+            _ if has_fixed_spread => BorrowingCause::FixedSpread,
+            _ if is_split_by_isolation(snapshot, &slices) => BorrowingCause::Isolation,
+            Some(demand) if loads.iter().all(|load| *load < demand.mark) => {
+                BorrowingCause::Precaution
+            }
+            Some(_) => BorrowingCause::Shortage,
+            None => BorrowingCause::Unmeasured,
         };
 
         let name_of = |zone: usize| zones[zone].name.clone();
@@ -117,7 +119,7 @@ impl Borrowing {
             pods: pods.by_zone[zone],
             borrowed: pods.lent_to(zone).count(),
             from: lenders.into_iter().map(name_of).collect(),
-            rescue: matches!(cause, Cause::Shortage | Cause::Unmeasured),
+            rescue: matches!(cause, BorrowingCause::Shortage | BorrowingCause::Unmeasured),
             since: None,
             message: String::new(),
             would_need: None,
@@ -126,17 +128,17 @@ impl Borrowing {
 
         let mut sentences = vec![borrowing.about_pods(pods.count())];
         match cause {
-            Cause::FixedSpread => sentences.push("zonewise.dev/spread is set.".into()),
-            Cause::Isolation => sentences.push("A zone is isolated.".into()),
-            Cause::Precaution => {
+            BorrowingCause::FixedSpread => sentences.push("zonewise.dev/spread is set.".into()),
+            BorrowingCause::Isolation => sentences.push("A zone is isolated.".into()),
+            BorrowingCause::Precaution => {
                 sentences
                     .push("At the measured load, the pods would have room without that.".into());
             }
-            Cause::Shortage => {
+            BorrowingCause::Shortage => {
                 borrowing.would_need = would_need(&pods, zone, reading);
                 sentences.extend(borrowing.about_need(reading));
             }
-            Cause::Unmeasured => {}
+            BorrowingCause::Unmeasured => {}
         }
         let others: Vec<_> = pods
             .borrowers()

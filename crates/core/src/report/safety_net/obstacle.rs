@@ -10,7 +10,7 @@ use crate::report::dry_run::DryRun;
 use crate::settings::Mode;
 
 /// The cause and the remedy are lowercase clauses.
-pub(super) struct Obstacle {
+pub(super) struct NetObstacle {
     pub name: &'static str,
     pub cause: &'static str,
     pub remedy: &'static str,
@@ -28,7 +28,7 @@ pub(in crate::report) enum Effect {
     IgnoredHints,
 }
 
-impl Obstacle {
+impl NetObstacle {
     pub fn of(
         run: &DryRun<'_>,
         cover: Cover,

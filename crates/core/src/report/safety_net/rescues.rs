@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::borrowing::{Borrowing, Cause};
+use super::borrowing::{Borrowing, BorrowingCause};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
@@ -68,7 +68,9 @@ impl Sighting {
     /// Whether the net lends pods of its own accord. Each measurement can then change the record.
     pub fn has_help(&self) -> bool {
         let cause = self.borrowing.as_ref().map(|it| it.cause);
-        cause.is_some_and(|it| !matches!(it, Cause::FixedSpread | Cause::Isolation))
+        cause.is_some_and(|it| {
+            !matches!(it, BorrowingCause::FixedSpread | BorrowingCause::Isolation)
+        })
     }
 
     /// Whether no zone borrows, although the net has decided on other hints.
@@ -125,7 +127,7 @@ impl Rescues {
         let borrowing = seen.borrowing.filter(|it| it.rescue)?;
         // The hints of a fixed spread, an isolation or an opt-in outlast that cause for a while.
         let is_by_net = seen.net == Some(Net::Measured) && !seen.is_drifted;
-        if borrowing.cause == Cause::Unmeasured && !is_by_net && !seen.is_initial {
+        if borrowing.cause == BorrowingCause::Unmeasured && !is_by_net && !seen.is_initial {
             return None;
         }
         let change = RescueChange {
