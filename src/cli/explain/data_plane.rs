@@ -13,11 +13,15 @@ use zonewise_core::report::ServiceRow;
 const UNKNOWN: &str = "the data plane is unknown, so it may ignore hints";
 
 impl ExplainArgs {
+    fn asks_for_net(&self) -> bool {
+        self.decisions.cluster_options().safety_net
+    }
+
     /// Whether the user asks which Services to change.
     fn wants_steps(&self) -> bool {
         self.services.has_gains()
             || matches!(self.output, ExplainOutput::Patch)
-            || self.decisions.cluster_options().safety_net
+            || self.asks_for_net()
     }
 
     /// Whether the output can advise a change. The long form has the remedies of each Service.
@@ -65,11 +69,11 @@ impl Detection {
         } else if let Some(advice) = &guess.finding.advice {
             if guess.is_replacement && args.may_advise() {
                 warn(&format!("{}. Fix: {advice}", guess.finding.message));
-            } else if args.wants_steps() {
+            } else if args.asks_for_net() {
                 let cause = if args.files.is_empty() {
                     "no DaemonSet shows it. zonewise check says more"
                 } else {
-                    "no DaemonSet in the files shows it. Add `kubectl get daemonsets -A -o yaml`"
+                    "no DaemonSet shows it. The files should include all DaemonSets"
                 };
                 warn(&format!("{UNKNOWN}: {cause}"));
             }
