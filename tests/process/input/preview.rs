@@ -205,10 +205,6 @@ fn what_makes_a_service_look_too_safe_is_named() {
             "invalid",
         ),
         (
-            annotated("zonewise.dev/heuristic", "Overlab", web()),
-            "does not cover",
-        ),
-        (
             annotated("service.kubernetes.io/topology-mode", "Overlap", web()),
             "does not cover",
         ),
@@ -316,12 +312,13 @@ fn the_answer_fits_one_screen_with_the_worst_first() {
 
 #[test]
 fn a_service_that_the_net_cannot_protect_is_promised_no_help() {
-    let objects = annotated(
-        "zonewise.dev/weights-from",
-        "capacity",
-        workload("web", HEALTHY),
-    );
-    assert_eq!(figures(&preview(objects)), "60 120 120 Unprotected");
+    for (key, value) in [
+        ("zonewise.dev/weights-from", "capacity"),
+        ("zonewise.dev/heuristic", "Overlab"),
+    ] {
+        let objects = annotated(key, value, workload("web", HEALTHY));
+        assert_eq!(figures(&preview(objects)), "60 120 120 Unprotected");
+    }
 }
 
 #[test]
