@@ -28,6 +28,7 @@ use std::time::Instant;
 
 use crate::support::env::say;
 use env::InstallEnv;
+use net_state::undo;
 use permissions::Account;
 
 tests![
@@ -35,6 +36,7 @@ tests![
     emergency::the_emergency_stop_finds_a_release_of_any_name(),
     emergency::kubectl_does_not_own_the_annotations_of_an_incident(),
     net_state::the_states_stay_true_without_a_webhook_and_after_the_stop(),
+    undo::the_protection_never_ends_unnoticed(),
     safety_net::a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled(),
     safety_net::the_commands_of_the_notes_work_in_their_order(),
     safety_net::the_chart_value_lends_until_it_is_undone_or_uninstalled(),

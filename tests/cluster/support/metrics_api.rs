@@ -21,7 +21,8 @@ pub struct MetricsApi {
 }
 
 impl MetricsApi {
-    /// Registers one version. Each list of the pods in `namespace` calls `items` for a JSON array of PodMetrics.
+    /// Registers one version. Each list of the pods in `namespace` or in the whole cluster calls
+    /// `items` for a JSON array of PodMetrics.
     pub async fn serve<Items: Future<Output = String> + Send>(
         client: &Client,
         version: &str,
@@ -43,6 +44,7 @@ impl MetricsApi {
             ))
         };
         let router = Router::new().route(&group, get(discovery));
+        let router = router.route(&format!("{group}/pods"), get(list.clone()));
         let (port, server) = serve_https(router.route(&pods, get(list))).await;
         register(client, version, port).await;
         eventually("the API server forwards to the metrics API", async || {

@@ -1,6 +1,9 @@
 //! The states of the safety net during a rescue, while the webhook is unreachable and after the
 //! emergency stop. Each zone's clients need 1.2 cores, and a pod has one.
 
+pub mod undo;
+
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use jiff::Timestamp;
@@ -24,9 +27,6 @@ use crate::support::wait::{eventually, rises_by};
 
 const DEMAND: f64 = 1.2;
 
-/// How often the metrics were listed.
-static LISTS: AtomicUsize = AtomicUsize::new(0);
-
 /// The name of each ready pod, and the cores that it needs under the stored hints.
 fn loads(stored: &[EndpointSlice]) -> Vec<(String, f64)> {
     let ready = slices::endpoints(stored).filter(|it| slices::is_ready(it));
@@ -49,10 +49,11 @@ fn name_of(pod: &Endpoint) -> String {
     pod.target_ref.clone().unwrap().name.unwrap()
 }
 
-async fn serve_metrics(env: &InstallEnv) -> MetricsApi {
+/// `lists` counts how often the metrics are listed.
+async fn serve_metrics(env: &InstallEnv, lists: Arc<AtomicUsize>) -> MetricsApi {
     let client = env.client.clone();
     let items = move || {
-        LISTS.fetch_add(1, Ordering::Relaxed);
+        lists.fetch_add(1, Ordering::Relaxed);
         let shop = Namespaced::at(&client, SHOP);
         async move {
             let mut items = Vec::new();
@@ -146,7 +147,10 @@ async fn a_lost_pod_is_rescued(env: &InstallEnv) {
     );
 }
 
-async fn an_unreachable_webhook_ends_the_protection_but_not_the_rescue(env: &InstallEnv) {
+async fn an_unreachable_webhook_ends_the_protection_but_not_the_rescue(
+    env: &InstallEnv,
+    lists: &AtomicUsize,
+) {
     // The certificate is not valid for this name, so each call fails at once.
     env.call(&env.url().replace("127.0.0.1", "localhost")).await;
     add_pods(env, "web", "node-a", 1).await;
@@ -158,7 +162,7 @@ async fn an_unreachable_webhook_ends_the_protection_but_not_the_rescue(env: &Ins
     explain_says(env, "Unknown", None).await;
     // Ten windows without a borrowing would end the rescue. The leader lists at most seven times in each.
     for _ in 0..11 {
-        rises_by("the leader lists", 7, || LISTS.load(Ordering::Relaxed)).await;
+        rises_by("the leader lists", 7, || lists.load(Ordering::Relaxed)).await;
     }
     assert_eq!(notes(env, "BorrowingEnded").await, [""; 0]);
 
@@ -196,26 +200,32 @@ async fn the_stop_fills_no_pod_and_claims_no_protection(env: &mut InstallEnv) {
     assert!(checked.contains("1 unprotected"), "{checked}");
 }
 
-pub async fn the_states_stay_true_without_a_webhook_and_after_the_stop() {
-    let mut env = InstallEnv::start().await;
-    let _metrics = serve_metrics(&env).await;
+/// Installs the chart with the safety net, and creates `shop/web` with two pods in each zone.
+async fn cover_a_service(env: &mut InstallEnv, timeout_seconds: u8) {
     let values = json!({
         "safetyNet": {"enabled": true},
         "replicaCount": 1,
         "loadWindowSeconds": 1,
         "shutdownDelaySeconds": 0,
-        "webhook": {"timeoutSeconds": 20},
+        "webhook": {"timeoutSeconds": timeout_seconds},
     });
-    install(&env, &values);
+    install(env, &values);
     for node in ["node-a", "node-b", "node-c"] {
-        add_pods(&env, "web", node, 2).await;
+        add_pods(env, "web", node, 2).await;
     }
     let own = traffic("PreferClose").annotated("zonewise.dev/cpu-capacity", "1");
     env.create(&service("web", &[own])).await;
-    are_hinted(&env, "web", [2, 2, 2]).await;
-    roll_out(&mut env).await;
+    are_hinted(env, "web", [2, 2, 2]).await;
+    roll_out(env).await;
+}
+
+pub async fn the_states_stay_true_without_a_webhook_and_after_the_stop() {
+    let mut env = InstallEnv::start().await;
+    let lists = Arc::new(AtomicUsize::new(0));
+    let _metrics = serve_metrics(&env, lists.clone()).await;
+    cover_a_service(&mut env, 20).await;
 
     a_lost_pod_is_rescued(&env).await;
-    an_unreachable_webhook_ends_the_protection_but_not_the_rescue(&env).await;
+    an_unreachable_webhook_ends_the_protection_but_not_the_rescue(&env, &lists).await;
     the_stop_fills_no_pod_and_claims_no_protection(&mut env).await;
 }
