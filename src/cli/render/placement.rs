@@ -2,7 +2,8 @@
 
 use std::io::{self, Write};
 
-use super::{BOLD, CYAN, Indent, PLAIN, paragraph, traffic};
+use super::safety_net::is_relative;
+use super::{BOLD, CYAN, Indent, PLAIN, figures, paragraph, traffic};
 use zonewise_core::report::{FullRecord, Placement};
 use zonewise_core::words::printable;
 
@@ -31,7 +32,12 @@ pub(super) fn placement(out: &mut impl Write, service: &FullRecord) -> io::Resul
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }
     for step in &service.placement_steps {
-        let result = traffic::change(&service.row, step.result, "");
+        let result = if is_relative(service) {
+            traffic::change(&service.row, step.result, "")
+        } else {
+            let in_zone = figures(service.row.now, step.result, true).in_zone;
+            format!("in zone {in_zone}")
+        };
         let text = format!("{} Result: {result}.", step.message);
         paragraph(out, PLAIN, Indent::BULLET, &text)?;
         for line in step.snippet.iter().flat_map(|snippet| snippet.lines()) {
