@@ -238,7 +238,9 @@ async fn annotate(
         replaced.map(|()| next)
     };
     if annotation.is_invalid {
-        warn("the present annotation is invalid and isolates nothing; this command replaces it");
+        warn(
+            "an entry of the present annotation is invalid and isolates nothing; this command removes it",
+        );
     }
     match args.output {
         Output::Table => args.print_table(&mut anstream::stdout(), &preview)?,

@@ -159,7 +159,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "IstioMesh", "Istio ignores hints", bypass::istio_mesh),
     rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
-    rule(Blocker, "PodsOnNotReadyNodes", "pods on NotReady nodes are still marked ready", nodes::pods_on_not_ready_nodes),
+    rule(Blocker, "PodsOnNotReadyNodes", "dead pods are still marked ready", nodes::pods_on_not_ready_nodes),
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
     rule(Blocker, "InvalidAnnotation", "an annotation is invalid", spread::even_by_mistake),

@@ -34,7 +34,7 @@ pub(super) fn pods_on_not_ready_nodes(advice: &Advice<'_>) -> Option<String> {
         "zonewise plans without them, and hints them for no other zone."
     };
     Some(format!(
-        "Some endpoints are on NotReady nodes, and Kubernetes has not marked them unready yet: {}. {effect}",
+        "Some endpoints fail their probes or have no Ready node, but Kubernetes has not marked them unready: {}. {effect}",
         short_list(&addresses)
     ))
 }
