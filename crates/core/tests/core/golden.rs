@@ -231,8 +231,10 @@ fn answer(review: &Review, cluster: &Cluster, coverage: &mut Coverage) -> String
     count(format!("mutate {} {}", mutated.verdict, mutated.reason));
     if mutated.verdict == Verdict::Hints.as_str() {
         let snapshot = Snapshot::take(cluster, Some("shop/web"));
-        let policy = params_for(&snapshot, "shop/web", &review.settings).expect("it is opted in");
-        count(format!("heuristic {:?}", policy.heuristic));
+        match params_for(&snapshot, "shop/web", &review.settings) {
+            Some(params) => count(format!("heuristic {:?}", params.heuristic)),
+            None => count("evened by its write, for an invalid annotation".into()),
+        }
     }
     let validated = of_validate(&review.body, cluster, &review.settings);
     count(format!(

@@ -8,7 +8,6 @@
 
 use super::{OptInSource, PlanParams, configured_threshold};
 use crate::cluster::slice::{AddressType, SliceRecord};
-use crate::cluster::weights::StoredWeights;
 use crate::decide::dead_pods::DeadPods;
 use crate::decide::siblings::{has_partial_hints, is_ignored};
 use crate::decide::snapshot::Snapshot;
@@ -67,14 +66,12 @@ pub(super) fn default_params(
 ) -> PlanParams {
     let service = snapshot.service().and_then(|it| it.service.as_deref());
     // The slices must keep what the load loop has learned, for the time after the correction.
-    let mut weights_from = WeightsFrom::Capacity;
-    if snapshot
-        .weights
-        .as_ref()
-        .is_some_and(StoredWeights::is_learned)
-    {
-        weights_from = WeightsFrom::Load;
-    }
+    // The counts of callers must not pass for that.
+    let has_callers = service.is_some_and(|it| it.annotations.callers.is_some());
+    let weights_from = match &snapshot.weights {
+        Some(stored) if stored.is_learned() || !has_callers => WeightsFrom::Load,
+        _ => WeightsFrom::Capacity,
+    };
     PlanParams {
         source,
         heuristic: Heuristic::Overlap,

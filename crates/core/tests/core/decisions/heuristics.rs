@@ -162,7 +162,7 @@ fn weights_replace_cpu_and_unweighted_zones_use_all_endpoints() {
 }
 
 #[test]
-fn an_invalid_annotation_keeps_stored_hints_and_is_reported() {
+fn an_invalid_annotation_keeps_harmless_hints_and_is_reported() {
     for (key, value, expected) in [
         ("zonewise.dev/overload-threshold", "20", "\"20\""),
         ("zonewise.dev/zone-weights", "a:3", "ZONE=WEIGHT"),
@@ -174,10 +174,10 @@ fn an_invalid_annotation_keeps_stored_hints_and_is_reported() {
         ),
     ] {
         let env = auto_with(json!({key: value}));
-        let stored = hinted(slice("aabbc"), "a a b b a");
+        let stored = hinted(slice("aabbc"), "b b b b b");
         assert_eq!(
             env.stored_hints(&slice("aabbc"), Some(&stored)),
-            "a a b b a"
+            "b b b b b"
         );
         let decision = env.decide(&slice("aabbc"), Some(&stored));
         assert_eq!(

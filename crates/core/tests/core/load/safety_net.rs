@@ -102,7 +102,6 @@ fn the_write_that_loses_a_pod_lends_others_even_without_samples() {
 fn without_samples_a_borrowing_stays_and_is_spread_after_three_hours() {
     let mut world = net("a b b c c c");
     world.send(10, HALF_FROM_A);
-    let in_zone = world.in_zone();
     let writes = world.writes;
 
     world.is_sampled = false;
@@ -114,7 +113,7 @@ fn without_samples_a_borrowing_stays_and_is_spread_after_three_hours() {
 
     world.is_sampled = true;
     assert_eq!(world.send(30, HALF_FROM_A), 30);
-    assert!(world.in_zone() > in_zone - 0.05, "{}", world.in_zone());
+    assert!(world.in_zone() > 0.6, "{}", world.in_zone());
 }
 
 #[test]
