@@ -107,7 +107,7 @@ pub(super) fn of_peaks(
         pods: forecast.pods.values().sum::<usize>() - 1,
     };
     if forecast.risk != Risk::NeedsPods
-        && demand.highest(|it| even.cores_at_peak(it, peaks) / it.capacity) >= FULL
+        && demand.highest(|it| even.cores_at_peak(it, peaks.cores(it)) / it.capacity) >= FULL
     {
         caveats.push(TOO_FEW_AT_PEAK);
     }

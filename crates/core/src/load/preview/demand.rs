@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use super::Unknown;
-use super::history::Peaks;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
@@ -246,12 +245,11 @@ impl Routes {
         self.busiest(&container.sampled)
     }
 
-    /// Like [`Self::cores`], once the traffic has grown to the `peaks`.
+    /// Like [`Self::cores`], once the traffic has grown to a `peak` of so many cores.
     ///
     /// One sample can't tell whether a busy pod has traffic or a task of its own. A task would make
     /// its zone look like the only one that reaches the peak, so the worse reading counts.
-    pub(super) fn cores_at_peak(&self, container: &Container, peaks: &Peaks) -> f64 {
-        let peak = peaks.cores(container);
+    pub(super) fn cores_at_peak(&self, container: &Container, peak: f64) -> f64 {
         if container.is_steady {
             return peak.max(container.most_cores);
         }

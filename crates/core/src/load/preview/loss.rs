@@ -75,7 +75,7 @@ impl Losses<'_> {
             let fullest = demand.highest(|container| {
                 let cores = after_losses
                     .iter()
-                    .map(|it| it.cores_at_peak(container, peaks));
+                    .map(|it| it.cores_at_peak(container, peaks.cores(container)));
                 cores.fold(peaks.cores(container), f64::max) / container.capacity
             });
             fullest.max(if_pod_lost)
