@@ -129,7 +129,7 @@ fn measure_load(
         proposals: drift.proposals.clone(),
         loads: drift.state.loads.clone(),
         client: drift.client.clone(),
-        controller: drift.state.clone(),
+        scopes: drift.state.scopes.clone(),
     };
     registry.register_collector(Box::new(LoadCollector {
         loads: load.loads.clone(),

@@ -29,6 +29,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use arc_swap::ArcSwap;
 use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use kube::Client;
@@ -40,11 +41,11 @@ use self::store::{LoadStore, SourceReport};
 use self::targets::NamespaceTargets;
 use super::events::Events;
 use super::lease::Leadership;
-use super::state::ControllerState;
 use crate::change_log::ChangeLog;
 use crate::log;
 use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use zonewise_client::samples::wanted_pods::WantedPods;
+use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::load::ZoneWatch;
@@ -80,7 +81,8 @@ pub(crate) struct LoadLoop {
     pub proposals: Arc<Proposals>,
     pub loads: Arc<LoadStore>,
     pub client: Client,
-    pub controller: Arc<ControllerState>,
+    /// The webhook's rules and selectors; empty if unknown.
+    pub scopes: Arc<ArcSwap<Vec<Scope>>>,
 }
 
 /// What a leader remembers. Windows and glances run on one thread, and neither holds the lock while it waits.

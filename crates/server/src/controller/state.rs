@@ -18,7 +18,7 @@ pub(crate) struct ControllerState {
     /// Unset if no controller runs.
     pub leadership: OnceLock<Leadership>,
     /// The webhook's rules and selectors; empty if unknown.
-    pub scopes: ArcSwap<Vec<Scope>>,
+    pub scopes: Arc<ArcSwap<Vec<Scope>>>,
     pub failing: ArcSwap<FailingSlices>,
     pub loads: Arc<LoadStore>,
     /// Signals a change of `scopes`, `failing` or `loads` to one waiter.
@@ -30,7 +30,7 @@ impl Default for ControllerState {
         let changed = Arc::new(Notify::new());
         Self {
             leadership: OnceLock::new(),
-            scopes: ArcSwap::default(),
+            scopes: Arc::default(),
             failing: ArcSwap::default(),
             loads: Arc::new(LoadStore::new(changed.clone())),
             changed,

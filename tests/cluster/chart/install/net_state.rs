@@ -13,6 +13,7 @@ use k8s_openapi::api::events::v1::Event;
 use kube::api::{DeleteParams, ListParams};
 use serde_json::{Value, json};
 use zonewise_core::cluster::tuning::TUNING;
+use zonewise_test_support::http;
 
 use super::emergency::{commands, install, run};
 use super::env::{InstallEnv, SHOP, json_of};
@@ -92,6 +93,22 @@ async fn leader_says(env: &InstallEnv, state: &str) {
     .await;
 }
 
+async fn leader_names(env: &InstallEnv, reason: &str) {
+    eventually("the leader names the cause", async || {
+        let (_, record) = http::get(
+            env.pods.running()[0].status_port,
+            "/api/v1/services/shop/web",
+        )?;
+        let record: Value = serde_json::from_str(&record).expect("it is JSON");
+        let net = &record["services"][0]["safetyNet"];
+        if net["reason"] != reason {
+            return Err(net.to_string());
+        }
+        Ok(())
+    })
+    .await;
+}
+
 async fn explain_says(env: &InstallEnv, state: &str, reason: Option<&str>) {
     eventually(&format!("explain says {state}"), async || {
         let report = run(env, &["(zonewise explain shop/web -o json 2>/dev/null)"]).await;
@@ -156,6 +173,7 @@ async fn an_unreachable_webhook_ends_the_protection_but_not_the_rescue(
     add_pods(env, "web", "node-a", 1).await;
     has_full_pod(env, true).await;
     leader_says(env, "Unprotected").await;
+    leader_names(env, "RepairsFail").await;
     // The first write can go uncounted, because no repair had failed before it.
     add_pods(env, "web", "node-a", 1).await;
     leader_counts(env, "zonewise_bypassed_writes_total").await;

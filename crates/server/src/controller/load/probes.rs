@@ -106,7 +106,7 @@ impl LoadLoop {
         {
             return None;
         }
-        let scopes = self.controller.scopes.load();
+        let scopes = self.scopes.load();
         let slice = snapshot.service()?.slices.iter().find(|slice| {
             !is_ignored(slice, &self.decisions)
                 && !scope::is_excluded(&scopes, &self.cluster, &service, slice)

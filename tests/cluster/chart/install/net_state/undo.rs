@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use serde_json::Value;
 use zonewise_core::webhook::probe::LABEL;
-use zonewise_test_support::http;
 
-use super::{a_lost_pod_is_rescued, cover_a_service, has_full_pod, leader_says, serve_metrics};
+use super::{
+    a_lost_pod_is_rescued, cover_a_service, has_full_pod, leader_names, leader_says, serve_metrics,
+};
 use crate::chart::install::emergency::{commands, run};
 use crate::chart::install::env::{InstallEnv, json_of};
 use crate::chart::install::pods::roll_out;
@@ -29,16 +29,7 @@ async fn the_probe_finds_a_firewall_and_stores_nothing(env: &InstallEnv) {
     leader_says(env, "Watching").await;
 
     env.proxy.black_hole(Some(leader.webhook_port));
-    eventually("the leader names the cause", async || {
-        let (_, record) = http::get(leader.status_port, "/api/v1/services/shop/web")?;
-        let record: Value = serde_json::from_str(&record).expect("it is JSON");
-        let net = &record["services"][0]["safetyNet"];
-        if net["reason"] != "WebhookUnreachable" {
-            return Err(net.to_string());
-        }
-        Ok(())
-    })
-    .await;
+    leader_names(env, "WebhookUnreachable").await;
     leader_says(env, "Unprotected").await;
 
     env.proxy.black_hole(None);
