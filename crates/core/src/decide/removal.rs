@@ -82,6 +82,12 @@ pub fn is_hinted_elsewhere(endpoint: &EndpointRecord) -> bool {
     zones.any(|zone| endpoint.zone != Some(*zone))
 }
 
+/// Whether a ready endpoint of the slice serves another zone than its own.
+pub(crate) fn lends(slice: &SliceRecord) -> bool {
+    let mut endpoints = slice.endpoints.iter();
+    endpoints.any(|it| it.ready && is_hinted_elsewhere(it))
+}
+
 /// The slice once stale hints are removed: Kubernetes then hints each ready endpoint for its own zone.
 pub(crate) fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
     SliceRecord {

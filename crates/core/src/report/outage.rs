@@ -2,7 +2,6 @@
 //! controller writes them, so the Service gets its [`Fallback`].
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -21,7 +20,7 @@ use crate::decide::Verdict;
 use crate::decide::fallback::Fallback;
 use crate::decide::opt_in::set_mode;
 use crate::decide::policy::{OptInSource, Policy, opted_in_heuristic};
-use crate::decide::removal::is_hinted_elsewhere;
+use crate::decide::removal::lends;
 use crate::decide::safety_net::is_split_by_isolation;
 use crate::decide::traffic::{by_port, quality};
 use crate::load::judge::overload_limit::fullest;
@@ -209,16 +208,10 @@ impl OutageReport {
 }
 
 fn borrows(run: &DryRun<'_>) -> bool {
-    let lends = |slice: &Arc<SliceRecord>| {
-        slice
-            .endpoints
-            .iter()
-            .any(|it| it.ready && is_hinted_elsewhere(it))
-    };
     let is_measured = run.before.iter().any(|slice| slice.weights.is_some());
     // A webhook that can't be reached leaves the decided hints out, and is a likely cause of a stop.
-    let should_borrow = is_measured && run.after.iter().any(lends);
-    !run.has_ignored_hints() && (should_borrow || run.before.iter().any(lends))
+    let should_borrow = is_measured && run.after.iter().any(|it| lends(it));
+    !run.has_ignored_hints() && (should_borrow || run.before.iter().any(|it| lends(it)))
 }
 
 fn is_own_choice(run: &DryRun<'_>) -> bool {

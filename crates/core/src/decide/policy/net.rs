@@ -10,7 +10,7 @@
 use super::{
     OptIn, OptInSource, Owner, PlanParams, Policy, by_annotation, read_threshold, read_under,
 };
-use crate::cluster::annotations::{Annotations, ParseResult};
+use crate::cluster::annotations::Annotations;
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::namespace::NamespaceRecord;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution};
@@ -45,18 +45,21 @@ impl NetSwitch {
         let own = snapshot.service().and_then(|state| state.cpu.as_deref());
         let inherited = snapshot.inherited_cpu(name);
         let flag = snapshot.cluster.options().safety_net;
-        // A typo must not defeat an isolation, so only `false` excludes a Service during one.
-        if !snapshot.capacity().isolation.is_empty()
-            && let Some(Err(_)) = annotation(own, inherited.as_deref())
-        {
-            return Self::On;
+        // A typo must not defeat an isolation, so an invalid value counts as unset during one.
+        if !snapshot.capacity().isolation.is_empty() {
+            let all = own.into_iter().chain(inherited.as_deref());
+            let mut valid = all.filter(|it| matches!(it.safety_net, Some(Ok(_))));
+            if Self::read(valid.next(), None, flag) == Self::On {
+                return Self::On;
+            }
         }
         Self::read(own, inherited.as_deref(), flag)
     }
 
     /// The annotation of the Service comes first, then that of its Namespace, and then the flag.
     fn read(own: Option<&CpuAnnotations>, inherited: Option<&CpuAnnotations>, flag: bool) -> Self {
-        match annotation(own, inherited) {
+        let mut annotations = own.into_iter().chain(inherited);
+        match annotations.find_map(|it| it.safety_net.as_ref()) {
             Some(Ok(true)) => Self::On,
             Some(Ok(false) | Err(_)) => Self::Excluded,
             None if flag => Self::On,
@@ -75,14 +78,6 @@ impl NetSwitch {
     ) -> Policy {
         Policy::resolve_under(self, name, service, namespace, settings)
     }
-}
-
-fn annotation<'a>(
-    own: Option<&'a CpuAnnotations>,
-    inherited: Option<&'a CpuAnnotations>,
-) -> Option<&'a ParseResult<bool>> {
-    let mut all = own.into_iter().chain(inherited);
-    all.find_map(|it| it.safety_net.as_ref())
 }
 
 /// Whether the settings let the safety net protect a Service that it covers. The mode, the

@@ -6,14 +6,17 @@
 
 use super::Fault;
 use crate::cluster::cpu_annotations::CpuAnnotations;
+use crate::cluster::isolation::Isolation;
+use crate::cluster::name_hash::NameHash;
 use crate::cluster::namespace::NamespaceRecord;
+use crate::cluster::routed::routed_endpoints;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Namespace, Wire as _};
 use crate::decide::fallback::Fallback;
 use crate::decide::policy::Policy;
-use crate::decide::removal::is_hinted_elsewhere;
+use crate::decide::removal::lends;
 use crate::decide::{Snapshot, decide_all};
 use crate::planner::heuristic::Heuristic;
 use crate::settings::{Mode, Settings};
@@ -21,6 +24,8 @@ use crate::words;
 
 /// So many Services get a warning of their own. One more counts the rest.
 const MAX_NAMED: usize = 10;
+
+const UNDO: &str = "undo this change, and add pods in the zone that borrows before you repeat it";
 
 /// What a write takes from a Service.
 enum Loss {
@@ -37,7 +42,7 @@ pub(super) fn of_service(
     settings: &Settings,
 ) -> Vec<Fault> {
     match loss(name, [new, old], settings) {
-        Some(Loss::Borrowing) => ended_borrowings(&[name.to_owned()]),
+        Some(Loss::Borrowing) => ended_borrowings(&[name.to_owned()], UNDO),
         Some(Loss::Ceiling) => vec![handed_over(
             "Kubernetes now hints this Service without a ceiling; for no hints, remove spec.trafficDistribution"
                 .to_owned(),
@@ -81,7 +86,7 @@ pub(super) fn of_namespace(
         }
     }
 
-    let mut faults = ended_borrowings(&borrowing);
+    let mut faults = ended_borrowings(&borrowing, UNDO);
     if !opted_in.is_empty() {
         let count = words::count(opted_in.len(), "Service");
         let names = words::short_list(&opted_in);
@@ -90,6 +95,46 @@ pub(super) fn of_namespace(
         )));
     }
     faults
+}
+
+/// For a write that changes the isolations from `old` to `new`. An isolated zone that has pods
+/// can't borrow others.
+pub(super) fn of_isolation(
+    [new, old]: [&Isolation; 2],
+    cluster: &Cluster,
+    settings: &Settings,
+) -> Vec<Fault> {
+    let changed = new
+        .zones()
+        .filter(|(zone, until)| old.until(zone) != Some(*until));
+    let zones: Vec<NameHash> = changed.map(|(zone, _)| NameHash::of(zone)).collect();
+    if zones.is_empty() {
+        return Vec::new();
+    }
+
+    let mut borrowing = Vec::new();
+    for name in cluster.service_names() {
+        let snapshot = Snapshot::take(cluster, Some(&name));
+        let policy = Policy::of(&snapshot, &name, settings);
+        if policy.net.is_some()
+            && is_managed(&policy)
+            && zones.iter().any(|zone| borrows(&snapshot, *zone))
+        {
+            borrowing.push(name.to_string());
+        }
+    }
+    let remedy = "an isolated zone can't borrow pods; shift its clients, or add pods there";
+    ended_borrowings(&borrowing, remedy)
+}
+
+/// Whether the `zone` has pods of its own, and also uses those of another.
+fn borrows(snapshot: &Snapshot<'_>, zone: NameHash) -> bool {
+    let Some(state) = snapshot.service() else {
+        return false;
+    };
+    let ready = || routed_endpoints(state).filter(|it| it.ready);
+    ready().any(|it| it.zone == Some(zone))
+        && ready().any(|it| it.zone != Some(zone) && it.hints.zones().contains(&zone))
 }
 
 fn loss(name: &str, [new, old]: [&Snapshot<'_>; 2], settings: &Settings) -> Option<Loss> {
@@ -133,11 +178,6 @@ fn is_managed(policy: &Policy) -> bool {
     policy.source.is_some() && policy.mode == Mode::Active
 }
 
-fn lends(slice: &SliceRecord) -> bool {
-    let mut endpoints = slice.endpoints.iter();
-    endpoints.any(|it| it.ready && is_hinted_elsewhere(it))
-}
-
 /// Whether zonewise decides on hints under which each pod serves only its own zone.
 fn plans_own_zones(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
     let slices = snapshot
@@ -149,7 +189,7 @@ fn plans_own_zones(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> 
     planned.iter().any(SliceRecord::has_zone_hints) && !planned.iter().any(lends)
 }
 
-fn ended_borrowings(services: &[String]) -> Vec<Fault> {
+fn ended_borrowings(services: &[String], remedy: &str) -> Vec<Fault> {
     if services.is_empty() {
         return Vec::new();
     }
@@ -163,9 +203,7 @@ fn ended_borrowings(services: &[String]) -> Vec<Fault> {
         let more = words::count(services.len() - MAX_NAMED, "more Service");
         sentences.push(format!("this also ends the borrowing of {more}"));
     }
-    sentences.push(
-        "undo this change, and add pods in the zone that borrows before you repeat it".to_owned(),
-    );
+    sentences.push(remedy.to_owned());
     let fault = |sentence| Fault {
         reason: "BorrowingEnds",
         sentence,

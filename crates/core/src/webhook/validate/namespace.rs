@@ -60,6 +60,12 @@ pub(super) fn faults(
         let errors = errors.chain(error);
         let mut faults = annotation_faults(errors, misplaced_on_own_namespace, written);
         faults.extend(isolation::without_effect(&requested, cluster));
+        let (earlier, _) = valid_isolations(stored);
+        faults.extend(handover::of_isolation(
+            [&requested, &earlier],
+            cluster,
+            settings,
+        ));
         faults
     } else {
         annotation_faults(errors, misplaced_on_namespace, written)

@@ -320,6 +320,8 @@ fn a_mistyped_switch_defeats_no_isolation() {
         let mut env = net(&json!({SAFETY_NET: value}), &isolation);
         env.settings.own_service = Some("shop/zonewise".into());
         assert_eq!(env.stored_hints(&sent("a a c c"), None), hints);
+        env.options.safety_net = false;
+        assert_eq!(env.cover(), None);
     }
 }
 
@@ -327,6 +329,7 @@ fn a_mistyped_switch_defeats_no_isolation() {
 fn borrowing() -> Fixture {
     let mut env = net(&json!({}), &json!({SAFETY_NET: "true"}));
     env.options.safety_net = false;
+    env.settings.own_service = Some("shop/zonewise".into());
     env.add(measured(sent(LOST_POD), "a=33.4,b=33.3,c=33.3", 4.5));
     let hints = env.stored_hints(&sent(LOST_POD), None);
     for (pod, hint) in hints.split(' ').enumerate() {
@@ -358,6 +361,8 @@ fn any_write_that_ends_a_borrowing_warns_and_names_the_service() {
         (with(&plain, "team", "shop"), false),
         (with(&pilot, SPREAD, "100%"), false),
         (service("web"), false),
+        (with(&pilot, ISOLATE, "c until 2026-01-01T01:00:00Z"), true),
+        (with(&pilot, ISOLATE, "x until 2026-01-01T01:00:00Z"), false),
     ] {
         let old = if new["kind"] == "Service" {
             &plain
