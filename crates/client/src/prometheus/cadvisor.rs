@@ -95,7 +95,7 @@ struct Reader<'a> {
 
 /// What the newest series of each cluster shows.
 #[derive(Default)]
-pub(super) struct Survey {
+pub(super) struct SeriesSurvey {
     /// In seconds since 1970.
     time: f64,
     clusters: BTreeMap<&'static str, BTreeSet<String>>,
@@ -103,7 +103,7 @@ pub(super) struct Survey {
     renamed: Option<&'static str>,
 }
 
-impl Survey {
+impl SeriesSurvey {
     pub(super) fn add(&mut self, labels: &Labels<'_>, time: f64) {
         self.time = self.time.max(time);
         for name in CLUSTER_LABELS {
@@ -167,12 +167,12 @@ impl Reader<'_> {
     async fn survey(
         &self,
         time: Option<f64>,
-    ) -> Result<Option<(Survey, Vec<SourceError>)>, SourceError> {
+    ) -> Result<Option<(SeriesSurvey, Vec<SourceError>)>, SourceError> {
         let clusters = CLUSTER_LABELS.join(",");
         let query = self.query(&format!(
             "topk by({clusters})(1,timestamp({RECEIVED}{POD_SERIES}))"
         ));
-        let mut survey = Survey::default();
+        let mut survey = SeriesSurvey::default();
         let add = |labels: &Labels<'_>, time| survey.add(labels, time);
         let warnings = self
             .prometheus
@@ -182,7 +182,7 @@ impl Reader<'_> {
     }
 
     /// Without current samples, uses the last ones within the window. Without those, finds out why.
-    async fn survey_of_the_past(&self) -> Result<(Survey, Vec<SourceError>), SourceError> {
+    async fn survey_of_the_past(&self) -> Result<(SeriesSurvey, Vec<SourceError>), SourceError> {
         // An instant query sees a sample for five minutes, so steps of four minutes miss none.
         let window = range(self.window);
         let query = self.query(&format!(

@@ -4,7 +4,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::cadvisor::{CLUSTER_LABELS, Survey};
+use super::cadvisor::{CLUSTER_LABELS, SeriesSurvey};
 use super::query::{Matchers, Query, Subject};
 use super::{Labels, Prometheus};
 use crate::samples::source::{Cause, SourceError};
@@ -31,7 +31,7 @@ pub async fn read(
     query.subject = Subject::Peaks;
     let now = Timestamp::now().as_duration();
     let mut history = History::new(sampling);
-    let mut survey = Survey::default();
+    let mut survey = SeriesSurvey::default();
     let mut has_peaks = false;
     let mut lacks_label = false;
     for day in 0..History::DAYS {

@@ -34,7 +34,7 @@ mod suggestion;
 
 use std::sync::Arc;
 
-use self::demand::{Clients, DemandEstimate, MIN_COVERAGE};
+use self::demand::{AssumedDemand, Clients, MIN_COVERAGE};
 use self::findings::{DATA_PLANE, Finding, RULES, Severity};
 use self::judge::{Source, Verdict};
 use self::overload::{Overload, overloaded_region};
@@ -99,9 +99,9 @@ pub(super) struct Advice<'a> {
     bypass: Option<Bypass>,
     clients: Option<Clients>,
     /// The demand that the pods' load shows.
-    load: Option<DemandEstimate>,
+    load: Option<AssumedDemand>,
     /// The demands that can reject a suggestion: the measured ones, and then the guesses from the nodes.
-    demands: Vec<DemandEstimate>,
+    demands: Vec<AssumedDemand>,
     /// `None` if no change is tried.
     proposer: Option<Proposer<'a>>,
     /// The recommended opt-in if it gives hints, whatever its verdict.
@@ -231,7 +231,7 @@ impl<'a> Advice<'a> {
             self.demands.push(load.clone());
         }
         let guesses =
-            DemandEstimate::of_nodes(self.run, self.is_weakly_measured(), self.uses_node_ports());
+            AssumedDemand::of_nodes(self.run, self.is_weakly_measured(), self.uses_node_ports());
         self.demands.extend(guesses);
     }
 
@@ -249,19 +249,19 @@ impl<'a> Advice<'a> {
         state.facts.has_node_port && !stays_on_node && !targets_pods
     }
 
-    fn demand_of_load(&self, fit: Option<&Fit>) -> Option<DemandEstimate> {
+    fn demand_of_load(&self, fit: Option<&Fit>) -> Option<AssumedDemand> {
         // The pods of a failing zone may do little work however much its clients send, so their load shows no demand.
         // Neither does a load that no hint has shaped.
         if self.failing_zone.is_some() || self.run.has_ignored_hints() {
             return None;
         }
-        DemandEstimate::of_load(self.run, fit?)
+        AssumedDemand::of_load(self.run, fit?)
     }
 
     /// The zones' weights by the pods' load and by the clients' bytes, as far as these are known.
     pub fn measured_weights(&self, fit: Option<&Fit>) -> Vec<Vec<u64>> {
         let load = self.demand_of_load(fit);
-        let weights = |demand: &DemandEstimate| {
+        let weights = |demand: &AssumedDemand| {
             // A demand that agrees with the weights is too noisy to speak against them.
             if demand.differs {
                 demand.millionths()
@@ -283,7 +283,7 @@ impl<'a> Advice<'a> {
     }
 
     /// The demand that the clients' bytes show, if enough of them come from known zones.
-    fn bytes(&self) -> Option<&DemandEstimate> {
+    fn bytes(&self) -> Option<&AssumedDemand> {
         let clients = self.clients.as_ref()?;
         if clients.coverage < MIN_COVERAGE {
             return None;
@@ -467,7 +467,7 @@ impl<'a> Advice<'a> {
     }
 
     /// The demands that the pods' load and the clients' bytes show.
-    fn measured(&self) -> Vec<&DemandEstimate> {
+    fn measured(&self) -> Vec<&AssumedDemand> {
         self.load.iter().chain(self.bytes()).collect()
     }
 
@@ -479,7 +479,7 @@ impl<'a> Advice<'a> {
         self.suggestions.iter().find(|it| it.kind == kind)
     }
 
-    fn demand_of(&self, source: Source) -> Option<&DemandEstimate> {
+    fn demand_of(&self, source: Source) -> Option<&AssumedDemand> {
         self.demands.iter().find(|it| it.source == source)
     }
 

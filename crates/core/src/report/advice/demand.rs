@@ -26,7 +26,7 @@ const LITTLE_WORK: f64 = 0.5;
 pub(super) const MIN_COVERAGE: f64 = 0.8;
 
 #[derive(Clone)]
-pub(super) struct DemandEstimate {
+pub(super) struct AssumedDemand {
     pub source: Source,
     /// The zones that `shares` refers to.
     capacity: Arc<MeasuredCapacity>,
@@ -39,7 +39,7 @@ pub(super) struct DemandEstimate {
     pub differs: bool,
 }
 
-impl DemandEstimate {
+impl AssumedDemand {
     fn new(
         run: &DryRun<'_>,
         source: Source,
@@ -182,7 +182,7 @@ pub(super) fn fractions(weights: &[u64]) -> Vec<f64> {
 /// The zones that a Service's bytes come from.
 pub(super) struct Clients {
     /// `None` if no byte comes from a zone with capacity.
-    pub demand: Option<DemandEstimate>,
+    pub demand: Option<AssumedDemand>,
     /// The part of the bytes that does.
     pub coverage: f64,
     pub unknown_zones: Vec<Box<str>>,
@@ -201,7 +201,7 @@ impl Clients {
         let mut demand = None;
         if known > 0.0 {
             let shares = bytes.iter().map(|bytes| bytes / known).collect();
-            demand = Some(DemandEstimate::new(run, Source::Bytes, capacity, shares));
+            demand = Some(AssumedDemand::new(run, Source::Bytes, capacity, shares));
         }
 
         // Taking the larger of the two sums keeps the coverage at most 1.

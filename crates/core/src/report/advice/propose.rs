@@ -8,7 +8,7 @@
 //! - There is none for Services that call themselves, have different pods behind their ports, or have slices from other
 //!   controllers.
 
-use super::demand::{DemandEstimate, is_stateful};
+use super::demand::{AssumedDemand, is_stateful};
 use super::judge::{MIN_CHANGE, Results, Source, Table, Verdict, judge};
 use super::lending::would_lend;
 use super::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
@@ -53,7 +53,7 @@ pub(super) struct Proposer<'a> {
     pub now: Quality,
     pub decided: Quality,
     /// The demands that a change must hold under, besides the weights.
-    demands: Vec<DemandEstimate>,
+    demands: Vec<AssumedDemand>,
 }
 
 impl<'a> Proposer<'a> {
@@ -63,7 +63,7 @@ impl<'a> Proposer<'a> {
         run: &'a DryRun<'a>,
         now: Quality,
         decided: Quality,
-        demands: &[DemandEstimate],
+        demands: &[AssumedDemand],
     ) -> Option<Self> {
         if run.is_excluded || !run.snapshot.capacity().isolation.is_empty() {
             return None;

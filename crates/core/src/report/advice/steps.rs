@@ -6,7 +6,7 @@
 
 use jiff::Timestamp;
 
-use super::demand::{DemandEstimate, fractions};
+use super::demand::{AssumedDemand, fractions};
 use super::lending::would_lend;
 use super::placement::more_for_own_zones;
 use super::propose::Proposer;
@@ -102,7 +102,7 @@ impl Proposer<'_> {
 
     /// Overlap with the load loop. `None` if the Namespace chooses other weights, or if Overlap gives no hints or none
     /// that end the overload.
-    pub fn follow_load(&self, load: &DemandEstimate, is_one_sample: bool) -> Option<Step> {
+    pub fn follow_load(&self, load: &AssumedDemand, is_one_sample: bool) -> Option<Step> {
         if self.learns() {
             let mut message = "The weights follow the load. The leader corrects them if the overload lasts, unless they \
                                are held or paused."
@@ -179,7 +179,7 @@ impl Proposer<'_> {
     }
 
     /// The result once the loop has learned `load`, if that is the true demand. `None` if the loop may not act.
-    fn learned_result(&self, change: &Change, load: &DemandEstimate) -> Option<Quality> {
+    fn learned_result(&self, change: &Change, load: &AssumedDemand) -> Option<Quality> {
         let trial = change.apply(&self.trial);
         // The loop keeps the starting weights if they overload no pod.
         let at_first = load.outcome(self.run, &self.settle(&trial)?.slices)?;
@@ -207,7 +207,7 @@ impl Proposer<'_> {
     }
 
     /// zonewise does not know the callers, so this step has no command and no figure.
-    pub fn list_callers(&self, load: &DemandEstimate) -> Option<Step> {
+    pub fn list_callers(&self, load: &AssumedDemand) -> Option<Step> {
         let own = &self.run.record()?.annotations;
         // Callers can't help if the weights already match the load. An owner who has chosen callers or weights does not need this
         // advice.
@@ -227,7 +227,7 @@ impl Proposer<'_> {
     }
 
     /// The pods to add so that each zone can serve its own `demand`. `None` if the hints would lend them to other zones.
-    pub fn add_pods(&self, demand: &DemandEstimate) -> Option<Step> {
+    pub fn add_pods(&self, demand: &AssumedDemand) -> Option<Step> {
         let pods = self.pods()?;
         let capacity = self.run.snapshot.capacity();
 
@@ -266,11 +266,7 @@ impl Proposer<'_> {
 
     /// Overlap with the weights of `demand`, if they end an overload or keep more traffic in its zone. They must do no harm
     /// under any of the `measured` demands.
-    pub fn fix_weights(
-        &self,
-        demand: &DemandEstimate,
-        measured: &[&DemandEstimate],
-    ) -> Option<Step> {
+    pub fn fix_weights(&self, demand: &AssumedDemand, measured: &[&AssumedDemand]) -> Option<Step> {
         let threshold = self.run.threshold();
         let found = self.with_overlap(&Change::weights(Weights::Fixed(demand.weights())))?;
         let slices = &found.hints.slices;
