@@ -163,7 +163,7 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     // 2. Copy the cluster for the preview. The preview promises writes, and the command waits for them. So it must know
     // if the installation's mode holds them back.
     let options = discovery.options(&installed.decisions, namespace);
-    let mut rules = installed.rules(options, &Detection::without_nodes(client).await);
+    let mut rules = installed.rules(options, &Detection::in_haste(client).await);
     let mode_flag = discovery.installed().and_then(|found| found.flag("mode"));
     let mode = mode_flag.and_then(|name| values::named(values::MODES, name));
     let is_off = mode == Some(Mode::Off);

@@ -16,6 +16,7 @@ use zonewise_core::internal::{DataPlane, DataPlaneEvidence, IgnoringNodes};
 
 /// The report works without the guess, so it waits no longer than this.
 const PATIENCE: Duration = Duration::from_secs(10);
+const HASTE: Duration = Duration::from_secs(3);
 
 pub(crate) struct Detection(pub Result<Guess, ApiError>);
 
@@ -49,6 +50,12 @@ impl Detection {
         };
         let Self(guess) = Self::of_cluster(client, oldest_kubelet).await;
         Self(listed.and(guess))
+    }
+
+    /// For a command of an emergency, which can't wait long.
+    pub(crate) async fn in_haste(client: &Client) -> Self {
+        let detection = timeout(HASTE, Self::without_nodes(client)).await;
+        detection.unwrap_or_else(|_| Self(Err(ApiError::timeout(HASTE))))
     }
 
     pub(crate) fn unread(&self) -> Option<&ApiError> {

@@ -55,7 +55,7 @@ pub(super) async fn predict(
         }
     }
     // The plan has applied the webhook's selectors, and the installation is about to stop.
-    let data_plane = Detection::without_nodes(client).await.data_plane();
+    let data_plane = Detection::in_haste(client).await.data_plane();
     let context = Context::assumed(settings, data_plane);
     let mut surveyor = Surveyor::new(lists.writer.cluster(), context);
     let mut names = Vec::from_iter(plan.may_have_help());

@@ -58,7 +58,9 @@ impl Survey<'_> {
         let mut filled = Vec::new();
         for (inside, overload) in overloads {
             let mut fullest = mean.map(|mean| mean * (1.0 + overload));
-            fullest.take_if(|share| *share <= BUSY && is_lower_bound);
+            if is_lower_bound && fullest.is_some_and(|share| share <= BUSY) {
+                fullest = None;
+            }
             if overload > MARGIN && fullest.is_none_or(|share| share > BUSY) {
                 let service = run.service.to_owned();
                 filled.push(FilledPods {

@@ -22,7 +22,7 @@ export function traffic(service) {
       const title = `Planned traffic ${name}${suffix}`;
       if (hasFullest(service)) return routing.matrix.length > 0 && card(title, null, matrix(routing.matrix, title));
       const isMeasured = routing === now && measured.length > 0;
-      const bars = isMeasured ? measuredLoads(measured, service.measured.overloaded, limit, scale) : loads(routing.loads, limit, scale);
+      const bars = isMeasured ? measuredLoads(measured, service.measured.overloaded && !service.uneven, limit, scale) : loads(routing.loads, limit, scale);
       const charts = h(layout, matrix(routing.matrix, title), bars);
       return routing.matrix.length > 0 && h("section.card", h("div.between", h("h2", title), effect(routing)), charts);
     };

@@ -29,7 +29,7 @@ pub(super) fn pods_on_not_ready_nodes(advice: &Advice<'_>) -> Option<String> {
     let pods = DeadPods::among(run.snapshot, &slices)?;
     let addresses: Vec<String> = pods.dead().map(|it| it.address.to_string()).collect();
     let effect = if run.net() == Some(Net::Unmeasured) {
-        "Their own zone uses them until it does."
+        "Their own zone still uses them."
     } else {
         "zonewise plans without them, and hints them for no other zone."
     };
