@@ -254,8 +254,8 @@ fn just_changed(preview: &NetPreview) -> Option<String> {
         return None;
     }
     Some(format!(
-        "Just changed: {}. If the change affected over one pod in 20, take another sample in two \
-         minutes.",
+        "Just changed: {}. If the change affected over one pod in 20 of any zone, take another \
+         sample in two minutes.",
         words::short_list(&preview.just_changed)
     ))
 }

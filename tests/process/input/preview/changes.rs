@@ -48,7 +48,7 @@ fn why_not_judged(objects: Vec<Value>) -> Value {
 fn one_pod_in_twenty_may_drain() {
     assert_eq!(
         figures(&preview(draining(1, workload("web", TWENTY)))),
-        "10 12 12 None"
+        "10 14 14 None"
     );
     assert_eq!(
         why_not_judged(draining(2, workload("web", TWENTY))),
@@ -58,6 +58,17 @@ fn one_pod_in_twenty_may_drain() {
         why_not_judged(draining(1, workload("web", NINETEEN))),
         "Rollout"
     );
+}
+
+#[test]
+fn the_traffic_of_a_pod_that_drains_or_does_not_serve_stays_in_its_zone() {
+    let web = workload("web", [&[400; 3], &[100; 10], &[100; 10]]);
+    let mut failing = web.clone();
+    slice_in(&mut failing)["endpoints"][0]["conditions"] = json!({"ready": true, "serving": false});
+    for objects in [draining(1, web), failing] {
+        let figures = figures(&preview(objects));
+        assert!(figures.starts_with("40 120 "), "{figures}");
+    }
 }
 
 #[test]

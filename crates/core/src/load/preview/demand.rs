@@ -3,7 +3,7 @@
 //! A pod is as full as its fullest container, so each is fitted by itself. In the CPU of the whole
 //! pod, a steady sidecar would flatten the zones' shares.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Unknown;
 use crate::cluster::name_hash::NameHash;
@@ -148,13 +148,21 @@ impl Demand {
         let usable = if has_one_thread { 1.0 } else { f64::INFINITY };
         // Only idle pods have no loads here, and their CPU is no traffic.
         let loads = service.pod_loads(moment.steady_since, &history).ok();
+        let leaving = match &loads {
+            Some(loads) => leaving_pods(&service, loads.routing),
+            None => Vec::new(),
+        };
         let zones = service.present.len();
         let mut containers = Vec::new();
         for (name, usages) in usages {
-            let (sampled, typical) = match &loads {
+            let (mut sampled, mut typical) = match &loads {
                 Some(loads) => fit(loads, &usages, &service.present),
                 None => (ZoneDemand::idle(zones), ZoneDemand::idle(zones)),
             };
+            for (zone, usage) in leaving.iter().filter(|(_, it)| it.container == name) {
+                sampled.by_zone[*zone] += usage.cores;
+                typical.by_zone[*zone] += usage.cores;
+            }
             let cores = usages.values().map(|it| it.cores);
             // With the harmonic mean, the smaller of unequal pods count more.
             let capacity = mean(usages.values().map(|it| it.capacity().recip())).recip();
@@ -218,6 +226,23 @@ fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
     ready
         .filter_map(|(_, endpoint)| PodCpu::of(service, endpoint))
         .collect()
+}
+
+/// The containers of the pods that drain or count as dead, each with its zone. The `routing` lacks
+/// these pods, but their clients stay, and move to the others.
+fn leaving_pods(service: &CachedService<'_>, routing: &Routing) -> Vec<(usize, Usage)> {
+    let routed: BTreeSet<PodId> = routing.pods.iter().filter_map(|pod| pod.id).collect();
+    let mut leaving = Vec::new();
+    for (pod, endpoint) in pods(&service.snapshot) {
+        if (endpoint.ready || endpoint.terminating)
+            && !routed.contains(&pod)
+            && let Some(zone) = service.snapshot.zone_of(endpoint).counted()
+            && let Some(cpu) = PodCpu::of(service, endpoint)
+        {
+            leaving.extend(cpu.usages.iter().map(|usage| (usize::from(zone), *usage)));
+        }
+    }
+    leaving
 }
 
 /// How the traffic reaches the pods under some hints.

@@ -1,6 +1,6 @@
 //! Tries the loss of a pod and of a node in each zone, with and without the safety net.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::demand::{Container, Demand, Routes};
@@ -9,6 +9,7 @@ use super::{FULL, LossForecast, Outlook, Protection, Risk, Unknown};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::SliceRecord;
+use crate::decide::dead_pods::DeadPods;
 use crate::decide::headroom::MARK;
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::{Snapshot, decide_all};
@@ -42,12 +43,14 @@ impl Losses<'_> {
         let mut lends_for_thread = borrows_now && self.fills_only_a_thread(|it| it.most_cores);
 
         let zones = ZonePods::all(&self.snapshot);
+        let dead = dead_pods(&self.snapshot);
         let mut lost_in = None;
         let mut alone = 0.0;
         let mut helped: f64 = 0.0;
         let mut after_losses = Vec::new();
         for zone in &zones {
-            let Some(&pod) = zone.pods.last() else {
+            // The loss of a pod that counts as dead would change no forecast.
+            let Some(&pod) = zone.pods.iter().max_by_key(|pod| !dead.contains(pod)) else {
                 continue;
             };
             let sent = without_pods(&self.snapshot, &[pod]);
@@ -188,6 +191,14 @@ fn slices<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a Arc<SliceR
         .service()
         .into_iter()
         .flat_map(|it| it.slices.iter())
+}
+
+fn dead_pods(snapshot: &Snapshot<'_>) -> BTreeSet<PodId> {
+    let slices: Vec<&SliceRecord> = slices(snapshot).map(Arc::as_ref).collect();
+    match DeadPods::among(snapshot, &slices) {
+        Some(pods) => pods.dead().filter_map(|it| it.pod).collect(),
+        None => BTreeSet::new(),
+    }
 }
 
 /// The Service as Kubernetes writes it once the `lost` pods are gone.
