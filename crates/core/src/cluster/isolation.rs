@@ -33,7 +33,7 @@ impl Isolation {
         Self::parse(value.unwrap_or_default())
     }
 
-    /// Parses entries of the form `ZONE until TIME`, separated by commas or line breaks.
+    /// Parses entries of the form `ZONE until TIME`, separated by commas, semicolons or line breaks.
     ///
     /// # Errors
     /// If an entry has another form, or a zone is listed twice.
@@ -49,7 +49,7 @@ impl Isolation {
     fn parse_valid(value: &str) -> (Self, Option<InvalidValue>) {
         let mut isolation = Self::default();
         let mut error = None;
-        let entries = value.split([',', '\n']).map(str::trim);
+        let entries = value.split([',', ';', '\n']).map(str::trim);
         for entry in entries.filter(|entry| !entry.is_empty()) {
             if let Err(problem) = isolation.add(entry)
                 && error.is_none()

@@ -71,7 +71,11 @@ fn an_invalid_entry_ends_no_other_isolation() {
         "b",
         "c until 2020-01-01T00:00:00Z",
     ] {
-        for value in [format!("{C}, {bad}"), format!("{bad}\n{C}")] {
+        for value in [
+            format!("{C}, {bad}"),
+            format!("{C}; {bad}"),
+            format!("{bad}\n{C}"),
+        ] {
             let cluster = isolating(OVERLAP, &value).writer().cluster();
             assert_eq!(cluster.capacity().isolation.to_string(), C);
             assert!(cluster.invalid_isolation().is_some());
