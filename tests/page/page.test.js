@@ -88,7 +88,7 @@ test("the demo's page has the figures that it prints", async () => {
   await shows("td.why", /^weights learned from load$/m);
   await audit();
   await click("shop/payments");
-  await shows(".card h2", ["What to do", "Where the pods run", "Planned traffic now"]);
+  await shows(".card h2", ["Where the pods run", "What to do", "Planned traffic now"]);
   await shows(".remedies .effect", ["In zone 100% → 67% Busiest +100% → even"]);
   await shows(".over", []);
   await audit();
