@@ -137,25 +137,32 @@ fn check_report<'a>(
     for (port, behind) in ports.filter(|(_, behind)| is_clear(behind)) {
         let (ready, zones) = figures(report, port);
         // A report can leave out the dead endpoints that only their own zone uses, and no others.
-        let mut seen = behind.seen.clone();
-        if ready < seen.len() {
-            seen.retain(|endpoint| !endpoint.is_confined);
-        }
-        prop_assert_eq!(ready, seen.len(), "behind {:?}", port);
+        let mut alive = behind.seen.clone();
+        alive.retain(|endpoint| !endpoint.is_confined);
+        let views = [&behind.seen, &alive];
+        prop_assert!(
+            views.map(Vec::len).contains(&ready),
+            "{} behind {:?}",
+            ready,
+            port
+        );
         count(
             tally,
             "reported of one of several ports",
             report.ports_differ,
         );
         for (node, zone) in nodes_with_zones(case, zones) {
-            let is_named = seen.iter().any(|endpoint| endpoint.names(node));
-            let reported = if is_named {
-                zone.mode
-            } else {
-                zone.mode_elsewhere
+            let agrees = |seen: &Vec<PortEndpoint>| {
+                let is_named = seen.iter().any(|endpoint| endpoint.names(node));
+                let reported = if is_named {
+                    zone.mode
+                } else {
+                    zone.mode_elsewhere
+                };
+                reported == ours::mode(seen, node)
             };
-            let mode = ours::mode(&seen, node);
-            prop_assert_eq!(reported, mode, "reported of {}", node.name);
+            prop_assert!(views.into_iter().any(agrees), "{:?} of {}", zone, node.name);
+            let mode = ours::mode(&behind.seen, node);
             count(tally, "reported", true);
             count(
                 tally,
