@@ -2,6 +2,7 @@
 
 mod burst;
 mod by_cpu;
+mod comparison;
 mod demand;
 mod rescue;
 mod sample;
@@ -203,9 +204,9 @@ async fn submit_all<'a>(
             service.row.decision == Verdict::Untouched && service.row.opt_in.is_none();
         let is_applied = service.row.mode == Mode::Active && !is_untouched;
         for ((slice, stored), planned) in slices.into_iter().zip(&stored).zip(&service.stored) {
-            // The plan has only the hints, but the webhook also copies or removes stored weights.
+            // If zonewise does not apply the plan, the slice must come back unchanged.
             let expected = if is_applied { planned } else { slice };
-            if stored["endpoints"] != expected["endpoints"] {
+            if !comparison::is_as_planned(stored, expected) {
                 wrong.push(slice_name(slice));
             }
         }

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use json_patch::Patch;
 use serde_json::Value;
 
+use super::comparison::is_as_planned;
 use super::server::DemoServer;
 use crate::cli::{Failure, render};
 use zonewise_core::cluster::store::StoreRules;
@@ -78,7 +79,7 @@ async fn answer(objects: &mut Objects, review: &str) -> Result<Answer, Failure> 
     let patch = demo.send(&review).await?;
     let mut stored = objects.slices[0].clone();
     json_patch::patch(&mut stored, &patch)?;
-    if service.stored != [stored] {
+    if !is_as_planned(&stored, &service.stored[0]) {
         let uid = &review["request"]["uid"];
         return Err(Failure::failed(format!(
             "the response to {uid} differs from the plan"
