@@ -127,7 +127,7 @@ weightsFrom: auto
 loadWindowSeconds: 60
 
 # -- Let the leader get pods, to read their CPU limits and requests. The safety net needs them: without this value, it protects only
-# Services with `zonewise.dev/cpu-capacity`. Busy pods of opted-in Services also get help sooner. **The permission reveals the
+# Services with `zonewise.dev/cpu-capacity`. Busy pods of opted-in Services also get a spread sooner. **The permission reveals the
 # environment values of every pod.**
 # @section -- Behavior
 readPodResources: true

@@ -147,7 +147,7 @@ async fn for_services(guess: Guess, opt_ins: &OptIns) -> Finding {
         )),
         Ok(unseen) => finding.and(needs.unmet_by(unseen)),
         Err(error) => {
-            let risk = format!("{program} may not see each opt-in");
+            let risk = format!("{program} may not see that a Service has opted in");
             finding.and(not_checked(error, "list services").about(&risk))
         }
     }

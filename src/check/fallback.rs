@@ -101,7 +101,7 @@ fn overloads(fallbacks: &[&ServiceFallback]) -> Finding {
             count_and_list(&described)
         ),
         "remove topology-mode: Auto and trafficDistribution from the overloaded Services, in Git too, unless ingress-nginx or Calico \
-         with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints a command for each that keeps its opt-in",
+         with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints a command for each that keeps it opted in",
     );
     Finding {
         services,

@@ -59,7 +59,7 @@ fn of_loop(load: Option<&LoadSummary>, opted_in: usize) -> Option<Finding> {
     let why = match load {
         // The leader counts the Services to measure once in each window, so the loop may be on all the same.
         Some(_) => format!(
-            "the leader measures no Service; with the chart values {LOOP_VALUES}, it begins in the window after an opt-in"
+            "the leader measures no Service; with the chart values {LOOP_VALUES}, it begins in the window after a Service opts in"
         ),
         None => "the replicas run no controller".to_owned(),
     };
@@ -138,7 +138,7 @@ fn short_of_cpu(load: &LoadSummary) -> Vec<Finding> {
     let busy = list(false);
     if !busy.is_empty() {
         warnings.push(warning(
-            format!("pods stay busy while others have room: {}", words::short_list(&busy)),
+            format!("pods stay busy while others have headroom: {}", words::short_list(&busy)),
             "see zonewise explain --live for each Service; if it spreads the traffic already, make the clients reconnect",
         ));
     }
@@ -154,7 +154,7 @@ fn short_of_cpu(load: &LoadSummary) -> Vec<Finding> {
 
 /// Without a capacity, the loop works by relative load alone. That is no problem, but users must know.
 fn unknown_capacity(load: &LoadSummary) -> Option<String> {
-    const EFFECT: &str = "so busy pods get no quick help";
+    const EFFECT: &str = "so busy pods get no quick spread";
     if let Some(problem) = &load.capacity_problem {
         return Some(format!(
             "the CPU capacity of pods is unknown, {EFFECT}: {problem}"
@@ -177,7 +177,7 @@ fn slow_samples(load: &LoadSummary) -> Option<String> {
         return None;
     }
     Some(format!(
-        "samples come about every {:.0}s, so the busy pods of {} would get help late; {SPREAD} prevents an overload without samples",
+        "samples come about every {:.0}s, so a spread for the busy pods of {} would begin late; {SPREAD} prevents an overload without samples",
         load.sample_seconds?,
         words::count(load.with_slow_samples, "Service")
     ))
@@ -352,7 +352,7 @@ mod tests {
             json!({"state": "Off", "services": 0, "measured": 0, "overloaded": [], "holds": []});
         let summary = serde_json::from_value(summary).unwrap();
         let message = of_replica(Some(&summary), 1, 0).unwrap().message;
-        assert!(message.contains("after an opt-in"), "{message}");
+        assert!(message.contains("after a Service opts in"), "{message}");
     }
 
     #[test]

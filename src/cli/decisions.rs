@@ -70,7 +70,7 @@ pub(super) struct OptInArgs {
     safety_net: bool,
     #[command(flatten)]
     traffic_distribution: TrafficDistribution,
-    /// zonewise's heuristic for Services with neither an opt-in nor a trafficDistribution: None, Auto, Overlap or PreferZone
+    /// zonewise's heuristic for Services that have not opted in and have no trafficDistribution: None, Auto, Overlap or PreferZone
     #[arg(long, default_value = "None", value_parser = values::optional_heuristic, value_name = "HEURISTIC")]
     default_mode: values::OptionalHeuristic,
     /// Ignore slices with one of these values in the label endpointslice.kubernetes.io/managed-by. Use it for slices

@@ -421,7 +421,7 @@ test("the overview counts and lists the Services that needed help, and never giv
   await click("2 Services");
   await shows(NAMES, ["shop/cart", "shop/checkout"]);
   await shows(".tabs [aria-current]", ["Needed help (2)"]);
-  await shows("td.why", /^last needed help at \d{4}-/);
+  await shows("td.why", /^last needed a spread at \d{4}-/);
   await click("All");
   await shows(NAMES, /search/);
 

@@ -89,12 +89,12 @@ impl Needs {
     /// The warning for the `services` that do not meet the requirement.
     pub(crate) fn unmet_by(&self, services: Vec<String>) -> Finding {
         let message = format!(
-            "{} does not see the opt-in, and so ignores the hints, of {}",
+            "{} does not see the setting that opts in, and so ignores the hints, of {}",
             self.program,
             count_and_list(&services)
         );
         let advice = format!(
-            "{}; zonewise.dev/heuristic alone, a Namespace's opt-in and defaultMode do not reach the data plane",
+            "{}; zonewise.dev/heuristic alone, a Namespace's annotations and defaultMode do not reach the data plane",
             self.advice()
         );
         Finding {

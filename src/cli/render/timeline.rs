@@ -21,7 +21,7 @@ pub(in crate::cli) fn timeline(
         paragraph(out, PLAIN, Indent::BLOCK, &peak)?;
     }
     if let Some(time) = &timeline.needed_help {
-        let text = format!("It last needed help for busy pods at {}.", time.0);
+        let text = format!("It last needed a spread for busy pods at {}.", time.0);
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }
     if timeline.changes.is_empty() {

@@ -188,7 +188,7 @@ async fn an_old_kube_proxy_is_one_warning_of_both_commands() {
     by_node.object("Node")["status"]["nodeInfo"]["kubeletVersion"] = "v1.30.9-gke.1".into();
 
     for case in [by_image, by_node] {
-        let cause = "kube-proxy 1.30 does not see the opt-in";
+        let cause = "kube-proxy 1.30 does not see the setting that opts in";
         let line = case.check(&[]).await;
         assert!(has(&line, "message", cause), "{line:#}");
         let versions = finding_with(case.server(), "versions", &["--pre"]).await;

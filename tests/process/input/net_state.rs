@@ -128,7 +128,7 @@ fn a_borrowing_zone_is_named_and_the_stored_need_gives_no_figure() {
     assert!(text(&objects, "-A").contains("c is borrowing"));
     let observed = text(&objects, "shop/web --mode Observe");
     assert!(
-        observed.contains("no further help") && observed.contains("borrows 3"),
+        observed.contains("can't borrow more") && observed.contains("borrows 3"),
         "{observed}"
     );
 

@@ -320,7 +320,7 @@ async fn without_metrics_the_stored_need_helps_and_the_totals_count_the_borrowin
     api.set_metrics(|_| Fault::status(404, "NotFound"));
     has_state(&serve, "Unprotected").await;
     let message = status(&serve, "services", "/services/0/safetyNet/message");
-    assert!(message.to_string().contains("still helps"), "{message}");
+    assert!(message.to_string().contains("can still"), "{message}");
     set_borrowing(&api, true);
     let counts = json!({"watching": 0, "borrowing": 0, "unprotected": 1, "unknown": 0, "unprotectedBorrowing": 1});
     shows(&serve, "summary", "/safetyNet", counts).await;

@@ -176,8 +176,8 @@ impl Evidence {
                 Some("This report can't tell whether the data plane follows hints.")
             }
             _ if run.net() != Some(Net::Measured) && !is_quiet => Some(
-                "The leader has not stored the pods' need yet. Until it does, a lost pod gets no \
-                 help before the next samples.",
+                "The leader has not stored the required pod count yet. Until it does, a zone that \
+                 loses a pod can't borrow before the next samples.",
             ),
             _ if run.needs_write => Some(
                 "The slices lack the hints that the net has decided. If that lasts, run zonewise \

@@ -77,7 +77,7 @@ impl ListQuery {
             // An empty list would say that no Service needed help.
             let Some(known) = state.controller.loads.needed_help() else {
                 return Err(HttpError::bad_request(
-                    "only a leader that measures load knows which Services needed help",
+                    "only a leader that measures load knows which Services needed a spread",
                 ));
             };
             needs = known;
@@ -230,7 +230,7 @@ fn row_entry(full: &FullRow, need: Option<Timestamp>) -> serde_json::Result<Box<
     };
     let mut noted = full.clone();
     let details = Arc::make_mut(&mut noted.row.details);
-    details.why = format!("last needed help at {time}");
+    details.why = format!("last needed a spread at {time}");
     if !full.why.is_empty() {
         details.why.push_str("; ");
         details.why.push_str(&full.why);

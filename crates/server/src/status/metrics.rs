@@ -105,7 +105,7 @@ impl OutcomeCollector {
         }
         let services = Descriptor {
             name: "zonewise_safety_net_services",
-            help: "Services that the safety net covers: Watching, Borrowing, Unprotected, or Unknown until their need and their hints are stored. Absent on a follower",
+            help: "Services that the safety net covers: Watching, Borrowing, Unprotected, or Unknown until their required pod count and their hints are stored. Absent on a follower",
         };
         let counts = index.safety_net.unwrap_or_default().by_state();
         let counts = counts.map(|(state, count)| (state.into(), number(count as u64)));

@@ -100,7 +100,7 @@ impl fmt::Display for ChangeCause {
             Self::FailingZone => "a zone seems to fail",
             Self::NewStart => "the callers or the zone-weights changed",
             Self::NoPlan => "the learned weights allowed no hints",
-            Self::Busy => "pods were busy while others had room",
+            Self::Busy => "pods were busy while others had headroom",
             Self::Calm => "the load has been steady",
             Self::SpareCpu => "the pods have had CPU to spare",
             Self::NoSpareCpu => "the pods lack the spare CPU for so uneven a load",

@@ -139,7 +139,7 @@ pub(in crate::report) const STAY_OPEN: &str =
 const LOSES_TRAFFIC: &str =
     "Auto can lose external traffic on Calico with eBPF or Cilium before 1.20: use Overlap";
 
-const NEEDS_AUTO: &str = "the data plane sees an opt-in only with topology-mode: Auto";
+const NEEDS_AUTO: &str = "the data plane uses hints only with topology-mode: Auto";
 
 const CONTROL_PLANE: &str = "pods on left-out nodes: see --excluded-node-labels";
 
@@ -151,7 +151,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, DATA_PLANE, "the data plane ignores hints", |it| data_plane::ignoring(it, IgnoringNodes::All)),
     rule(Bypass, DATA_PLANE, "the data plane may ignore hints on some nodes", |it| data_plane::ignoring(it, IgnoringNodes::Some)),
     rule(Bypass, DATA_PLANE, "the data plane is unknown", |it| data_plane::ignoring(it, IgnoringNodes::Unknown)),
-    rule(Bypass, UNSEEN_OPT_IN, "the data plane sees this opt-in only with the annotation topology-mode", data_plane::needs_annotation),
+    rule(Bypass, UNSEEN_OPT_IN, "the data plane uses hints only with the annotation topology-mode", data_plane::needs_annotation),
     rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::needs_auto),
     rule(Blocker, "NoZones", "the nodes are not in two zones", nodes::no_zones),
     rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
@@ -318,7 +318,7 @@ fn sticky_clients(advice: &Advice<'_>) -> Option<String> {
     if !advice.run.record()?.policies.sticky {
         return None;
     }
-    let sentence = "sessionAffinity is ClientIP, so a change of hints can move sticky clients to another pod: at the opt-in, and whenever \
+    let sentence = "sessionAffinity is ClientIP, so a change of hints can move sticky clients to another pod: when you opt in, and whenever \
                     pods or nodes change. Use hints only if clients can lose their session.";
     Some(sentence.into())
 }
@@ -395,7 +395,7 @@ fn excluded_before_opt_in(advice: &Advice<'_>) -> Option<String> {
     if !advice.run.is_excluded || !advice.run.may_opt_in() {
         return None;
     }
-    let sentence = "The webhook's selectors exclude slices of this Service, so an opt-in would give it no hints. To use hints, \
+    let sentence = "The webhook's selectors exclude slices of this Service, so opting in would give it no hints. To use hints, \
                     first change the chart value webhook.namespaceSelector or webhook.objectSelector.";
     Some(sentence.into())
 }

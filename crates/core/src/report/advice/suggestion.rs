@@ -284,7 +284,7 @@ impl Suggestion {
             "A deleted pod can return to its zone, so pin the counts, such as with one Deployment for each zone."
         } else {
             "A deleted pod can return to its zone, so pin the counts, such as with one Deployment for each zone. If each \
-             has its own autoscaler, use trafficDistribution: PreferSameZone in place of an opt-in: Overlap lends the new pods \
+             has its own autoscaler, use trafficDistribution: PreferSameZone in place of Overlap, which lends the new pods \
              of a growing zone to the other zones. The result assumes fixed counts, and no switch to PreferSameZone."
         };
         let steps = format!(

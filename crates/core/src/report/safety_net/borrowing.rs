@@ -131,8 +131,8 @@ impl Borrowing {
             BorrowingCause::FixedSpread => sentences.push("zonewise.dev/spread is set.".into()),
             BorrowingCause::Isolation => sentences.push("A zone is isolated.".into()),
             BorrowingCause::Precaution => {
-                sentences
-                    .push("At the measured load, the pods would have room without that.".into());
+                let text = "At the measured load, the pods would have headroom without borrowing.";
+                sentences.push(text.into());
             }
             BorrowingCause::Shortage => {
                 borrowing.would_need = would_need(&pods, zone, reading);

@@ -68,11 +68,11 @@ impl NetObstacle {
         // The webhook plans from the stored need, and so needs no samples.
         let lacks_only_samples = lack.map(<&str>::from) == Some(self.name);
         let effect = if lacks_only_samples && run.net() == Some(Net::Measured) {
-            "The stored need still helps if a pod is lost, but more traffic goes unnoticed"
+            "A zone can still borrow if a pod is lost, but more traffic goes unnoticed"
         } else if borrowing.is_some() {
-            "Full pods get no further help"
+            "A zone with full pods can't borrow more"
         } else {
-            "Full pods get no help"
+            "A zone with full pods can't borrow"
         };
         match borrowing {
             Some(it) => format!("{effect}: {}. {}", self.cause, it.message),

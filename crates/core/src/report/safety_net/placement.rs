@@ -29,8 +29,8 @@ pub(super) fn doubt(run: &DryRun<'_>) -> Option<&'static str> {
     }
     if zones_by_region.len() > 1 && zones_by_region.values().any(|zones| zones.len() == 1) {
         return Some(
-            "A region has pods in only one zone. Help stays in its region, so that zone can't \
-             borrow. Run pods in a second zone of that region.",
+            "A region has pods in only one zone. Zones borrow only within their region, so that \
+             zone can't borrow. Run pods in a second zone of that region.",
         );
     }
     None

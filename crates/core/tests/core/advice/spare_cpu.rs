@@ -41,7 +41,7 @@ fn notes(scene: &Scene) -> String {
 fn a_record_has_the_share_of_the_busiest_pod_and_says_whether_hints_can_help() {
     for (demand, capacity, parts) in [
         ([1, 1, 1], "4", &["25%"][..]),
-        ([3, 1, 1], "2", &["90%", "50%", "others have room"]),
+        ([3, 1, 1], "2", &["90%", "50%", "others have headroom"]),
         ([1, 1, 1], "1050m", &["95%", "hints can't help"]),
     ] {
         assert_names(

@@ -119,7 +119,7 @@ fn encode_overloads(encoder: &mut DescriptorEncoder<'_>, all: &[(&Arc<str>, f64)
 fn encode_utilization(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Result {
     let short_of_cpu = Descriptor {
         name: "zonewise_load_busy_services",
-        help: "Services whose pods have been short of CPU for three windows: Some while others have room, or All",
+        help: "Services whose pods have been short of CPU for three windows: Some while others have headroom, or All",
     };
     let pressures = loads.services.values().filter_map(|it| it.lasting_pressure);
     let names = pressures.map(|it| if it == Pressure::Full { "All" } else { "Some" });

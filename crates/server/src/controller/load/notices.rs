@@ -22,7 +22,7 @@ pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: Hold
 
 pub(super) fn busy_pods(events: &Events, cluster: &Cluster, service: &str, pods: Utilization) {
     let message = format!(
-        "Some pods stay busy while others have room. The busiest uses {} of its CPU capacity, and the average pod {}. Run \
+        "Some pods stay busy while others have headroom. The busiest uses {} of its CPU capacity, and the average pod {}. Run \
          `zonewise explain --live` for this Service.",
         words::share(Some(pods.busiest)),
         words::share(Some(pods.mean)),

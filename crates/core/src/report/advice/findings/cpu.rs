@@ -71,7 +71,7 @@ pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
         None => format!("its {}", pods.basis.noun()),
     };
     let pressure = match pods.pressure {
-        Some(Pressure::Busy) => " Some pods are busy while others have room.",
+        Some(Pressure::Busy) => " Some pods are busy while others have headroom.",
         Some(Pressure::Full) => " All pods are nearly full, so hints can't help: add pods or CPU.",
         None => "",
     };
@@ -97,7 +97,7 @@ pub(super) fn would_be_busy(advice: &Advice<'_>) -> Option<String> {
 pub(super) fn slow_samples(advice: &Advice<'_>) -> Option<String> {
     let seconds = slow_seconds(advice, SlowSamples::Delay)?;
     Some(format!(
-        "Each sample covers {seconds:.0} s, so busy pods get help late. To prevent an overload after a sudden move of the \
+        "Each sample covers {seconds:.0} s, so a spread for busy pods begins late. To prevent an overload after a sudden move of the \
          clients, set {SPREAD}."
     ))
 }
