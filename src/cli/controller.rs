@@ -97,6 +97,22 @@ impl ControllerArgs {
         self.replica_name.clone().unwrap_or_else(host_name)
     }
 
+    /// A Deployment's pods run in its namespace, and `--owner-deployment` is in that of the Lease.
+    /// So the two differ only if the manifests were moved after they were rendered. A replica then
+    /// lacks the permissions for its Lease and its Secret, and those errors don't show the cause.
+    fn namespace_warning(&self, pod_namespace: &str) -> Option<String> {
+        let lease_namespace = self.lease_namespace.as_deref()?;
+        if !self.controller || self.owner_deployment.is_none() || lease_namespace == pod_namespace {
+            return None;
+        }
+        Some(format!(
+            "this pod runs in namespace {pod_namespace}, but --lease-namespace makes it look for its \
+             Lease and any certificate Secret in {lease_namespace}, so it may never get ready; \
+             render the chart with --namespace {pod_namespace}, or with Kustomize, set \
+             namespace: {pod_namespace} in the entry of helmCharts"
+        ))
+    }
+
     /// With `--load-query`, the load comes from Prometheus instead of the metrics API.
     pub(super) fn config(
         &self,
@@ -119,6 +135,11 @@ impl ControllerArgs {
             ),
         };
 
+        if connection.is_of_pod
+            && let Some(warning) = self.namespace_warning(&connection.namespace)
+        {
+            tracing::warn!("{warning}");
+        }
         let namespace = self.lease_namespace.as_ref();
         let namespace = namespace.unwrap_or(&connection.namespace).clone();
         let owner = self.owner_deployment.clone().map(|name| OwnerDeployment {
@@ -159,4 +180,40 @@ fn host_name() -> String {
 fn host_name() -> String {
     let name = rustix::system::uname();
     name.nodename().to_string_lossy().into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args as _, FromArgMatches as _};
+
+    use super::*;
+
+    fn warning_in(pod_namespace: &str, flags: &str) -> Option<String> {
+        let command = ControllerArgs::augment_args(clap::Command::new("serve"));
+        let command = command.no_binary_name(true);
+        let matches = command.try_get_matches_from(flags.split(' ')).unwrap();
+        let args = ControllerArgs::from_arg_matches(&matches).unwrap();
+        args.namespace_warning(pod_namespace)
+    }
+
+    #[test]
+    fn a_chart_that_was_rendered_for_another_namespace_gets_a_warning() {
+        let rendered = "--lease-namespace=default --owner-deployment=zonewise";
+        let warning = warning_in("platform", rendered).unwrap();
+        for part in ["in default", "--namespace platform", "helmCharts"] {
+            assert!(warning.contains(part), "{warning}");
+        }
+        assert_eq!(warning_in("default", rendered), None);
+    }
+
+    #[test]
+    fn a_lease_that_is_elsewhere_on_purpose_or_unused_gets_no_warning() {
+        for flags in [
+            "--lease-namespace=leases",
+            "--owner-deployment=zonewise",
+            "--lease-namespace=default --owner-deployment=zonewise --controller=false",
+        ] {
+            assert_eq!(warning_in("platform", flags), None, "{flags}");
+        }
+    }
 }

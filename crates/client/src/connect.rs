@@ -51,6 +51,8 @@ pub struct ApiConnection {
     pub client: Client,
     /// The namespace of the kubeconfig context or of the pod.
     pub namespace: String,
+    /// Whether this is the pod's own cluster, so that `namespace` is that of the pod.
+    pub is_of_pod: bool,
     /// Holds no password.
     pub server: Uri,
     /// Set if this is the pod's own cluster although the user may have meant another. Says why.
@@ -69,6 +71,7 @@ impl ApiConnection {
         Ok(Self {
             client: transport.client(&target.namespace),
             namespace: target.namespace,
+            is_of_pod: target.is_of_pod,
             server: target.server.uri,
             doubt: target.doubt,
             transport,

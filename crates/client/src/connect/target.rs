@@ -63,6 +63,7 @@ pub(super) struct Target {
     pub(super) authority: Option<Vec<u8>>,
     pub(super) user: Named<User>,
     pub(super) namespace: String,
+    pub(super) is_of_pod: bool,
     pub(super) doubt: Option<String>,
 }
 
@@ -107,6 +108,7 @@ impl Target {
         };
         let mut target =
             Self::of(&config, flags).map_err(|error| TargetError::InPod(error.into()))?;
+        target.is_of_pod = true;
         if listed.is_some() {
             target.doubt = Some(format!(
                 "KUBECONFIG names no existing file ({names}), which leaves the cluster of this pod"
@@ -165,6 +167,7 @@ impl Target {
             authority,
             user: user(config, &context, flags)?,
             namespace: or(&context.namespace, "default").to_owned(),
+            is_of_pod: false,
             doubt: None,
         })
     }
