@@ -99,6 +99,7 @@ test("the list shows problems first, the zones and who would gain", async () => 
   await shows(".services tbody tr:is(:nth-child(2), :nth-child(3)) .decision", ["Would be stripped zonewise's Auto", "No hints zonewise's Auto"]);
   await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% – even needs 2 more pods, or Overlap \(65% in zone\)$/);
   await shows(".gains a", /^shop\/search\nshop\/web\nshop\/blog\n/);
+  await shows(".recommend code", ["zonewise recommend"]);
   await shows(".legend", /^No hints: .* Stripped: .* An arrow means/);
   await shows(".zones li:first-child", ["zone-a 16 CPU · 2 nodes 50%"]);
   await click("5 nodes left out");
@@ -363,7 +364,7 @@ test("the demo's page has the three states of the safety net, and the rescue", a
   await shows(".figures", /Fullest pod 84%/);
   await shows(".lead", /would have needed about 120%/);
   assert.doesNotMatch((await texts("main"))[0], /117%|\+17%|ceiling|threshold|zonewise.dev\/spread/);
-  await shows(".history li", /^Hints In zone 73%.*\nHelp .*zone-c has 1 of 5 pods, and borrows 4[^\n]*$/);
+  await shows(".history li", /^Hints In zone 73%.*\nBorrowing .*zone-c has 1 of 5 pods, and borrows 4[^\n]*$/);
   await audit();
 });
 
@@ -373,7 +374,7 @@ test("the demo's timeline shows a burst and the return", async () => {
   await shows(".lead", /^57% of the traffic stays in its zone, and the busiest pod uses \d+% of its CPU capacity\.$/);
   await shows("figcaption", /^CPU Busiest pod, at most 100% Average pod, in the same sample\nTraffic in zone Planned, at least 33%; a dot /);
   assert.doesNotMatch((await texts(".chart"))[0], /as full as/);
-  await shows(".history li", /^Hints .*\n(.*\n)*.*the usual plan applies again.*\n(.*\n)*Help .*all pods\. Pod cart-\S+ used 100% of its CPU limit\.$/m);
+  await shows(".history li", /^Hints .*\n(.*\n)*.*the usual plan applies again.*\n(.*\n)*Spread for busy pods .*all pods\. Pod cart-\S+ used 100% of its CPU limit\.$/m);
   assert.ok(Math.abs(timeline.points.at(-1).inZoneShare - record.now.inZoneShare) < 0.02, "the timeline ends in the present state");
 
   // The help is marked where the line of the busiest pod first reaches the top.
@@ -417,17 +418,17 @@ test("a timeline draws no share before it is known, breaks its lines at a gap, a
 test("the overview counts and lists the Services that needed help, and never gives an unknown count as none", async () => {
   const figure = ".totals > :nth-child(3)";
   await open(priced);
-  await shows(figure, /^Needed help 2 Services for busy pods, since .*, when this leader began to measure$/);
+  await shows(figure, /^Needed a spread 2 Services for busy pods, since .*, when this leader began to measure$/);
   await click("2 Services");
   await shows(NAMES, ["shop/cart", "shop/checkout"]);
-  await shows(".tabs [aria-current]", ["Needed help (2)"]);
+  await shows(".tabs [aria-current]", ["Needed a spread (2)"]);
   await shows("td.why", /^last needed a spread at \d{4}-/);
   await click("All");
   await shows(NAMES, /search/);
 
   const { load } = await (await fetch(`${priced.url}api/v1/summary`)).json();
   await answerWith({ load: { ...load, neededHelp: { ...load.neededHelp, services: 0, wholeDay: true } } });
-  await shows(figure, ["Needed help None for busy pods, in the last day"]);
+  await shows(figure, ["Needed a spread None for busy pods, in the last day"]);
   for (const [state, why] of [["Follower", /Unknown Only the leader/], ["Ok", /Unknown This replica is too old/]]) {
     await answerWith({ controller: true, load: { ...load, state, neededHelp: null } });
     await shows(figure, why);
@@ -520,6 +521,13 @@ test("the safety net shows each Service's state, its fullest pod, and the remedy
   await shows("td.measured", ["–", "10% full", "95% full"]);
   await shows("td.measured .bad", ["95% full"]);
   await audit();
+  await click("1 borrowing");
+  await shows(NAMES, ["shop/rescued"]);
+  await shows(".tabs [aria-current]", ["Borrowing (1)"]);
+  await click("Unprotected (1)");
+  await shows(NAMES, ["shop/blind"]);
+  await click("Borrowing (1)");
+  await shows(NAMES, ["shop/rescued"]);
   await click("1 unprotected");
   await shows(NAMES, ["shop/blind"]);
   await click("shop/blind");
@@ -534,9 +542,18 @@ test("the safety net shows each Service's state, its fullest pod, and the remedy
   assert.doesNotMatch((await texts("main"))[0], /threshold|Overloaded/);
 });
 
+test("the header says that a replica's controller is off, but not the demo's", async (t) => {
+  await open(await serve(t, nodes()));
+  await shows("header", /Controller off/);
+  for (const server of [priced, sample]) {
+    await open(server);
+    await shows("header li", /^Mode \w+\nThreshold 20%$/);
+  }
+});
+
 test("the header shows a CPU target only if the installation has one", async () => {
   await open(sample);
-  await shows("header", /Threshold 20% Controller/);
+  await shows("header", /Threshold 20% Live/);
   await answerWith({ settings: { overloadThreshold: 0.2, targetCpuUtilization: 0.8 } });
   await shows("header", /Threshold 20% CPU target 80%/);
 });

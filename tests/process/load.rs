@@ -2,7 +2,7 @@
 //! three zones, and each pod is hinted for its own zone.
 
 pub mod busy;
-mod net_state;
+pub mod net_state;
 mod net_switch;
 mod timeline;
 

@@ -23,6 +23,9 @@ function shortList(names, total = names.length) {
   return names.slice(0, MAX_NAMES).join(", ") + (more > 0 ? `, +${number(more)} more` : "");
 }
 
+/** `zonewise demo` gives its replica this name. It has no cluster to control, so a missing controller is no news. */
+const isDemo = ({ replica }) => replica.name === "demo";
+
 export function header({ summary, error }) {
   const fact = (label, value) => h("li", `${label} `, h("b", value));
   return h("header.between",
@@ -32,7 +35,7 @@ export function header({ summary, error }) {
       fact("Mode", summary.mode),
       fact("Threshold", setting(summary.settings.overloadThreshold)),
       summary.settings.targetCpuUtilization && fact("CPU target", setting(summary.settings.targetCpuUtilization)),
-      summary.controller ? fact("Leader", summary.leader ?? "none") : fact("Controller", "off"),
+      summary.controller ? fact("Leader", summary.leader ?? "none") : !isDemo(summary) && fact("Controller", "off"),
       summary.controller && !summary.replica.leader && fact("Read from", summary.replica.name),
       summary.capacity.frozen && fact("Capacity", "frozen")),
     error ? h("p.badge.bad", "Offline") : summary && h("p.badge.good", "Live"));

@@ -83,7 +83,7 @@ export function measuredTotal(measured, uneven = 0) {
  * @param {{ controller: boolean, load?: { state: string, neededHelp?: { services: number, since: string, wholeDay: boolean } } }} summary
  */
 export function neededHelpTotal({ controller, load }) {
-  const label = "Needed help";
+  const label = "Needed a spread";
   if (!load?.neededHelp) {
     if (!controller || !load || load.state === "Off") return null;
     const why = { Follower: "Only the leader knows.", Pending: "The first window is running." }[load.state];

@@ -41,10 +41,13 @@ export function netTotal({ safetyNet }) {
   const { watching, borrowing, unprotected, unknown, unprotectedBorrowing } = safetyNet;
   const covered = watching + borrowing + unprotected + unknown;
   if (covered === 0) return h("p.net", h("b", "The safety net is on,"), " but covers no Service. It is for those with PreferSameZone.");
-  const gaps = `${number(unprotected)} unprotected`;
+  /** @type {(total: number, filter: string) => unknown} */
+  const linked = (total, filter) => {
+    const text = `${number(total)} ${filter}`;
+    return total > 0 ? h("a", { href: `#/?${filter}=true` }, text) : text;
+  };
   return h("p.net", h("b", `The safety net covers ${count(covered, "Service")}:`),
-    ` ${number(watching)} watching, ${number(borrowing)} borrowing, `,
-    unprotected > 0 ? h("a", { href: "#/?unprotected=true" }, gaps) : gaps,
+    ` ${number(watching)} watching, `, linked(borrowing, "borrowing"), ", ", linked(unprotected, "unprotected"),
     unprotectedBorrowing > 0 && ` (${number(unprotectedBorrowing)} of them borrowing)`,
     unknown > 0 && `, ${number(unknown)} unknown`, ".");
 }

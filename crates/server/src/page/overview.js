@@ -99,20 +99,22 @@ function list(app) {
 }
 
 function controls(app) {
-  const { problems, gains: onlyGains, neededHelp, unprotected, search = "", sort = "problems" } = app.params;
-  const reset = { problems: null, gains: null, neededHelp: null, unprotected: null, sort: null, reverse: null, offset: null };
+  const { problems, gains: onlyGains, neededHelp, borrowing, unprotected, search = "", sort = "problems" } = app.params;
+  const reset = { problems: null, gains: null, neededHelp: null, borrowing: null, unprotected: null, sort: null, reverse: null, offset: null };
   const tab = (label, isCurrent, changed) => h("a", { href: app.href({ ...reset, ...changed }), "aria-current": Boolean(isCurrent) }, label);
   const counted = (label, total) => (total > 0 ? `${label} (${number(total)})` : label);
   const helpCount = app.summary.load?.neededHelp;
-  const gaps = app.summary.safetyNet?.unprotected;
+  const net = app.summary.safetyNet;
+  const gaps = net?.unprotected;
   const onchange = ({ target }) => app.replace({ sort: target.value, reverse: null, offset: null });
   const oninput = ({ target }) => app.replace({ search: target.value, offset: null });
   return h("div.inline.controls",
     h("nav.tabs", { "aria-label": "Filters" },
-      tab("All", !problems && !onlyGains && !neededHelp && !unprotected),
+      tab("All", !problems && !onlyGains && !neededHelp && !borrowing && !unprotected),
       tab(counted("Problems", app.summary.totals.problems), problems, { problems: true }),
+      (net || borrowing) && tab(counted("Borrowing", net && net.borrowing + net.unprotectedBorrowing), borrowing, { borrowing: true }),
       (gaps > 0 || unprotected) && tab(counted("Unprotected", gaps), unprotected, { unprotected: true }),
-      (helpCount || neededHelp) && tab(counted("Needed help", helpCount?.services), neededHelp, { neededHelp: true }),
+      (helpCount || neededHelp) && tab(counted("Needed a spread", helpCount?.services), neededHelp, { neededHelp: true }),
       tab(counted("Would gain", app.summary.totals.gains), onlyGains, { gains: true, sort: "gain" })),
     h("input", { type: "search", value: search, oninput, placeholder: "Search", "aria-label": "Search by namespace or name" }),
     h("select", { value: sort, onchange, "aria-label": "Order" },
@@ -205,9 +207,9 @@ function gains({ answers, summary }) {
       saving(service),
       effect(service.now, service.gain?.command ? service.gain : service.placement),
       lostByDecision(service),
-      service.gain?.command && h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap: the Service's view has the command.`),
+      service.gain?.command && h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap.`),
       service.placement && h("p.hint", sentence(`${service.gain?.command ? "a further change: " : ""}${service.placement.summary}`)),
-      service.doubts?.map((doubt) => !isAboutThreshold(doubt) && h("p.hint", `Note: ${doubt.summary}.`)));
+      service.doubts?.map((doubt) => !isAboutThreshold(doubt) && h("p.hint", `Caveat: ${doubt.summary}.`)));
   // Only the totals by bytes leave them out.
   const doubted = traffic && services.some((it) => it.doubts?.some((doubt) => !isAboutThreshold(doubt)))
     ? " The totals leave out gains whose traffic may bypass hints."
@@ -216,5 +218,6 @@ function gains({ answers, summary }) {
     services.length > 0 && h("ol.items.gains", services.map(item)),
     pendingGains > 0 ? h("p.muted", pending(pendingGains)) : total === 0 && h("p", `No Service would gain: ${whyNoGain(summary)}.`),
     withheld > 0 && h("p.hint.withheld", `No advice for ${count(withheld, "Service")}, because the figures are uncertain. The list says why.`),
-    total > services.length && h("a", { href: "#/?gains=true&sort=gain" }, `Show all ${count(gaining ?? total, "Service")}`));
+    total > services.length && h("a", { href: "#/?gains=true&sort=gain" }, `Show all ${count(gaining ?? total, "Service")}`),
+    h("p.recommend", "To choose a change for each Service, run ", h("code", "zonewise recommend"), "."));
 }

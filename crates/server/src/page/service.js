@@ -106,7 +106,7 @@ function figures(service, cost) {
       !planned.includes(without) && h("p", `${without} without hints`)),
     fullestPod(service.safetyNet) ?? aboveAverage,
     cost,
-    figure("Opt-in", service.safetyNet ? "Safety net" : heuristic(service.requested) ?? "None",
+    figure("Service's mode", service.safetyNet ? "Safety net" : heuristic(service.requested) ?? "None",
       service.optIn && h("p", `By ${service.optIn}`),
       hasLearned(service.weights) && h("p", "Weights learned from load"),
       h("p", `${count(service.readyEndpoints, "ready endpoint")}, ${service.addressType}, in ${count(service.slices.length, "slice")}`)));

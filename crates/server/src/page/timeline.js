@@ -6,7 +6,7 @@ import { card, count, effect, heuristic, share, shortTime, time } from "./parts.
 
 /**
  * @typedef {{ time: string, inZoneShare: number | null, meanCpu: number | null, peakCpu: number | null }} Point
- * @typedef {{ time: string, help: boolean, message: string }} Change
+ * @typedef {{ time: string, cause?: string, help: boolean, message: string }} Change
  * @typedef {object} Timeline
  * @property {string} since
  * @property {number} stepSeconds
@@ -67,7 +67,7 @@ export function past(addressType, { history, timeline, withoutHintsSince }, isRe
     if (decisions.length < 2 && !unhinted) return null;
     return card("Last decisions", ["Changes since this replica started.", unhinted], list);
   }
-  const need = timeline.neededHelp && [" The Service last needed help for busy pods on ", time(timeline.neededHelp), "."];
+  const need = timeline.neededHelp && [" The Service last needed a spread for busy pods on ", time(timeline.neededHelp), "."];
   const since = ["This leader has measured since ", time(timeline.since), ", and keeps a day.", need, unhinted];
   return card("Timeline", since, h("div.timeline", timeline.points.length > 0 && chart(timeline), list));
 }
@@ -75,7 +75,7 @@ export function past(addressType, { history, timeline, withoutHintsSince }, isRe
 /** @param {Change} change */
 function changeItem(change) {
   return h("li", { key: `change ${change.time} ${change.message}` },
-    h("p.hint", change.help && [h("span.badge.bad", "Help for busy pods"), " · "], time(change.time)),
+    h("p.hint", change.help && [h("span.badge.bad", change.cause === "BorrowingStarted" ? "Borrowing" : "Spread for busy pods"), " · "], time(change.time)),
     h("p", change.message));
 }
 
@@ -119,7 +119,7 @@ function chart({ points, changes, stepSeconds, sameSample }) {
     isEven && h("p.hint", "At the peak, the average pod was as full as the busiest."),
     shares.length > 0 && plot([h("b", "Traffic in zone"), key("inZoneShare", lowest)], 1, inZone, marks),
     h("p.between.hint.axis", shortTime(span.from), shortTime(span.to)),
-    marks.length > 0 && h("p.inline.hint", key("help", "Help for busy pods"), key("change", "Other change")));
+    marks.length > 0 && h("p.inline.hint", key("help", "Borrowing, or a spread for busy pods"), key("change", "Other change")));
 }
 
 /**

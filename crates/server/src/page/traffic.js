@@ -87,7 +87,7 @@ function measuredLoads(zones, isOverloaded, limit, scale) {
 function loadChart(title, bars, limit, scale) {
   return h("div",
     h("h3", title),
-    h("p.hint", `The average is 100%. The mark is the ceiling of ${share(limit)}.`),
+    h("p.hint", `The average is 100%. The line marks the ceiling of ${share(limit)}.`),
     h("ul.loads", { style: `--ceiling: ${limit / scale}` }, bars));
 }
 

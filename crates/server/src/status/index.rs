@@ -169,6 +169,11 @@ impl IndexedService {
         nets.map(Box::as_ref).min_by_key(|net| net.state)
     }
 
+    /// `None` unless a zone borrows pods under the safety net. An unprotected Service can, too.
+    pub(super) fn borrowed_pods(&self) -> Option<usize> {
+        Some(self.net()?.borrowing.as_ref()?.borrowed)
+    }
+
     pub(super) fn lacks_gain(&self) -> bool {
         self.rows.iter().any(|row| row.gain.is_none())
     }

@@ -33,6 +33,7 @@ pub(super) struct ListQuery {
     gains: bool,
     needed_help: bool,
     unprotected: bool,
+    borrowing: bool,
     sort: Sort,
     reverse: bool,
     limit: Option<usize>,
@@ -87,6 +88,9 @@ impl ListQuery {
             selected.retain(|service| {
                 service.net().map(|net| net.state) == Some(NetState::Unprotected)
             });
+        }
+        if self.borrowing {
+            selected.retain(|service| service.borrowed_pods().is_some());
         }
         selected.retain(|service| filter.selects(&state.cluster, &service.name));
         let rows = selected.into_iter().flat_map(|service| &service.rows);

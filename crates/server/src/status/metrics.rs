@@ -3,6 +3,7 @@
 mod load;
 mod money;
 
+use std::cmp::Reverse;
 use std::fmt;
 use std::sync::Arc;
 
@@ -16,7 +17,11 @@ use prometheus_client::registry::Registry;
 use super::index::{IndexedService, ServiceIndex};
 use super::state::StatusState;
 use crate::admin::{Descriptor, gauge, gauges, number};
+use zonewise_core::cluster::split;
 use zonewise_core::report::{QualityReport, ServiceRow};
+
+/// Bounds the series when many Services borrow at once, as after the loss of a zone's nodes.
+const MAX_BORROWERS: usize = 100;
 
 /// A figure that is exported for the cluster and for each Service.
 struct OutcomeMetric {
@@ -109,8 +114,34 @@ impl OutcomeCollector {
         };
         let counts = index.safety_net.unwrap_or_default().by_state();
         let counts = counts.map(|(state, count)| (state.into(), number(count as u64)));
-        gauges(encoder, services, "state", counts)
+        gauges(encoder, services, "state", counts)?;
+        encode_borrowers(encoder, index)
     }
+}
+
+/// Names the Services that borrow. They are few, so their series don't need `--service-metrics`.
+fn encode_borrowers(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -> fmt::Result {
+    let mut borrowers = Vec::new();
+    for service in &index.services {
+        if let Some(pods) = service.borrowed_pods() {
+            borrowers.push((&service.name, pods));
+        }
+    }
+    if borrowers.is_empty() {
+        return Ok(());
+    }
+    borrowers.sort_by_key(|(_, pods)| Reverse(*pods));
+    borrowers.truncate(MAX_BORROWERS);
+
+    let name = "zonewise_service_borrowed_pods";
+    let help = "Pods that a zone borrows under the safety net, for the 100 Services that borrow most. If several zones borrow, the one that would be fullest counts. Absent on a follower";
+    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+    for (service, pods) in borrowers {
+        let (namespace, name) = split(service);
+        let labels = [("service_namespace", namespace), ("service_name", name)];
+        ConstGauge::new(number(pods as u64)).encode(family.encode_family(&labels)?)?;
+    }
+    Ok(())
 }
 
 impl Collector for OutcomeCollector {

@@ -16,9 +16,11 @@ use crate::wait::eventually;
 use crate::watch::objects::{endpoints, service, slice};
 use crate::{cluster, load};
 
-/// It has Services with a lasting overload, bytes and misplaced pods, and has answered and rejected requests.
+/// It has Services with a lasting overload, borrowed pods, bytes and misplaced pods, and has
+/// answered and rejected requests.
 async fn leader(api: &LeaderApi, prometheus: &str) -> Serve {
     load::add(api, "shop/web", "Auto", "load");
+    load::net_state::add_borrower(api, "shop/pay");
     load::report(api, load::SKEWED);
     load::busy::set_limit(api, "1");
     let opt_in = json!({"metadata": {"annotations": {"zonewise.dev/heuristic": "Overlap"}}});
