@@ -17,12 +17,16 @@ fn dashboard() -> Value {
     serde_json::from_str(text).expect("a dashboard is JSON")
 }
 
+/// The rows, and the panels of those that are open.
+fn outer_panels(dashboard: &Value) -> &[Value] {
+    dashboard["panels"].as_array().expect("there are panels")
+}
+
+/// Includes the panels of collapsed rows.
 fn panels(dashboard: &Value) -> Vec<&Value> {
-    dashboard["panels"]
-        .as_array()
-        .expect("there are panels")
-        .iter()
-        .collect()
+    let outer = outer_panels(dashboard);
+    let collapsed = outer.iter().filter_map(|row| row["panels"].as_array());
+    outer.iter().chain(collapsed.flatten()).collect()
 }
 
 fn queries(dashboard: &Value) -> Vec<String> {
@@ -49,6 +53,7 @@ fn prometheus_understands_its_queries() {
         let query = query
             .replace("$__rate_interval", "5m")
             .replace("$__interval", "1m")
+            .replace("$__range", "6h")
             .replace("$installation", "a")
             .replace("$job", "b");
         json!({"record": format!("query:{number}"), "expr": query})
@@ -74,6 +79,41 @@ fn every_query_about_single_services_follows_the_variables() {
 #[test]
 fn queries_use_documented_metrics() {
     assert_documented(&metrics(&queries(&dashboard()).join("\n")));
+}
+
+#[test]
+fn the_safety_net_comes_first_and_most_panels_are_collapsed() {
+    let dashboard = dashboard();
+    let outer = outer_panels(&dashboard);
+    assert_eq!(outer[0]["title"], "The safety net");
+    assert_eq!(outer[0]["collapsed"], false);
+    let open = outer.iter().filter(|panel| panel["type"] != "row").count();
+    assert!(open <= 20, "{open} panels are open");
+}
+
+/// Without a color or thresholds, Grafana turns a figure red at 80.
+#[test]
+fn each_stat_chooses_its_colors() {
+    let dashboard = dashboard();
+    for panel in panels(&dashboard) {
+        let defaults = &panel["fieldConfig"]["defaults"];
+        if panel["type"] == "stat" || panel["type"] == "bargauge" {
+            let is_fixed = defaults["color"]["mode"] == "fixed";
+            let has_thresholds = defaults["thresholds"].is_object();
+            assert!(is_fixed || has_thresholds, "{}", panel["title"]);
+        }
+    }
+}
+
+#[test]
+fn the_bars_of_several_services_are_stacked() {
+    let dashboard = dashboard();
+    for panel in panels(&dashboard) {
+        let custom = &panel["fieldConfig"]["defaults"]["custom"];
+        if custom["drawStyle"] == "bars" && panel["targets"].to_string().contains(" by (") {
+            assert_eq!(custom["stacking"]["mode"], "normal", "{}", panel["title"]);
+        }
+    }
 }
 
 #[test]

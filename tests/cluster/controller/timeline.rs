@@ -118,7 +118,7 @@ pub async fn a_spike_of_one_sample_is_explained_thirty_windows_later() {
     // The dashboard. Each figure leaves its usual value with the spike, and only for the selected Service.
     for (title, usual, extreme) in [
         ("Peak CPU of the busiest pod", Some(0.5), 0.98),
-        ("Helps for busy pods", None, 1.0),
+        ("Spreads for busy pods", None, 1.0),
         ("Spread", None, 1.0),
         ("Planned traffic in its zone, by Service", Some(1.0), 0.33),
     ] {
@@ -128,7 +128,7 @@ pub async fn a_spike_of_one_sample_is_explained_thirty_windows_later() {
             series.values().any(|it| is_extreme(*it)),
             "{title}: {series:?}"
         );
-        if title == "Helps for busy pods" {
+        if title == "Spreads for busy pods" {
             assert_eq!(series.len(), 1, "one help is one bar: {series:?}");
         }
         let first = series.iter().find(|(_, value)| Some(**value) != usual);
@@ -220,7 +220,9 @@ async fn wait_for_scrapes(prometheus: &Prometheus, count: u32) {
 /// The only series that a panel draws since the Unix second `from`, if the variable `service` has this value.
 fn panel(prometheus: &Prometheus, title: &str, service: &str, from: i64) -> Option<Series> {
     let dashboard: Value = serde_json::from_str(DASHBOARD).unwrap();
-    let mut panels = dashboard["panels"].as_array().unwrap().iter();
+    let outer = dashboard["panels"].as_array().unwrap();
+    let collapsed = outer.iter().filter_map(|row| row["panels"].as_array());
+    let mut panels = outer.iter().chain(collapsed.flatten());
     let panel = panels.find(|it| it["title"] == title).expect(title);
     let mut all = Vec::new();
     for target in panel["targets"].as_array().unwrap() {

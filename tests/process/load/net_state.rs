@@ -1,6 +1,7 @@
 //! The state of a Service under the safety net, and the record of its rescues.
 
 mod broken_path;
+mod dashboard;
 
 use std::sync::Arc;
 
@@ -36,6 +37,14 @@ fn cover(api: &LeaderApi, name: &str) {
     let slice = api.objects.get(Resource::EndpointSlices, name);
     api.objects
         .put(Resource::EndpointSlices, slice.by_controller());
+}
+
+/// Adds a Service under the safety net, in which zone c borrows a pod from zone a.
+pub fn add_borrower(api: &LeaderApi, name: &str) {
+    cover(api, name);
+    let mut slice = api.objects.get(Resource::EndpointSlices, name);
+    slice["endpoints"][0] = slice["endpoints"][0].take().hinted(["a", "c"]);
+    api.objects.put(Resource::EndpointSlices, slice);
 }
 
 fn annotate(api: &LeaderApi, key: &str, value: impl Into<Value>) {
@@ -324,6 +333,12 @@ async fn without_metrics_the_stored_need_helps_and_the_totals_count_the_borrowin
     set_borrowing(&api, true);
     let counts = json!({"watching": 0, "borrowing": 0, "unprotected": 1, "unknown": 0, "unprotectedBorrowing": 1});
     shows(&serve, "summary", "/safetyNet", counts).await;
+    assert_eq!(status(&serve, "services?borrowing=true", "/total"), 1);
+    assert_eq!(serve.count("zonewise_service_borrowed_pods", &[]), 3);
+
+    set_borrowing(&api, false);
+    shows(&serve, "services?borrowing=true", "/total", json!(0)).await;
+    assert_eq!(serve.count("zonewise_service_borrowed_pods", &[]), 0);
 }
 
 #[tokio::test]
