@@ -231,6 +231,8 @@ fn notes_say_how_to_find_full_pods_after_an_upgrade_that_can_end_a_borrowing() {
         (json!({"safetyNet": {"enabled": true}, "mode": "Off"}), true),
     ] {
         let output = render_notes(&helm, &chart(), &values, &["--is-upgrade"]);
+        let has_preview = output.contains("zonewise explain -A --safety-net");
+        assert_eq!(has_preview, expected, "{values}");
         assert_eq!(warns(output), expected, "{values}");
     }
     assert!(!warns(notes(&helm, &json!({}))));
@@ -255,11 +257,22 @@ fn notes_warn_of_rewrites_with_a_default_mode() {
 }
 
 #[test]
-fn notes_point_a_local_explain_at_the_installation() {
+fn notes_point_recommend_at_the_installation() {
     let output = notes(&Helm::four(), &json!({"namespaceOverride": "net"}));
-    let explain = "\n  zonewise explain -A --safety-net --zonewise-namespace=net\n";
-    assert!(output.contains(explain), "{output}");
+    let recommend = "\n  zonewise recommend --zonewise-namespace=net\n";
+    assert!(output.contains(recommend), "{output}");
     assert!(!output.contains(" exec "), "{output}");
+}
+
+#[test]
+fn notes_and_readme_name_one_way_to_choose_services() {
+    let readme = text_of("charts/zonewise/README.md.gotmpl");
+    for text in [notes(&Helm::four(), &json!({})), readme] {
+        assert_eq!(text.matches("zonewise recommend").count(), 1, "{text}");
+        for other in ["--safety-net", "--gains"] {
+            assert!(!text.contains(other), "{text}");
+        }
+    }
 }
 
 #[test]
