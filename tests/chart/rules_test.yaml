@@ -106,9 +106,9 @@ tests:
       - {series: 'zonewise_watch_last_event_timestamp_seconds{namespace="zonewise",job="zonewise",pod="a",resource="services"}', values: '1x60'}
       - {series: 'zonewise_watch_last_event_timestamp_seconds{namespace="zonewise",job="zonewise",pod="a",resource="nodes"}', values: '0x60'}
     alert_rule_test:
-      - eval_time: 10m
+      - eval_time: 34m
         alertname: ZonewiseWatchStale
-      - eval_time: 20m
+      - eval_time: 40m
         alertname: ZonewiseWatchStale
         exp_alerts:
           - exp_labels:
@@ -117,8 +117,60 @@ tests:
               resource: 'services'
               severity: 'warning'
             exp_annotations:
-              summary: 'a has received no watch event about services for 19m 59s.'
-              description: 'The API server sends a bookmark every minute, even if nothing changes. a uses stale data about services.'
+              summary: 'a has received no watch event about services for 39m 59s.'
+              description: 'The watch keeps failing, or has been silent for longer than a quiet cluster explains. a may use stale data about services.'
+              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisewatchstale'
+
+  - name: a quiet cluster sends a bookmark after 24 minutes, and a watch fails once
+    interval: 1m
+    input_series:
+      - {series: 'zonewise_watch_last_event_timestamp_seconds{namespace="zonewise",job="zonewise",pod="a",resource="services"}', values: '1x23 1441x10 2101x10'}
+      - {series: 'zonewise_watch_errors_total{namespace="zonewise",job="zonewise",pod="a",resource="services"}', values: '0x12 1x32'}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: ZonewiseWatchStale
+      - eval_time: 17m
+        alertname: ZonewiseWatchStale
+      - eval_time: 18m
+        alertname: ZonewiseWatchStale
+      - eval_time: 19m
+        alertname: ZonewiseWatchStale
+      - eval_time: 23m
+        alertname: ZonewiseWatchStale
+      - eval_time: 34m
+        alertname: ZonewiseWatchStale
+
+  - name: a watch keeps failing
+    interval: 1m
+    input_series:
+      - {series: 'zonewise_watch_last_event_timestamp_seconds{namespace="zonewise",job="zonewise",pod="a",resource="services"}', values: '1x60'}
+      - {series: 'zonewise_watch_errors_total{namespace="zonewise",job="zonewise",pod="a",resource="services"}', values: '0+1x60'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: ZonewiseWatchStale
+      - eval_time: 16m
+        alertname: ZonewiseWatchStale
+        exp_alerts:
+          - exp_labels:
+              namespace: 'zonewise'
+              pod: 'a'
+              resource: 'services'
+              severity: 'warning'
+            exp_annotations:
+              summary: 'a has received no watch event about services for 15m 59s.'
+              description: 'The watch keeps failing, or has been silent for longer than a quiet cluster explains. a may use stale data about services.'
+              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisewatchstale'
+      - eval_time: 32m
+        alertname: ZonewiseWatchStale
+        exp_alerts:
+          - exp_labels:
+              namespace: 'zonewise'
+              pod: 'a'
+              resource: 'services'
+              severity: 'warning'
+            exp_annotations:
+              summary: 'a has received no watch event about services for 31m 59s.'
+              description: 'The watch keeps failing, or has been silent for longer than a quiet cluster explains. a may use stale data about services.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisewatchstale'
 
   - name: no leader
@@ -544,7 +596,7 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: 'In 2 Services, some pods stay busy while others have room.'
+              summary: 'In 2 Services, some pods stay busy while others have headroom.'
               description: 'These pods are nearly out of CPU or fail their probes, so requests may be slow or fail. zonewise check names the Services.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisepodsbusy'
 
@@ -570,7 +622,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: "The safety net can't protect 2 Services."
-              description: 'Their pods get no help if a zone runs short of CPU. zonewise check names a Service, the reason and the remedy.'
+              description: 'A zone of these Services might not borrow pods when it runs short of CPU. zonewise check names a Service, the reason and the remedy.'
               runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseservicesunprotected'
       - eval_time: 85m
         alertname: ZonewiseServicesUnprotected

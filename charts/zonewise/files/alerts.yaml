@@ -20,14 +20,20 @@
       {{ $labels.pod }} is not ready, since it could not list {{ $labels.resource }} for five minutes: a permission is missing, or the API
       server does not answer.
 - alert: ZonewiseWatchStale
+  # A healthy watch can be silent for over 20 minutes: etcd reports progress every 10 to 11 minutes, and skips the report after a
+  # change. So ten minutes of silence count only while the watch keeps failing. The range is shorter than `for`, to ignore one failure.
   expr: >-
+    time() - max by (namespace, pod, resource) (zonewise_watch_last_event_timestamp_seconds{SELECTOR} > 0) > 1800
+    or (
     time() - max by (namespace, pod, resource) (zonewise_watch_last_event_timestamp_seconds{SELECTOR} > 0) > 600
+    and sum by (namespace, pod, resource) (increase(zonewise_watch_errors_total{SELECTOR}[4m])) > 0
+    )
   for: 5m
   labels: {severity: warning}
   annotations:
     summary: "{{ $labels.pod }} has received no watch event about {{ $labels.resource }} for {{ $value | humanizeDuration }}."
     description: >-
-      The API server sends a bookmark every minute, even if nothing changes. {{ $labels.pod }} uses stale data about
+      The watch keeps failing, or has been silent for longer than a quiet cluster explains. {{ $labels.pod }} may use stale data about
       {{ $labels.resource }}.
 - alert: ZonewiseNoLeader
   controller: true
@@ -171,7 +177,7 @@
   for: 2m
   labels: {severity: warning}
   annotations:
-    summary: In {{ $value }} Services, some pods stay busy while others have room.
+    summary: In {{ $value }} Services, some pods stay busy while others have headroom.
     description: >-
       These pods are nearly out of CPU or fail their probes, so requests may be slow or fail. zonewise check names the Services.
 - alert: ZonewiseZoneFailing
@@ -202,7 +208,7 @@
   annotations:
     summary: The safety net can't protect {{ $value }} Services.
     description: >-
-      Their pods get no help if a zone runs short of CPU. zonewise check names a Service, the reason and the remedy.
+      A zone of these Services might not borrow pods when it runs short of CPU. zonewise check names a Service, the reason and the remedy.
 - alert: ZonewiseShedsLoad
   expr: >-
     sum by (namespace, pod, limit) (increase(zonewise_rejected_requests_total{SELECTOR}[10m])
