@@ -1,0 +1,52 @@
+"""The servers and the clients of the sample. Each request costs the same CPU time on any machine."""
+
+import os
+import signal
+import socket
+import sys
+import time
+
+PORT = 8080
+# Three clients send web 45 requests a second. That takes each of its six pods to 45 % of 50m.
+CPU_SECONDS_PER_REQUEST = 0.003
+WEB_REQUESTS_PER_SECOND = 15
+WEB_REQUESTS_PER_CHECKOUT = 5
+
+
+def serve():
+    if socket.has_dualstack_ipv6():
+        listener = socket.create_server(("", PORT), family=socket.AF_INET6, dualstack_ipv6=True)
+    else:
+        listener = socket.create_server(("", PORT))
+    while True:
+        done = time.process_time() + CPU_SECONDS_PER_REQUEST
+        connection, _ = listener.accept()
+        with connection:
+            while time.process_time() < done:
+                pass
+
+
+def call(service):
+    # A hint only affects new connections, so each request has its own.
+    address = (os.environ[f"{service}_SERVICE_HOST"], 80)
+    try:
+        with socket.create_connection(address, timeout=3) as connection:
+            connection.recv(1)
+    except OSError as error:
+        print(f"{service}: {error}", flush=True)
+
+
+def send():
+    due = time.monotonic()
+    while True:
+        for _ in range(WEB_REQUESTS_PER_CHECKOUT):
+            call("WEB")
+            # The client makes up for a slow answer, but for no more than a second.
+            due = max(due + 1 / WEB_REQUESTS_PER_SECOND, time.monotonic() - 1)
+            time.sleep(max(0, due - time.monotonic()))
+        call("CHECKOUT")
+
+
+# The first process of a container ignores a signal that it has no handler for.
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+{"server": serve, "client": send}[sys.argv[1]]()
