@@ -1,14 +1,14 @@
 apiVersion: v1
 kind: Service
-metadata: {name: checkout, namespace: shop}
+metadata: {name: checkout}
 spec:
   selector: {app: checkout}
-  ports: [{port: 80}]
-  trafficDistribution: PreferSameZone
+  ports: [{port: 80, targetPort: 8080}]
 ---
+# These pods use 9 % of their limit, so the pods of one zone could carry all of the traffic.
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: checkout, namespace: shop}
+metadata: {name: checkout}
 spec:
   replicas: 6
   selector:
@@ -17,13 +17,17 @@ spec:
     metadata:
       labels: {app: checkout}
     spec:
+      automountServiceAccountToken: false
+      securityContext: {runAsUser: 65532}
       containers:
         - name: checkout
-          image: registry.k8s.io/pause:3.10
-          # The safety net treats the limit as the pod's CPU capacity.
+          image: docker.io/library/python:3.13-alpine3.22
+          command: [python3, /shop/shop.py, server]
+          volumeMounts: [{name: shop, mountPath: /shop}]
+          # zonewise treats the limit as the pod's CPU capacity.
           resources:
-            requests: {cpu: 10m}
-            limits: {cpu: 500m}
+            limits: {cpu: 50m}
+      volumes: [{name: shop, configMap: {name: shop}}]
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1

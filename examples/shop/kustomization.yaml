@@ -1,2 +1,5 @@
 # The sample of docs/quickstart.md.
-resources: [web.yaml, checkout.yaml]
+namespace: shop
+resources: [namespace.yaml, web.yaml, checkout.yaml, clients.yaml]
+configMapGenerator:
+  - {name: shop, files: [shop.py]}

@@ -1,28 +1,33 @@
 apiVersion: v1
-kind: Namespace
-metadata: {name: shop}
----
-apiVersion: v1
 kind: Service
-metadata: {name: web, namespace: shop}
+metadata: {name: web}
 spec:
   selector: {app: web}
-  ports: [{port: 80}]
+  ports: [{port: 80, targetPort: 8080}]
 ---
-# Four pods can't spread evenly over three zones, so the zones have to share them.
+# These pods use 45 % of their limit, so the pods of one zone could not carry all of the traffic.
 apiVersion: apps/v1
 kind: Deployment
-metadata: {name: web, namespace: shop}
+metadata: {name: web}
 spec:
-  replicas: 4
+  replicas: 6
   selector:
     matchLabels: {app: web}
   template:
     metadata:
       labels: {app: web}
     spec:
+      automountServiceAccountToken: false
+      securityContext: {runAsUser: 65532}
       containers:
-        - {name: web, image: "registry.k8s.io/pause:3.10"}
+        - name: web
+          image: docker.io/library/python:3.13-alpine3.22
+          command: [python3, /shop/shop.py, server]
+          volumeMounts: [{name: shop, mountPath: /shop}]
+          # zonewise treats the limit as the pod's CPU capacity.
+          resources:
+            limits: {cpu: 50m}
+      volumes: [{name: shop, configMap: {name: shop}}]
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1

@@ -28,7 +28,8 @@ func TestOnRealNodes(t *testing.T) {
 		test func(*testing.T)
 	}{
 		{"quickstart", theQuickstartWorksAsPrinted},
-		{"candidate", aQuietServiceFollowsTheStepsOfThePreview},
+		// TESTS is a pattern, so either word selects this test.
+		{"recommend-candidate", thePrintedCommandsTakeTwoServicesThereAndBack},
 		{"helm-test", helmTestSeesThatHintsAreFollowed},
 		{"helm-test-ignored", helmTestWarnsIfKubeProxyLacksItsZone},
 		{"helm-test-refused", helmTestSaysWhyItCannotTell},

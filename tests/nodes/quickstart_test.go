@@ -3,8 +3,12 @@ package nodes
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"zonewise.dev/nodes/kube"
 )
 
 // step is a command of the quickstart, and the lines that the page shows of its output.
@@ -21,13 +25,17 @@ func quickstartSteps(t *testing.T) []step {
 			continue
 		}
 		for _, line := range block.lines {
-			// make has built the program and its image.
-			if !strings.HasPrefix(line, "cargo install ") && !strings.HasPrefix(line, "make image ") {
+			if !isBuild(line) {
 				steps = append(steps, step{command: line})
 			}
 		}
 	}
 	return steps
+}
+
+// isBuild tells whether a command builds the CLI or the image, which make has done before the tests.
+func isBuild(command string) bool {
+	return strings.HasPrefix(command, "cargo install ") || strings.HasPrefix(command, "make image ")
 }
 
 // hasLine tells whether a line of the output begins with the words of the wanted one.
@@ -42,70 +50,93 @@ func hasLine(output, wanted string) bool {
 }
 
 func theQuickstartWorksAsPrinted(t *testing.T) {
-	// The slices must meet each condition after the command that is its key.
+	// The cluster must meet each condition after the command that has its key.
 	conditions := map[string]func(*testing.T) error{
-		"zonewise explain --live shop/checkout": checkoutHasOwnZoneHints,
-		"kubectl apply -k .":                    webHasHints,
-		"helm -n zonewise uninstall zonewise":   onlyKubernetesHintsAreLeft,
+		"kubectl apply -k examples/shop": nothingIsSet,
+		"sh -e first.sh":                 bothServicesHaveHints,
+		"second.sh first.sh | sh -e":     nothingIsSet,
+		"helm -n zonewise uninstall":     noRequestHasFailed,
 	}
 	terminal := newTerminal(t)
 	for _, step := range quickstartSteps(t) {
 		step.run(t, terminal)
-		if condition, ok := conditions[step.command]; ok {
-			eventually(t, func() error { return condition(t) })
-			delete(conditions, step.command)
+		for key, condition := range conditions {
+			if strings.Contains(step.command, key) {
+				eventually(t, func() error { return condition(t) })
+				delete(conditions, key)
+			}
 		}
 	}
-	for command := range conditions {
-		t.Errorf("the page lacks %q", command)
+	for key := range conditions {
+		t.Errorf("the page lacks %q", key)
 	}
 }
 
 func (s step) run(t *testing.T, terminal terminal) {
-	t.Log("$", s.command)
 	if s.shown == nil {
-		_, err := terminal.run(s.command)
-		check(t, err)
+		show(t, terminal, s.command)
 		return
 	}
-	// The page tells its reader to wait for samples and for the controllers.
-	eventually(t, func() error {
+	// The page tells its reader to wait for samples and for the load loop.
+	start := time.Now()
+	check(t, kube.Eventually(narrowingTime, func() error {
 		output, err := terminal.run(s.command)
+		if err != nil {
+			return err
+		}
+		printed := strings.Split(output, "\n")
 		for _, line := range s.shown {
-			if err == nil && !hasLine(output, line) {
+			if !slices.ContainsFunc(printed, func(it string) bool { return resembles(it, line) }) {
 				return fmt.Errorf("the page shows %q, but the command prints:\n%s", line, output)
 			}
 		}
-		return err
+		t.Logf("after %s: $ %s\n%s", time.Since(start).Round(time.Second), s.command, output)
+		return nil
+	}))
+}
+
+// resembles tells whether two lines have the same words. A share of the CPU is measured, so it may be off by three points.
+// 100% must be exact.
+func resembles(printed, shown string) bool {
+	return slices.EqualFunc(strings.Fields(printed), strings.Fields(shown), func(word, wanted string) bool {
+		var percent, wantedPercent int
+		_, err := fmt.Sscanf(word+" "+wanted, "%d%% %d%%", &percent, &wantedPercent)
+		if err != nil || wantedPercent == 100 {
+			return word == wanted
+		}
+		return max(percent-wantedPercent, wantedPercent-percent) <= 3
 	})
 }
 
-func checkoutHasOwnZoneHints(t *testing.T) error {
-	return hasHints(t, "checkout", inZone)
+func nothingIsSet(t *testing.T) error {
+	settings := settingsOfServices(t)
+	if strings.Contains(settings, "zonewise") || strings.Contains(settings, "trafficDistribution") {
+		return fmt.Errorf("the Services have\n%s", settings)
+	}
+	return errors.Join(hasHints(t, "web", unhinted), hasHints(t, "checkout", unhinted))
 }
 
-func webHasHints(t *testing.T) error {
-	if !servesAllZones(t, "web") {
-		return errors.New("web lacks hints for a zone")
+func bothServicesHaveHints(t *testing.T) error {
+	if err := hasHints(t, "checkout", inZone); err != nil {
+		return err
+	}
+	for _, zone := range zones {
+		if pods := serving(endpointsOf(t, "web"), zone); pods < 4 {
+			return fmt.Errorf("%d pods of web serve %s, but the page says at least four", pods, zone)
+		}
 	}
 	return nil
 }
 
-func onlyKubernetesHintsAreLeft(t *testing.T) error {
-	for _, zone := range zones {
-		if serving(endpointsOf(t, "web"), zone) > 0 {
-			return fmt.Errorf("web still has hints for %s", zone)
-		}
+// noRequestHasFailed reads the log of the sample's clients, which has a line for each failed request. It leaves out the
+// sample's first minute, in which the servers may not listen yet.
+func noRequestHasFailed(t *testing.T) error {
+	started := run(t, "kubectl", "get", "namespace", shop, "-o", "jsonpath={.metadata.creationTimestamp}")
+	start, err := time.Parse(time.RFC3339, started)
+	check(t, err)
+	since := start.Add(time.Minute).Format(time.RFC3339)
+	if log := run(t, "kubectl", "-n", shop, "logs", "-l", "app=clients", "--since-time", since, "--tail", "20"); log != "" {
+		return fmt.Errorf("requests failed:\n%s", log)
 	}
-	return checkoutHasOwnZoneHints(t)
-}
-
-func servesAllZones(t *testing.T, service string) bool {
-	endpoints := endpointsOf(t, service)
-	for _, zone := range zones {
-		if serving(endpoints, zone) == 0 {
-			return false
-		}
-	}
-	return true
+	return nil
 }

@@ -39,12 +39,16 @@ func createWeb(t *testing.T, cost time.Duration) {
 // createService selects the servers of createWeb.
 func createService(t *testing.T, name, annotations string) {
 	t.Helper()
-	create(t, fmt.Sprintf(`---
+	create(t, serviceManifest(name, "web", annotations))
+}
+
+func serviceManifest(name, app, annotations string) string {
+	return fmt.Sprintf(`---
 apiVersion: v1
 kind: Service
 metadata: {name: %s, annotations: {%s}}
-spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}
-`, name, annotations))
+spec: {selector: {app: %s}, ports: [{port: 80, targetPort: 8080}]}
+`, name, annotations, app)
 }
 
 func slicesOf(t *testing.T, service string) []kube.Slice {
@@ -84,6 +88,16 @@ func serving(endpoints []kube.Endpoint, zone string) int {
 	return count
 }
 
+func servesAllZones(t *testing.T, service string) error {
+	endpoints := endpointsOf(t, service)
+	for _, zone := range zones {
+		if serving(endpoints, zone) == 0 {
+			return fmt.Errorf("%s lacks hints for %s", service, zone)
+		}
+	}
+	return nil
+}
+
 // rates maps zones to their requests a second.
 type rates map[string]float64
 
@@ -95,28 +109,58 @@ type traffic struct {
 	byPod   map[string]int
 }
 
+// inZone is the share of the answers that came from the client's own zone.
+func (it traffic) inZone() float64 {
+	return float64(it.total-it.crossed) / float64(max(it.total, 1))
+}
+
 // call lets the clients of some zones call a Service with new connections. It returns their counts since the last call.
 func call(t *testing.T, service string, from rates) traffic {
 	t.Helper()
-	address := run(t, "kubectl", "-n", shop, "get", "service", service, "-o", "jsonpath={.spec.clusterIP}:80")
+	return callAll(t, map[string]rates{service: from})[service]
+}
+
+// callAll is call for several Services. A client resets the counts of all Services together, so they need one call.
+func callAll(t *testing.T, services map[string]rates) map[string]traffic {
+	t.Helper()
+	targets := map[string]control.Targets{}
 	zoneOf := map[string]string{}
-	for _, endpoint := range endpointsOf(t, service) {
-		zoneOf[endpoint.TargetRef.Name] = endpoint.Zone
-	}
-	counted := traffic{byPod: map[string]int{}}
-	for zone, rate := range from {
-		counts, err := kube.Steer(shop, zone, control.Targets{service: {Address: address, RequestsPerSecond: rate}})
-		check(t, err)
-		counted.errors += counts[service].Errors
-		for pod, answers := range counts[service].Answers {
-			counted.total += answers
-			counted.byPod[pod] += answers
-			if zoneOf[pod] != zone {
-				counted.crossed += answers
+	for service, from := range services {
+		address := run(t, "kubectl", "-n", shop, "get", "service", service, "-o", "jsonpath={.spec.clusterIP}:80")
+		for zone, rate := range from {
+			if targets[zone] == nil {
+				targets[zone] = control.Targets{}
 			}
+			targets[zone][service] = control.Target{Address: address, RequestsPerSecond: rate}
+		}
+		for _, endpoint := range endpointsOf(t, service) {
+			zoneOf[endpoint.TargetRef.Name] = endpoint.Zone
 		}
 	}
-	return counted
+
+	countsByZone := map[string]control.Counts{}
+	for zone := range targets {
+		counts, err := kube.Steer(shop, zone, targets[zone])
+		check(t, err)
+		countsByZone[zone] = counts
+	}
+
+	all := map[string]traffic{}
+	for service := range services {
+		counted := traffic{byPod: map[string]int{}}
+		for zone, counts := range countsByZone {
+			counted.errors += counts[service].Errors
+			for pod, answers := range counts[service].Answers {
+				counted.total += answers
+				counted.byPod[pod] += answers
+				if zoneOf[pod] != zone {
+					counted.crossed += answers
+				}
+			}
+		}
+		all[service] = counted
+	}
+	return all
 }
 
 // measure counts the requests of the next seconds. All of them must succeed.

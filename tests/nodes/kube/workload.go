@@ -26,6 +26,15 @@ func WorkloadImage() string {
 
 // Servers returns a Deployment whose pods spread over the zones, have the label app=NAME, and use CPU for each request.
 func Servers(name string, pods int, cost time.Duration) string {
+	return servers(name, pods, cost, "{}")
+}
+
+// LimitedServers is Servers with a CPU limit, which is also the request.
+func LimitedServers(name string, pods int, cost time.Duration, limit string) string {
+	return servers(name, pods, cost, "{limits: {cpu: "+limit+"}}")
+}
+
+func servers(name string, pods int, cost time.Duration, resources string) string {
 	return fmt.Sprintf(`---
 apiVersion: apps/v1
 kind: Deployment
@@ -37,14 +46,14 @@ spec:
     metadata: {labels: {app: %[1]s}}
     spec:
       automountServiceAccountToken: false
-      containers: [{name: server, image: %[3]q, args: [server, -cost=%[4]s]}]
+      containers: [{name: server, image: %[3]q, args: [server, -cost=%[4]s], resources: %[5]s}]
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor
           labelSelector: {matchLabels: {app: %[1]s}}
-`, name, pods, WorkloadImage(), cost)
+`, name, pods, WorkloadImage(), cost, resources)
 }
 
 // Client returns the pod client-ZONE. Without a request, it would get CPU only after all servers that have one.
