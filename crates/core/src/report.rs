@@ -28,6 +28,7 @@ mod notes;
 pub(crate) mod one_sample;
 mod outage;
 mod patch;
+pub(crate) mod recommend;
 mod regions;
 mod remeasure;
 mod replay;

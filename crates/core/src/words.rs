@@ -59,6 +59,13 @@ pub fn dollars(amount: f64) -> String {
     format!("{sign}${text}")
 }
 
+/// Turns a lowercase clause into a sentence.
+pub fn sentence(clause: &str) -> String {
+    let mut letters = clause.chars();
+    let first = letters.next().map(|it| it.to_ascii_uppercase());
+    format!("{}{}.", String::from_iter(first), letters.as_str())
+}
+
 /// Formats bytes a second with up to three digits, as in `12.3 MB/s`. A kB has 1,000 bytes.
 pub fn byte_rate(bytes_per_second: f64) -> String {
     let mut number = bytes_per_second.abs();

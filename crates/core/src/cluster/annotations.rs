@@ -32,6 +32,9 @@ pub const CPU_CAPACITY: &str = "zonewise.dev/cpu-capacity";
 pub const TARGET_CPU: &str = "zonewise.dev/target-cpu-utilization";
 /// The least share of its region's pods that serves each zone.
 pub const SPREAD: &str = "zonewise.dev/spread";
+/// A copy of the [`SPREAD`] that `zonewise recommend` has set, and may remove again. The key lacks
+/// [`OWN_PREFIX`], so that the validation of earlier releases accepts it.
+pub(crate) const STARTING_SPREAD: &str = "recommend.zonewise.dev/starting-spread";
 /// `true` or `false`: whether the safety net covers a Service with `PreferSameZone`.
 pub(crate) const SAFETY_NET: &str = "zonewise.dev/safety-net";
 /// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.
@@ -151,6 +154,17 @@ pub enum TopologyMode {
     Disabled,
     /// Any other value, including the empty string.
     Other(Box<str>),
+}
+
+impl TopologyMode {
+    /// The value of the annotation.
+    pub(crate) fn value(&self) -> &str {
+        match self {
+            Self::Heuristic(heuristic) => heuristic.annotation(),
+            Self::Disabled => "Disabled",
+            Self::Other(value) => value,
+        }
+    }
 }
 
 impl TopologyMode {

@@ -110,7 +110,7 @@ fn read_target(value: &str) -> ParseResult<CpuTarget> {
 }
 
 /// Rounds up to a whole percent, so that the bound of the written value holds.
-fn read_spread(value: &str) -> ParseResult<u8> {
+pub(super) fn read_spread(value: &str) -> ParseResult<u8> {
     if value.trim().eq_ignore_ascii_case("none") {
         return Ok(0);
     }

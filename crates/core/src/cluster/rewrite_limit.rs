@@ -9,6 +9,12 @@ const MAX_SECONDS: u32 = 10;
 /// The most slices that Kubernetes' controller may rewrite at once without a warning.
 pub const MAX_REWRITES: u32 = REQUESTS_PER_SECOND * MAX_SECONDS;
 
+/// Whether a change that `adds` so many rewrites to the `present` ones keeps the limit. One that
+/// adds none fits even if the others have passed the limit.
+pub fn fits_rewrite_limit(present: i64, adds: i64) -> bool {
+    adds <= 0 || present + adds <= i64::from(MAX_REWRITES)
+}
+
 /// What this many rewrites do, as a sentence without its period. `None` if they are few enough.
 pub fn rewrite_delay(slices: u32) -> Option<String> {
     if slices <= MAX_REWRITES {

@@ -5,7 +5,10 @@
 use std::sync::Arc;
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
+use super::annotations::STARTING_SPREAD;
+use super::cpu_annotations::read_spread;
 use super::loose::{Field, Loose, Shape};
 use super::open_connections::Port;
 use super::service::has_node_port;
@@ -23,6 +26,10 @@ pub(crate) struct ServiceFacts {
     pub has_distribution: bool,
     /// Unlike zonewise, some data planes know only this older name of `PreferSameZone`.
     pub says_prefer_close: bool,
+    /// Whether an `ownerReference` names a controller, which would revert a change.
+    pub has_controller: bool,
+    /// [`STARTING_SPREAD`] in percent, if it is valid.
+    pub starting_spread: Option<u8>,
     /// The first port whose connections stay open.
     open_port: Option<String>,
     /// The names of the ports whose `appProtocol` shows HTTP/1.1. The cached slices lack that field.
@@ -34,7 +41,11 @@ impl ServiceFacts {
     pub fn read(wire: &Service<Box<str>>, class: Option<&str>) -> Self {
         let spec = wire.spec.get();
         let distribution = spec.and_then(|it| it.traffic_distribution.text());
+        let starting_spread = wire
+            .metadata()
+            .and_then(|it| it.annotation(STARTING_SPREAD));
         Self {
+            starting_spread: starting_spread.and_then(|it| read_spread(it).ok()),
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
             has_node_port: spec.is_some_and(has_node_port),
             has_distribution: distribution.is_some_and(|it| !it.is_empty()),
@@ -104,9 +115,26 @@ pub struct FullService {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Fields {
-    metadata: Loose<Metadata<Box<str>>>,
+    metadata: Loose<MetadataFields>,
     spec: Loose<SpecFields>,
     status: Loose<ServiceStatus<Box<str>>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct MetadataFields {
+    owner_references: Loose<Vec<Loose<OwnerFields>>>,
+    /// serde would buffer this large field for `others` if it had no name here.
+    #[serde(rename = "managedFields")]
+    _managed_fields: IgnoredAny,
+    #[serde(flatten)]
+    others: Metadata<Box<str>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct OwnerFields {
+    controller: Loose<bool>,
 }
 
 #[derive(Default, Deserialize)]
@@ -126,6 +154,14 @@ struct PortFields {
     app_protocol: Loose<Box<str>>,
     port: Loose<i64>,
     node_port: Loose<i64>,
+}
+
+impl Field for MetadataFields {
+    const SHAPE: Shape = Shape::Map;
+}
+
+impl Field for OwnerFields {
+    const SHAPE: Shape = Shape::Map;
 }
 
 impl Field for SpecFields {
@@ -153,7 +189,7 @@ impl SpecFields {
 impl From<Fields> for FullService {
     fn from(fields: Fields) -> Self {
         let wire = Service {
-            metadata: fields.metadata,
+            metadata: fields.metadata.map(|it| it.others.clone()),
             spec: fields.spec.map(SpecFields::released),
             status: fields.status,
         };
@@ -164,6 +200,9 @@ impl From<Fields> for FullService {
         for port in ports.iter().filter_map(Loose::get) {
             facts.add_port(port);
         }
+        let owners = fields.metadata.get().map(|it| it.owner_references.items());
+        let mut owners = owners.unwrap_or_default().iter().filter_map(Loose::get);
+        facts.has_controller = owners.any(|it| it.controller.get() == Some(&true));
         let facts = facts.into();
         Self { wire, facts }
     }

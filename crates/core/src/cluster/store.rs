@@ -186,19 +186,19 @@ impl Cluster {
     }
 
     /// Answers "what if": while `ask` runs, the Service `namespace/name` has this `change`.
-    pub(crate) fn assuming(
+    /// `None` if the Service is unknown.
+    pub(crate) fn assuming<T>(
         &self,
         name: &Arc<str>,
         change: fn(&ServiceState) -> ServiceState,
-        ask: impl FnOnce(),
-    ) {
-        if let Some(state) = self.service(name) {
-            self.services
-                .pin()
-                .insert(name.clone(), Arc::new(change(&state)));
-            ask();
-            self.services.pin().insert(name.clone(), state);
-        }
+        ask: impl FnOnce() -> T,
+    ) -> Option<T> {
+        let state = self.service(name)?;
+        let changed = Arc::new(change(&state));
+        self.services.pin().insert(name.clone(), changed);
+        let answer = ask();
+        self.services.pin().insert(name.clone(), state);
+        Some(answer)
     }
 
     /// Whether the Service `namespace/name` exists and its labels match `selector`.

@@ -30,13 +30,25 @@ impl PortTraffic {
     pub(crate) fn received(&self, demand: &[f64], zone: usize) -> f64 {
         let mut received = 0.0;
         for (from, share) in demand.iter().enumerate() {
-            let uses_all = self.traffic.modes[from] != TrafficMode::PreferSameZone;
-            let endpoints = self.endpoints.iter();
-            let used = endpoints.filter(|endpoint| uses_all || endpoint.hints.contains(&from));
+            let used = self.used_by(from);
             let inside = used.clone().filter(|endpoint| endpoint.zone == Some(zone));
             received += share * ratio(inside.count() as u64, used.count() as u64);
         }
         received
+    }
+
+    /// A pod's load as a multiple of the average, if all clients are in the zone that uses the
+    /// fewest pods.
+    pub(crate) fn crowding(&self) -> f64 {
+        let used = (0..self.traffic.modes.len()).map(|zone| self.used_by(zone).count());
+        ratio(self.endpoints.len() as u64, used.min().unwrap_or(0) as u64)
+    }
+
+    /// The endpoints that the clients in a zone use.
+    fn used_by(&self, zone: usize) -> impl Iterator<Item = &RoutedEndpoint> + Clone {
+        let uses_all = self.traffic.modes[zone] != TrafficMode::PreferSameZone;
+        let endpoints = self.endpoints.iter();
+        endpoints.filter(move |endpoint| uses_all || endpoint.hints.contains(&zone))
     }
 }
 

@@ -3,7 +3,7 @@
 
 pub(super) mod baseline;
 pub(super) mod busy;
-pub(super) mod fullness;
+pub(crate) mod fullness;
 pub(super) mod hold_clock;
 pub(super) mod lag;
 pub(super) mod lasting;

@@ -8,13 +8,15 @@
 //! The forecast takes all CPU for traffic, and assumes that the clients stay where they are.
 //!
 //! `demand` fits the sample, `history` scales it to the week's peak, and `loss` makes the forecast.
-//! `candidates` judges the Services that have no hints yet.
+//! `candidates` judges the Services that have no hints yet, by their `peak_load`.
 
+mod assumption;
 mod candidates;
 mod caveats;
 mod demand;
 mod history;
 mod loss;
+mod peak_load;
 mod zoneless;
 
 use std::borrow::Cow;
@@ -31,6 +33,7 @@ use self::demand::Demand;
 use self::history::Week;
 pub use self::history::{History, NoHistory, WithoutHistory};
 use self::loss::Losses;
+pub(crate) use self::peak_load::PeakLoad;
 use super::sample::namespace::NamespaceLoad;
 use super::sample::recent_change::Timing;
 use super::sample::sampling::Moment;
@@ -44,9 +47,10 @@ use crate::decide::Snapshot;
 use crate::decide::headroom::cached_ready_pods;
 use crate::decide::policy::Cover;
 use crate::settings::Settings;
+use crate::words;
 
 /// A share of the capacity from which a pod is full. It prints as 100 %.
-const FULL: f64 = 0.995;
+pub(crate) const FULL: f64 = 0.995;
 
 /// The key `safetyNetPreview` of the JSON output.
 #[derive(Debug, Default, Serialize)]
@@ -204,6 +208,44 @@ pub enum Unknown {
     Capacity,
     /// Ready pods have no zone. Each item says where some run, as in `node n-0`.
     Zone(Vec<String>),
+}
+
+impl Unknown {
+    /// The cause as a lowercase clause, and the remedy if there is one. It has no final period.
+    pub fn cause(&self, is_from_files: bool) -> String {
+        let text = match self {
+            Self::Load(Silence::MissingSamples { .. }) if is_from_files => {
+                "pods lack metrics. Add the output of `kubectl get podmetrics -A -o yaml`"
+            }
+            Self::Load(Silence::MissingSamples { .. }) => {
+                "pods lack metrics. `kubectl top pods` must show them"
+            }
+            Self::Load(Silence::Rollout) => {
+                "over one pod in 20 is terminating. Take another sample when those are gone"
+            }
+            Self::Load(Silence::RecentChange) => {
+                "a recent write may have changed pods or hints. Take another sample in two minutes"
+            }
+            Self::Load(silence) => return silence.to_string(),
+            Self::Zone(places) => {
+                return format!(
+                    "a pod has no zone, on {}. PreferSameZone does nothing while such a pod is ready. \
+                 Move it to a node with a zone",
+                    words::short_list(places)
+                );
+            }
+            Self::Routing => "the data plane ignores the hints",
+            Self::Cpu => "a load query does not show the pods' CPU",
+            Self::Resources if is_from_files => {
+                "the pods' CPU limits are unknown. Add the output of `kubectl get pods -A -o yaml`"
+            }
+            Self::Resources => "the pods' CPU limits could not be read. A warning says why",
+            Self::Capacity => {
+                "a pod without a CPU limit uses more than its assumed capacity. Set zonewise.dev/cpu-capacity"
+            }
+        };
+        text.to_owned()
+    }
 }
 
 impl From<Silence> for Unknown {

@@ -35,7 +35,7 @@ pub(super) fn patch(service: &str, patch: &serde_json::Value) -> String {
     let namespace = quoted(namespace);
     let name = quoted(name);
     let patch = quoted(&patch.to_string());
-    format!("kubectl patch -n {namespace} svc/{name} -p {patch}")
+    format!("kubectl patch -n {namespace} svc/{name} --field-manager=zonewise -p {patch}")
 }
 
 /// Quotes a word for a POSIX shell. Valid names, percentages, and annotations made of them need no quotes.

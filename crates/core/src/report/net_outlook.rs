@@ -7,6 +7,7 @@ use super::full_row::FullRow;
 use super::safety_net::Effect;
 use super::{Depth, Survey};
 use crate::cluster::signs::ProxiedServices;
+use crate::cluster::store::ServiceState;
 use crate::load::preview::{InZoneGain, Outlook, Protection};
 
 /// For the Service `namespace/name`, which the safety net covers.
@@ -26,11 +27,7 @@ pub fn net_outlook(survey: &Survey<'_>, service: &str) -> Outlook {
     }
     // A row has the first of these only beside advice, and words the second for an opt-in.
     let state = survey.cluster.service(service).unwrap_or_default();
-    if state
-        .slices
-        .iter()
-        .any(|it| state.facts.open_port(it).is_some())
-    {
+    if stays_open(&state) {
         doubts.push(STAY_OPEN.into());
     }
     if state.service.as_ref().is_some_and(|it| it.policies.sticky) {
@@ -42,6 +39,12 @@ pub fn net_outlook(survey: &Survey<'_>, service: &str) -> Outlook {
         doubts,
         gain: rows.iter().find_map(gain),
     }
+}
+
+/// Whether a port of the Service suggests connections that stay open.
+pub(super) fn stays_open(state: &ServiceState) -> bool {
+    let mut slices = state.slices.iter();
+    slices.any(|it| state.facts.open_port(it).is_some())
 }
 
 /// Whether any route names a Service. Otherwise, no outlook has the doubt about routes.

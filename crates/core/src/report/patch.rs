@@ -9,7 +9,6 @@ use super::row::ServiceRow;
 use crate::cluster::annotations::{
     AnnotationKey, Annotations, HEURISTIC, TOPOLOGY_MODE, TopologyMode, WEIGHTS_FROM,
 };
-use crate::planner::heuristic::Heuristic;
 use crate::settings::WeightsFrom;
 
 /// A row, with what a patch needs to describe the wanted state of its Service.
@@ -51,13 +50,7 @@ pub(super) fn own_opt_in(annotations: &Annotations) -> AnnotationValues {
     // A patch never sets the deprecated key. If the Service uses that one, the patch omits `topology-mode` too, because
     // the API server rejects different values of the two.
     if let Some((AnnotationKey::TopologyMode, mode)) = mode {
-        let value = match mode {
-            TopologyMode::Heuristic(Heuristic::Auto) => "Auto".to_owned(),
-            TopologyMode::Heuristic(other) => format!("zonewise.dev/{}", other.as_str()),
-            TopologyMode::Disabled => "Disabled".to_owned(),
-            TopologyMode::Other(value) => value.to_string(),
-        };
-        set(TOPOLOGY_MODE, &value);
+        set(TOPOLOGY_MODE, mode.value());
     }
     if let Some(Ok(source)) = annotations.weights_from {
         let value = match source {

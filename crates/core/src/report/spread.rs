@@ -16,6 +16,7 @@ use crate::cluster::annotations::SPREAD;
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::BUSY;
+use crate::decide::Snapshot;
 use crate::load::would_be_busy;
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
@@ -110,18 +111,7 @@ impl SafeSpread {
         let pods = if has_one_count { pods as u64 } else { 100 };
         let percent = least_spread(pods, |load| !would_be_busy(&utilization, load - 1.0));
 
-        let mut stored = run.snapshot.service()?.stored_weights();
-        if let Some(weights) = stored {
-            let tuning = Tuning {
-                spread: 0,
-                ..weights.tuning()
-            };
-            stored = Some(weights.with_tuning(tuning));
-        }
-        let snapshot = run.snapshot.with_stored(stored).with_cpu(CpuAnnotations {
-            spread: Some(Ok(percent)),
-            ..run.snapshot.cpu()
-        });
+        let snapshot = with_fixed_spread(run, percent)?;
         let trial = run.trial()?.in_snapshot(&snapshot);
         // The heuristic ignores the value, or the Namespace has a larger one.
         if trial.policy().spread != percent {
@@ -135,9 +125,25 @@ impl SafeSpread {
     }
 }
 
+/// The Service with a fixed spread of `percent`, once the load loop adds no spread of its own.
+pub(super) fn with_fixed_spread<'a>(run: &DryRun<'a>, percent: u8) -> Option<Snapshot<'a>> {
+    let mut stored = run.snapshot.service()?.stored_weights();
+    if let Some(weights) = stored {
+        let tuning = Tuning {
+            spread: 0,
+            ..weights.tuning()
+        };
+        stored = Some(weights.with_tuning(tuning));
+    }
+    Some(run.snapshot.with_stored(stored).with_cpu(CpuAnnotations {
+        spread: Some(Ok(percent)),
+        ..run.snapshot.cpu()
+    }))
+}
+
 /// The percentage that gives each zone the fewest of `pods` under which the worst load is safe. `is_safe` takes that load
 /// as a multiple of the average. Of the percentages that give so many pods, the largest is nearest to their true share.
-fn least_spread(pods: u64, is_safe: impl Fn(f64) -> bool) -> u8 {
+pub(super) fn least_spread(pods: u64, is_safe: impl Fn(f64) -> bool) -> u8 {
     let serving = |percent: u8| (pods * u64::from(percent)).div_ceil(100);
     let is_enough = |percent: &u8| is_safe(ratio(pods, serving(*percent)));
     let least = (1..=EVEN).find(is_enough).unwrap_or(EVEN);

@@ -76,6 +76,25 @@ impl ServiceState {
         self.cpu.as_ref()?.capacity.clone()?.ok()
     }
 
+    /// The Service's own spread in percent, while it is the one that `zonewise recommend` has set.
+    pub(crate) fn starting_spread(&self) -> Option<u8> {
+        let starting = self.facts.starting_spread?;
+        if self.cpu.as_ref()?.spread != Some(Ok(starting)) {
+            return None;
+        }
+        Some(starting)
+    }
+
+    /// The same Service with the annotation that turns the safety net on.
+    pub(crate) fn with_safety_net(&self) -> Self {
+        let mut cpu = self.cpu.as_deref().cloned().unwrap_or_default();
+        cpu.safety_net = Some(Ok(true));
+        Self {
+            cpu: Some(Arc::new(cpu)),
+            ..self.clone()
+        }
+    }
+
     pub(crate) fn callers(&self) -> Option<&ParseResult<Callers>> {
         self.service.as_ref()?.annotations.callers.as_ref()
     }

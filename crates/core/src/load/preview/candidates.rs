@@ -10,19 +10,18 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::caveats::PodCaveat;
+use super::assumption::with_field;
 use super::demand::Demand;
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
+use super::peak_load::{busiest_fullness, mean_fullness};
 use super::zoneless::require_zones;
 use super::{FULL, NetPreview, PreviewInput, Protection, Unjudged, Unknown, caveats};
 use crate::cluster::service::TrafficDistribution;
-use crate::cluster::slice::SliceRecord;
-use crate::cluster::store::{Cluster, ServiceState};
+use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
 use crate::decide::headroom::MARK;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
-use crate::decide::removal::with_kubernetes_hints;
 use crate::load::sample::routing::float;
 use crate::planner::reason::Reason;
 use crate::settings::Settings;
@@ -83,6 +82,34 @@ pub fn traffic_distribution(cluster: &Cluster, name: &str) -> Option<&'static st
     })
 }
 
+impl PreviewInput<'_> {
+    /// The Service `namespace/name`, if it is a candidate.
+    pub(crate) fn candidate(&self, name: &Arc<str>) -> Option<Candidate> {
+        let mut preview = NetPreview::default();
+        preview.try_candidate(self, name);
+        preview.candidates.pop()
+    }
+
+    /// Whether the data plane may refuse the clients of a zone in which the Service has no pod,
+    /// because no hint names that zone.
+    pub(crate) fn may_refuse_clients(&self, name: &str) -> bool {
+        if !self.refuses_unnamed_zones {
+            return false;
+        }
+        let snapshot = Snapshot::take(self.cluster, Some(name));
+        let pods = ZonePods::counts(&ZonePods::all(&snapshot));
+        // Clients can also run in a zone whose nodes don't count toward the capacity.
+        pods.values().filter(|count| **count > 0).count() < self.cluster.node_zones().len()
+    }
+
+    /// A pod's load under `PreferSameZone` as a multiple of the average, if all clients of the
+    /// Service `namespace/name` are in its zone with the fewest pods.
+    pub(crate) fn crowding(&self, name: &str) -> Option<f64> {
+        let snapshot = Snapshot::take(self.cluster, Some(name));
+        crowding(&ZonePods::counts(&ZonePods::all(&snapshot)))
+    }
+}
+
 impl NetPreview {
     /// Adds the Service if it is a candidate, or if only its samples are lacking.
     pub(super) fn try_candidate(&mut self, input: &PreviewInput<'_>, name: &Arc<str>) {
@@ -123,18 +150,13 @@ impl NetPreview {
             return Ok(());
         };
         let pods = ZonePods::counts(&ZonePods::all(&snapshot));
-        // Clients can also run in a zone whose nodes don't count toward the capacity.
-        let named_zones = pods.values().filter(|count| **count > 0).count();
-        if input.refuses_unnamed_zones && named_zones < input.cluster.node_zones().len() {
+        if input.may_refuse_clients(name) {
             return Ok(());
         }
 
-        // A caveat means that the pods may have less headroom than the sample shows. Unequal pods
-        // are no such case, because the smallest one is judged.
+        // A caveat means that the pods may have less headroom than the sample shows.
         if caveats::of_annotations(input.cluster, name, input.settings).is_some()
-            || caveats::of_pods(&service)
-                .iter()
-                .any(|it| *it != PodCaveat::MixedLimits)
+            || caveats::hiding_load(&service).is_some()
         {
             return Ok(());
         }
@@ -164,39 +186,15 @@ impl NetPreview {
     }
 }
 
-/// The Service with `PreferClose`, which the patch writes wherever the name matters, and with the
-/// hints that Kubernetes then gives it.
-fn with_field(state: &ServiceState) -> ServiceState {
-    let hinted = |slice: &Arc<SliceRecord>| {
-        Arc::new(SliceRecord {
-            weights: None,
-            ..with_kubernetes_hints(slice)
-        })
-    };
-    let slices: Vec<_> = state.slices.iter().map(hinted).collect();
-    let mut state = state.with_slices(slices.into());
-    Arc::make_mut(&mut state.facts).says_prefer_close = true;
-    if let Some(service) = &mut state.service {
-        Arc::make_mut(service).traffic_distribution = Some(TrafficDistribution::SameZone);
-    }
-    state
+fn crowding(pods: &BTreeMap<Arc<str>, usize>) -> Option<f64> {
+    let fewest = pods.values().filter(|count| **count > 0).min()?;
+    Some(float(pods.values().sum()) / float(*fewest))
 }
 
 fn has_room(demand: &Demand, pods: &BTreeMap<Arc<str>, usize>, peaks: &Peaks) -> bool {
-    let Some(fewest) = pods.values().filter(|count| **count > 0).min() else {
+    let Some(crowding) = crowding(pods) else {
         return false;
     };
-    let crowding = float(pods.values().sum()) / float(*fewest);
-    let fullest = demand.highest(|container| {
-        // Idle pods don't show how even the load is, so all count as the busiest one.
-        let mean = if demand.is_idle {
-            container.most_cores
-        } else {
-            container.mean_cores
-        };
-        // The history has only the busiest pod, so every pod may have been as busy.
-        mean.max(peaks.cores(container)) * crowding / container.least_capacity
-    });
     // A pod that is beyond the mark without any hints has work or connections of its own.
-    fullest < FULL && demand.highest(|it| it.most_cores / it.least_capacity) < MARK
+    mean_fullness(demand, peaks) * crowding < FULL && busiest_fullness(demand) < MARK
 }

@@ -162,6 +162,12 @@ impl PodCaveat {
     }
 }
 
+/// The first caveat that hides load even if the smallest pod stands for all.
+pub(super) fn hiding_load(service: &CachedService<'_>) -> Option<PodCaveat> {
+    let mut all = of_pods(service).into_iter();
+    all.find(|it| *it != PodCaveat::MixedLimits)
+}
+
 pub(super) fn of_pods(service: &CachedService<'_>) -> Vec<PodCaveat> {
     let limit_of = |pod, endpoint| {
         let resources = service.samples().resources(service.current_sample(pod)?)?;

@@ -13,6 +13,7 @@
 //! | `DataPlane` | nodes ignore all hints, or the data plane could not be read | the same |
 //! | `UnseenOptIn` | the data plane needs a `topology-mode` that the Service lacks | every step sets it, and its dollars are a separate total. A first opt-in that needs `Auto` is listed last |
 //! | `OpenConnections` | a port suggests gRPC, a database or a broker; `cluster/open_connections.rs` has the rules | the gain is listed last |
+//! | `BusyGain` | the plan of Overlap would make a pod busy at the measured load | the gain is listed last |
 //! | `OneMorePod` | Overlap gives a Service that is not opted in no hints, but would with one more pod | none |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
@@ -130,6 +131,7 @@ pub(in crate::report) const LENT_POD: &str = "LentPod";
 pub(super) const BOTH_POLICIES_LOCAL: &str = "BothPoliciesLocal";
 pub(super) const ONE_MORE_POD: &str = "OneMorePod";
 pub(super) const OPEN_CONNECTIONS: &str = "OpenConnections";
+pub(super) const BUSY_GAIN: &str = "BusyGain";
 pub(super) const METRICS_PORTS: &str = "MetricsPorts";
 pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
@@ -207,6 +209,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, "HeadlessTwin", "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
     rule(Doubt, OPEN_CONNECTIONS, STAY_OPEN, open_connections),
+    rule(Doubt, BUSY_GAIN, "Overlap would make a pod busy", cpu::busy_gain),
     rule(Doubt, ONE_MORE_POD, "Overlap needs one more pod", one_more_pod),
     rule(Doubt, "StickyClients", "changed hints move sticky clients", sticky_clients),
     rule(Caveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),

@@ -253,7 +253,21 @@ pub struct DoubtReport {
 impl DoubtReport {
     /// Whether the data plane ignores the hints of this Service.
     pub(in crate::report) fn is_about_ignored_hints(&self) -> bool {
-        self.kind == findings::DATA_PLANE || self.kind == findings::UNSEEN_OPT_IN
+        self.kind == findings::DATA_PLANE || self.is_about_unseen_opt_in()
+    }
+
+    pub(in crate::report) fn is_about_unseen_opt_in(&self) -> bool {
+        self.kind == findings::UNSEEN_OPT_IN
+    }
+
+    /// Whether the plan of Overlap would make a pod busy.
+    pub(in crate::report) fn is_about_busy_gain(&self) -> bool {
+        self.kind == findings::BUSY_GAIN
+    }
+
+    /// Whether hints can't help the Service with its present pods.
+    pub(in crate::report) fn is_futile(&self) -> bool {
+        findings::severity(&self.kind) == Some(Severity::Futile)
     }
 
     /// Whether Overlap would gain with one more pod.

@@ -171,7 +171,7 @@ fn the_removal_of_a_fallback_keeps_the_heuristic() {
                 };
 
                 let patch = command
-                    .strip_prefix("kubectl patch -n shop svc/web -p ")
+                    .strip_prefix("kubectl patch -n shop svc/web --field-manager=zonewise -p ")
                     .unwrap();
                 service = service.merged(&serde_json::from_str(patch.trim_matches('\'')).unwrap());
                 assert_eq!(removal(&service), None, "{command}");

@@ -94,6 +94,20 @@ pub(super) fn would_be_busy(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
+pub(super) fn busy_gain(advice: &Advice<'_>) -> Option<String> {
+    let overload = advice.listed_gain()?.worst_overload;
+    if !advice.makes_pods_busy(overload) {
+        return None;
+    }
+    let mean = advice.utilization?.mean_fullness()?;
+    Some(format!(
+        "The pods use {} of their CPU capacity on average, and Overlap would take one to {}. Add \
+         pods or CPU first.",
+        share(Some(mean)),
+        share(Some(mean * (1.0 + overload)))
+    ))
+}
+
 pub(super) fn slow_samples(advice: &Advice<'_>) -> Option<String> {
     let seconds = slow_seconds(advice, SlowSamples::Delay)?;
     Some(format!(

@@ -1,0 +1,238 @@
+//! The way from a cluster as it is to the saving: one action for each Service, and the totals.
+//!
+//! This module adds no analysis. It chooses among the preview's candidates, the gains of the rows,
+//! the lowest safe spread and the limit on rewrites.
+//!
+//! | file | job |
+//! |---|---|
+//! | `choice.rs` | the rules that choose the action for one Service |
+//! | `verdict.rs` | their result |
+//! | `overlap.rs` | the plan under Overlap, and the spread that it starts with |
+//! | `change.rs` | the field and the annotations of an action, and its undo |
+//! | `totals.rs` | each Service's share, and the traffic in zone of all |
+
+mod change;
+mod choice;
+mod overlap;
+mod totals;
+mod verdict;
+
+use std::sync::Arc;
+
+use serde::Serialize;
+
+pub use self::change::{ServiceChange, ServiceSettings};
+use self::choice::Chooser;
+use self::totals::Weights;
+pub use self::totals::{StepTotals, Weighing};
+pub use self::verdict::{Action, Steps};
+use self::verdict::{Choice, Verdict};
+use super::full_row::FullRow;
+use super::net_outlook::net_outlook;
+use super::safety_net::installation::NetInstallation;
+use super::survey::{Loads, Observer};
+use super::{Depth, Filter, Keyword, Survey, split};
+use crate::cluster::data_plane::IgnoringNodes;
+use crate::cluster::rewrite_limit::{MAX_REWRITES, fits_rewrite_limit};
+use crate::cluster::rewrites::Rewrites;
+use crate::cluster::sampling::Sampling;
+use crate::load::preview::{History, PeakLoad, PreviewInput};
+
+/// What a recommendation needs beyond the survey.
+#[derive(Clone, Copy)]
+pub struct RecommendInput<'a> {
+    /// `None` without metrics.
+    pub sampling: Option<&'a Sampling>,
+    /// `None` without Prometheus.
+    pub history: Option<&'a History>,
+    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
+    pub field: Option<&'static str>,
+    /// Whether the data plane refuses connections from a zone that no hint names.
+    pub refuses_unnamed_zones: bool,
+    /// Whether the objects come from files, which changes the remedy for missing data.
+    pub is_from_files: bool,
+}
+
+/// What to do with the selected Services.
+#[derive(Debug, Serialize)]
+pub struct Recommendation {
+    /// For all of them.
+    pub totals: StepTotals,
+    /// The largest first.
+    pub services: Vec<ServiceAction>,
+}
+
+/// What to do with one Service.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ServiceAction {
+    /// The Service's namespace.
+    pub namespace: Arc<str>,
+    /// The Service's name.
+    pub name: Arc<str>,
+    /// What to change now.
+    pub action: Action,
+    /// Why, in a few words.
+    pub reason: Keyword,
+    /// Why, as sentences with figures.
+    pub message: String,
+    /// Its part of the totals, from 0 to 1.
+    pub share: f64,
+    /// The part of its traffic that stays in zone. `None` if hints don't apply to it.
+    pub in_zone: Option<Steps>,
+    /// What the action sets and removes.
+    pub change: ServiceChange,
+    /// Whether it would have an action if it were named.
+    pub is_left_out: bool,
+    /// Whether its settings are complete, and only zonewise has yet to act.
+    #[serde(skip)]
+    pub waits_for_zonewise: bool,
+    #[serde(skip)]
+    load: Option<PeakLoad>,
+}
+
+impl ServiceAction {
+    /// `namespace/name`.
+    pub fn key(&self) -> String {
+        format!("{}/{}", self.namespace, self.name)
+    }
+
+    /// Whether the action rests on a guess of the pods' CPU capacity.
+    pub fn assumes_capacity(&self) -> bool {
+        self.load_of_action()
+            .is_some_and(|it| it.is_capacity_assumed)
+    }
+
+    /// Whether the action rests on one sample, and not on the week's peak.
+    pub fn lacks_history(&self) -> bool {
+        self.load_of_action().is_some_and(|it| !it.has_history)
+    }
+
+    /// Whether the action assumes that a recent change of the pods was small.
+    pub fn assumes_small_change(&self) -> bool {
+        self.load_of_action()
+            .is_some_and(|it| it.assumes_small_change)
+    }
+
+    fn load_of_action(&self) -> Option<PeakLoad> {
+        self.load.filter(|_| self.action != Action::None)
+    }
+}
+
+impl Recommendation {
+    /// The Services that have an action.
+    pub fn changed(&self) -> impl Iterator<Item = &ServiceAction> {
+        self.services.iter().filter(|it| it.action != Action::None)
+    }
+
+    /// Whether any Service has an action.
+    pub fn has_changes(&self) -> bool {
+        self.changed().next().is_some()
+    }
+
+    /// For the Services of the `filter`. The `survey`'s cluster must be a command's own copy.
+    pub fn new(survey: &Survey<'_>, input: RecommendInput<'_>, filter: &Filter) -> Self {
+        let mut survey = Survey {
+            depth: Depth::Remedies,
+            ..*survey
+        };
+        // An unknown data plane is a caveat of the whole report, and stops no action.
+        if survey.data_plane.ignoring == IgnoringNodes::Unknown {
+            survey.data_plane.ignoring = IgnoringNodes::None;
+        }
+        // The steps begin with the installation, so the outlook is that of a zonewise that runs.
+        let installed = Survey {
+            observer: Observer::Command(NetInstallation::default()),
+            loads: Loads::Unknown,
+            ..survey
+        };
+        let cluster = survey.cluster;
+        let preview = PreviewInput {
+            cluster,
+            settings: survey.settings,
+            sampling: input.sampling,
+            history: input.history,
+            outlook: &|service| net_outlook(&installed, service),
+            seeks_candidates: input.field.is_some(),
+            refuses_unnamed_zones: input.refuses_unnamed_zones,
+        };
+        let chooser = Chooser {
+            survey: &survey,
+            preview: &preview,
+            field: input.field,
+            is_from_files: input.is_from_files,
+            are_named: !filter.names.is_empty(),
+        };
+
+        // 1. Choose for each Service by itself.
+        let mut names = cluster.service_names();
+        names.retain(|name| filter.selects(cluster, name));
+        let mut choices: Vec<Choice> = names.iter().filter_map(|it| chooser.choose(it)).collect();
+
+        // 2. Put the largest first, because those get the rewrites that the limit allows.
+        let weights = Weights::of(&survey, input.sampling, &choices);
+        choices.sort_by(|one, other| weights.share(other).total_cmp(&weights.share(one)));
+        limit_rewrites(&mut choices, present_rewrites(&survey));
+
+        Self {
+            totals: StepTotals::of(&survey, &weights, &choices),
+            services: choices.into_iter().map(|it| it.finish(&weights)).collect(),
+        }
+    }
+}
+
+impl Choice {
+    fn finish(self, weights: &Weights) -> ServiceAction {
+        let (namespace, name) = split(&self.service);
+        ServiceAction {
+            namespace: namespace.into(),
+            name: name.into(),
+            share: weights.share(&self),
+            in_zone: self.in_zone(),
+            action: self.verdict.action,
+            reason: self.verdict.reason,
+            message: self.verdict.message,
+            change: self.verdict.change,
+            is_left_out: self.is_left_out,
+            waits_for_zonewise: self.verdict.waits_for_zonewise,
+            load: self.verdict.load,
+        }
+    }
+}
+
+/// The slices of all Services that Kubernetes rewrites once they have their decided hints.
+fn present_rewrites(survey: &Survey<'_>) -> i64 {
+    let decider = Survey {
+        depth: Depth::Decisions,
+        ..*survey
+    };
+    let mut total = 0;
+    for name in survey.cluster.service_names() {
+        let rows = decider.full_rows(&name);
+        let pending: i32 = rows.iter().map(FullRow::pending_rewrites).sum();
+        let stored = Rewrites::from_iter([survey.cluster.rewrites(&name)]);
+        total += i64::from(stored.slices) + i64::from(pending);
+    }
+    total
+}
+
+/// Withdraws the first action that would exceed the limit, and all later ones that add rewrites.
+fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
+    let mut is_full = false;
+    for choice in choices {
+        let added = choice.verdict.added_rewrites;
+        if added <= 0 {
+            continue;
+        }
+        is_full |= !fits_rewrite_limit(total, added);
+        if is_full {
+            let message = format!(
+                "Overlap would keep more in zone. But with it and the larger Services, Kubernetes \
+                 would rewrite over {MAX_REWRITES} slices after a restart, which delays all Services."
+            );
+            choice.verdict = Verdict::none("limit on rewrites", message);
+        } else {
+            total += added;
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The field and the annotations that the actions set, and the commands that set and undo them.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::json;
+
+use crate::cluster::annotations::{
+    HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+    TopologyMode,
+};
+use crate::cluster::service::{ServiceRecord, TrafficDistribution};
+use crate::cluster::store::{Cluster, ServiceState};
+use crate::decide::opt_in::AnnotationChange;
+use crate::load::preview::traffic_distribution;
+use crate::planner::heuristic::Heuristic;
+use crate::report::{command, split};
+
+/// Annotations by their keys. `None` removes one.
+type Annotations = BTreeMap<&'static str, Option<String>>;
+
+/// What an action does to a Service. The default changes nothing.
+#[derive(Debug, Clone, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ServiceChange {
+    /// The new `trafficDistribution`, for a Service that has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    traffic_distribution: Option<&'static str>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    annotations: Annotations,
+    /// The present values of those annotations.
+    #[serde(skip)]
+    before: Annotations,
+}
+
+impl ServiceChange {
+    pub(super) fn same_zone(field: Option<&'static str>, adds_net: bool) -> Self {
+        let mut change = Self {
+            traffic_distribution: field,
+            ..Self::default()
+        };
+        if adds_net {
+            change.set(SAFETY_NET, None, Some("true".to_owned()));
+        }
+        change
+    }
+
+    pub(super) fn overlap(
+        service: &ServiceRecord,
+        opt_in: &[AnnotationChange],
+        spread: Option<u8>,
+    ) -> Self {
+        let mut change = Self::default();
+        for (key, value) in opt_in {
+            change.set(key, present_opt_in(service, key), value.clone());
+        }
+        if let Some(spread) = spread {
+            for key in [SPREAD, STARTING_SPREAD] {
+                change.set(key, None, Some(format!("{spread}%")));
+            }
+        }
+        change
+    }
+
+    pub(super) fn remove_spread(spread: u8) -> Self {
+        let mut change = Self::default();
+        for key in [SPREAD, STARTING_SPREAD] {
+            change.set(key, Some(format!("{spread}%")), None);
+        }
+        change
+    }
+
+    fn set(&mut self, key: &'static str, before: Option<String>, after: Option<String>) {
+        self.before.insert(key, before);
+        self.annotations.insert(key, after);
+    }
+
+    /// The command that makes the change to the Service `namespace/name`, and the one that undoes
+    /// it. Each is one write, so the Service never has only a part of the change.
+    pub fn commands(&self, service: &str) -> [String; 2] {
+        let Some(field) = self.traffic_distribution else {
+            return [&self.annotations, &self.before].map(|annotations| {
+                let changes = Vec::from_iter(annotations.clone());
+                command::annotate(service, &command::arguments(&changes))
+            });
+        };
+        [(Some(field), &self.annotations), (None, &self.before)].map(|(field, annotations)| {
+            let mut patch = json!({"spec": {"trafficDistribution": field}});
+            if !annotations.is_empty() {
+                patch["metadata"] = json!({"annotations": annotations});
+            }
+            command::patch(service, &patch)
+        })
+    }
+}
+
+/// Who would revert a change to the Service, as a reason.
+pub(super) fn other_owner(name: &str, state: &ServiceState) -> Option<&'static str> {
+    if split(name).0 == "kube-system" {
+        Some("in kube-system")
+    } else if state.facts.has_controller {
+        Some("a controller owns it")
+    } else {
+        None
+    }
+}
+
+/// The value that the Service has for a key of the opt-in.
+fn present_opt_in(service: &ServiceRecord, key: &str) -> Option<String> {
+    let own = &service.annotations;
+    if key == HEURISTIC {
+        let heuristic = own.heuristic.as_ref()?.as_ref().ok()?;
+        return Some(heuristic.as_str().to_owned());
+    }
+    let (in_force, mode) = own.topology_mode.as_ref()?;
+    if in_force.key() != key {
+        return None;
+    }
+    Some(mode.value().to_owned())
+}
+
+/// All that a file must set on a Service. It replaces an earlier file, so it repeats what that one
+/// may have set.
+#[derive(Debug, Default)]
+pub struct ServiceSettings {
+    /// The value of the field.
+    pub traffic_distribution: Option<&'static str>,
+    /// The annotations by their keys. `None` removes one that a manifest may have.
+    pub annotations: BTreeMap<&'static str, Option<String>>,
+}
+
+impl ServiceSettings {
+    /// The settings of the Service `namespace/name` after its `change`, if it has one.
+    pub fn of(cluster: &Cluster, name: &str, change: Option<&ServiceChange>) -> Self {
+        let state = cluster.service(name).unwrap_or_default();
+        let mut settings = Self {
+            traffic_distribution: None,
+            annotations: kept_annotations(&state),
+        };
+        if let Some(change) = change {
+            settings.traffic_distribution = change.traffic_distribution;
+            settings.annotations.extend(change.annotations.clone());
+        }
+
+        let field = state
+            .service
+            .as_ref()
+            .and_then(|it| it.traffic_distribution);
+        // The field alone, on a Service that is left out by default, is its owner's.
+        let is_owners = other_owner(name, &state).is_some() && settings.annotations.is_empty();
+        if field == Some(TrafficDistribution::SameZone) && !is_owners {
+            settings.traffic_distribution = traffic_distribution(cluster, name);
+        }
+        settings
+    }
+
+    /// Whether a file has nothing to say about the Service.
+    pub fn is_empty(&self) -> bool {
+        self.traffic_distribution.is_none() && self.annotations.is_empty()
+    }
+}
+
+/// The present annotations that an earlier action may have set.
+fn kept_annotations(state: &ServiceState) -> Annotations {
+    let mut kept = Annotations::new();
+    let Some(service) = &state.service else {
+        return kept;
+    };
+    let cpu = state.cpu.as_deref().cloned().unwrap_or_default();
+    if cpu.safety_net == Some(Ok(true)) {
+        kept.insert(SAFETY_NET, Some("true".to_owned()));
+    }
+
+    let own = &service.annotations;
+    let has_heuristic = own.heuristic == Some(Ok(Heuristic::Overlap));
+    if has_heuristic {
+        kept.insert(HEURISTIC, present_opt_in(service, HEURISTIC));
+    }
+    // Some data planes need Auto beside the heuristic. No action sets the deprecated key.
+    if let Some((key, TopologyMode::Heuristic(mode))) = &own.topology_mode
+        && key.key() != TOPOLOGY_AWARE_HINTS
+        && (has_heuristic || *mode == Heuristic::Overlap)
+    {
+        kept.insert(TOPOLOGY_MODE, present_opt_in(service, TOPOLOGY_MODE));
+    }
+
+    // The earlier file has set the spread, so one without it would remove the owner's newer value.
+    if let Some(starting) = state.facts.starting_spread
+        && let Some(spread) = cpu.spread
+    {
+        let spread = spread.unwrap_or(starting);
+        kept.insert(SPREAD, Some(format!("{spread}%")));
+        kept.insert(STARTING_SPREAD, Some(format!("{starting}%")));
+    }
+    kept
+}

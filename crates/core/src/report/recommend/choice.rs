@@ -1,0 +1,467 @@
+//! Chooses the action for one Service. The first rule that applies wins:
+//!
+//! 1. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
+//!    stored that spread. The loop then narrows it in steps.
+//! 2. An exclusion or an opt-out allows no other action.
+//! 3. A Service under the safety net gets `Overlap` if it borrows, and Overlap does clearly better.
+//! 4. A Service with `PreferSameZone` alone gets `SafetyNet`.
+//! 5. A candidate gets `PreferSameZone`.
+//! 6. Any other Service that would gain gets `Overlap`, with a spread under which no pod fills.
+//!
+//! No action takes a Service back, so whoever follows the actions twice has nothing left to do.
+
+use std::sync::Arc;
+
+use super::change::{ServiceChange, other_owner};
+use super::overlap::{OverlapPlan, OverlapTrial};
+use super::verdict::{Action, Choice, Verdict};
+use crate::cluster::annotations::{SPREAD, TopologyMode};
+use crate::cluster::service::ServiceRecord;
+use crate::cluster::store::ServiceState;
+use crate::decide::Snapshot;
+use crate::decide::policy::{NetSwitch, Policy};
+use crate::load::preview::{PeakLoad, PreviewInput, Protection};
+use crate::planner::heuristic::Heuristic;
+use crate::planner::reason::ReasonName;
+use crate::report::advice::judge::MIN_CHANGE;
+use crate::report::advice::output::DoubtReport;
+use crate::report::full_row::{FullRow, has_unseen_opt_in};
+use crate::report::net_outlook::stays_open;
+use crate::report::safety_net::{NetReport, NetState};
+use crate::report::{Category, Survey};
+use crate::settings::Mode;
+use crate::words::{count, sentence, share};
+
+/// A Service that borrows leaves the safety net if Overlap keeps this much more in zone.
+const CLEARLY_MORE: f64 = 0.1;
+
+const FINE: &str = "fine as it is";
+const OPTED_OUT: &str = "opted out";
+const FEW_PODS: &str = "too few pods";
+const TOO_BUSY: &str = "too busy";
+const IGNORED: &str = "hints are ignored";
+const NO_DATA: &str = "not enough data";
+const UNPROTECTED: &str = "the net can't protect it";
+
+/// What all choices have in common.
+pub(super) struct Chooser<'a> {
+    pub survey: &'a Survey<'a>,
+    pub preview: &'a PreviewInput<'a>,
+    pub field: Option<&'static str>,
+    pub is_from_files: bool,
+    pub are_named: bool,
+}
+
+impl Chooser<'_> {
+    /// `None` if only slices of the Service `namespace/name` exist.
+    pub(super) fn choose(&self, name: &Arc<str>) -> Option<Choice> {
+        let snapshot = Snapshot::take(self.survey.cluster, Some(name));
+        let state = snapshot.service()?;
+        let rows = self.survey.full_rows(name).into_iter();
+        let row = rows.rev().max_by_key(|row| row.ready_endpoints)?;
+        let service = Subject {
+            chooser: self,
+            name,
+            snapshot: &snapshot,
+            state,
+            record: state.service.as_deref()?,
+            row: &row,
+        };
+
+        let mut verdict = service.verdict();
+        let mut is_left_out = false;
+        if !self.are_named
+            && verdict.action != Action::None
+            && let Some(reason) = other_owner(name, state)
+        {
+            let message = "Its owner would revert a change. To get an action anyway, name it.";
+            verdict = Verdict::none(reason, message);
+            is_left_out = true;
+        }
+        Some(Choice {
+            service: name.clone(),
+            row,
+            verdict,
+            is_left_out,
+        })
+    }
+}
+
+/// One Service, with all that is known about it.
+struct Subject<'a> {
+    chooser: &'a Chooser<'a>,
+    name: &'a Arc<str>,
+    snapshot: &'a Snapshot<'a>,
+    state: &'a ServiceState,
+    record: &'a ServiceRecord,
+    row: &'a FullRow,
+}
+
+impl Subject<'_> {
+    fn verdict(&self) -> Verdict {
+        if self.row.reason_name() == Some(ReasonName::IncompleteInput) {
+            return Verdict::none(NO_DATA, sentence(&self.row.why));
+        }
+        if !self.snapshot.capacity().isolation.is_empty() {
+            let message = "The load during an isolation says nothing about the usual one.";
+            return Verdict::none("a zone is isolated", message);
+        }
+        if self.row.mode != Mode::Active {
+            let message = format!("Its Namespace has the mode {}.", self.row.mode.as_str());
+            return Verdict::none(OPTED_OUT, message);
+        }
+        if self.uses_overlap()
+            && let Some(spread) = self.state.starting_spread()
+        {
+            return self.second_step(spread);
+        }
+        if let Some(verdict) = self.exclusion() {
+            return verdict;
+        }
+        if let Some(net) = &self.row.facts.safety_net {
+            return self.under_net(net);
+        }
+        if self.row.reason_name() == Some(ReasonName::LeftToKubernetes) {
+            return self.add_net();
+        }
+        if self.uses_overlap() && !has_unseen_opt_in(self.row) {
+            return self.under_overlap();
+        }
+        if let Some(verdict) = self.candidate() {
+            return verdict;
+        }
+        self.gain()
+    }
+
+    fn uses_overlap(&self) -> bool {
+        let heuristic = self.row.heuristic.as_deref();
+        heuristic == Some(Heuristic::Overlap.as_str()) && self.row.facts.safety_net.is_none()
+    }
+
+    fn trial(&self) -> OverlapTrial<'_> {
+        OverlapTrial::new(self.chooser.survey, self.name)
+    }
+
+    fn second_step(&self, spread: u8) -> Verdict {
+        let params = Policy::of(self.snapshot, self.name, self.chooser.survey.settings).params();
+        let Some(params) = params.filter(|it| it.learns()) else {
+            let message = format!(
+                "Its weights do not follow the load, so only the spread of {spread}% keeps its \
+                 pods from filling. The chart's defaults turn the load loop on."
+            );
+            return Verdict::none("the load loop is off", message);
+        };
+
+        let stored = self.state.stored_weights();
+        let stored = stored.filter(|it| params.has_learned(it));
+        let mut verdict = if stored.is_some_and(|it| it.tuning().spread >= spread) {
+            let message = format!(
+                "The load loop has taken over the starting spread of {spread}%. Once that is \
+                 removed, the loop narrows the spread in steps, and stops before pods get busy."
+            );
+            let change = ServiceChange::remove_spread(spread);
+            Verdict::act(Action::RemoveSpread, change, "the second step", message)
+        } else {
+            let message = format!(
+                "The starting spread of {spread}% stays until the slices show that the load loop \
+                 has measured the Service. If that takes over five minutes, run zonewise check."
+            );
+            Verdict::waiting("waits for the load loop", message)
+        };
+        verdict.end = self.in_zone_once_narrowed(0);
+        verdict
+    }
+
+    /// The traffic in zone once the load loop has narrowed its spread to the fixed `spread`.
+    fn in_zone_once_narrowed(&self, spread: u8) -> Option<f64> {
+        let pods = self.chooser.survey.loads.cpu(self.name).pods;
+        let mean = pods.and_then(|it| it.mean_fullness()).unwrap_or(0.0);
+        self.trial().plan(spread)?.in_zone_at(mean)
+    }
+
+    /// The spread that the Service has by its own annotation, or 0.
+    fn own_spread(&self) -> u8 {
+        self.snapshot.cpu().valid_spread()
+    }
+
+    /// The verdict on a Service whose row names a problem that no action solves.
+    fn other_problem(&self) -> Verdict {
+        let mut reason = self.row.why.clone();
+        if reason.is_empty() {
+            reason = self.row.category.label().to_owned();
+        }
+        let message = format!("zonewise explain {} has the details.", self.name);
+        Verdict::none(reason, message)
+    }
+
+    /// The verdict on a Service that its owner, or Kubernetes, keeps away from zonewise.
+    fn exclusion(&self) -> Option<Verdict> {
+        let opted_out = |message| Some(Verdict::none(OPTED_OUT, message));
+        match self.row.reason_name() {
+            Some(ReasonName::OptedOut) => return opted_out("Its topology-mode is Disabled."),
+            Some(ReasonName::OtherHeuristic) => {
+                return opted_out("Its topology-mode belongs to another implementation.");
+            }
+            Some(ReasonName::PreferSameNode) => {
+                return Some(Verdict::none(FINE, "It has PreferSameNode."));
+            }
+            _ => {}
+        }
+        if self.record.hints_unused.is_some() {
+            return Some(Verdict::none(IGNORED, sentence(&self.row.why)));
+        }
+        if self.row.category == Category::Ineligible {
+            return Some(Verdict::none("not eligible", sentence(&self.row.why)));
+        }
+        if self.uses_overlap() {
+            return None;
+        }
+
+        let inherited = self.snapshot.namespace();
+        let inherited = inherited.and_then(|it| it.annotations.topology_mode.as_ref());
+        if matches!(inherited, Some((_, TopologyMode::Disabled))) {
+            return opted_out("The topology-mode of its Namespace is Disabled.");
+        }
+        if NetSwitch::of(self.snapshot, self.name) == NetSwitch::Excluded {
+            return opted_out("zonewise.dev/safety-net excludes it or its Namespace.");
+        }
+        if self.state.facts.has_distribution && self.record.traffic_distribution.is_none() {
+            return opted_out("Its trafficDistribution belongs to another implementation.");
+        }
+        None
+    }
+
+    fn under_net(&self, net: &NetReport) -> Verdict {
+        if net.state == NetState::Unprotected {
+            let remedy = net.remedy.as_deref().unwrap_or_default();
+            return Verdict::waiting(UNPROTECTED, format!("{} Fix: {remedy}.", net.message));
+        }
+        // A Service with a fixed spread borrows because its owner has asked for that.
+        if net.borrowing.is_none() || self.snapshot.fixed_spread(self.name) > 0 {
+            return Verdict::none(FINE, format!("The safety net covers it. {}", net.message));
+        }
+
+        let now = self.row.now.in_zone_share.unwrap_or(1.0);
+        let plan = self.trial().plan(0);
+        // Without the load loop, Overlap would forget where the clients are.
+        let plan = plan.filter(|it| it.learns && it.quality.in_zone - now >= CLEARLY_MORE);
+        let Some(plan) = plan else {
+            let message = format!("{} Overlap would not keep much more in zone.", net.message);
+            return Verdict::none(FINE, message);
+        };
+        if let Some(verdict) = self.caveat() {
+            return verdict;
+        }
+        self.start_overlap(&plan, "it borrows pods")
+    }
+
+    fn add_net(&self) -> Verdict {
+        let cluster = self.chooser.survey.cluster;
+        let outlook = || (self.chooser.preview.outlook)(self.name);
+        let outlook = cluster.assuming(self.name, ServiceState::with_safety_net, outlook);
+        let mut message =
+            "It has PreferSameZone, so a lost pod or a peak can fill the pods of one \
+                           zone. The safety net lets that zone borrow pods."
+                .to_owned();
+        if let Some(outlook) = outlook {
+            match outlook.protection {
+                Protection::Possible => {}
+                Protection::Prevented(why) => return Verdict::none(UNPROTECTED, why),
+                Protection::IgnoredHints => {
+                    return Verdict::none(IGNORED, "The data plane or a mesh ignores its hints.");
+                }
+            }
+            if !outlook.doubts.is_empty() {
+                message = format!("{message} Caveat: {}.", outlook.doubts.join("; "));
+            }
+        }
+        let change = ServiceChange::same_zone(None, true);
+        Verdict::act(Action::SafetyNet, change, "it lacks the net", message)
+    }
+
+    fn under_overlap(&self) -> Verdict {
+        if self.row.changes || self.row.category == Category::Excluded {
+            let message = "It has Overlap, but its slices lack the planned hints. If that lasts, \
+                           run zonewise check.";
+            return Verdict::waiting("waits for its hints", message);
+        }
+        if self.snapshot.tuning().spread > self.snapshot.fixed_spread(self.name) {
+            let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
+                           the pods keep their headroom.";
+            return Verdict {
+                end: self.in_zone_once_narrowed(self.own_spread()),
+                ..Verdict::none("the loop narrows its spread", message)
+            };
+        }
+        if self.row.category == Category::Hinted && !self.row.problem {
+            return Verdict::none(
+                FINE,
+                "It has Overlap, and its slices have the planned hints.",
+            );
+        }
+        self.other_problem()
+    }
+
+    fn candidate(&self) -> Option<Verdict> {
+        let field = self.chooser.field?;
+        let candidate = self.chooser.preview.candidate(self.name)?;
+        let load = PeakLoad::measure(self.chooser.preview, self.name).ok()?;
+        let message = format!(
+            "{} So it has headroom wherever its clients are.",
+            self.in_one_zone(&load)
+        );
+        let lacks_net = NetSwitch::of(self.snapshot, self.name) != NetSwitch::On;
+        let change = ServiceChange::same_zone(Some(field), lacks_net);
+        Some(Verdict {
+            load: Some(load),
+            first_step: Some(candidate.gain.in_zone_after),
+            ..Verdict::act(Action::PreferSameZone, change, "it has headroom", message)
+        })
+    }
+
+    fn gain(&self) -> Verdict {
+        if self.row.ready_endpoints < 2 {
+            let pods = count(self.row.ready_endpoints, "ready pod");
+            return Verdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
+        }
+        if let Some(verdict) = self.caveat() {
+            return verdict;
+        }
+        if self.row.overlap_command().is_some()
+            && let Some(plan) = self.trial().plan(self.own_spread())
+        {
+            return self.start_overlap(&plan, "it would gain");
+        }
+
+        let message = format!(
+            "Overlap would keep no more in zone. zonewise explain {} says more.",
+            self.name
+        );
+        let lacks_pods = self.row.doubts.iter().any(DoubtReport::is_futile)
+            || self.row.one_more_pod().is_some()
+            || self.row.placement.is_some();
+        if self.row.category == Category::Hinted && !self.row.problem {
+            Verdict::none(FINE, message)
+        } else if lacks_pods {
+            Verdict::none("too few pods in a zone", message)
+        } else if self.row.category == Category::NotOptedIn {
+            Verdict::none("no gain", message)
+        } else {
+            self.other_problem()
+        }
+    }
+
+    /// The verdict on a Service whose traffic new hints may not move, or whose plan is unsure.
+    fn caveat(&self) -> Option<Verdict> {
+        for doubt in &self.row.doubts {
+            // The opt-in is what makes the data plane see the hints that the owner has asked for.
+            if doubt.is_about_unseen_opt_in() && has_unseen_opt_in(self.row) {
+                continue;
+            }
+            let message = sentence(&doubt.summary);
+            if doubt.is_about_ignored_hints() {
+                return Some(Verdict::none(IGNORED, message));
+            }
+            if doubt.withholds_advice || doubt.is_about_bypass() {
+                let message = format!("{message} zonewise explain {} says more.", self.name);
+                return Some(Verdict::none(doubt.summary.clone(), message));
+            }
+        }
+        if self.chooser.preview.may_refuse_clients(self.name) {
+            let message = "The data plane can refuse the clients in a zone without pods, once \
+                           the Service has hints.";
+            return Some(Verdict::none("a zone has no pod", message));
+        }
+        if stays_open(self.state) {
+            let message = "A port suggests connections that stay open, as with gRPC or a \
+                           database. Hints can't move those away from a full pod.";
+            return Some(Verdict::none("open connections", message));
+        }
+        if self.record.policies.sticky {
+            let message = "New hints would move clients that rely on keeping their pod.";
+            return Some(Verdict::none("session affinity", message));
+        }
+        None
+    }
+
+    /// Overlap with a starting spread, unless no spread is safe. `plan` is the result without it.
+    fn start_overlap(&self, plan: &OverlapPlan, reason: &'static str) -> Verdict {
+        let load = match PeakLoad::measure(self.chooser.preview, self.name) {
+            Ok(load) => load,
+            Err(unknown) => {
+                let cause = unknown.cause(self.chooser.is_from_files);
+                let message = format!("Its headroom is unknown, because {cause}.");
+                return Verdict::none(NO_DATA, message);
+            }
+        };
+        if let Some(caveat) = load.caveat {
+            return Verdict::none(NO_DATA, caveat);
+        }
+        let in_one_zone = self.in_one_zone(&load);
+        let too_busy = || {
+            let message = format!(
+                "{in_one_zone} With the average pod at {} and the busiest at {}, no hints both \
+                 gain and leave headroom wherever the clients are. Add pods or CPU.",
+                share(Some(load.mean)),
+                share(Some(load.busiest)),
+            );
+            Verdict::none(TOO_BUSY, message)
+        };
+
+        let mut start = (None, plan.clone());
+        if !plan.is_safe(&load) {
+            let Some((spread, spread_plan)) = self.trial().least_safe_spread(&load) else {
+                return too_busy();
+            };
+            // A starting spread would replace the owner's, and the second step would remove it.
+            if self.snapshot.cpu().spread.is_some() && self.state.starting_spread().is_none() {
+                let message = format!(
+                    "{in_one_zone} Overlap needs a spread of {spread}%. Raise {SPREAD} to that, or \
+                     remove it."
+                );
+                return Verdict::none("its spread is too narrow", message);
+            }
+            start = (Some(spread), spread_plan);
+        }
+        let (spread, first) = start;
+        let first_step = first.quality.in_zone;
+        let end = plan.in_zone_at(load.mean).unwrap_or(first_step);
+        if end - self.row.after.in_zone_share.unwrap_or(0.0) < MIN_CHANGE {
+            return too_busy();
+        }
+
+        let how = match spread {
+            Some(spread) => format!("Overlap starts with a spread of {spread}%, under which"),
+            None => "Overlap needs no starting spread, because".to_owned(),
+        };
+        let message = format!(
+            "{in_one_zone} {how} no pod passes {}, wherever the clients are.",
+            share(Some(load.busiest * first.crowding))
+        );
+        let change = ServiceChange::overlap(self.record, &plan.opt_in, spread);
+        Verdict {
+            added_rewrites: plan.added_rewrites.max(first.added_rewrites),
+            load: Some(load),
+            first_step: Some(first_step),
+            end: Some(end),
+            ..Verdict::act(Action::Overlap, change, reason, message)
+        }
+    }
+
+    /// The sentence that says how full `PreferSameZone` could make a pod.
+    fn in_one_zone(&self, load: &PeakLoad) -> String {
+        let subject = if load.has_history {
+            "At the week's peak, all"
+        } else {
+            "All"
+        };
+        let capacity = if load.is_of_limit {
+            "limit"
+        } else {
+            "CPU capacity"
+        };
+        let crowding = self.chooser.preview.crowding(self.name);
+        let needed = share(crowding.map(|it| it * load.mean));
+        format!("{subject} its traffic in one zone would need {needed} of a pod's {capacity}.")
+    }
+}

@@ -1,0 +1,145 @@
+//! What Overlap would give a Service, and the spread that makes its first step safe.
+//!
+//! Without hints, the load does not show where the clients are. So the first hints must hold if all
+//! of them are in the zone that the fewest pods serve.
+//!
+//! Example: 2/2/2 pods are at 45 %. Overlap would give each zone two pods, which all clients would
+//! take to 135 %. A spread of 66 % gives each zone four, which stay at 68 %.
+
+use std::sync::Arc;
+
+use crate::cluster::rewrites::rewritten;
+use crate::cluster::service::ServiceRecord;
+use crate::cluster::slice::SliceRecord;
+use crate::cluster::slices::Slices;
+use crate::decide::opt_in::AnnotationChange;
+use crate::decide::traffic::{PortTraffic, by_port};
+use crate::load::judge::fullness::would_be_busy_from;
+use crate::load::preview::{FULL, PeakLoad};
+use crate::planner::floor::EVEN;
+use crate::planner::heuristic::Heuristic;
+use crate::planner::keep::Quality;
+use crate::report::Survey;
+use crate::report::dry_run::DryRun;
+use crate::report::spread::{least_spread, with_fixed_spread};
+use crate::report::trial::Stripping;
+
+/// The hints of Overlap under one fixed spread.
+#[derive(Clone)]
+pub(super) struct OverlapPlan {
+    /// Under the Service's weights.
+    pub quality: Quality,
+    /// A pod's load as a multiple of the average, if all clients are in the worst zone.
+    pub crowding: f64,
+    /// The ready endpoints.
+    pods: u64,
+    /// How many more slices Kubernetes would rewrite than with the decided hints.
+    pub added_rewrites: i64,
+    /// Whether the load loop would follow the clients.
+    pub learns: bool,
+    /// The annotations that select Overlap.
+    pub opt_in: Vec<AnnotationChange>,
+}
+
+impl OverlapPlan {
+    /// Whether no move of the clients can make a pod busy.
+    pub(super) fn is_safe(&self, load: &PeakLoad) -> bool {
+        is_safe(load, self.crowding)
+    }
+
+    /// The traffic in zone, if the load loop would narrow a spread to this plan for pods that are
+    /// at `mean` on average.
+    pub(super) fn in_zone_at(&self, mean: f64) -> Option<f64> {
+        if !self.learns || would_be_busy_from(mean, self.quality.worst_overload) {
+            return None;
+        }
+        Some(self.quality.in_zone)
+    }
+
+    /// `None` if the address type gets no hints.
+    fn of(run: &DryRun<'_>, spread: u8) -> Option<Self> {
+        let snapshot = with_fixed_spread(run, spread)?;
+        let trial = run.trial()?.in_snapshot(&snapshot);
+        let trial = trial.with_heuristic(Heuristic::Overlap);
+        let params = trial.params()?;
+        let settled = trial.settle(Stripping::Fails)?;
+        let slices: Vec<&SliceRecord> = settled.slices.iter().map(Arc::as_ref).collect();
+        let ports = by_port(&snapshot, &slices, &trial.weights(&params));
+
+        let capacity = run.cluster.kubernetes_capacity();
+        let rewrites = |service: &ServiceRecord, slices: &[Arc<SliceRecord>]| {
+            let slices = Slices::from(slices.to_vec());
+            i64::try_from(rewritten(service, &slices, &capacity).len()).unwrap_or(i64::MAX)
+        };
+        let service = run.record()?;
+        let opt_in = run.opt_in(Heuristic::Overlap);
+        let mut opted_in = service.clone();
+        opt_in.apply(&mut opted_in);
+        Some(Self {
+            quality: settled.quality,
+            crowding: ports.iter().map(PortTraffic::crowding).fold(1.0, f64::max),
+            pods: ports.iter().map(|it| it.endpoints.len() as u64).max()?,
+            added_rewrites: rewrites(&opted_in, &settled.slices) - rewrites(service, &run.after),
+            learns: params.learns(),
+            opt_in: opt_in.values(service),
+        })
+    }
+
+    /// The worse figures of two address types, which share their annotations.
+    fn with_other_type(mut self, other: &Self) -> Self {
+        self.quality.in_zone = self.quality.in_zone.min(other.quality.in_zone);
+        self.quality.worst_overload = other
+            .quality
+            .worst_overload
+            .max(self.quality.worst_overload);
+        self.crowding = self.crowding.max(other.crowding);
+        self.added_rewrites += other.added_rewrites;
+        self
+    }
+}
+
+/// Whether a load of `crowding` times the average leaves headroom, and fills not even the busiest pod.
+fn is_safe(load: &PeakLoad, crowding: f64) -> bool {
+    !load.is_busy()
+        && !would_be_busy_from(load.mean, crowding - 1.0)
+        && load.busiest * crowding < FULL
+}
+
+/// Plans one Service with Overlap.
+pub(super) struct OverlapTrial<'a> {
+    survey: &'a Survey<'a>,
+    service: &'a str,
+}
+
+impl<'a> OverlapTrial<'a> {
+    pub(super) fn new(survey: &'a Survey<'a>, service: &'a str) -> Self {
+        Self { survey, service }
+    }
+
+    /// The plan under a `spread` in percent, once the load loop adds none of its own.
+    pub(super) fn plan(&self, spread: u8) -> Option<OverlapPlan> {
+        let plan = |run: &DryRun<'_>| OverlapPlan::of(run, spread);
+        let plans = self.survey.by_address_type(self.service, plan);
+        let plans = plans.into_iter().flatten();
+        plans.reduce(|all, next| all.with_other_type(&next))
+    }
+
+    /// The lowest safe spread, and its plan. `None` if only an even load would be safe.
+    pub(super) fn least_safe_spread(&self, load: &PeakLoad) -> Option<(u8, OverlapPlan)> {
+        let mut pods = self.plan(0)?.pods;
+        let mut of_region = 1.0;
+        // A spread counts the pods of a region, and all clients may be in the smallest one. No
+        // rounding suits all regions.
+        if self.survey.cluster.capacity().regions().is_some() {
+            of_region = self.plan(EVEN)?.crowding;
+            pods = 100;
+        }
+        let spread = least_spread(pods, |crowding| is_safe(load, of_region * crowding));
+        if spread == EVEN {
+            return None;
+        }
+        // Ports can have different pods, so only the plan itself shows that the spread is enough.
+        let plan = self.plan(spread).filter(|it| it.is_safe(load))?;
+        Some((spread, plan))
+    }
+}

@@ -1,0 +1,125 @@
+//! The result of the choice for one Service.
+
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use super::change::ServiceChange;
+use crate::load::preview::PeakLoad;
+use crate::report::Keyword;
+use crate::report::full_row::{FullRow, ignored_hints_doubt};
+
+/// What to change on a Service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]
+pub enum Action {
+    /// Set `trafficDistribution`, and turn the safety net on.
+    PreferSameZone,
+    /// Opt in, usually with a starting spread.
+    Overlap,
+    /// Remove the starting spread.
+    RemoveSpread,
+    /// Turn the safety net on.
+    SafetyNet,
+    /// Change nothing.
+    None,
+}
+
+/// An action, with its reason and its result.
+pub(super) struct Verdict {
+    pub action: Action,
+    pub reason: Keyword,
+    pub message: String,
+    pub change: ServiceChange,
+    pub added_rewrites: i64,
+    pub waits_for_zonewise: bool,
+    pub load: Option<PeakLoad>,
+    /// The traffic in zone after the first step and in the end. `None` stands for the decided hints.
+    pub first_step: Option<f64>,
+    pub end: Option<f64>,
+}
+
+impl Verdict {
+    pub(super) fn none(reason: impl Into<Keyword>, message: impl Into<String>) -> Self {
+        Self {
+            action: Action::None,
+            reason: reason.into(),
+            message: message.into(),
+            change: ServiceChange::default(),
+            added_rewrites: 0,
+            waits_for_zonewise: false,
+            load: None,
+            first_step: None,
+            end: None,
+        }
+    }
+
+    pub(super) fn waiting(reason: &'static str, message: impl Into<String>) -> Self {
+        Self {
+            waits_for_zonewise: true,
+            ..Self::none(reason, message)
+        }
+    }
+
+    pub(super) fn act(
+        action: Action,
+        change: ServiceChange,
+        reason: &'static str,
+        message: String,
+    ) -> Self {
+        Self {
+            action,
+            change,
+            ..Self::none(reason, message)
+        }
+    }
+}
+
+/// The verdict on one Service.
+pub(super) struct Choice {
+    pub service: Arc<str>,
+    /// That of the address type with the most ready endpoints.
+    pub row: FullRow,
+    pub verdict: Verdict,
+    pub is_left_out: bool,
+}
+
+impl Choice {
+    /// `None` if the Service has no share in zone, for example because it is headless.
+    pub(super) fn in_zone(&self) -> Option<Steps> {
+        if !self.row.can_have_cost() {
+            return None;
+        }
+        let mut now = self.row.now.in_zone_share?;
+        let mut decided = self.row.after.in_zone_share?;
+        if ignored_hints_doubt(&self.row).is_some() {
+            now = self.row.without_hints.in_zone_share?;
+            decided = now;
+        }
+        let first_step = self.verdict.first_step.unwrap_or(decided);
+        Some(Steps {
+            now,
+            first_step,
+            end: self.verdict.end.unwrap_or(first_step),
+        })
+    }
+}
+
+/// One figure for each step on the way.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Steps {
+    /// With the stored hints.
+    pub now: f64,
+    /// Once zonewise runs, and the actions are applied.
+    pub first_step: f64,
+    /// Once the starting spreads are gone too.
+    pub end: f64,
+}
+
+impl Steps {
+    pub(super) fn add(&mut self, other: Self, figure: impl Fn(f64) -> f64) {
+        self.now += figure(other.now);
+        self.first_step += figure(other.first_step);
+        self.end += figure(other.end);
+    }
+}
