@@ -1,10 +1,11 @@
 # The cluster of `zonewise demo`. It is sample data, not a real measurement.
+#   zonewise recommend -f examples/demo.yaml
 #   zonewise explain -f examples/demo.yaml --safety-net
-#   zonewise explain -f examples/demo.yaml --gains
 #
 # checkout     Its pods use 60 % of their limit. If one is lost, PreferSameZone fills the other in its zone.
-# catalog      It has PreferSameZone, and room for a lost pod.
-# search, web  PreferSameZone would overload a pod, and Kubernetes' Auto sets no hints. Overlap helps both.
+# catalog      It has PreferSameZone, and headroom for a lost pod.
+# search       It has no hints. Its smallest zone could carry all of its traffic, so PreferSameZone is safe.
+# web          It has no hints. PreferSameZone could fill a pod, and Kubernetes' Auto sets no hints. Overlap helps.
 # payments     PreferSameZone overloads two pods. An annotation keeps the safety net from protecting it.
 # cart         64 % of its clients are in zone-a. The load loop has learned that, so zone-a borrows pods.
 apiVersion: v1
@@ -239,6 +240,42 @@ items:
   timestamp: "2026-01-05T12:00:00Z"
   window: 15s
   containers: [{name: app, usage: {cpu: 120m}}]
+- metadata: {name: web-7d4b9c8f6d-tgddb, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 450m}}]
+- metadata: {name: web-7d4b9c8f6d-h5x2n, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 450m}}]
+- metadata: {name: web-7d4b9c8f6d-qwm87, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 450m}}]
+- metadata: {name: web-7d4b9c8f6d-ckvwp, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 450m}}]
+- metadata: {name: search-5c9f8d7b64-ljb92, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 150m}}]
+- metadata: {name: search-5c9f8d7b64-8l8lj, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 150m}}]
+- metadata: {name: search-5c9f8d7b64-hmm26, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 150m}}]
+- metadata: {name: search-5c9f8d7b64-pdzn4, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 150m}}]
+- metadata: {name: search-5c9f8d7b64-qvkhk, namespace: shop}
+  timestamp: "2026-01-05T12:00:00Z"
+  window: 15s
+  containers: [{name: app, usage: {cpu: 150m}}]
 ---
 apiVersion: v1
 kind: PodList
@@ -258,6 +295,15 @@ items:
 - {metadata: {name: payments-6d9f7c5b8-shkml, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
 - {metadata: {name: payments-6d9f7c5b8-98cdc, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
 - {metadata: {name: payments-6d9f7c5b8-s2lvw, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: 425m}}}]}}
+- {metadata: {name: web-7d4b9c8f6d-tgddb, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
+- {metadata: {name: web-7d4b9c8f6d-h5x2n, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
+- {metadata: {name: web-7d4b9c8f6d-qwm87, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
+- {metadata: {name: web-7d4b9c8f6d-ckvwp, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
+- {metadata: {name: search-5c9f8d7b64-ljb92, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
+- {metadata: {name: search-5c9f8d7b64-8l8lj, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
+- {metadata: {name: search-5c9f8d7b64-hmm26, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
+- {metadata: {name: search-5c9f8d7b64-pdzn4, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
+- {metadata: {name: search-5c9f8d7b64-qvkhk, namespace: shop}, spec: {containers: [{name: app, resources: {limits: {cpu: "1"}}}]}}
 ---
 apiVersion: apps/v1
 kind: DaemonSet

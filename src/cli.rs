@@ -30,12 +30,16 @@ mod files;
 mod help;
 mod installed;
 mod interaction;
+mod invalid;
 mod isolate;
 mod plugin;
 mod price;
 mod prometheus;
+mod recommend;
 mod render;
+mod repeat;
 mod replicas;
+mod selection;
 mod serve;
 mod simulate;
 mod strip;
@@ -43,6 +47,7 @@ mod traffic_distribution;
 mod values;
 mod variables;
 mod version;
+mod view;
 
 use std::fmt;
 use std::process::ExitCode;
@@ -63,8 +68,8 @@ use zonewise_core::words;
 /// zone's CPU, a Service's callers or its measured load, or strips all hints and says why. Hints keep regions apart.
 ///
 /// Its safety net leaves a Service with trafficDistribution: PreferSameZone alone until a pod would
-/// be nearly full, and then lets that pod's zone borrow. `zonewise explain -A --safety-net`
-/// previews it, and changes nothing.
+/// be nearly full, and then lets that pod's zone borrow. `zonewise recommend` says what to
+/// set on each Service, and changes nothing.
 ///
 /// Try `zonewise demo`: it needs no cluster.
 #[derive(Debug, Parser)]
@@ -75,7 +80,7 @@ use zonewise_core::words;
     max_term_width = 100,
     after_help = "Examples:
   zonewise demo --once
-  zonewise explain -A --safety-net
+  zonewise recommend
   zonewise explain -A
   zonewise serve --help
 
@@ -93,6 +98,7 @@ struct Cli {
 enum Command {
     Serve(Box<serve::ServeArgs>),
     Demo(demo::DemoArgs),
+    Recommend(Box<recommend::RecommendArgs>),
     Explain(Box<explain::ExplainArgs>),
     Dashboard(dashboard::DashboardArgs),
     Check(check::CheckArgs),
@@ -201,6 +207,7 @@ pub fn main() -> ExitCode {
     let result = match cli.command {
         Command::Serve(args) => serve::run(*args),
         Command::Demo(args) => demo::run(&args),
+        Command::Recommend(args) => recommend::run(*args, &matches),
         Command::Explain(args) => explain::run(*args, &matches),
         Command::Dashboard(args) => dashboard::run(&args),
         Command::Check(args) => check::run(&args),

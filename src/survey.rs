@@ -61,6 +61,7 @@ impl Lists {
 }
 
 /// What a command knows beyond the listed objects.
+#[derive(Clone)]
 pub(crate) struct Context {
     pub settings: Settings,
     /// The webhook's selectors; empty if they are unknown.
@@ -139,8 +140,7 @@ impl Surveyor {
         };
         let source = MetricsApi::new(client.clone(), PAGE_TIMEOUT);
         let survey = self.survey(Depth::Decisions);
-        let is_preview = false;
-        let read = metrics::read(&source, &survey, &filter, steady, is_preview);
+        let read = metrics::read(&source, &survey, &filter, steady, metrics::Purpose::Report);
         match tokio::time::timeout(SAMPLE_TIMEOUT, read).await {
             Ok(sampling) => self.measure(sampling.as_ref(), &filter),
             Err(_) => warn("no load is measured, because reading the pods' CPU takes too long"),

@@ -205,5 +205,6 @@ fn table(report: &CheckReport, out: &mut impl Write) -> io::Result<()> {
     let ok = report.count(Status::Ok);
     let warnings = words::count(report.count(Status::Warning), "warning");
     let failures = words::count(report.count(Status::Failure), "failure");
-    writeln!(out, "\n{ok} ok, {warnings}, {failures}")
+    writeln!(out, "\n{} zonewise recommend", render::TO_RECOMMEND)?;
+    writeln!(out, "{ok} ok, {warnings}, {failures}")
 }

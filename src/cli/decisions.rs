@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use clap::{Args as _, FromArgMatches as _};
+
 use super::traffic_distribution::TrafficDistribution;
 use super::values;
 use crate::strip::opt_ins::OptInFlags;
@@ -147,6 +149,13 @@ impl OptInArgs {
 }
 
 impl DecisionArgs {
+    /// As the chart sets them by default.
+    pub(super) fn of_chart() -> Self {
+        let command = Self::augment_args(clap::Command::new("chart"));
+        let matches = command.get_matches_from(["chart", "--weights-from=load"]);
+        Self::from_arg_matches(&matches).expect("the flags are valid")
+    }
+
     /// zonewise's own Service, as `namespace/name`.
     pub(super) fn own_service(&self) -> Option<&str> {
         self.opt_in.own_service()

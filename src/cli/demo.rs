@@ -4,6 +4,7 @@ mod burst;
 mod by_cpu;
 mod comparison;
 mod demand;
+mod recommendation;
 mod rescue;
 mod sample;
 mod sample_bytes;
@@ -29,7 +30,7 @@ use zonewise_core::decide::rounds::Rounds;
 use zonewise_core::files::{Input, Objects, typed_slice};
 use zonewise_core::internal::{DataPlane, FullRow, NetReports, Survey, uneven_services};
 use zonewise_core::report::{
-    Depth, Filter, Report, Savings, ServiceRow, Sort, SourceObjects, TrafficTable, slice_name,
+    Depth, Filter, Report, Savings, ServiceRow, Sort, SourceObjects, slice_name,
 };
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
@@ -70,7 +71,7 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     super::block_on(play_files(args, &input))
 }
 
-/// zonewise runs in the sample cluster, so the report and the page show the webhook's own cache.
+/// zonewise runs in the sample cluster, so the page shows the webhook's own cache.
 async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     // 1. Send the example reviews, and lose a pod.
     let by_cpu = ByCpu::play().await?;
@@ -82,7 +83,6 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     let mut writer = sample::load(&after.objects);
     let settings = settings(Mode::Active);
     let traffic = sample_bytes::table(&after.objects);
-    let report = report(&after, &writer.cluster(), &settings, Some(&traffic));
     let page = StatusState::new(writer.cluster(), settings);
     file_sync::measure(&page, after.sampling.as_ref());
     page.set_sample_traffic(traffic);
@@ -96,12 +96,10 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     // 3. Print the results.
     let print = |out: &mut anstream::Stdout| {
         rescue.show(out)?;
-        let text = "The cluster after that. Its load, weights and bytes are sample data.";
-        render::wrapped(out, render::BOLD, text)?;
-        show_services(out, &report)?;
-        writeln!(out)?;
         by_cpu.show(out)?;
-        show_proof(out, after.objects.slices.len(), &demo)
+        show_proof(out, after.objects.slices.len(), &demo)?;
+        writeln!(out)?;
+        recommendation::show(out, &before)
     };
     print(&mut anstream::stdout()).or_else(super::ignore_closed_pipe)?;
     if args.once {
@@ -123,7 +121,7 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     let load = || objects.load(StoreRules::default(), Timestamp::now());
     let unpatched = load().cluster();
     let settings = settings(Mode::Observe);
-    let report = report(input, &unpatched, &settings, None);
+    let report = report(input, &unpatched, &settings);
     let page = StatusState::new(unpatched, settings);
     file_sync::measure(&page, input.sampling.as_ref());
 
@@ -161,18 +159,12 @@ fn settings(mode: Mode) -> Arc<Settings> {
 }
 
 /// Also prints the warnings about the input that the report does not repeat.
-fn report(
-    input: &Input,
-    cluster: &Arc<Cluster>,
-    settings: &Settings,
-    traffic: Option<&TrafficTable>,
-) -> Report<FullRow> {
+fn report(input: &Input, cluster: &Arc<Cluster>, settings: &Settings) -> Report<FullRow> {
     let context = Context::assumed(settings.clone(), DataPlane::default());
     let mut surveyor = Surveyor::new(cluster.clone(), context);
     surveyor.measure(input.sampling.as_ref(), &Filter::default());
     let survey = Survey {
         source: Some(&SourceObjects::of_files(input)),
-        traffic,
         ..surveyor.survey(Depth::Remedies)
     };
     let mut warnings = input.warnings.clone();
@@ -253,8 +245,7 @@ async fn settle<'a>(
 }
 
 fn show_services(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<()> {
-    // The bytes would leave too little room for the column WHY.
-    let rows = report.services.iter().map(|row| row.with_traffic(None));
+    let rows = report.services.iter().map(|full| full.row.clone());
     let nets = NetReports::of(&report.services);
     render::rows(out, &rows.collect::<Vec<_>>(), &nets, render::width())?;
     let uneven = uneven_services(&report.services).len();

@@ -1,59 +1,44 @@
 //! `zonewise explain`.
 
-mod bytes;
-mod data_plane;
 mod fail_on;
 mod gains;
-mod input;
-mod invalid;
-mod listing;
 mod live;
 mod needed_help;
-mod offer;
 mod patch;
 mod preview;
-mod refusals;
-mod repeat;
 mod rewrites;
-mod routes;
 mod services;
 mod show;
 
 use std::borrow::Cow;
-use std::sync::Arc;
+use std::io::{self, Write};
 use std::time::Duration;
 
 use self::fail_on::{Basis, FailOn};
-use self::input::InputReport;
-use self::listing::Listing;
-use self::offer::Offer;
-use self::preview::{Candidates, Platform};
-use self::refusals::Refusals;
-use self::repeat::Invocation;
+use self::preview::Candidates;
 use self::rewrites::ClusterRewrites;
 use self::services::ServiceArgs;
-use super::connect::{ApiConnection, ClusterArgs};
+use super::connect::ClusterArgs;
 use super::decisions::DecisionArgs;
 use super::files::FileArgs;
-use super::installed::{Discovery, is_given};
+use super::installed::is_given;
 use super::price::PriceArgs;
-use super::prometheus::{PrometheusArgs, Sources};
+use super::prometheus::PrometheusArgs;
+use super::render::{self, TO_RECOMMEND};
+use super::repeat::Invocation;
 use super::replicas::ReplicaArgs;
-use super::{Failure, values};
+use super::view::data_plane::Interest;
+use super::view::{Origin, Request, View, bytes};
+use super::{Failure, invalid, selection, values, warn};
 use crate::check::data_plane::Detection;
-use crate::survey::{Context, Surveyor, metrics};
+use crate::survey::Surveyor;
+use crate::survey::metrics::Purpose;
 use zonewise_client::api::PAGE_TIMEOUT;
-use zonewise_client::samples::metrics_api::MetricsApi;
-use zonewise_client::samples::source::{SampleSource, SourceError};
-use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::rewrites::Rewrites;
-use zonewise_core::cluster::sampling::SteadySlice;
-use zonewise_core::cluster::signs::ProxiedServices;
-use zonewise_core::cluster::store::{Cluster, Writer};
-use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{NetInstallation, NetReports, Survey, has_routes};
-use zonewise_core::report::{Depth, Filter, SourceObjects};
-use zonewise_core::settings::Settings;
+use zonewise_core::files::Retention;
+use zonewise_core::internal::{NetInstallation, NetReports, Survey};
+use zonewise_core::report::{Depth, Filter, ServiceRow};
+use zonewise_core::words;
 
 /// Explain the decision for each Service
 ///
@@ -63,15 +48,15 @@ use zonewise_core::settings::Settings;
 /// are the defaults of the decision flags, except for --mode.
 ///
 /// --safety-net shows which Services with PreferSameZone would have a full pod if one pod were
-/// lost, and what the safety net would make of that. It also lists the Services that have room for
-/// PreferSameZone, and with -o patch sets it for them. With --prometheus-url, it judges the week's
-/// peak. It needs no installation.
+/// lost, and what the safety net would make of that. It also counts the Services that have headroom
+/// for PreferSameZone, and with -o patch sets it for them. With --prometheus-url, it uses the week's
+/// peak. It needs no installation. To choose a change for each Service, use zonewise recommend.
 ///
 /// With --gains or names, -o patch writes the wanted annotations for Kustomize. The file has each
-/// gain, and repeats the opt-ins that the selected Services have already, so it can replace an
-/// earlier file. An uncertain gain, or a change that keeps less traffic in its zone, is included
-/// only if you name the Service. If the file removes an annotation, remove it from your manifest
-/// too.
+/// gain, and repeats the heuristics that the selected Services have already, so it can replace an
+/// earlier file. An uncertain gain, one that would make a pod busy, or a change that keeps less
+/// traffic in its zone, is included only if you name the Service. If the file removes an annotation,
+/// remove it from your manifest too.
 ///
 /// Kustomize refuses an empty file. So if there is nothing to write, the file has one patch that names a Service and
 /// changes nothing. It is empty only if no Service is selected.
@@ -112,7 +97,7 @@ pub(super) struct ExplainArgs {
     /// do not apply
     #[arg(long, conflicts_with_all = ["files", "PrometheusArgs", "price_per_gb"])]
     live: bool,
-    /// With --live, show only Services that needed help for busy pods in the last day
+    /// With --live, show only Services that needed a spread for busy pods in the last day
     #[arg(long, conflicts_with_all = ["problems", "gains"])]
     needed_help: bool,
     #[command(flatten)]
@@ -162,13 +147,54 @@ impl ExplainArgs {
             Retention::Records
         }
     }
+
+    fn request(&self) -> Request<'_> {
+        Request {
+            selection: &self.services.selection,
+            cluster: &self.cluster,
+            files: &self.files,
+            replicas: &self.replicas,
+            prometheus: &self.prometheus,
+            decisions: Some(&self.decisions),
+            retention: self.retention(),
+            shows_slices: !self.is_list(),
+        }
+    }
+
+    /// Warns if the data plane ignores the hints of the `rows`, or is unknown.
+    fn announce_data_plane(&self, detection: &Detection, rows: impl Iterator<Item = ServiceRow>) {
+        let interest = if self.decisions.cluster_options().safety_net {
+            Interest::Net
+        } else if self.services.has_gains() || matches!(self.output, ExplainOutput::Patch) {
+            Interest::Steps
+        } else if self.is_text() && !self.is_list() {
+            Interest::Remedies
+        } else {
+            Interest::Figures
+        };
+        for warning in detection.warnings(rows, interest, !self.files.is_empty()) {
+            warn(&warning);
+        }
+    }
+
+    /// Prints the one line that leads from a report to the advice. A narrow terminal gets two.
+    fn point_to_recommend(&self, out: &mut impl Write) -> io::Result<()> {
+        let omitted = ["all_namespaces"];
+        let command = self.invocation.command("recommend", &omitted, &[]);
+        let line = words::printable(&format!("{TO_RECOMMEND} {command}"));
+        if line.chars().count() <= render::list_width() {
+            return writeln!(out, "{line}");
+        }
+        writeln!(out, "{TO_RECOMMEND}")?;
+        render::command(out, "  ", &command, render::list_width())
+    }
 }
 
 pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
-    args.invocation = Invocation::read(matches);
     // `-f` takes several values, so in `explain -f cluster.yaml web` clap counts the Service as a file.
-    let names = args.files.take_names(services::is_name);
-    args.services.add_names(names);
+    let names = args.files.take_names(selection::is_name);
+    args.invocation = Invocation::read(matches, &names);
+    args.services.selection.add_names(names);
     let args = &args;
     if args.wants_candidate_patch() && !args.decisions.cluster_options().safety_net {
         return Err(Failure::usage(
@@ -177,7 +203,7 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     }
     if args.wants_candidate_patch() && args.services.has_problems() {
         return Err(Failure::usage(
-            "--safety-net -o patch is for Services with room; remove --problems",
+            "--safety-net -o patch is for Services with headroom; remove --problems",
         ));
     }
     // clap would drop a requirement of `--live` beside any flag that conflicts with it.
@@ -186,194 +212,40 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
             "--needed-help needs what the leader remembers; add --live",
         ));
     }
-    args.services.check_no_file()?;
+    args.services.selection.check_no_file()?;
     if args.live {
         super::block_on(live::explain(args))
-    } else if args.files.is_empty() {
-        super::block_on(explain_cluster(args))
     } else {
-        super::block_on(explain_files(args))
+        super::block_on(explain(args))
     }
 }
 
-async fn explain_files(args: &ExplainArgs) -> Result<(), Failure> {
-    let sources = bytes::sources_for_files(&args.prometheus, &args.cluster).await?;
-    let options = args
-        .decisions
-        .cluster_options_in(&args.replicas.zonewise_namespace);
-    let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
-    let mut writer = Writer::with_options(options);
-    let namespace = args.services.namespace();
-    let mut input = args.files.load(namespace, args.retention(), &mut writer)?;
-    // The writer's own tables are large, and nothing changes the cluster from here on.
-    let cluster = writer.cluster();
-    drop(writer);
-    let steady = std::mem::take(&mut input.steady);
-    let (detection, kubelet) = Detection::of_files(&mut input).await;
-    let settings = preview::with_load_loop(args.decisions.settings(), &cluster);
-    let view = View {
-        platform: Platform {
-            field: detection.same_zone_field(kubelet),
-            refuses_unnamed_zones: detection.refuses_unnamed_zones(),
-            installation: NetInstallation::default(),
-            has_net_flag: false,
-            lacks_routes: !has_routes(&input.proxied),
-        },
-        detection,
-        origin: Origin::Files(&input),
-        own_namespace,
-        cluster,
-        objects: &input.objects,
-        proxied: &input.proxied,
-        steady,
-        settings,
-        scopes: Vec::new(),
-        lacks_settings: false,
-    };
-    explain(args, view, sources).await
-}
-
-/// Lists the cluster, and explains it with the installation's settings if there is one.
-async fn explain_cluster(args: &ExplainArgs) -> Result<(), Failure> {
-    let connection = args.cluster.connect().await;
-    let connection = connection.map_err(|failure| args.services.suggest_file(failure))?;
-    let sources = bytes::sources(&args.prometheus, Some(&connection))?;
-    let search = args.replicas.search(args.decisions.own_service());
-    let discovery = Discovery::run(&connection.client, &search).await;
-    let decisions = discovery.args_or(&args.decisions);
-    let options = discovery.options(decisions, &args.replicas.zonewise_namespace);
-    let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
-    // Only full records need whole slices, so a list keeps none in memory. If the filter is invalid, `explain` reports that.
-    let shown = |cluster: &Cluster| {
-        let namespace = connection.namespace.clone();
-        let known = cluster.service_names();
-        match args.services.filter(Some(namespace), Some(&known)) {
-            Ok(filter) if !args.is_list() => Some(filter),
-            _ => None,
-        }
-    };
-    let mut writer = Writer::with_options(options);
-    let only_namespace = args.services.only_namespace(&connection.namespace);
-    let only_namespace = only_namespace.as_deref();
-    let listing = Listing::read(
-        &connection,
-        only_namespace,
-        &mut writer,
-        args.retention(),
-        shown,
-    )
-    .await?;
-    let cluster = writer.cluster();
-    drop(writer);
-    let namespace = only_namespace.unwrap_or(&connection.namespace);
-    let kubelet = listing.kubelets.first().copied();
-    let ((proxied, lacks_routes), detection) = tokio::join!(
-        routes::read(&connection.client, namespace, only_namespace.is_some()),
-        Detection::of_cluster(&connection.client, async || kubelet)
-    );
-    discovery.announce();
-    discovery.warn_if_absent(&args.replicas.zonewise_namespace);
-    let mut settings = decisions.settings();
-    if discovery.installed().is_none() {
-        settings = preview::with_load_loop(settings, &cluster);
+async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
+    let mut view = View::read(&args.request()).await?;
+    let cluster = view.cluster.clone();
+    let mut context = view.context.clone();
+    if !view.platform.is_installed {
+        context.settings = preview::with_load_loop(context.settings, &cluster);
     }
-    let scopes = discovery.scopes_or_warn(&connection.client, None).await;
-    let net_flag = discovery.installed().and_then(|it| it.flag("safety-net"));
-    let view = View {
-        platform: Platform {
-            field: detection.same_zone_field(kubelet),
-            refuses_unnamed_zones: detection.refuses_unnamed_zones(),
-            installation: discovery.net_installation(&connection.client).await,
-            has_net_flag: matches!(net_flag, Some("" | "true")),
-            lacks_routes,
-        },
-        detection,
-        origin: Origin::Cluster {
-            connection: &connection,
-            refusals: &listing.refusals,
-        },
-        own_namespace,
-        cluster,
-        objects: &listing.objects,
-        proxied: &proxied,
-        steady: listing.steady,
-        settings,
-        lacks_settings: discovery.lacks_settings(&scopes),
-        scopes,
-    };
-    explain(args, view, Ok(sources)).await
-}
-
-/// A cluster, and how zonewise decides in it.
-struct View<'a> {
-    origin: Origin<'a>,
-    detection: Detection,
-    own_namespace: String,
-    cluster: Arc<Cluster>,
-    objects: &'a Objects,
-    proxied: &'a ProxiedServices,
-    steady: Vec<SteadySlice>,
-    settings: Settings,
-    /// The webhook's selectors; empty if they are unknown.
-    scopes: Vec<Scope>,
-    lacks_settings: bool,
-    platform: Platform,
-}
-
-/// Where the objects come from.
-#[derive(Clone, Copy)]
-enum Origin<'a> {
-    Cluster {
-        connection: &'a ApiConnection,
-        refusals: &'a Refusals,
-    },
-    Files(&'a Input),
-}
-
-/// Reports on the Services of `view`. An error in `sources` only leaves out the bytes.
-async fn explain(
-    args: &ExplainArgs,
-    view: View<'_>,
-    mut sources: Result<Option<Sources>, SourceError>,
-) -> Result<(), Failure> {
-    let View {
-        origin,
-        objects,
-        cluster,
-        settings,
-        ..
-    } = view;
-    let (default_namespace, files) = match origin {
-        Origin::Cluster { connection, .. } => (Some(connection.namespace.clone()), None),
-        Origin::Files(input) => (None, Some(input)),
-    };
-    let capacity = &cluster.capacity().capacity;
-    // Beyond the limit on zones, the command refuses to run. Any other obstacle is a part of the report.
-    if capacity.has_too_many_zones()
-        && let Some(reason) = capacity.obstacle()
-    {
-        return Err(Failure::usage(reason.message()));
+    let settings = context.settings.clone();
+    let is_preview = preview::is_asked(&settings, &cluster);
+    if is_preview {
+        context.installation = NetInstallation::default();
     }
 
     // 1. Select the Services.
     let known = cluster.service_names();
-    let filter = args.services.filter(default_namespace, Some(&known))?;
-    let is_preview = preview::is_asked(&settings, &cluster);
-    let mut context = Context::assumed(settings.clone(), view.detection.data_plane());
-    context.scopes = view.scopes;
-    if !is_preview {
-        context.installation = view.platform.installation;
-    }
+    let filter = args
+        .services
+        .filter(view.default_namespace(), Some(&known))?;
     let mut surveyor = Surveyor::new(cluster.clone(), context);
     let plain = surveyor.survey(Depth::Decisions);
-    let input = match origin {
-        Origin::Cluster { refusals, .. } => InputReport::announce_refusals(refusals),
-        Origin::Files(files) => Some(InputReport::announce(files, &filter, &plain)),
-    };
+    let input = view.announce_input(&plain, &filter);
     // Manifests need no Service, even in the namespace of `-n`.
-    let are_manifests = files.is_some() && args.retention() == Retention::Manifests;
-    if !are_manifests || !known.is_empty() || args.services.has_names() {
-        args.services.check_exist(&filter, &known)?;
+    let are_manifests = view.files().is_some() && args.retention() == Retention::Manifests;
+    let selection = &args.services.selection;
+    if !are_manifests || !known.is_empty() || selection.has_names() {
+        selection.check_exist(&filter, &known)?;
     }
     // 2. Read the load and the bytes.
     // `-o slices` prints only the slices, so it needs no trade-offs, and the load only for `--fail-on overload`.
@@ -383,42 +255,41 @@ async fn explain(
     };
     let needs_load =
         is_preview || depth == Depth::TradeOffs || args.fail_on.contains(&FailOn::Overload);
-    let prometheus = sources.as_ref().ok().and_then(Option::as_ref);
-    let sampling = if needs_load && let Some(source) = load_source(args, origin, prometheus) {
-        metrics::read(&*source, &plain, &filter, view.steady, is_preview).await
-    } else if let Some(input) = files {
-        input.sampling.clone()
+    let sampling = if needs_load {
+        let purpose = if filter.gains {
+            Purpose::Advice
+        } else if is_preview {
+            Purpose::Preview
+        } else {
+            Purpose::Report
+        };
+        let timeout = metrics_timeout(args.metrics_timeout);
+        view.sample(&plain, &filter, purpose, timeout).await
     } else {
-        None
+        view.files().and_then(|it| it.sampling.clone())
     };
-    let selected = || known.iter().filter(|name| filter.selects(&cluster, name));
-    let source = match origin {
-        Origin::Cluster { refusals, .. } => {
-            let mut source = SourceObjects::new(objects);
-            if refusals.hides_callers() && !settings.callers_in_namespace_only {
-                source = source.only_in(&refusals.namespace);
-            }
-            source.with_signs(view.proxied, sampling.as_ref())
-        }
-        Origin::Files(input) => SourceObjects::of_files(input),
-    };
+    let sampling = sampling.as_ref();
+    let source = view.source(sampling);
     let decider = Survey {
         source: Some(&source),
         ..plain
     };
     let mut preview = None;
     if is_preview {
-        let sampling = sampling.as_ref();
-        preview = Some(preview::assume(&decider, &filter, sampling, &sources, view.platform).await);
+        preview = Some(preview::assume(&decider, &filter, sampling, &view).await);
     }
+    let selected = known.iter().filter(|name| filter.selects(&cluster, name));
+    args.announce_data_plane(
+        &view.detection,
+        selected.flat_map(|name| decider.rows(name)),
+    );
+    surveyor.measure(sampling, &Filter::default());
     // The preview shows no bytes.
-    if args.wants_only_preview(&cluster, &filter) {
-        sources = Ok(None);
-    }
-    let rows = selected().flat_map(|name| decider.rows(name));
-    view.detection.announce(rows, args);
-    surveyor.measure(sampling.as_ref(), &Filter::default());
-    let (traffic, status) = bytes::read(sources, &cluster, &settings, args.price.price()).await;
+    let (traffic, status) = if args.wants_only_preview(&cluster, &filter) {
+        (None, None)
+    } else {
+        bytes::read(&view.sources, &cluster, &settings, args.price.price()).await
+    };
     // 3. Decide and print.
     let survey = Survey {
         traffic: traffic.as_ref(),
@@ -431,15 +302,14 @@ async fn explain(
         input,
         has_samples: sampling.is_some(),
         bytes: status,
-        mistakes: find_mistakes(args, files, objects, &cluster, &filter, &view.own_namespace),
+        mistakes: find_mistakes(args, &view, &filter),
         preview,
-        offer: Offer::default(),
         nets: NetReports::default(),
         lacks_settings: view.lacks_settings,
-        has_zones: !capacity.zones.is_empty(),
-        rewrites: count_rewrites(args, &filter, &survey, origin),
+        has_zones: !cluster.capacity().capacity.zones.is_empty(),
+        rewrites: count_rewrites(args, &filter, &survey, &view.origin),
     };
-    answer(args, &survey, &filter, &if_empty, basis, view.platform)
+    answer(args, &survey, &filter, &if_empty, basis, &view)
 }
 
 /// Prints the preview, the report or both, and checks `--fail-on`.
@@ -449,7 +319,7 @@ fn answer(
     filter: &Filter,
     if_empty: &str,
     mut basis: Basis,
-    platform: Platform,
+    view: &View,
 ) -> Result<(), Failure> {
     if args.fail_on.contains(&FailOn::Overload) {
         let decider = Survey {
@@ -459,23 +329,14 @@ fn answer(
         basis.nets = NetReports::of(&decider.full_list(filter, args.sort()).services);
     }
     let Some(preview) = &basis.preview else {
-        let offer = args.offer_net(survey, filter, platform, basis.has_samples);
-        // The gains end with their own command, so they print the offer themselves.
-        if filter.gains {
-            return args.show(survey, filter, if_empty, Basis { offer, ..basis });
-        }
-        let result = args.show(survey, filter, if_empty, basis);
-        offer
-            .print(&mut anstream::stdout())
-            .or_else(super::ignore_closed_pipe)?;
-        return result;
+        return args.show(survey, filter, if_empty, basis);
     };
     let is_alone = args.wants_only_preview(survey.cluster, filter);
     let candidates = Candidates {
         args,
         survey,
         preview,
-        platform,
+        view,
     };
     let printed = if args.wants_candidate_patch() {
         candidates.print_patch(filter)
@@ -495,27 +356,22 @@ fn answer(
 }
 
 /// Empty unless `--fail-on invalid` asks for them.
-fn find_mistakes(
-    args: &ExplainArgs,
-    files: Option<&Input>,
-    objects: &Objects,
-    cluster: &Cluster,
-    filter: &Filter,
-    own_namespace: &str,
-) -> Vec<invalid::Mistake> {
+fn find_mistakes(args: &ExplainArgs, view: &View, filter: &Filter) -> Vec<invalid::Mistake> {
     if !args.fail_on.contains(&FailOn::Invalid) {
         return Vec::new();
     }
-    let services: Box<dyn Iterator<Item = _>> = match files {
+    let objects = view.objects();
+    let services: Box<dyn Iterator<Item = _>> = match view.files() {
         Some(input) => Box::new(input.services()),
         None => Box::new(objects.services.iter().map(Cow::Borrowed)),
     };
+    let namespaces = &objects.namespaces;
     invalid::find(
         services,
-        &objects.namespaces,
-        cluster,
+        namespaces,
+        &view.cluster,
         filter,
-        own_namespace,
+        &view.own_namespace,
     )
 }
 
@@ -523,7 +379,7 @@ fn count_rewrites(
     args: &ExplainArgs,
     filter: &Filter,
     survey: &Survey<'_>,
-    origin: Origin<'_>,
+    origin: &Origin,
 ) -> ClusterRewrites {
     let cluster = survey.cluster;
     let known = cluster.service_names();
@@ -539,7 +395,7 @@ fn count_rewrites(
         pending = Some(rows.map(|row| row.pending_rewrites()).sum());
     }
     let is_whole = match origin {
-        Origin::Cluster { refusals, .. } => refusals.lists.is_empty(),
+        Origin::Cluster(listed) => listed.refusals.lists.is_empty(),
         // Every cluster has Services in several namespaces.
         Origin::Files(_) => {
             let mut namespaces = known
@@ -554,28 +410,6 @@ fn count_rewrites(
         pending,
         is_whole,
     }
-}
-
-/// `None` for files without a load query: their PodMetrics are the samples.
-fn load_source(
-    args: &ExplainArgs,
-    origin: Origin<'_>,
-    sources: Option<&Sources>,
-) -> Option<Box<dyn SampleSource>> {
-    /// The default scrape interval of Prometheus.
-    const SPAN: Duration = Duration::from_mins(1);
-    if let Some(sources) = sources
-        && let Some(query) = sources.load(SPAN)
-    {
-        return Some(Box::new(query));
-    }
-    let Origin::Cluster { connection, .. } = origin else {
-        return None;
-    };
-    let client = connection.client.clone();
-    let api = MetricsApi::new(client, metrics_timeout(args.metrics_timeout));
-    let api = api.with_timeout_flag("--metrics-timeout");
-    Some(Box::new(api.with_signs()))
 }
 
 /// How long to wait for the metrics API, where `flag` is the value of `--metrics-timeout`.

@@ -34,6 +34,14 @@ const DEMO: &[Brief] = &[
     ("port", "Port of the status page"),
     ("file", "Use these files or folders, not the sample cluster"),
 ];
+const RECOMMEND: &[Brief] = &[
+    ("namespace", "Cover only this namespace"),
+    ("selector", "Cover only Services with these labels"),
+    ("prometheus-url", "Add the week's peak, bytes and dollars"),
+    FILE,
+    CONTEXT,
+    ("output", "table, json, kustomize or kubectl"),
+];
 const EXPLAIN: &[Brief] = &[
     ("namespace", "Show only this namespace"),
     ("all-namespaces", "Show all namespaces"),
@@ -106,6 +114,7 @@ fn common_flags(command: &str) -> &'static [Brief] {
     match command {
         "serve" => SERVE,
         "demo" => DEMO,
+        "recommend" => RECOMMEND,
         "explain" => EXPLAIN,
         "dashboard" => DASHBOARD,
         "check" => CHECK,
@@ -130,7 +139,7 @@ fn group(command: &str, flag: &str) -> Option<&'static str> {
         (_, "zonewise-namespace" | "zonewise-selector")
         | ("check", "namespace" | "webhook-configuration" | "lease-name") => "Installation",
         (
-            "explain" | "strip",
+            "recommend" | "explain" | "strip",
             "namespace" | "all-namespaces" | "selector" | "namespace-selector" | "problems"
             | "gains" | "sort" | "limit",
         ) => "Selection",

@@ -46,6 +46,19 @@ impl<A: Args> Discovery<A> {
 
     /// Takes every flag of `A` except `--mode`: a command shows or removes hints even if the installation writes none.
     pub(super) async fn run(client: &Client, search: &Search) -> Self {
+        Self::run_with(client, search, parse).await
+    }
+
+    /// The same for a command that does not take the flags of `A` itself.
+    pub(super) async fn without_own_flags(client: &Client, search: &Search) -> Self {
+        Self::run_with(client, search, parse_defaults::<A>).await
+    }
+
+    async fn run_with(
+        client: &Client,
+        search: &Search,
+        parse: fn(&Flags) -> Result<ArgMatches, clap::Error>,
+    ) -> Self {
         let installed = match search.run(client).await {
             Ok(Some(installed)) => installed,
             Ok(None) => return Self::absent(),
@@ -164,11 +177,8 @@ impl<A: Args> Discovery<A> {
     /// Flags that the running command does not take, with the installation's values or else their defaults. `None` if
     /// this version does not accept one of those values.
     pub(super) fn other_args<B: Args>(&self) -> Option<B> {
-        let mut command = B::augment_args(Command::new("other"));
-        if let Some(installed) = self.installed() {
-            command = command.mut_args(|arg| with_default(arg, &installed.flags));
-        }
-        let matches = command.try_get_matches_from(["other"]).ok()?;
+        let flags = self.installed().map(|it| it.flags.clone());
+        let matches = parse_defaults::<B>(&flags.unwrap_or_default()).ok()?;
         B::from_arg_matches(&matches).ok()
     }
 
@@ -273,6 +283,13 @@ fn parse(defaults: &Flags) -> Result<ArgMatches, clap::Error> {
         .mut_subcommands(|command| command.mut_args(|arg| with_default(arg, defaults)));
     let subcommand = command.try_get_matches()?.remove_subcommand();
     Ok(subcommand.map(|(_, matches)| matches).unwrap_or_default())
+}
+
+/// Parses an empty command line into the flags of `A`, with other defaults.
+fn parse_defaults<A: Args>(defaults: &Flags) -> Result<ArgMatches, clap::Error> {
+    let command = A::augment_args(Command::new("defaults"));
+    let command = command.mut_args(|arg| with_default(arg, defaults));
+    command.try_get_matches_from(["defaults"])
 }
 
 fn with_default(arg: Arg, defaults: &Flags) -> Arg {

@@ -1,4 +1,4 @@
-//! The flags of `explain` and `serve` that concern Prometheus.
+//! The flags of `explain`, `recommend` and `serve` that concern Prometheus.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use zonewise_client::prometheus::traffic::TrafficSource;
 #[command(next_help_heading = "Prometheus")]
 pub(super) struct PrometheusArgs {
     /// Prometheus, Thanos, Mimir or VictoriaMetrics, with its path prefix; its bytes rank and price the Services. explain
-    /// also takes NAMESPACE/SERVICE:PORT, and reaches it through the API server
+    /// and recommend also take NAMESPACE/SERVICE:PORT, and reach it through the API server
     #[arg(
         id = "prometheus_url",
         long = "prometheus-url",

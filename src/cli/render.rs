@@ -22,7 +22,7 @@ use serde::Serialize;
 pub(super) use self::list::{Moves, gain_notes, gain_rows, gain_totals, gains, list, losses, rows};
 pub(super) use self::no_gain::{no_gains, withheld};
 pub(super) use self::service::service;
-pub(super) use self::table::{Cell, Column, Table, UNLIMITED};
+pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
 pub(super) use self::timeline::timeline;
 pub(super) use self::totals::totals;
 pub(super) use self::traffic::{how_to_get_bytes, method as traffic_method, without_bytes};
@@ -67,6 +67,9 @@ pub(super) fn json(value: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer_pretty(&mut out, value)?;
     writeln!(out)
 }
+
+/// How each report introduces the command that has the advice.
+pub(super) const TO_RECOMMEND: &str = "For the changes that are safe:";
 
 const INDENT: &str = "  ";
 
@@ -271,6 +274,13 @@ pub(super) fn command(
     };
     let text = lines.join(&format!(" \\\n{indent}{INDENT}"));
     writeln!(out, "{indent}{CYAN}{text}{CYAN:#}")
+}
+
+/// Prints one line of comment, for YAML or a shell.
+pub(super) fn comment(out: &mut impl Write, text: &str) -> io::Result<()> {
+    // YAML also ends a comment at Unicode's line separators.
+    let text = words::printable(text).replace(['\u{2028}', '\u{2029}'], " ");
+    writeln!(out, "# {text}")
 }
 
 /// A [`paragraph`] without indentation.

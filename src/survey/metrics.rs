@@ -13,18 +13,46 @@ use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::{Cover, Survey, may_be_candidate};
+use zonewise_core::internal::{Cover, Survey, may_be_candidate, routed_endpoints};
 use zonewise_core::report::Filter;
 use zonewise_core::words;
 
 /// For more namespaces, one list of all namespaces is faster.
 const MAX_LISTS: usize = 3;
 
-/// For more Services, pods are read only for the safety net: each workload takes a call.
+/// For more Services, pods are read only where the purpose needs them: each workload takes a call.
 const MAX_WITH_RESOURCES: usize = 50;
 
 const NO_PODS: &str =
     "the metrics API lists no pods; if metrics-server has just started, try again in a minute";
+
+/// What the samples are for. In a large selection, that decides whose pods are read for their limits.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The Services under the safety net.
+    Report,
+    /// Those, and the Services that may be candidates.
+    Preview,
+    /// All Services that hints could help.
+    Advice,
+}
+
+impl Purpose {
+    fn needs_limits(self, survey: &Survey<'_>, name: &str) -> bool {
+        let cluster = survey.cluster;
+        if Cover::of(&Snapshot::take(cluster, Some(name)), name, survey.settings).is_some() {
+            return true;
+        }
+        match self {
+            Self::Report => false,
+            Self::Preview => may_be_candidate(cluster, name, survey.settings),
+            Self::Advice => {
+                let state = cluster.service(name).unwrap_or_default();
+                routed_endpoints(&state).count() > 1
+            }
+        }
+    }
+}
 
 /// Reads the namespaces of the selected Services that have pods or hints. `None` if there are no samples.
 pub(crate) async fn read(
@@ -32,10 +60,9 @@ pub(crate) async fn read(
     survey: &Survey<'_>,
     filter: &Filter,
     slices: Vec<SteadySlice>,
-    is_preview: bool,
+    purpose: Purpose,
 ) -> Option<Sampling> {
     let cluster = survey.cluster;
-    let settings = survey.settings;
     let names = cluster.service_names();
     let selected = names.iter().filter(|name| filter.selects(cluster, name));
     let measurable = selected.filter(|name| has_pods_or_hints(cluster, name));
@@ -61,15 +88,12 @@ pub(crate) async fn read(
     let problem = match samples {
         Ok(mut samples) if !samples.is_empty() => {
             if measurable.len() > MAX_WITH_RESOURCES {
-                measurable.retain(|name| {
-                    Cover::of(&Snapshot::take(cluster, Some(name)), name, settings).is_some()
-                        || (is_preview && may_be_candidate(cluster, name, settings))
-                });
+                measurable.retain(|name| purpose.needs_limits(survey, name));
             }
             match source.pod_client() {
                 Ok(client) => {
                     let unread = add_resources(client, cluster, &measurable, &mut samples).await;
-                    warn_of_unread(&unread, is_preview);
+                    warn_of_unread(&unread, purpose);
                 }
                 Err(error) => warn(&format!("busy pods may go unnoticed: {error}")),
             }
@@ -83,13 +107,15 @@ pub(crate) async fn read(
 }
 
 /// Names the Services whose pods could not be read, in one warning for each kind of cause.
-fn warn_of_unread(unread: &BTreeMap<&str, ApiError>, is_preview: bool) {
+fn warn_of_unread(unread: &BTreeMap<&str, ApiError>, purpose: Purpose) {
     // An error's text can name its pod, so the first error with an HTTP status stands for all.
     let mut by_status: BTreeMap<Option<u16>, Vec<&str>> = BTreeMap::new();
     for (&service, error) in unread {
         let status = match error {
-            // Many users may not read pods, and only the preview depends on them.
-            ApiError::Forbidden(_) | ApiError::NotFound(_) if !is_preview => continue,
+            // Many users may not read pods, and only the preview and advice depend on them.
+            ApiError::Forbidden(_) | ApiError::NotFound(_) if purpose == Purpose::Report => {
+                continue;
+            }
             ApiError::Forbidden(_) => Some(403),
             ApiError::NotFound(_) => Some(404),
             ApiError::Busy { code, .. } | ApiError::Status(code, _) => Some(*code),

@@ -10,6 +10,7 @@ mod live;
 mod one_namespace;
 mod patch;
 mod platforms;
+mod recommend;
 mod strips;
 mod versions;
 
@@ -46,6 +47,7 @@ tests![checks::check_without_a_cluster()];
 tests![live::a_viewer_gets_the_answers_of_a_replica()];
 tests![live::a_viewer_gets_all_pages()];
 tests![one_namespace::explain_reads_one_namespace_and_names_what_it_lacks()];
+tests![recommend::the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files()];
 tests![dashboard::dashboard_follows_the_leader()];
 tests![versions::version_queries_the_ready_replicas()];
 tests![isolate::a_replica_that_cannot_isolate_is_named()];

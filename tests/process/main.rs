@@ -20,6 +20,7 @@ mod lease;
 mod load;
 mod make;
 mod prometheus;
+mod recommend;
 mod released;
 mod serve;
 mod simulate;

@@ -14,6 +14,7 @@ pub mod for_all;
 pub mod geography;
 pub mod loads;
 pub mod tally;
+pub mod workloads;
 
 #[cfg(feature = "fuzz")]
 pub mod fuzz;

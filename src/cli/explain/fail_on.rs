@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::bytes::ByteStatus;
-use super::input::InputReport;
-use super::invalid::Mistake;
 use super::rewrites::ClusterRewrites;
+use crate::cli::invalid::Mistake;
+use crate::cli::view::bytes::ByteStatus;
+use crate::cli::view::input::InputReport;
 use crate::cli::{Failure, warn};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
@@ -78,8 +78,6 @@ pub(super) struct Basis {
     pub rewrites: ClusterRewrites,
     /// `None` unless the user asks what the safety net would do.
     pub preview: Option<NetPreview>,
-    /// The way to the preview, for a list of gains.
-    pub offer: super::Offer,
     /// How full the pods of the covered Services are, if the output or a condition needs that.
     pub nets: NetReports,
 }
@@ -182,7 +180,7 @@ pub(super) fn check<'a>(
         && !preview.not_judged.is_empty()
     {
         return Err(Failure::usage(
-            "--fail-on overload can't be checked, because the preview could judge none of its Services",
+            "--fail-on overload can't be checked, because the preview has enough data for none of its Services",
         ));
     }
     warn_about_unmeasured(rows);

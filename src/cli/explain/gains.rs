@@ -4,10 +4,10 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use super::ExplainArgs;
 use super::fail_on::Basis;
-use super::repeat::{PATCH_FILE, unused_file};
 use super::rewrites::Forecast;
 use super::services::cut;
 use super::show::{explain_absent, print_mode};
+use crate::cli::repeat::unused_file;
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_core::internal::{FullRow, has_doubted_gain, uneven_services};
 use zonewise_core::report::{Filter, Report, ServiceRow};
@@ -15,6 +15,8 @@ use zonewise_core::settings::Mode;
 
 /// With more Services, the totals and the warnings come first, and a terminal shows only this many.
 const SHORT_LIST: usize = 20;
+
+const PATCH_FILE: &str = "hints.yaml";
 
 impl ExplainArgs {
     /// `report` has the Services that gain, and `selected` also those that do not.
@@ -58,7 +60,7 @@ impl ExplainArgs {
         let mut others = selected.to_vec();
         others.retain(|row| !filter.keeps(row));
         explain_absent(&others, &report.capacity, false)?;
-        basis.offer.print(out).or_else(ignore_closed_pipe)?;
+        self.point_to_recommend(out).or_else(ignore_closed_pipe)?;
         self.print_patch_command(&forecast, selected)
             .or_else(ignore_closed_pipe)
     }
@@ -90,7 +92,8 @@ impl ExplainArgs {
 
         let is_doubted = |row: &FullRow| row.overlap_command().is_some() && has_doubted_gain(row);
         if selected.iter().any(is_doubted) {
-            let text = "A patch leaves out the Services whose traffic may not follow hints, or whose connections stay open.";
+            let text = "A patch leaves out the Services whose traffic may not follow hints, whose connections stay open, or \
+                        whose pods would be busy.";
             render::wrapped(out, render::DIM, text)?;
         }
         if let Some(note) = self.invocation.note() {
@@ -104,12 +107,14 @@ impl ExplainArgs {
             render::wrapped(out, render::YELLOW, &text)?;
         }
         render::wrapped(out, render::BOLD, &budget.sentences())?;
-        let limit = if budget.fitting < budget.steps {
-            Some(budget.fitting)
-        } else {
-            None
-        };
-        let command = self.invocation.patch_command(limit, &file);
+        let limit = budget.fitting.to_string();
+        let mut arguments = Vec::new();
+        if budget.fitting < budget.steps {
+            arguments.extend(["--limit", &limit]);
+        }
+        arguments.extend(["-o", "patch"]);
+        let command = self.invocation.command("explain", &[], &arguments);
+        let command = format!("{command} > {file}");
         render::command(out, "  ", &command, render::list_width())
     }
 }

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::bytes::ByteStatus;
 use super::fail_on::{Basis, FailOn};
 use super::rewrites::ClusterRewrites;
 use super::services::{self, ServiceArgs};
 use super::show::with_all_gains;
 use super::{ExplainArgs, ExplainOutput, needed_help};
 use crate::check::data_plane::Detection;
+use crate::cli::view::bytes::ByteStatus;
 use crate::cli::{Failure, warn};
 use crate::replicas::live::LiveReplica;
 use zonewise_client::status_api::list::Detail;
@@ -62,7 +62,6 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let basis = Basis {
         input: None,
         preview: None,
-        offer: super::Offer::default(),
         nets: NetReports::default(),
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
@@ -77,7 +76,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let is_text = matches!(args.output, ExplainOutput::Table | ExplainOutput::Wide);
     if let Some(note) = note
         && is_text
-        && !args.services.has_names()
+        && !args.services.selection.has_names()
         && !filter.gains
     {
         anstream::eprintln!("{}", words::printable(&note));
@@ -118,7 +117,7 @@ async fn show(
     let all = with_all_gains(filter);
     let announce = |mut rows: Vec<&ServiceRow>| {
         rows.retain(|row| all.keeps(row));
-        detection.announce(rows.iter().copied().cloned(), args);
+        args.announce_data_plane(detection, rows.iter().copied().cloned());
         warn_of_failing_load(&replica.summary, rows.iter().copied());
     };
     if let ExplainOutput::Patch = args.output {
@@ -137,7 +136,7 @@ async fn show(
             }
             announce(records.iter().map(|record| &record.row).collect());
             // Each timeline takes a request, so only named Services get theirs.
-            if args.services.has_names() {
+            if args.services.selection.has_names() {
                 basis.timelines = timelines(&replica, &records).await?;
             }
             // Full records lack the facts that the budget needs.
@@ -180,9 +179,9 @@ async fn known_names(
         ..filter.clone()
     };
     let mut known = names(replica, &requested).await?;
-    if known.is_empty() || args.check_exist(filter, &known).is_err() {
+    if known.is_empty() || args.selection.check_exist(filter, &known).is_err() {
         known = names(replica, &Filter::default()).await?;
-        args.check_exist(filter, &known)?;
+        args.selection.check_exist(filter, &known)?;
     }
     Ok(known)
 }

@@ -1,4 +1,4 @@
-//! What `explain --live` says about the Services that needed help in the last day.
+//! What `explain --live` says about the Services that needed a spread in the last day.
 
 use crate::cli::Failure;
 use zonewise_client::status_api::load::{LoadState, LoadSummary, NeededHelp};
@@ -9,7 +9,10 @@ pub(super) fn empty_message(load: Option<&LoadSummary>, pod: &str) -> Result<Str
     let Some(count) = load.and_then(|load| load.needed_help.as_ref()) else {
         return Err(Failure::usage(unknown(load, pod)));
     };
-    Ok(format!("no selected Service needed help {}", period(count)))
+    Ok(format!(
+        "no selected Service needed a spread {}",
+        period(count)
+    ))
 }
 
 /// The line below a list. `None` if nothing measures load. `is_filtered` says that the list has only these Services.
@@ -25,7 +28,7 @@ pub(super) fn note(load: Option<&LoadSummary>, pod: &str, is_filtered: bool) -> 
             return None;
         }
         return Some(format!(
-            "No measured Service needed help for busy pods {period}."
+            "No measured Service needed a spread for busy pods {period}."
         ));
     }
     let services = words::count(count.services, "Service");
@@ -35,7 +38,7 @@ pub(super) fn note(load: Option<&LoadSummary>, pod: &str, is_filtered: bool) -> 
         "For the list: zonewise explain --live -A --needed-help"
     };
     Some(format!(
-        "{services} in the cluster needed help for busy pods {period}. {next}"
+        "{services} in the cluster needed a spread for busy pods {period}. {next}"
     ))
 }
 
@@ -53,7 +56,7 @@ fn unknown(load: Option<&LoadSummary>, pod: &str) -> String {
         Some(LoadState::Pending) => "its first window is running; try again in a minute",
         Some(LoadState::Ok | LoadState::Failing) => "it is too old to count them; upgrade zonewise",
     };
-    format!("pod {pod} does not know which Services needed help, because {why}")
+    format!("pod {pod} does not know which Services needed a spread, because {why}")
 }
 
 #[cfg(test)]

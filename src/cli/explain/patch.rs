@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use serde_json::json;
 
 use crate::cli::render::{self, Figures};
-use zonewise_core::internal::has_doubted_gain;
+use zonewise_core::internal::{has_busy_gain, has_doubted_gain};
 use zonewise_core::report::{AnnotationValues, PatchStep, ServicePatch, ServiceRow};
 use zonewise_core::words::{self, printable};
 
@@ -47,6 +47,8 @@ pub(super) struct PatchFile<'a> {
     doubted: BTreeSet<String>,
     /// Left out because their connections may stay open.
     lasting: BTreeSet<String>,
+    /// Left out because Overlap would make a pod busy.
+    busy: BTreeSet<String>,
     /// Left out because zonewise's decision keeps less of their traffic in zone than today, and the step only limits that.
     losing: BTreeSet<String>,
     /// Left out because their step helps with a problem, but keeps no more traffic in zone.
@@ -79,6 +81,8 @@ impl<'a> PatchFile<'a> {
                 file.losing.insert(row.key());
             } else if row.overlap_command().is_none() {
                 file.costly.insert(row.key());
+            } else if has_busy_gain(row) {
+                file.busy.insert(row.key());
             } else if row.may_bypass_hints() {
                 file.doubted.insert(row.key());
             } else {
@@ -136,6 +140,10 @@ impl<'a> PatchFile<'a> {
                 "Connections may stay open, and hints can't move them; to get a patch, name the Service",
             ),
             (
+                &self.busy,
+                "Overlap would make a pod busy; to get a patch, name the Service",
+            ),
+            (
                 &self.losing,
                 "With zonewise, less traffic stays in zone than today, and Overlap only limits that; to get a patch, name the \
                  Service",
@@ -181,12 +189,15 @@ pub(super) fn start_document(
 ) -> io::Result<()> {
     writeln!(out, "---")?;
     for comment in comments {
-        // YAML also ends a comment at Unicode's line separators.
-        let comment = printable(comment).replace(['\u{2028}', '\u{2029}'], " ");
-        writeln!(out, "# {comment}")?;
+        render::comment(out, comment)?;
     }
+    // kubectl apply would remove the Service's other fields. It refuses this directive, and
+    // Kustomize accepts it.
+    writeln!(
+        out,
+        "apiVersion: v1\nkind: Service\n$patch: merge\nmetadata:"
+    )?;
     // JSON's strings are valid YAML, and no parser takes them for numbers or booleans.
-    writeln!(out, "apiVersion: v1\nkind: Service\nmetadata:")?;
     writeln!(out, "  name: {}", json!(name))?;
     writeln!(out, "  namespace: {}", json!(namespace))
 }

@@ -11,16 +11,11 @@ use std::io::{self, Write};
 pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::installed::is_given;
-use crate::cli::prometheus::Sources;
 use crate::cli::render;
-use zonewise_client::samples::source::SourceError;
+use crate::cli::view::View;
 use zonewise_core::cluster::sampling::Sampling;
-use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{
-    NetInstallation, NetPreview, PreviewInput, Survey, Unjudged, Unknown, net_outlook,
-};
-use zonewise_core::load::Silence;
+use zonewise_core::internal::{NetPreview, PreviewInput, Survey, Unjudged, net_outlook};
 use zonewise_core::report::Filter;
 use zonewise_core::settings::{Settings, WeightsFrom};
 use zonewise_core::words;
@@ -30,22 +25,8 @@ const SCREEN: usize = 24;
 const MOST_ROWS: usize = 10;
 const FEWEST_ROWS: usize = 5;
 
-const BY_HISTORY: &str = "Room is judged at the highest daily peak, with today's number of pods.";
-const BY_SAMPLE: &str = "Room is judged by one sample, so take it at the peak.";
-
-/// What is known about a cluster beyond its Services.
-#[derive(Clone, Copy)]
-pub(super) struct Platform {
-    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
-    pub field: Option<&'static str>,
-    /// Whether the data plane refuses connections from a zone that no hint names.
-    pub refuses_unnamed_zones: bool,
-    pub installation: NetInstallation,
-    /// Whether the installation has `--safety-net`, whatever the flags of this run say.
-    pub has_net_flag: bool,
-    /// Whether Ingresses or other routes may exist that this run has not seen.
-    pub lacks_routes: bool,
-}
+const BY_HISTORY: &str = "Headroom is that at the highest daily peak, with today's number of pods.";
+const BY_SAMPLE: &str = "Headroom is that in one sample, so take it at the peak.";
 
 /// Whether the user asks what the safety net would do, and not what an installation does.
 pub(super) fn is_asked(settings: &Settings, cluster: &Cluster) -> bool {
@@ -77,15 +58,12 @@ pub(super) async fn assume(
     decider: &Survey<'_>,
     filter: &Filter,
     sampling: Option<&Sampling>,
-    sources: &Result<Option<Sources>, SourceError>,
-    platform: Platform,
+    view: &View,
 ) -> NetPreview {
     let cluster = decider.cluster;
     let mut services = cluster.service_names();
     services.retain(|name| filter.selects(cluster, name));
-    let mut only_namespace = services.first().map(|name| split(name).0);
-    only_namespace.take_if(|first| services.iter().any(|name| split(name).0 != *first));
-    let history = history::read(sources, only_namespace, sampling).await;
+    let history = view.history(filter, sampling).await;
 
     let input = PreviewInput {
         cluster,
@@ -93,8 +71,8 @@ pub(super) async fn assume(
         sampling,
         history: history.as_ref().ok().and_then(Option::as_ref),
         outlook: &|service| net_outlook(decider, service),
-        seeks_candidates: is_asked_by_switch(cluster) && platform.field.is_some(),
-        refuses_unnamed_zones: platform.refuses_unnamed_zones,
+        seeks_candidates: is_asked_by_switch(cluster) && view.platform.field.is_some(),
+        refuses_unnamed_zones: view.platform.refuses_unnamed_zones,
     };
     let mut preview = NetPreview::assume(&input, &services);
     preview.history_problem = history.err().map(|problem| problem.to_string());
@@ -117,13 +95,17 @@ impl ExplainArgs {
         is_alone: bool,
     ) -> io::Result<()> {
         let preview = candidates.preview;
-        let mut warnings = unjudged("Not judged", &preview.not_judged, !self.files.is_empty());
+        let mut warnings = unjudged(
+            "Not enough data",
+            &preview.not_judged,
+            !self.files.is_empty(),
+        );
         warnings.extend(caveats(preview));
         warnings.extend(just_changed(preview));
         warnings.extend(without_effect(preview));
         warnings.extend(history::warnings(preview));
         if matches!(self.output, ExplainOutput::Patch) && !preview.candidates.is_empty() {
-            let text = "with names or --gains, the patch is an opt-in; to set PreferSameZone, \
+            let text = "with names or --gains, the patch sets Overlap; to set PreferSameZone, \
                         select the Services with -A, -n or -l alone";
             warnings.push(text.to_owned());
         }
@@ -132,7 +114,7 @@ impl ExplainArgs {
             .iter()
             .any(|it| it.is_at_risk() && !it.doubted);
         if has_risk || !preview.candidates.is_empty() {
-            warnings.extend(candidates.unseen_routes());
+            warnings.extend(candidates.view.unseen_routes());
         }
         if !self.is_text() {
             for warning in &warnings {
@@ -143,6 +125,9 @@ impl ExplainArgs {
 
         let mut below = Vec::new();
         candidates.print(&mut below, is_alone)?;
+        if is_alone {
+            self.point_to_recommend(&mut below)?;
+        }
         let with_rows = |rows| -> io::Result<String> {
             let mut text = Vec::new();
             if is_alone && has_no_field(preview) {
@@ -218,7 +203,7 @@ fn by_text<'a, T: Ord>(
 fn unjudged(label: &str, all: &[Unjudged], is_from_files: bool) -> Vec<String> {
     let causes = all
         .iter()
-        .map(|it| (cause(&it.reason, is_from_files), &*it.service));
+        .map(|it| (it.reason.cause(is_from_files), &*it.service));
     by_text(causes)
         .map(|(cause, names)| format!("{label}: {names}, because {cause}."))
         .collect()
@@ -268,40 +253,4 @@ fn without_effect(preview: &NetPreview) -> Option<String> {
     let groups = by_text(causes).map(|(cause, names)| format!("{names} ({cause})"));
     let names = groups.reduce(|all, next| format!("{all} and {next}"))?;
     Some(format!("PreferSameZone does nothing on {names}."))
-}
-
-/// The cause, and the remedy if there is one.
-fn cause(unknown: &Unknown, is_from_files: bool) -> String {
-    let text = match unknown {
-        Unknown::Load(Silence::MissingSamples { .. }) if is_from_files => {
-            "pods lack metrics. Add the output of `kubectl get podmetrics -A -o yaml`"
-        }
-        Unknown::Load(Silence::MissingSamples { .. }) => {
-            "pods lack metrics. `kubectl top pods` must show them"
-        }
-        Unknown::Load(Silence::Rollout) => {
-            "over one pod in 20 is terminating. Take another sample when those are gone"
-        }
-        Unknown::Load(Silence::RecentChange) => {
-            "a recent write may have changed pods or hints. Take another sample in two minutes"
-        }
-        Unknown::Load(silence) => return silence.to_string(),
-        Unknown::Zone(places) => {
-            return format!(
-                "a pod has no zone, on {}. PreferSameZone does nothing while such a pod is ready. \
-                 Move it to a node with a zone",
-                words::short_list(places)
-            );
-        }
-        Unknown::Routing => "the data plane ignores the hints",
-        Unknown::Cpu => "a load query does not show the pods' CPU",
-        Unknown::Resources if is_from_files => {
-            "the pods' CPU limits are unknown. Add the output of `kubectl get pods -A -o yaml`"
-        }
-        Unknown::Resources => "the pods' CPU limits could not be read. A warning says why",
-        Unknown::Capacity => {
-            "a pod without a CPU limit uses more than its assumed capacity. Set zonewise.dev/cpu-capacity"
-        }
-    };
-    text.to_owned()
 }

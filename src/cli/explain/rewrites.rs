@@ -8,7 +8,7 @@ use super::patch::is_safe_step;
 use crate::cli::warn;
 use zonewise_client::docs::doc_link;
 use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{FullRow, MAX_REWRITES, rewrite_warning};
+use zonewise_core::internal::{FullRow, MAX_REWRITES, fits_rewrite_limit, rewrite_warning};
 use zonewise_core::report::{Category, ServiceRow, Sort};
 use zonewise_core::words;
 
@@ -84,7 +84,8 @@ impl Forecast {
             return;
         };
         let best = steps.into_iter().min_by(|a, b| Sort::Gain.compare(a, b));
-        let best_fits = best.is_some_and(|row| fits(self.decided, self.cost(&row.key())));
+        let best_fits =
+            best.is_some_and(|row| fits_rewrite_limit(self.decided, self.cost(&row.key())));
         if added > 0 && !best_fits {
             warn(&format!(
                 "{cause}. {delay}. The present opt-ins leave no room for the best change; see {DOCS}"
@@ -113,7 +114,7 @@ impl Forecast {
         let mut fitting = 0;
         for row in &steps {
             let cost = self.cost(&row.key());
-            if !fits(total, cost) {
+            if !fits_rewrite_limit(total, cost) {
                 break;
             }
             total += cost;
@@ -129,11 +130,6 @@ impl Forecast {
             gain_share: gain_share(&steps[..fitting], &steps),
         }
     }
-}
-
-/// A step that causes no rewrites fits even if the others have passed the limit.
-fn fits(total: i64, cost: i64) -> bool {
-    cost <= 0 || total + cost <= i64::from(MAX_REWRITES)
 }
 
 fn slices(count: i64) -> u32 {

@@ -5,12 +5,12 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use super::bytes::ByteStatus;
 use super::fail_on::{self, Basis};
-use super::input::InputReport;
 use super::patch::PatchFile;
 use super::rewrites::{Budget, Forecast};
 use super::{ExplainArgs, ExplainOutput};
+use crate::cli::view::bytes::ByteStatus;
+use crate::cli::view::input::InputReport;
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::internal::{FullRow, NetPreview, NetReports, Survey, uneven_services};
@@ -25,7 +25,7 @@ impl ExplainArgs {
     /// Whether the output needs only a row for each Service, and not its full record.
     pub(super) fn is_list(&self) -> bool {
         match self.output {
-            ExplainOutput::Table => !self.services.has_names(),
+            ExplainOutput::Table => !self.services.selection.has_names(),
             ExplainOutput::Patch => true,
             _ => false,
         }
@@ -144,10 +144,14 @@ impl ExplainArgs {
         let mut others = selected;
         others.retain(|row| !filter.keeps(row));
         explain_absent(&others, &report.capacity, filter.gains)?;
-        basis
-            .offer
-            .print(&mut anstream::stderr())
-            .or_else(ignore_closed_pipe)?;
+        // Scripts take an empty standard output to mean that no Service is listed.
+        if !report.services.is_empty() && !filter.problems && !self.needed_help {
+            let printed = self.point_to_recommend(&mut anstream::stdout());
+            printed.or_else(ignore_closed_pipe)?;
+        } else if filter.gains {
+            let printed = self.point_to_recommend(&mut anstream::stderr());
+            printed.or_else(ignore_closed_pipe)?;
+        }
         fail_on::check(&self.fail_on, report.services.iter().chain(&rest), &basis)
     }
 

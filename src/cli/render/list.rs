@@ -17,8 +17,7 @@ use zonewise_core::internal::{NetReports, is_about_data_plane};
 use zonewise_core::report::{Category, Report, Savings, ServiceRow};
 use zonewise_core::words;
 
-const NONE_OPTED_IN: &str =
-    "No Service is opted in. `zonewise explain --gains` shows which would gain.";
+const NONE_OPTED_IN: &str = "No Service is opted in.";
 
 const IN_REGIONS: &str = "With hints, a pod's load is compared with the average of its region.";
 

@@ -91,7 +91,7 @@ impl Column {
         Self { gap, ..self }
     }
 
-    pub(super) fn overflow(self, overflow: Overflow) -> Self {
+    pub(in crate::cli) fn overflow(self, overflow: Overflow) -> Self {
         Self { overflow, ..self }
     }
 

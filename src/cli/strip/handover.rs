@@ -103,7 +103,7 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallb
         );
         anstream::eprintln!("  {}", commands.remove);
         anstream::eprintln!(
-            "  # Restore the field once each zone has enough pods: {}",
+            "  # Restore trafficDistribution once each zone has enough pods: {}",
             commands.restore
         );
     }

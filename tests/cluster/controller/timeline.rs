@@ -94,7 +94,7 @@ pub async fn a_spike_of_one_sample_is_explained_thirty_windows_later() {
     }
     let text = explain(&env, "--problems").await;
     assert!(
-        text.contains("1 Service in the cluster needed help"),
+        text.contains("1 Service in the cluster needed a spread"),
         "{text}"
     );
     assert!(text.contains("--needed-help"), "{text}");

@@ -84,16 +84,3 @@ fn the_readme_installs_with_commands_of_the_quickstart() {
         assert!(quickstart.lines().any(|it| it == command), "{command}");
     }
 }
-
-/// The tests of the chart on a control plane run those of that page.
-#[test]
-fn the_readme_switches_the_safety_net_with_commands_of_its_page() {
-    let readme = read("README.md");
-    let page = read("docs/safety-net.md");
-    let is_switch = |line: &&str| line.contains("zonewise.dev/safety-net=");
-    let commands: Vec<&str> = readme.lines().filter(is_switch).collect();
-    assert!(!commands.is_empty());
-    for command in commands {
-        assert!(page.lines().any(|it| it == command), "{command}");
-    }
-}

@@ -34,7 +34,7 @@ fn without_a_target_the_plan_is_judged_by_the_measured_demand() {
 #[test]
 fn with_a_target_the_preview_precedes_the_list() {
     let answer = |objects: &str| text(&Folder::with("a", objects), NET);
-    assert!(answer(EVEN_LOAD).starts_with("Not judged: shop/cart"));
+    assert!(answer(EVEN_LOAD).starts_with("Not enough data: shop/cart"));
 
     let sized = EVEN_LOAD.replace(
         r#""annotations": {}"#,
@@ -222,7 +222,10 @@ fn a_typo_does_not_make_the_headline_look_safer() {
     let mistyped = annotated("zonewise.dev/safety-net", "ture", workload("web", HEALTHY));
     let covered = annotated("zonewise.dev/cpu-capacity", "much", workload("api", QUIET));
     let text = text(&dump(&[mistyped, covered]), "-A --safety-net -f a");
-    assert!(text.contains("lost. 1 more could not be judged."), "{text}");
+    assert!(
+        text.contains("lost. There is not enough data for 1 more."),
+        "{text}"
+    );
 }
 
 #[test]
@@ -294,12 +297,12 @@ fn the_answer_fits_one_screen_with_the_worst_first() {
     let answer = text(&folder, "-A --safety-net -f a");
     assert!(answer.starts_with("2 of 14 Services"), "{answer}");
     for part in [
-        "1 more could not be judged",
+        "There is not enough data for 1 more",
         "NET shop/worst 2/2/2 85% 170% in zone-c",
         "shop/web 2/2/2 55% 110% in zone-b",
         "--limit 14 shows all",
         "even with the net: shop/worst.",
-        "Not judged: shop/silent,",
+        "Not enough data: shop/silent,",
         "Fewer than two ready pods, or no EndpointSlices: shop/single.",
     ] {
         assert!(answer.contains(part), "{part} in {answer}");
@@ -381,7 +384,7 @@ async fn a_cluster_needs_no_installation_but_the_permission_to_get_pods() {
         json!({"kind": "Status", "status": "Failure", "reason": "Forbidden", "code": 403});
     for (code, body, status, start) in [
         (200, &objects[2], 0, "1 of 1 Service"),
-        (403, &refusal, 2, "Not judged: shop/web"),
+        (403, &refusal, 2, "Not enough data: shop/web"),
     ] {
         let mut server = serving(&objects);
         for number in 0..6 {
@@ -452,7 +455,7 @@ fn the_gate_fails_for_a_full_pod_and_has_no_answer_if_nothing_is_judged() {
     }
     let output = dump(&[unjudged()]).run("explain --safety-net -o json -f a");
     assert!(
-        stderr(&output).contains("Not judged: shop/unknown"),
+        stderr(&output).contains("Not enough data: shop/unknown"),
         "{output:?}"
     );
 }
@@ -495,34 +498,10 @@ fn only_the_newest_sample_of_a_pod_is_compared_with_its_limit() {
     assert_eq!(figures(&preview(objects)), "10 20 20 None");
 }
 
-/// What the command at the end of a plain report prints; `None` if there is none.
-fn follow_offer(objects: Vec<Value>, arguments: &str) -> Option<String> {
-    let folder = dump(&[objects]);
-    let report = text(&folder, arguments);
-    let (_, offered) = report.split_once("Preview it: zonewise explain ")?;
-    Some(text(&folder, offered))
-}
-
 #[test]
-fn a_plain_report_offers_the_preview_unless_the_service_is_excluded() {
-    for arguments in ["-A -f a", "-f a web", "shop/web -o wide -f a"] {
-        let answer = follow_offer(workload("web", ONE_FULL), arguments).unwrap();
-        assert!(answer.starts_with("1 of 1 Service"), "{answer}");
-    }
-    let at_risk = follow_offer(workload("web", HEALTHY), "-f a").unwrap();
-    assert!(at_risk.starts_with("1 of 1 Service"), "{at_risk}");
-    let excluded = annotated(
-        "zonewise.dev/safety-net",
-        "false",
-        workload("web", ONE_FULL),
-    );
-    assert_eq!(follow_offer(excluded, "-f a"), None);
-}
-
-#[test]
-fn mode_observe_points_to_the_preview_which_forecasts_the_help() {
-    let pilot = || annotated("zonewise.dev/safety-net", "true", workload("web", HEALTHY));
-    let active = text(&dump(&[pilot()]), "--safety-net -f a");
-    assert_eq!(follow_offer(pilot(), "--mode Observe -f a"), Some(active));
-    assert_eq!(follow_offer(pilot(), "web -f a"), None);
+fn in_mode_observe_the_preview_forecasts_the_borrowing() {
+    let pilot = annotated("zonewise.dev/safety-net", "true", workload("web", HEALTHY));
+    let folder = dump(&[pilot]);
+    let active = text(&folder, "--safety-net -f a");
+    assert_eq!(text(&folder, "--safety-net --mode Observe -f a"), active);
 }

@@ -116,8 +116,8 @@ fn a_server_that_is_down_changes_no_decision_and_no_exit_status() {
     shop.assert_fails(&url, &[], &["can't be reached", "refused"]);
     let with = shop.explain(&["--gains", "--prometheus-url", &url]);
     assert!(with.status.success() && stdout(&with).contains("shop"));
-    // The last paragraph has a command that repeats the flags.
-    let (table, _) = stdout(&with).rsplit_once("\n\n").unwrap();
+    // The commands at the end repeat the flags.
+    let (table, _) = stdout(&with).split_once("zonewise recommend").unwrap();
     assert!(stdout(&shop.explain(&["--gains"])).starts_with(table));
     shop.assert_fails(
         "monitoring/prometheus:9090",

@@ -418,7 +418,7 @@ fn narrow_list(arguments: &str) -> String {
 fn the_demo_begins_with_the_rescue_that_the_preview_forecasts() {
     let played = run(&["demo", "--once"]);
     let played = assert_success(&played);
-    let (rescue, rest) = played.split_once("\n\n").unwrap();
+    let (rescue, _) = played.split_once("\n\n").unwrap();
     let shares: Vec<_> = rescue
         .split(' ')
         .filter(|word| word.ends_with('%'))
@@ -426,9 +426,6 @@ fn the_demo_begins_with_the_rescue_that_the_preview_forecasts() {
     // zone-c spreads 120% over five pods, four of which have 60% of their own.
     assert_eq!(shares, ["60%", "120%", "84%"], "{played}");
     assert_eq!(rescue.matches("replace /endpoints/").count(), 4, "{played}");
-    for state in ["watching", "borrowing", "unprotected"] {
-        assert!(rest.contains(state), "{state} in {played}");
-    }
 
     let preview = unwrapped(&narrow_list("-f examples/demo.yaml --safety-net"));
     assert!(
@@ -438,11 +435,16 @@ fn the_demo_begins_with_the_rescue_that_the_preview_forecasts() {
 }
 
 #[test]
-fn the_demo_prices_its_sample_but_no_other_cluster() {
+fn the_demo_ends_with_what_recommend_says_about_its_sample() {
     let played = run(&["demo", "--once"]);
-    // Half of search's 60 MB/s are 78,840 GB a month. 40% of them stop crossing zones, which saves
-    // $631 at $0.02 a GB. web adds $146.
-    assert!(assert_success(&played).contains("Possible saving: $777"));
+    let (_, end) = assert_success(&played).rsplit_once(":\n").unwrap();
+    let report = run(&["recommend", "-f", &repository("examples/demo.yaml")]);
+    assert!(end.contains("shop/web"), "{end}");
+    assert!(assert_success(&report).starts_with(end), "{end}");
+}
+
+#[test]
+fn the_demo_prices_no_cluster_of_the_user() {
     let played = run(&["demo", "--once", "-f", "examples/cluster.yaml"]);
     assert!(!assert_success(&played).contains('$'));
 }

@@ -191,6 +191,7 @@ fn an_empty_list_of_gains_says_why_for_each_service() {
             "shop/legacy: opted out",
             "shop/api: the decision already keeps all traffic in zone",
             "shop/orders: zonewise can't decide",
+            "For the changes that are safe: zonewise recommend -f -",
         ];
         assert_eq!(causes, expected);
         assert_eq!((output.status.code(), stdout(&output)), (Some(0), ""));

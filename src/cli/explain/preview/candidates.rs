@@ -1,15 +1,13 @@
-//! The Services that can take `PreferSameZone`: their list, the next steps, and their patch.
+//! The Services that can take `PreferSameZone`: their count and their patch.
 
 use std::io::{self, Write};
 
 use serde_json::json;
 
-use super::risks::pods;
-use super::{BY_HISTORY, BY_SAMPLE, Platform, unjudged};
-use crate::cli::explain::repeat::unused_file;
+use super::{BY_HISTORY, BY_SAMPLE, unjudged};
 use crate::cli::explain::{ExplainArgs, ExplainOutput, patch};
-use crate::cli::render::{self, Column, Table};
-use crate::cli::{shell_line, warn};
+use crate::cli::view::View;
+use crate::cli::{render, warn};
 use zonewise_core::cluster::split;
 use zonewise_core::internal::{
     Candidate, Health, NetPreview, NetSwitch, Survey, traffic_distribution,
@@ -17,9 +15,6 @@ use zonewise_core::internal::{
 use zonewise_core::report::Filter;
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
-
-const ROWS: usize = 3;
-const FILE: &str = "same-zone.yaml";
 
 /// Even a server-side apply of partial Services is harmful: kubectl hands it the fields of an earlier
 /// client-side apply, and the next one then removes them.
@@ -33,13 +28,13 @@ const TOO_OLD: &str = "No Service can take PreferSameZone before Kubernetes 1.31
 const NONE: &str = "Found no candidate for PreferSameZone.";
 const TURN_ON: &str = "run zonewise with safetyNet.enabled=true, in mode Active";
 const OPT_IN_WINS: &str =
-    "An opt-in of a Service or its Namespace overrides the field and the net.";
+    "Overlap on a Service or its Namespace overrides trafficDistribution and the net.";
 
 pub(in crate::cli::explain) struct Candidates<'a> {
     pub args: &'a ExplainArgs,
     pub survey: &'a Survey<'a>,
     pub preview: &'a NetPreview,
-    pub platform: Platform,
+    pub view: &'a View,
 }
 
 impl ExplainArgs {
@@ -50,91 +45,37 @@ impl ExplainArgs {
 }
 
 impl Candidates<'_> {
-    /// Prints the largest candidates. If the preview `is_alone`, the next steps follow.
+    /// Counts the candidates. If the preview `is_alone`, it also says what is unknown about them.
     pub(super) fn print(&self, out: &mut impl Write, is_alone: bool) -> io::Result<()> {
         let all = &self.preview.candidates;
         if !all.is_empty() {
-            self.print_list(out)?;
-        }
-        if !is_alone && all.is_empty() {
-            return Ok(());
+            let count = words::count(all.len(), "Service");
+            let text = format!("{count} can take PreferSameZone, wherever the clients are.");
+            render::wrapped(out, render::BOLD, &text)?;
         }
         if !is_alone {
-            let text = "An opt-in, as the report below may advise, overrides the net. For the steps \
-                        to PreferSameZone, pass --safety-net with only -A, -n or -l.";
-            return render::wrapped(out, render::PLAIN, text);
+            return Ok(());
         }
         for text in self.notes() {
             render::wrapped(out, render::YELLOW, &text)?;
         }
-        // While the room is unknown, the opt-in is not the next step.
-        if all.is_empty() && !self.preview.candidates_not_judged.is_empty() {
-            return Ok(());
+        if all.is_empty() && self.preview.candidates_not_judged.is_empty() {
+            render::wrapped(out, render::PLAIN, self.why_none())?;
         }
-        if all.is_empty() {
-            let text = format!("{} For the opt-in, see explain --gains.", self.why_none());
-            return render::wrapped(out, render::PLAIN, &text);
-        }
-
-        let start = if all.iter().all(|it| self.is_net_on(it)) {
-            "Patch".to_owned()
-        } else {
-            format!("First {TURN_ON}. Then patch")
-        };
-        let text = format!(
-            "{start} one, or write all patches for Kustomize. For other Services, see explain --gains."
-        );
-        render::wrapped(out, render::PLAIN, &text)?;
-        let invocation = &self.args.invocation;
-        if let Some(note) = invocation.note() {
-            render::wrapped(out, render::YELLOW, &note)?;
-        }
-        let file = unused_file(FILE);
-        let for_all = invocation.patch_command(self.args.services.limit(), &file);
-        for command in [self.kubectl_patch(&all[0]), for_all] {
-            render::command(out, "  ", &command, render::list_width())?;
-        }
-        self.args.cluster.warn_about_commands();
         Ok(())
-    }
-
-    fn kubectl_patch(&self, candidate: &Candidate) -> String {
-        let (namespace, name) = split(&candidate.service);
-        let service = format!("svc/{name}");
-        let patch = json!({"spec": {"trafficDistribution": self.platform.field}}).to_string();
-        shell_line(&["kubectl", "-n", namespace, "patch", &service, "-p", &patch])
-    }
-
-    fn print_list(&self, out: &mut impl Write) -> io::Result<()> {
-        let all = &self.preview.candidates;
-        let shown = self.largest(ROWS);
-        let count = words::count(all.len(), "Service");
-        let end = if shown.len() < all.len() {
-            ". The largest:"
-        } else {
-            ":"
-        };
-        let text = format!("{count} can take PreferSameZone, wherever the clients are{end}");
-        render::wrapped(out, render::BOLD, &text)?;
-        Table::of(shown)
-            .with(Column::left("NAMESPACE/NAME"), |row| &*row.service)
-            .with(Column::left("PODS"), |row| {
-                let mark = if row.capacity_assumed { "*" } else { "" };
-                format!("{}{mark}", pods(&row.pods))
-            })
-            .with(Column::left("IN ZONE"), in_zone)
-            .print(out, render::list_width())
     }
 
     /// Standard output is the patch file, so all explanations go to standard error.
     pub(in crate::cli::explain) fn print_patch(&self, filter: &Filter) -> io::Result<()> {
-        let chosen = self.largest(usize::MAX);
+        let all = &self.preview.candidates;
+        let limit = self.args.services.limit().unwrap_or(usize::MAX);
+        let chosen = &all[..limit.min(all.len())];
         self.explain_patch(chosen);
 
         let mut entries = Vec::new();
         for candidate in chosen {
             let comment = format!("in zone {}", in_zone(candidate));
-            entries.push((&candidate.service, comment, self.platform.field));
+            entries.push((&candidate.service, comment, self.view.platform.field));
         }
         // The file replaces an earlier one, so it must not drop the field where that has set it.
         let cluster = self.survey.cluster;
@@ -169,7 +110,7 @@ impl Candidates<'_> {
         let mut warnings = self.notes();
         warnings.extend(super::just_changed(self.preview));
         warnings.extend(super::history::warnings(self.preview));
-        warnings.extend(self.unseen_routes());
+        warnings.extend(self.view.unseen_routes());
         for text in &warnings {
             warn(text);
         }
@@ -194,18 +135,12 @@ impl Candidates<'_> {
         anstream::eprintln!("{method}\n{OPT_IN_WINS}");
     }
 
-    /// As many as `--limit` says, or else `default`.
-    fn largest(&self, default: usize) -> &[Candidate] {
-        let all = &self.preview.candidates;
-        &all[..self.args.services.limit().unwrap_or(default).min(all.len())]
-    }
-
-    /// Names the Services whose room is unknown, guessed, or gone at the peak.
+    /// Names the Services whose headroom is unknown, guessed, or gone at the peak.
     fn notes(&self) -> Vec<String> {
         let preview = self.preview;
         let is_from_files = !self.args.files.is_empty();
         let mut notes = unjudged(
-            "Room unknown",
+            "Headroom unknown",
             &preview.candidates_not_judged,
             is_from_files,
         );
@@ -213,31 +148,21 @@ impl Candidates<'_> {
         let guessed: Vec<&str> = guessed.map(|it| &*it.service).collect();
         if !guessed.is_empty() {
             let names = words::short_list(&guessed);
-            notes.push(format!("* No CPU limit, so the room is a guess: {names}."));
+            notes.push(format!(
+                "No CPU limit, so the headroom is a guess: {names}."
+            ));
         }
         if !preview.no_room_at_peak.is_empty() {
             let names = words::short_list(&preview.no_room_at_peak);
-            notes.push(format!("Room now, but not at the week's peak: {names}."));
+            notes.push(format!(
+                "Headroom now, but not at the week's peak: {names}."
+            ));
         }
         notes
     }
 
-    pub(super) fn unseen_routes(&self) -> Option<String> {
-        if !self.platform.lacks_routes {
-            return None;
-        }
-        let cause = if self.args.files.is_empty() {
-            "You may not list all"
-        } else {
-            "The files have no"
-        };
-        Some(format!(
-            "{cause} Ingresses or routes. Hints may not help their backends."
-        ))
-    }
-
     fn why_none(&self) -> &'static str {
-        match self.platform.field {
+        match self.view.platform.field {
             Some(_) => NONE,
             None => TOO_OLD,
         }
@@ -245,7 +170,7 @@ impl Candidates<'_> {
 
     /// By the installation's own settings, whatever the flags of this run say.
     fn is_net_on(&self, candidate: &Candidate) -> bool {
-        let installation = self.platform.installation;
+        let installation = self.view.context.installation;
         if installation.health != Health::Running {
             return false;
         }
@@ -257,7 +182,7 @@ impl Candidates<'_> {
         let mut settings = self.survey.settings.clone();
         settings.mode = installation.mode.unwrap_or(Mode::Active);
         let namespace = cluster.namespace(split(name).0);
-        let switch = NetSwitch::cached(cluster, name, self.platform.has_net_flag);
+        let switch = NetSwitch::cached(cluster, name, self.view.platform.has_net_flag);
         let policy = switch.policy(name, &service, namespace.as_deref(), &settings);
         switch == NetSwitch::On && policy.mode == Mode::Active
     }

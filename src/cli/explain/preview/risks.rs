@@ -71,7 +71,7 @@ fn headline(preview: &NetPreview, has_history: bool) -> String {
     }
     let unknown = preview.not_judged.len() + uncovered(preview);
     if unknown > 0 {
-        sentences.push(format!("{unknown} more could not be judged."));
+        sentences.push(format!("There is not enough data for {unknown} more."));
     }
     sentences.join(" ")
 }
@@ -145,7 +145,7 @@ fn findings(all: &[LossForecast]) -> Vec<String> {
         match forecast.risk {
             Risk::NeedsPods => add("Needs more pods, even with the net", ""),
             Risk::HotPod => add(
-                "One pod is full while its peers have room",
+                "One pod is full while its peers have headroom",
                 "Hints can't change that.",
             ),
             Risk::None | Risk::NeedsNet | Risk::Unprotected => {}

@@ -99,6 +99,12 @@ const KEYS: &[[&str; 4]] = &[
         "The load loop's spread, or the required pod count of the safety net or a CPU target and the threshold that it allowed. The spread and the threshold are in percent. The annotation counts only beside weights of the same time",
     ],
     [
+        "recommend.zonewise.dev/starting-spread",
+        "Service",
+        "as `zonewise.dev/spread`",
+        "Marks the spread that `zonewise recommend` has set. Its [second step](recommend.md#two-steps) removes the spread only while both values are equal",
+    ],
+    [
         "zonewise.dev/webhook-selectors",
         "zonewise's Deployment",
         "JSON with `namespaceSelector`, `objectSelector` and `hasConditions`",
@@ -194,6 +200,6 @@ fn each_key_in_the_code_has_a_row() {
     names.retain(|name| name.starts_with(char::is_lowercase) && name != "controller");
     let listed = KEYS
         .iter()
-        .filter_map(|[key, ..]| key.strip_prefix(OWN_PREFIX));
+        .filter_map(|[key, ..]| Some(key.split_once(OWN_PREFIX)?.1));
     assert_eq!(names, listed.map(String::from).collect(), "update KEYS");
 }

@@ -112,7 +112,7 @@ fn trying_the_field_changes_no_other_report() {
 }
 
 #[test]
-fn the_printed_command_patches_the_candidates_and_repeats_present_fields() {
+fn the_patch_has_the_candidates_and_repeats_present_fields() {
     let folder = dump(&[
         unhinted("busy", HEALTHY),
         unhinted("small", QUIET),
@@ -124,12 +124,8 @@ fn the_printed_command_patches_the_candidates_and_repeats_present_fields() {
         ),
     ]);
     let answer = text(&folder, "-A --safety-net -f a");
-    assert!(
-        answer.contains("ZONE shop/web 2/2/2 33% → 100% shop/small"),
-        "{answer}"
-    );
-    let start = answer.rfind("explain -A").unwrap();
-    let (command, _) = answer[start..].split_once(" > ").unwrap();
+    assert!(answer.contains("2 Services can take"), "{answer}");
+    let command = "explain -A --safety-net -f a -o patch";
     let output = folder.run(command);
     let mut expected = vec![
         "web=PreferClose",
@@ -172,18 +168,6 @@ fn the_value_suits_the_version_and_the_data_plane() {
         let folder = dump(&[vec![node], data_plane.clone(), unhinted("web", QUIET)]);
         let output = folder.run("explain --safety-net -o patch -f a");
         assert_eq!(fields(stdout(&output)), [expected], "{version} {output:?}");
-    }
-}
-
-#[test]
-fn the_list_and_the_gains_point_to_the_preview() {
-    let folder = dump(&[unhinted("web", QUIET)]);
-    for command in ["explain -A -f a", "explain -A --gains -f a"] {
-        let output = folder.run(command);
-        let offer = stdout(&output)
-            .lines()
-            .find_map(|it| it.split_once("Preview it: zonewise explain "));
-        assert_eq!(offer.unwrap().1, "-A -f a --safety-net");
     }
 }
 

@@ -7,11 +7,10 @@ use kube::api::ApiResource;
 use kube::{Api, Client};
 use serde_json::{Value, json};
 
-use super::invalid;
 use super::refusals::Refusals;
 use crate::check::versions::{Version, kubelet};
-use crate::cli::Failure;
 use crate::cli::connect::{ApiConnection, list_failure};
+use crate::cli::{Failure, invalid};
 use zonewise_client::api::loader::{Listed, load};
 use zonewise_client::api::{ApiError, call};
 use zonewise_core::cluster::sampling::SteadySlice;

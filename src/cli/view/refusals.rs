@@ -3,7 +3,7 @@
 use zonewise_core::cluster::store::Resource;
 
 #[derive(Debug, Default)]
-pub(super) struct Refusals {
+pub(in crate::cli) struct Refusals {
     /// Where the refused lists were read instead.
     pub namespace: String,
     /// The resources that the user may not list in the whole cluster.
@@ -14,12 +14,12 @@ pub(super) struct Refusals {
 
 impl Refusals {
     /// Whether the Services or the slices of other namespaces are missing.
-    pub(super) fn hides_callers(&self) -> bool {
+    pub(in crate::cli) fn hides_callers(&self) -> bool {
         self.lists.contains(&Resource::Services) || self.lists.contains(&Resource::EndpointSlices)
     }
 
     /// Names what the report lacks. Empty if nothing was refused.
-    pub(super) fn warnings(&self) -> Vec<String> {
+    pub(in crate::cli) fn warnings(&self) -> Vec<String> {
         if self.lists.is_empty() {
             return Vec::new();
         }

@@ -1,4 +1,4 @@
-//! Reads bytes from Prometheus. If that fails, `explain` says why and works without them.
+//! Reads bytes from Prometheus. If that fails, the command says why and works without them.
 
 use std::collections::HashMap;
 use std::io::{self, Write};
@@ -18,7 +18,7 @@ use zonewise_core::internal::ignored_hints_doubt;
 use zonewise_core::report::{Price, Savings, ServiceRow, Totals, TrafficTable, kubernetes_in_zone};
 use zonewise_core::settings::Settings;
 
-pub(super) fn sources(
+pub(in crate::cli) fn sources(
     args: &PrometheusArgs,
     connection: Option<&ApiConnection>,
 ) -> Result<Option<Sources>, Failure> {
@@ -32,7 +32,7 @@ pub(super) fn sources(
 }
 
 /// Connects to a cluster only if the address is a Service. The inner error does not end the command.
-pub(super) async fn sources_for_files(
+pub(in crate::cli) async fn sources_for_files(
     args: &PrometheusArgs,
     cluster: &ClusterArgs,
 ) -> Result<Result<Option<Sources>, SourceError>, Failure> {
@@ -52,7 +52,7 @@ pub(super) async fn sources_for_files(
 /// How the query for bytes went: the top-level key `traffic`.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ByteStatus {
+pub(in crate::cli) struct ByteStatus {
     state: TrafficState,
     /// The failure, or else the first warning.
     problem: Option<SourceError>,
@@ -78,7 +78,7 @@ enum Baseline {
 
 impl ByteStatus {
     /// A replica keeps only its first warning.
-    pub(super) fn of_replica(summary: &TrafficSummary, totals: &Totals) -> Self {
+    pub(in crate::cli) fn of_replica(summary: &TrafficSummary, totals: &Totals) -> Self {
         // In the state Partial, the problem is a warning. Otherwise it is the failure.
         let mut warnings = Vec::new();
         if summary.state == TrafficState::Partial {
@@ -102,7 +102,7 @@ impl ByteStatus {
     }
 
     /// Adds up the savings of the `rows` that `totals` covers.
-    pub(super) fn add_rows<'a>(
+    pub(in crate::cli) fn add_rows<'a>(
         &mut self,
         rows: impl Iterator<Item = &'a ServiceRow> + Clone,
         totals: &Totals,
@@ -129,7 +129,7 @@ impl ByteStatus {
     }
 
     /// Says how the bytes and dollars come about.
-    pub(super) fn print(&self, out: &mut impl Write, totals: &Totals) -> io::Result<()> {
+    pub(in crate::cli) fn print(&self, out: &mut impl Write, totals: &Totals) -> io::Result<()> {
         let Some(traffic) = &totals.traffic else {
             return Ok(());
         };
@@ -141,12 +141,12 @@ impl ByteStatus {
         )
     }
 
-    pub(super) fn savings(&self) -> Savings {
+    pub(in crate::cli) fn savings(&self) -> Savings {
         self.savings.unwrap_or_default()
     }
 
     /// Whether some Service has bytes.
-    pub(super) fn has_bytes(&self) -> bool {
+    pub(in crate::cli) fn has_bytes(&self) -> bool {
         matches!(self.state, TrafficState::Ok | TrafficState::Partial)
     }
 
@@ -162,17 +162,17 @@ impl ByteStatus {
 }
 
 /// The status is `None` without Prometheus.
-pub(super) async fn read(
-    sources: Result<Option<Sources>, SourceError>,
+pub(in crate::cli) async fn read(
+    sources: &Result<Option<Sources>, SourceError>,
     cluster: &Cluster,
     settings: &Settings,
     price: Option<Price>,
 ) -> (Option<TrafficTable>, Option<ByteStatus>) {
     let failing = |problem, warnings| (None, Some(ByteStatus::failing(problem, warnings)));
     let source = match sources {
-        Ok(Some(sources)) => sources.traffic,
+        Ok(Some(sources)) => &sources.traffic,
         Ok(None) => return (None, None),
-        Err(problem) => return failing(problem, Vec::new()),
+        Err(problem) => return failing(problem.clone(), Vec::new()),
     };
     let Reading { rates, warnings } = match source.read_bytes(cluster).await {
         Ok(reading) => reading,
@@ -182,7 +182,7 @@ pub(super) async fn read(
         warn(&format!("the bytes may be wrong: {warning}"));
     }
     let (price, price_source) = price_for(price, cluster);
-    let table = match pricing::table(&source, cluster, &rates, price) {
+    let table = match pricing::table(source, cluster, &rates, price) {
         Ok(table) => table,
         Err(problem) => return failing(problem, warnings),
     };

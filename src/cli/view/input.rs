@@ -1,4 +1,4 @@
-//! What `explain` says about its input, if that is files or only a part of a cluster.
+//! What a report says about its input, if that is files or only a part of a cluster.
 
 use serde::Serialize;
 
@@ -13,7 +13,7 @@ use zonewise_core::words;
 /// The key `input` of the JSON output.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct InputReport {
+pub(in crate::cli) struct InputReport {
     /// Whether the input has all that the selected Services need.
     pub complete: bool,
     warnings: Vec<String>,
@@ -32,7 +32,7 @@ pub(super) struct InputReport {
 
 impl InputReport {
     /// Prints the warnings, except those about Services that the filter does not select.
-    pub(super) fn announce(input: &Input, filter: &Filter, survey: &Survey<'_>) -> Self {
+    pub(in crate::cli) fn announce(input: &Input, filter: &Filter, survey: &Survey<'_>) -> Self {
         let is_selected = |service: String| filter.selects(survey.cluster, &service);
         let mut warnings = input.warnings.clone();
         warnings.retain(|warning| warning.service().is_none_or(is_selected));
@@ -52,7 +52,7 @@ impl InputReport {
     }
 
     /// Prints what the report lacks. `None` if the whole cluster was read.
-    pub(super) fn announce_refusals(refusals: &Refusals) -> Option<Self> {
+    pub(in crate::cli) fn announce_refusals(refusals: &Refusals) -> Option<Self> {
         let warnings = refusals.warnings();
         if warnings.is_empty() {
             return None;
@@ -72,7 +72,7 @@ impl InputReport {
     }
 
     /// Notes the Services for which the input allows no decision.
-    pub(super) fn add_rows<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow>) {
+    pub(in crate::cli) fn add_rows<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow>) {
         let rows = rows.filter(|row| row.reason_name() == Some(ReasonName::IncompleteInput));
         self.undecided = rows.map(ServiceRow::key).collect();
         if !self.undecided.is_empty() {
@@ -81,7 +81,7 @@ impl InputReport {
     }
 
     /// Incomplete input can hide a problem or suggest a false one, so `--fail-on` has no answer.
-    pub(super) fn require_complete(&self) -> Result<(), Failure> {
+    pub(in crate::cli) fn require_complete(&self) -> Result<(), Failure> {
         if self.complete {
             return Ok(());
         }

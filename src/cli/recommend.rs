@@ -1,0 +1,245 @@
+//! `zonewise recommend`. The core's `report/recommend.rs` chooses the actions.
+
+mod caveats;
+mod kubectl;
+mod kustomize;
+mod next_steps;
+pub(super) mod report;
+
+use std::io::{self, Write};
+use std::time::Duration;
+
+use serde::Serialize;
+
+use self::next_steps::NextSteps;
+use super::connect::ClusterArgs;
+use super::files::FileArgs;
+use super::price::PriceArgs;
+use super::prometheus::PrometheusArgs;
+use super::repeat::Invocation;
+use super::replicas::ReplicaArgs;
+use super::selection::{self, SelectionArgs};
+use super::view::input::InputReport;
+use super::view::{Request, View, bytes};
+use super::{Failure, ignore_closed_pipe, render, values, warn};
+use crate::survey::Surveyor;
+use crate::survey::metrics::Purpose;
+use zonewise_core::files::Retention;
+use zonewise_core::internal::{RecommendInput, Recommendation, Survey};
+use zonewise_core::report::{Depth, Filter, SCHEMA_VERSION};
+
+/// Recommend one safe change for each Service
+///
+/// Shows how much traffic can stay in its zone, and what each Service needs for that: PreferSameZone with the safety net,
+/// Overlap, or nothing. At the measured load, the changes fill no pod, wherever the clients are. With --prometheus-url,
+/// that load is the week's peak. With a name, explains the choice.
+///
+/// A Service that gets Overlap usually starts with a fixed spread. Run the command again after a few minutes: it verifies
+/// the changes, and removes that spread in a second step.
+///
+/// Reads all namespaces of a cluster, or files, and changes nothing. It needs no installation. It leaves out the Services
+/// in kube-system and those that a controller owns, unless you name them.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  zonewise recommend
+  zonewise recommend shop/web
+  zonewise recommend -o kubectl > recommended.sh
+  zonewise recommend -n shop -o kustomize > hints.tmp && mv hints.tmp shop-hints.yaml
+  zonewise recommend --prometheus-url monitoring/prometheus-operated:9090
+
+Exit status:
+  0  success
+  2  the cluster or a file can't be read, there is no such Service, or the arguments are wrong")]
+#[command(mut_arg("names", |it| it.help("Explain the action for these Services; NAMESPACE/NAME replaces -n")))]
+#[command(mut_arg("namespace", |it| it.help("Cover only this namespace")))]
+#[command(mut_arg("all_namespaces", |it| it.help("Cover all namespaces, which is the default")))]
+pub(super) struct RecommendArgs {
+    #[command(flatten)]
+    selection: SelectionArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+    #[command(flatten)]
+    files: FileArgs,
+    /// How long to wait for the metrics API
+    #[arg(long, default_value = "1m", value_parser = values::duration, value_name = "DURATION")]
+    #[arg(conflicts_with = "files")]
+    metrics_timeout: Duration,
+    #[command(flatten)]
+    replicas: ReplicaArgs,
+    /// Output format
+    #[arg(short, long, value_enum, default_value_t)]
+    output: RecommendOutput,
+    #[command(flatten)]
+    prometheus: PrometheusArgs,
+    #[command(flatten)]
+    price: PriceArgs,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
+enum RecommendOutput {
+    /// The totals, the largest Services and the next commands
+    #[default]
+    Table,
+    /// The action and the reason of every Service
+    Json,
+    /// A file for the transformers of a kustomization
+    Kustomize,
+    /// The changes as commands, with their undo in comments
+    Kubectl,
+}
+
+/// The JSON output.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Document<'a> {
+    schema_version: u32,
+    #[serde(flatten)]
+    recommendation: &'a Recommendation,
+    caveats: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    input: Option<&'a InputReport>,
+}
+
+/// What the command has found out.
+struct Answer {
+    view: View,
+    filter: Filter,
+    input: Option<InputReport>,
+    recommendation: Recommendation,
+    caveats: Vec<String>,
+}
+
+pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
+    let names = args.files.take_names(selection::is_name);
+    let invocation = Invocation::read(matches, &names);
+    args.selection.add_names(names);
+    args.selection.check_no_file()?;
+    args.selection.default_to_all_namespaces();
+    let answer = super::block_on(answer(&args))?;
+
+    let is_for_applying = matches!(
+        args.output,
+        RecommendOutput::Kustomize | RecommendOutput::Kubectl
+    );
+    if is_for_applying {
+        // Standard output is the file, so the caveats go to standard error.
+        for caveat in &answer.caveats {
+            warn(caveat);
+        }
+    }
+    let out = &mut anstream::stdout().lock();
+    print(out, &args, &answer, &invocation).or_else(ignore_closed_pipe)
+}
+
+async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
+    // 1. Read the objects, and select the Services.
+    let request = Request {
+        selection: &args.selection,
+        cluster: &args.cluster,
+        files: &args.files,
+        replicas: &args.replicas,
+        prometheus: &args.prometheus,
+        decisions: None,
+        retention: Retention::Rows,
+        shows_slices: false,
+    };
+    let mut view = View::read(&request).await?;
+    let cluster = view.cluster.clone();
+    let known = cluster.service_names();
+    let filter = args.selection.filter(None, Some(&known))?;
+    let mut surveyor = Surveyor::new(cluster.clone(), view.context.clone());
+    let plain = surveyor.survey(Depth::Decisions);
+    let input = view.announce_input(&plain, &filter);
+    args.selection.check_exist(&filter, &known)?;
+    // An empty file would undo an earlier one, so a wrong selection must fail.
+    if !known.iter().any(|name| filter.selects(&cluster, name)) {
+        let message = if known.is_empty() {
+            "there is no Service in the input"
+        } else {
+            "no Service matches the selector"
+        };
+        return Err(Failure::usage(message));
+    }
+    check_complete(args.output, input.as_ref())?;
+
+    // 2. Read the load, the week's peaks and the bytes.
+    let timeout = args.metrics_timeout;
+    let sampling = view.sample(&plain, &filter, Purpose::Advice, timeout).await;
+    let sampling = sampling.as_ref();
+    let history = view.history(&filter, sampling).await;
+    let price = args.price.price();
+    let (traffic, _) = bytes::read(&view.sources, &cluster, &view.context.settings, price).await;
+    surveyor.measure(sampling, &filter);
+
+    // 3. Choose the actions.
+    let source = view.source(sampling);
+    let survey = Survey {
+        source: Some(&source),
+        traffic: traffic.as_ref(),
+        ..surveyor.survey(Depth::Remedies)
+    };
+    let facts = RecommendInput {
+        sampling,
+        history: history.as_ref().ok().and_then(Option::as_ref),
+        field: view.platform.field,
+        refuses_unnamed_zones: view.platform.refuses_unnamed_zones,
+        is_from_files: view.files().is_some(),
+    };
+    let recommendation = Recommendation::new(&survey, facts, &filter);
+    let caveats = caveats::of(&recommendation, &view, &history);
+    Ok(Answer {
+        view,
+        filter,
+        input,
+        recommendation,
+        caveats,
+    })
+}
+
+/// An object that could not be read may be an exclusion, or have a setting that a file must keep.
+fn check_complete(output: RecommendOutput, input: Option<&InputReport>) -> Result<(), Failure> {
+    let is_for_reading = matches!(output, RecommendOutput::Table | RecommendOutput::Json);
+    if is_for_reading || input.is_none_or(|it| !it.has_unread_object) {
+        return Ok(());
+    }
+    Err(Failure::usage(
+        "the changes could miss an exclusion or undo an earlier file, because some objects could \
+         not be read; see the warnings above",
+    ))
+}
+
+fn print(
+    out: &mut impl Write,
+    args: &RecommendArgs,
+    answer: &Answer,
+    invocation: &Invocation,
+) -> io::Result<()> {
+    let recommendation = &answer.recommendation;
+    match args.output {
+        RecommendOutput::Json => render::json(&Document {
+            schema_version: SCHEMA_VERSION,
+            recommendation,
+            caveats: &answer.caveats,
+            input: answer.input.as_ref(),
+        }),
+        RecommendOutput::Kubectl => kubectl::print(out, recommendation, invocation),
+        RecommendOutput::Kustomize => {
+            kustomize::print(out, recommendation, &answer.view.cluster, &answer.filter)
+        }
+        RecommendOutput::Table => {
+            let steps = NextSteps {
+                recommendation,
+                view: &answer.view,
+                invocation,
+                names: &answer.filter.names,
+            };
+            let mut below = Vec::new();
+            steps.print(&mut below)?;
+            if args.selection.has_names() {
+                report::print_named(out, recommendation, &answer.caveats, &below)
+            } else {
+                report::print(out, recommendation, &answer.caveats, &below)
+            }
+        }
+    }
+}

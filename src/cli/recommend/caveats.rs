@@ -1,0 +1,61 @@
+//! What a recommendation does not know, the most important first.
+
+use crate::cli::view::View;
+use crate::cli::view::data_plane::Interest;
+use zonewise_client::samples::source::SourceError;
+use zonewise_core::internal::{History, Recommendation, ServiceAction};
+use zonewise_core::words;
+
+/// Each caveat is one or more sentences.
+pub(super) fn of(
+    recommendation: &Recommendation,
+    view: &View,
+    history: &Result<Option<History>, SourceError>,
+) -> Vec<String> {
+    let names = |is_affected: fn(&ServiceAction) -> bool| {
+        let affected = recommendation.services.iter().filter(|it| is_affected(it));
+        let names = Vec::from_iter(affected.map(ServiceAction::key));
+        if names.is_empty() {
+            return None;
+        }
+        Some(words::short_list(&names))
+    };
+
+    let is_from_files = view.files().is_some();
+    let of_data_plane = view.detection.warnings([], Interest::Net, is_from_files);
+    let mut caveats = Vec::from_iter(of_data_plane.iter().map(|it| words::sentence(it)));
+    match (history, names(ServiceAction::lacks_history)) {
+        (Err(problem), _) => {
+            caveats.push(format!("No history, so only one sample counts: {problem}"));
+        }
+        (Ok(Some(_)), Some(names)) => {
+            caveats.push(format!(
+                "Too little history, so one sample counts: {names}."
+            ));
+        }
+        (Ok(None), Some(_)) => {
+            let text = "The load is one sample. Take it at the peak, or pass --prometheus-url.";
+            caveats.push(text.to_owned());
+        }
+        (Ok(_), None) => {}
+    }
+    if let Some(names) = names(ServiceAction::assumes_capacity) {
+        caveats.push(format!(
+            "No CPU limit, so the headroom is a guess: {names}."
+        ));
+    }
+    if let Some(names) = names(ServiceAction::assumes_small_change) {
+        caveats.push(format!(
+            "The pods have just changed, so the sample may be off: {names}."
+        ));
+    }
+    if let Some(names) = names(|it| it.is_left_out) {
+        caveats.push(format!(
+            "Left out, because their owners would revert a change: {names}."
+        ));
+    }
+    if recommendation.has_changes() {
+        caveats.extend(view.unseen_routes());
+    }
+    caveats
+}

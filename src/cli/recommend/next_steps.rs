@@ -1,0 +1,145 @@
+//! The commands that end the report: install, apply, and verify.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+
+use crate::cli::render;
+use crate::cli::repeat::{Invocation, unused_file};
+use crate::cli::shell_line;
+use crate::cli::view::View;
+use zonewise_core::internal::{Health, Recommendation, ServiceAction};
+use zonewise_core::settings::Mode;
+
+pub(super) struct NextSteps<'a> {
+    pub recommendation: &'a Recommendation,
+    pub view: &'a View,
+    pub invocation: &'a Invocation,
+    /// The Services that the user has named.
+    pub names: &'a [String],
+}
+
+impl NextSteps<'_> {
+    pub(super) fn print(&self, out: &mut impl Write) -> io::Result<()> {
+        writeln!(out)?;
+        let services = &self.recommendation.services;
+        let has_changes = self.recommendation.has_changes();
+        if !has_changes && !services.iter().any(|it| it.waits_for_zonewise) {
+            let mut text = "There is nothing to change.".to_owned();
+            if self.names.is_empty() {
+                text.push_str(" To see why for one Service, name it.");
+            }
+            return render::wrapped(out, render::PLAIN, &text);
+        }
+
+        if let Some(note) = self.invocation.note() {
+            render::wrapped(out, render::YELLOW, &note)?;
+        }
+        self.install(out)?;
+        if has_changes {
+            self.apply(out)?;
+        }
+        let text = match self.view.files() {
+            Some(_) => {
+                "After five minutes, verify with new files. That also gives any second step:"
+            }
+            None => "After five minutes, verify. That also gives any second step:",
+        };
+        step(out, text, &[self.recommend(&[])])
+    }
+
+    /// Prints what zonewise needs before it can act, if anything.
+    fn install(&self, out: &mut impl Write) -> io::Result<()> {
+        let namespace = &*self.view.own_namespace;
+        let check = |flags: &[&str]| {
+            let arguments = [flags, &["--namespace", namespace]].concat();
+            self.invocation.in_same_cluster("check", &arguments)
+        };
+        let installation = self.view.context.installation;
+        let condition = match installation.health {
+            Health::NotInstalled => "Install zonewise",
+            Health::Assumed => "If zonewise is missing, install it",
+            Health::NoReplica | Health::NoWebhook => {
+                return step(
+                    out,
+                    "zonewise can't change hints. First find out why:",
+                    &[check(&[])],
+                );
+            }
+            _ => {
+                let mut values = Vec::new();
+                if installation.mode.is_some_and(|it| it != Mode::Active) {
+                    values.push("mode=Active");
+                }
+                if self.view.platform.lacks_metrics_role {
+                    values.push("measureLoad=true");
+                }
+                if values.is_empty() {
+                    return Ok(());
+                }
+                let values = values.join(" and ");
+                let text = format!("First upgrade zonewise's chart with {values}.");
+                return step(out, &text, &[]);
+            }
+        };
+
+        let image = "image.registry=registry.example.com,image.repository=zonewise";
+        let mut helm = vec!["helm", "install", "zonewise", "charts/zonewise"];
+        helm.extend(["-n", namespace, "--create-namespace", "--wait"]);
+        let flags = self.invocation.helm_flags();
+        helm.extend(flags.iter().map(String::as_str));
+        let commands = [
+            check(&["--pre"]),
+            "make image IMAGE=registry.example.com/zonewise IMAGE_ARGS=--push".to_owned(),
+            format!("{} --set {image}", shell_line(&helm)),
+        ];
+        let text = format!("{condition} from its checkout, with your own registry:");
+        step(out, &text, &commands)
+    }
+
+    fn apply(&self, out: &mut impl Write) -> io::Result<()> {
+        // An earlier script has the undo of its changes, so it must stay.
+        let script = unused_file("recommended.sh");
+        let write = self.recommend(&["-o", "kubectl"]);
+        let commands = [format!("{write} > {script}"), format!("sh -e {script}")];
+        let text = "Apply the changes. The script also has their undo:";
+        step(out, text, &commands)?;
+
+        // A kustomization has one namespace, so the command is for that of the largest change.
+        let changed = Vec::from_iter(self.recommendation.changed());
+        let namespaces: BTreeSet<&str> = changed.iter().map(|it| &*it.namespace).collect();
+        let namespace = &*changed[0].namespace;
+        let mut arguments = vec!["-n", namespace];
+        if !self.names.is_empty() {
+            let is_inside = |it: &&&ServiceAction| *it.namespace == *namespace;
+            arguments.extend(changed.iter().filter(is_inside).map(|it| &*it.name));
+        }
+        arguments.extend(["-o", "kustomize"]);
+        let selection = ["namespace", "all_namespaces"];
+        let write = self.invocation.command("recommend", &selection, &arguments);
+        // The shell empties its target before zonewise runs, and an empty file undoes everything.
+        let file = shell_line(&[&format!("{namespace}-hints.yaml")]);
+        let command = format!("{write} > hints.tmp && mv hints.tmp {file}");
+        let text = match namespaces.len() {
+            1 => "Or write a file for the Kustomize overlay, and follow its heading:".to_owned(),
+            count => format!(
+                "Or write a Kustomize file for each of the {count} namespaces, and follow its heading:"
+            ),
+        };
+        step(out, &text, &[command])
+    }
+
+    /// This command again, with the same Services.
+    fn recommend(&self, flags: &[&str]) -> String {
+        let mut arguments = flags.to_vec();
+        arguments.extend(self.names.iter().map(String::as_str));
+        self.invocation.command("recommend", &[], &arguments)
+    }
+}
+
+fn step(out: &mut impl Write, text: &str, commands: &[String]) -> io::Result<()> {
+    render::wrapped(out, render::PLAIN, text)?;
+    for command in commands {
+        render::command(out, "  ", command, render::width())?;
+    }
+    Ok(())
+}

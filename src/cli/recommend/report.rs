@@ -1,0 +1,146 @@
+//! Prints a recommendation for people: the totals, the largest Services and the caveats.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+
+use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
+use zonewise_core::internal::{Action, Recommendation, ServiceAction, StepTotals, Steps, Weighing};
+use zonewise_core::words;
+
+/// The table gives up rows, down to the fewest, while the report has more lines.
+const SCREEN: usize = 40;
+const MOST_ROWS: usize = 10;
+const FEWEST_ROWS: usize = 3;
+
+/// `below` is the text that ends the report.
+pub(in crate::cli) fn print(
+    out: &mut impl Write,
+    recommendation: &Recommendation,
+    caveats: &[String],
+    below: &[u8],
+) -> io::Result<()> {
+    let mut rows = MOST_ROWS;
+    let mut shown_caveats = caveats.len();
+    loop {
+        let mut text = Vec::new();
+        totals(&mut text, &recommendation.totals)?;
+        table(&mut text, &recommendation.services, rows)?;
+        print_caveats(&mut text, caveats, shown_caveats)?;
+        text.extend(below);
+
+        let fits = String::from_utf8_lossy(&text).lines().count() <= SCREEN;
+        if !fits && rows > FEWEST_ROWS {
+            rows -= 1;
+        } else if !fits && shown_caveats > 0 {
+            shown_caveats -= 1;
+        } else {
+            return out.write_all(&text);
+        }
+    }
+}
+
+/// Like [`print`], with a paragraph for each Service in place of the table.
+pub(super) fn print_named(
+    out: &mut impl Write,
+    recommendation: &Recommendation,
+    caveats: &[String],
+    below: &[u8],
+) -> io::Result<()> {
+    totals(out, &recommendation.totals)?;
+    for service in &recommendation.services {
+        writeln!(out)?;
+        let title = format!("{}: {} ({})", service.key(), service.action, service.reason);
+        render::wrapped(out, render::BOLD, &title)?;
+        render::paragraph(out, render::PLAIN, Indent::all("  "), &service.message)?;
+    }
+    print_caveats(out, caveats, caveats.len())?;
+    out.write_all(below)
+}
+
+fn totals(out: &mut impl Write, totals: &StepTotals) -> io::Result<()> {
+    let Some(in_zone) = totals.in_zone else {
+        let text = "Hints apply to none of the selected Services.";
+        return render::wrapped(out, render::BOLD, text);
+    };
+    let in_zone = by_step(in_zone, |it| words::share(Some(it)));
+    render::wrapped(out, render::BOLD, &format!("Traffic in zone: {in_zone}."))?;
+    if let Some(cost) = totals.monthly_cost {
+        let cost = by_step(cost, words::dollars);
+        render::wrapped(out, render::BOLD, &format!("Cost a month: {cost}."))?;
+    }
+    let measure = match totals.weighed_by {
+        Weighing::Bytes => "bytes",
+        Weighing::Cpu => "CPU",
+        Weighing::Pods => "pods",
+    };
+    let text =
+        format!("This weighs by {measure}, and assumes clients that are spread like the nodes.");
+    render::wrapped(out, render::DIM, &text)
+}
+
+fn by_step(steps: Steps, format: fn(f64) -> String) -> String {
+    let [now, first_step, end] = [steps.now, steps.first_step, steps.end].map(format);
+    format!("{now} now, {first_step} after the first step, {end} in the end")
+}
+
+/// Prints the first `rows` of the Services, and counts the rest by action.
+fn table(out: &mut impl Write, services: &[ServiceAction], rows: usize) -> io::Result<()> {
+    let (shown, rest) = services.split_at(rows.min(services.len()));
+    writeln!(out)?;
+    let names = Column::left("NAMESPACE/NAME").overflow(Overflow::Shorten);
+    let actions = Column::left("ACTION OR REASON").overflow(Overflow::Wrap);
+    Table::of(shown)
+        .with(names, ServiceAction::key)
+        .with(Column::right("SHARE"), |it| words::share(Some(it.share)))
+        .with(Column::left("IN ZONE"), in_zone)
+        .with(actions, |it| match it.action {
+            Action::None => Cell::styled(render::DIM, &it.reason),
+            action => Cell::styled(render::CYAN, action.to_string()),
+        })
+        .print(out, render::width())?;
+    if rest.is_empty() {
+        return Ok(());
+    }
+
+    let mut by_action: BTreeMap<Action, usize> = BTreeMap::new();
+    for service in rest {
+        *by_action.entry(service.action).or_default() += 1;
+    }
+    let counts = by_action
+        .iter()
+        .map(|(action, count)| format!("{count} {action}"));
+    let counts = Vec::from_iter(counts).join(", ");
+    render::wrapped(
+        out,
+        render::PLAIN,
+        &format!("{} more: {counts}.", rest.len()),
+    )
+}
+
+/// From now to the end.
+fn in_zone(service: &ServiceAction) -> String {
+    let now = words::share(service.in_zone.map(|it| it.now));
+    let end = words::share(service.in_zone.map(|it| it.end));
+    if now == end {
+        return now;
+    }
+    format!("{now} → {end}")
+}
+
+fn print_caveats(out: &mut impl Write, caveats: &[String], shown: usize) -> io::Result<()> {
+    if !caveats.is_empty() {
+        writeln!(out)?;
+    }
+    for caveat in &caveats[..shown] {
+        // A name or an address can be longer than a line.
+        let parts = caveat
+            .split(' ')
+            .map(|it| words::truncate(it, render::width()));
+        render::wrapped(out, render::YELLOW, &Vec::from_iter(parts).join(" "))?;
+    }
+    if shown < caveats.len() {
+        let more = words::count(caveats.len() - shown, "more caveat");
+        render::wrapped(out, render::YELLOW, &format!("-o json has {more}."))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,351 @@
+//! Reads a cluster or files for `explain` and `recommend`: the objects, the installation's
+//! settings, the data plane, and later the samples and the history.
+
+pub(super) mod bytes;
+pub(super) mod data_plane;
+pub(super) mod input;
+mod listing;
+pub(super) mod refusals;
+mod routes;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use self::input::InputReport;
+use self::listing::Listing;
+use self::refusals::Refusals;
+use super::Failure;
+use super::connect::{ApiConnection, ClusterArgs};
+use super::decisions::DecisionArgs;
+use super::files::FileArgs;
+use super::installed::Discovery;
+use super::prometheus::{PrometheusArgs, Sources};
+use super::replicas::ReplicaArgs;
+use super::selection::SelectionArgs;
+use crate::check::data_plane::Detection;
+use crate::check::versions::Version;
+use crate::survey::Context;
+use crate::survey::metrics::{self, Purpose};
+use zonewise_client::api::Progress;
+use zonewise_client::prometheus::peaks;
+use zonewise_client::samples::metrics_api::MetricsApi;
+use zonewise_client::samples::source::{SampleSource, SourceError};
+use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
+use zonewise_core::cluster::signs::ProxiedServices;
+use zonewise_core::cluster::split;
+use zonewise_core::cluster::store::{Cluster, Writer};
+use zonewise_core::files::{Input, Objects, Retention};
+use zonewise_core::internal::{History, Survey, has_routes};
+use zonewise_core::report::{Filter, SourceObjects};
+
+/// The arguments that say what to read.
+pub(super) struct Request<'a> {
+    pub selection: &'a SelectionArgs,
+    pub cluster: &'a ClusterArgs,
+    pub files: &'a FileArgs,
+    pub replicas: &'a ReplicaArgs,
+    pub prometheus: &'a PrometheusArgs,
+    /// `None` if the command has no such flags. The chart's defaults then stand in for a missing
+    /// installation.
+    pub decisions: Option<&'a DecisionArgs>,
+    pub retention: Retention,
+    /// Whether the output shows whole slices.
+    pub shows_slices: bool,
+}
+
+/// A cluster, and how zonewise decides in it.
+pub(super) struct View {
+    pub origin: Origin,
+    pub cluster: Arc<Cluster>,
+    pub context: Context,
+    pub detection: Detection,
+    pub platform: Platform,
+    pub own_namespace: String,
+    /// Whether the installation may decide by other settings or selectors than `context` has.
+    pub lacks_settings: bool,
+    /// An error only leaves out what Prometheus would add.
+    pub sources: Result<Option<Sources>, SourceError>,
+    steady: Vec<SteadySlice>,
+}
+
+/// Where the objects come from.
+pub(super) enum Origin {
+    Cluster(Box<ListedCluster>),
+    Files(Box<Input>),
+}
+
+/// What a command has read from the API server, beside the cache.
+pub(super) struct ListedCluster {
+    connection: ApiConnection,
+    pub refusals: Refusals,
+    objects: Objects,
+    proxied: ProxiedServices,
+}
+
+/// What is known about a cluster beyond its Services.
+#[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(super) struct Platform {
+    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
+    pub field: Option<&'static str>,
+    /// Whether the data plane refuses connections from a zone that no hint names.
+    pub refuses_unnamed_zones: bool,
+    /// Whether Ingresses or other routes may exist that this run has not seen.
+    pub lacks_routes: bool,
+    /// Whether the settings are those of an installation.
+    pub is_installed: bool,
+    /// Whether the installation has `--safety-net`, whatever the flags of this run say.
+    pub has_net_flag: bool,
+    /// Whether the chart has given the installation no permission to read the pods' metrics.
+    pub lacks_metrics_role: bool,
+}
+
+impl Platform {
+    fn new(detection: &Detection, kubelet: Option<Version>, lacks_routes: bool) -> Self {
+        Self {
+            field: detection.same_zone_field(kubelet),
+            refuses_unnamed_zones: detection.refuses_unnamed_zones(),
+            lacks_routes,
+            ..Self::default()
+        }
+    }
+}
+
+impl View {
+    pub(super) async fn read(request: &Request<'_>) -> Result<Self, Failure> {
+        let view = if request.files.is_empty() {
+            Self::of_cluster(request).await?
+        } else {
+            Self::of_files(request).await?
+        };
+        // Beyond the limit on zones, the command refuses to run. Any other obstacle is a part of
+        // the report.
+        let capacity = &view.cluster.capacity().capacity;
+        if capacity.has_too_many_zones()
+            && let Some(reason) = capacity.obstacle()
+        {
+            return Err(Failure::usage(reason.message()));
+        }
+        Ok(view)
+    }
+
+    async fn of_files(request: &Request<'_>) -> Result<Self, Failure> {
+        let sources = bytes::sources_for_files(request.prometheus, request.cluster).await?;
+        let of_chart = DecisionArgs::of_chart();
+        let decisions = request.decisions.unwrap_or(&of_chart);
+        let options = decisions.cluster_options_in(&request.replicas.zonewise_namespace);
+        let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
+        let mut writer = Writer::with_options(options);
+        let namespace = request.selection.namespace();
+        let mut input = request
+            .files
+            .load(namespace, request.retention, &mut writer)?;
+        // The writer's own tables are large, and nothing changes the cluster from here on.
+        let cluster = writer.cluster();
+        drop(writer);
+        let (detection, kubelet) = Detection::of_files(&mut input).await;
+        Ok(Self {
+            cluster,
+            context: Context::assumed(decisions.settings(), detection.data_plane()),
+            platform: Platform::new(&detection, kubelet, !has_routes(&input.proxied)),
+            detection,
+            own_namespace,
+            lacks_settings: false,
+            sources,
+            steady: std::mem::take(&mut input.steady),
+            origin: Origin::Files(Box::new(input)),
+        })
+    }
+
+    /// Lists the cluster, with the installation's settings if there is one.
+    async fn of_cluster(request: &Request<'_>) -> Result<Self, Failure> {
+        let selection = request.selection;
+        let connection = request.cluster.connect().await;
+        let connection = connection.map_err(|failure| selection.suggest_file(failure))?;
+        let client = &connection.client;
+        let sources = bytes::sources(request.prometheus, Some(&connection))?;
+        let of_chart = DecisionArgs::of_chart();
+        let own = request.decisions.unwrap_or(&of_chart);
+        let search = request.replicas.search(own.own_service());
+        let discovery = match request.decisions {
+            Some(_) => Discovery::run(client, &search).await,
+            None => Discovery::without_own_flags(client, &search).await,
+        };
+        let decisions = discovery.args_or(own);
+        let options = discovery.options(decisions, &request.replicas.zonewise_namespace);
+        let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
+
+        // A list keeps no whole slice in memory. If the filter is invalid, the command says so later.
+        let shown = |cluster: &Cluster| {
+            let namespace = connection.namespace.clone();
+            match selection.filter(Some(namespace), Some(&cluster.service_names())) {
+                Ok(filter) if request.shows_slices => Some(filter),
+                _ => None,
+            }
+        };
+        let mut writer = Writer::with_options(options);
+        let only_namespace = selection.only_namespace(&connection.namespace);
+        let only_namespace = only_namespace.as_deref();
+        let retention = request.retention;
+        let listing =
+            Listing::read(&connection, only_namespace, &mut writer, retention, shown).await?;
+        let cluster = writer.cluster();
+        drop(writer);
+        let namespace = only_namespace.unwrap_or(&connection.namespace);
+        let kubelet = listing.kubelets.first().copied();
+        let ((proxied, lacks_routes), detection) = tokio::join!(
+            routes::read(client, namespace, only_namespace.is_some()),
+            Detection::of_cluster(client, async || kubelet)
+        );
+        discovery.announce();
+        discovery.warn_if_absent(&request.replicas.zonewise_namespace);
+
+        let context = Context {
+            settings: decisions.settings(),
+            scopes: discovery.scopes_or_warn(client, None).await,
+            installation: discovery.net_installation(client).await,
+            data_plane: detection.data_plane(),
+        };
+        let mut platform = Platform::new(&detection, kubelet, lacks_routes);
+        if let Some(installed) = discovery.installed() {
+            platform.is_installed = true;
+            platform.has_net_flag = matches!(installed.flag("safety-net"), Some("" | "true"));
+            // The chart grants the permission for any of these three settings.
+            platform.lacks_metrics_role = installed.flag("measure-load") == Some("false")
+                && installed.flag("weights-from") != Some("load")
+                && !platform.has_net_flag;
+        }
+        Ok(Self {
+            cluster,
+            lacks_settings: discovery.lacks_settings(&context.scopes),
+            context,
+            detection,
+            platform,
+            own_namespace,
+            sources: Ok(sources),
+            steady: listing.steady,
+            origin: Origin::Cluster(Box::new(ListedCluster {
+                connection,
+                refusals: listing.refusals,
+                objects: listing.objects,
+                proxied,
+            })),
+        })
+    }
+
+    pub(super) fn files(&self) -> Option<&Input> {
+        match &self.origin {
+            Origin::Cluster(_) => None,
+            Origin::Files(input) => Some(input),
+        }
+    }
+
+    pub(super) fn objects(&self) -> &Objects {
+        match &self.origin {
+            Origin::Cluster(listed) => &listed.objects,
+            Origin::Files(input) => &input.objects,
+        }
+    }
+
+    /// That of the kubeconfig's context. Files have none.
+    pub(super) fn default_namespace(&self) -> Option<String> {
+        match &self.origin {
+            Origin::Cluster(listed) => Some(listed.connection.namespace.clone()),
+            Origin::Files(_) => None,
+        }
+    }
+
+    /// Warns of what the input lacks. `None` if a whole cluster was read.
+    pub(super) fn announce_input(
+        &self,
+        survey: &Survey<'_>,
+        filter: &Filter,
+    ) -> Option<InputReport> {
+        match &self.origin {
+            Origin::Cluster(listed) => InputReport::announce_refusals(&listed.refusals),
+            Origin::Files(input) => Some(InputReport::announce(input, filter, survey)),
+        }
+    }
+
+    /// Takes one sample of the selected Services' pods. `timeout` is that of the metrics API.
+    pub(super) async fn sample(
+        &mut self,
+        survey: &Survey<'_>,
+        filter: &Filter,
+        purpose: Purpose,
+        timeout: Duration,
+    ) -> Option<Sampling> {
+        let Some(source) = self.load_source(timeout) else {
+            return self.files()?.sampling.clone();
+        };
+        let steady = std::mem::take(&mut self.steady);
+        metrics::read(&*source, survey, filter, steady, purpose).await
+    }
+
+    /// `None` for files without a load query: their PodMetrics are the samples.
+    fn load_source(&self, timeout: Duration) -> Option<Box<dyn SampleSource>> {
+        /// The default scrape interval of Prometheus.
+        const SPAN: Duration = Duration::from_mins(1);
+        if let Ok(Some(sources)) = &self.sources
+            && let Some(query) = sources.load(SPAN)
+        {
+            return Some(Box::new(query));
+        }
+        let Origin::Cluster(listed) = &self.origin else {
+            return None;
+        };
+        let api = MetricsApi::new(listed.connection.client.clone(), timeout);
+        let api = api.with_timeout_flag("--metrics-timeout");
+        Some(Box::new(api.with_signs()))
+    }
+
+    /// The week's peaks of the selected Services. `None` without Prometheus, or without a sample
+    /// to scale.
+    pub(super) async fn history(
+        &self,
+        filter: &Filter,
+        sampling: Option<&Sampling>,
+    ) -> Result<Option<History>, SourceError> {
+        let sources = self.sources.as_ref().map_err(Clone::clone)?;
+        let (Some(sources), Some(sampling)) = (sources, sampling) else {
+            return Ok(None);
+        };
+        let mut services = self.cluster.service_names();
+        services.retain(|name| filter.selects(&self.cluster, name));
+        let mut only_namespace = services.first().map(|name| split(name).0);
+        only_namespace.take_if(|first| services.iter().any(|name| split(name).0 != *first));
+
+        let matchers = &sources.traffic.matchers;
+        let days = peaks::read(&sources.prometheus, matchers, only_namespace, sampling);
+        let mut progress = Progress::start();
+        let history = progress.during(days, "reading the daily peaks").await?;
+        Ok(Some(history))
+    }
+
+    /// What the objects show beyond the cache.
+    pub(super) fn source<'a>(&'a self, sampling: Option<&'a Sampling>) -> SourceObjects<'a> {
+        let listed = match &self.origin {
+            Origin::Cluster(listed) => listed,
+            Origin::Files(input) => return SourceObjects::of_files(input),
+        };
+        let mut source = SourceObjects::new(&listed.objects);
+        if listed.refusals.hides_callers() && !self.context.settings.callers_in_namespace_only {
+            source = source.only_in(&listed.refusals.namespace);
+        }
+        source.with_signs(&listed.proxied, sampling)
+    }
+
+    /// The caveat that the backends of routes may be unknown.
+    pub(super) fn unseen_routes(&self) -> Option<String> {
+        if !self.platform.lacks_routes {
+            return None;
+        }
+        let cause = match self.origin {
+            Origin::Cluster(_) => "You may not list all",
+            Origin::Files(_) => "The files have no",
+        };
+        Some(format!(
+            "{cause} Ingresses or routes. Hints may not help their backends."
+        ))
+    }
+}

@@ -1,0 +1,275 @@
+//! The files and the script of `recommend`, through the real Kustomize and kubectl.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+use zonewise_test_support::builders::{Build as _, service};
+use zonewise_test_support::dumps::{Folder, documents};
+use zonewise_test_support::workloads::{
+    SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_MODE, Workload, dump, nodes,
+};
+
+use crate::chart::helm::output_of;
+use crate::support::plane::{self, Plane};
+
+fn quiet(key: &str) -> Workload {
+    Workload::new(key, [2; 3], 100)
+}
+
+fn loaded(key: &str) -> Workload {
+    Workload::new(key, [2; 3], 450)
+}
+
+/// The load loop has stored its starting spread.
+fn ready_for_second_step(key: &str) -> Workload {
+    let started = loaded(key).started_with("66%");
+    started.storing("zone-a=33.3,zone-b=33.3,zone-c=33.3", "spread=66")
+}
+
+fn zonewise(workloads: &[Workload], arguments: &str) -> String {
+    let folder = Folder::with("a", dump(&nodes([8; 3]), workloads));
+    output_of(&folder.run(&format!("{arguments} -f a"))).unwrap()
+}
+
+/// Builds an `overlay` of a base with the `manifests`, and with `file` as its transformer.
+fn build(manifests: &[Value], overlay: &Value, file: &str) -> Vec<Value> {
+    let folder = Folder::with("base/all.yaml", documents(manifests));
+    folder.add("base/kustomization.yaml", "resources: [all.yaml]");
+    let lists = json!({"resources": ["../base"], "transformers": ["hints.yaml"]});
+    folder.add(
+        "overlay/kustomization.yaml",
+        lists.merged(overlay).to_string(),
+    );
+    folder.add("overlay/hints.yaml", file);
+    // ZONEWISE_KUSTOMIZE names another version than that in kubectl.
+    let mut command = Command::new(plane::program());
+    command.args(["kubectl", "kustomize"]);
+    if let Some(program) = std::env::var_os("ZONEWISE_KUSTOMIZE") {
+        command = Command::new(program);
+        command.arg("build");
+    }
+    let built = command.arg(folder.0.path().join("overlay")).output();
+    serde_saphyr::from_multiple(&output_of(&built.unwrap()).unwrap()).unwrap()
+}
+
+fn manifest(name: &str) -> Value {
+    service(name).without("/metadata/namespace")
+}
+
+/// `name=annotations` for each object. A field shows as `+`.
+fn settings(built: &[Value]) -> Vec<String> {
+    let describe = |object: &Value| {
+        let annotations = object["metadata"]["annotations"].as_object();
+        let values = annotations
+            .into_iter()
+            .flatten()
+            .map(|(_, it)| it.as_str().unwrap());
+        let mut values = Vec::from_iter(values);
+        if object["spec"]["trafficDistribution"].is_string() {
+            values.push("+");
+        }
+        format!(
+            "{}={}",
+            object["metadata"]["name"].as_str().unwrap(),
+            values.join(" ")
+        )
+    };
+    let mut all = Vec::from_iter(built.iter().map(describe));
+    all.sort();
+    all
+}
+
+fn in_shop() -> Value {
+    json!({"namespace": "shop"})
+}
+
+#[test]
+fn the_file_applies_after_the_namespace_and_skips_what_the_kustomization_lacks() {
+    let workloads = [
+        quiet("shop/web"),
+        loaded("shop/api"),
+        quiet("shop/elsewhere"),
+    ];
+    let file = zonewise(&workloads, "recommend -o kustomize");
+    let manifests = [
+        manifest("web"),
+        manifest("web-admin"),
+        service("api").in_namespace("base"),
+    ];
+    assert_eq!(
+        settings(&build(&manifests, &in_shop(), &file)),
+        [
+            "api=66% zonewise.dev/Overlap 66%",
+            "web-admin=",
+            "web=true +"
+        ]
+    );
+    // The heading says that the overlay needs a namespace.
+    assert_eq!(
+        settings(&build(&[manifest("web")], &json!({}), &file)),
+        ["web="]
+    );
+}
+
+#[test]
+fn a_file_for_one_namespace_does_not_match_the_namespace_of_a_base() {
+    let workloads = [quiet("dev/web"), Workload::new("shop/web", [2; 3], 900)];
+    let base = [service("web").in_namespace("dev")];
+    for (selection, expected) in [("-A", "web=true +"), ("-n shop", "web=")] {
+        let file = zonewise(&workloads, &format!("recommend -o kustomize {selection}"));
+        assert_eq!(settings(&build(&base, &in_shop(), &file)), [expected]);
+    }
+}
+
+#[test]
+fn the_file_works_in_the_overlay_that_adds_a_prefix() {
+    let file = zonewise(&[quiet("shop/eu-web")], "recommend -o kustomize");
+    let overlay = json!({"namespace": "shop", "namePrefix": "eu-"});
+    assert_eq!(
+        settings(&build(&[manifest("web")], &overlay, &file)),
+        ["eu-web=true +"]
+    );
+}
+
+#[test]
+fn similar_names_stay_apart_and_a_knative_service_stays_as_it_is() {
+    let file = zonewise(
+        &[quiet("a-b/c"), quiet("a/b-c"), quiet("no/1")],
+        "recommend -o kustomize",
+    );
+    let knative = json!({
+        "apiVersion": "serving.knative.dev/v1", "kind": "Service",
+        "metadata": {"name": "c", "namespace": "a-b"},
+    });
+    let manifests = [
+        service("c").in_namespace("a-b"),
+        service("b-c").in_namespace("a"),
+        service("1").in_namespace("no"),
+        knative,
+    ];
+    assert_eq!(
+        settings(&build(&manifests, &json!({}), &file)),
+        ["1=true +", "b-c=true +", "c=", "c=true +"]
+    );
+}
+
+#[test]
+fn a_later_file_keeps_the_settings_and_removes_only_the_starting_spread() {
+    let done = quiet("shop/web")
+        .in_same_zone()
+        .annotated(SAFETY_NET, "true");
+    let workloads = [
+        done,
+        loaded("shop/waits").started_with("66%"),
+        ready_for_second_step("shop/api"),
+        ready_for_second_step("shop/copied"),
+        ready_for_second_step("shop/own"),
+    ];
+    let manifests = [
+        manifest("web"),
+        manifest("waits"),
+        manifest("api"),
+        manifest("copied")
+            .annotated(SPREAD, "66%")
+            .annotated(STARTING_SPREAD, "66%"),
+        manifest("own").annotated(SPREAD, "90%"),
+    ];
+    let file = zonewise(&workloads, "recommend -o kustomize");
+    assert_eq!(
+        settings(&build(&manifests, &in_shop(), &file)),
+        [
+            "api=zonewise.dev/Overlap",
+            "copied=zonewise.dev/Overlap",
+            "own=zonewise.dev/Overlap 90%",
+            "waits=66% zonewise.dev/Overlap 66%",
+            "web=true +",
+        ]
+    );
+}
+
+/// Runs a script in which `kubectl` reaches the control plane.
+fn run_script(plane: &Plane, script: &str) -> Result<String, String> {
+    let script = format!("kubectl() {{ \"$0\" kubectl \"$@\"; }}\n{script}");
+    let mut shell = Command::new("sh");
+    shell.args(["-ec", &script]).arg(plane::program());
+    output_of(
+        &shell
+            .env("KUBECONFIG", plane.kubeconfig())
+            .output()
+            .unwrap(),
+    )
+}
+
+pub async fn the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files() {
+    let plane = Plane::shared().await;
+    let run = |script: &str| run_script(&plane, script);
+    let names = ["api", "local", "web"];
+    run("kubectl create namespace advised").unwrap();
+    for name in names {
+        let spec = json!({"clusterIP": null, "selector": {"app": name}, "ports": [{"port": 80}]});
+        let service = service(name)
+            .in_namespace("advised")
+            .merged(&json!({"spec": spec}));
+        run(&format!("echo '{service}' | kubectl apply -f -")).unwrap();
+    }
+    let services = || {
+        let list = run("kubectl -n advised get services -o json --show-managed-fields").unwrap();
+        let mut list: Value = serde_json::from_str(&list).unwrap();
+        let mut items: Vec<Value> = serde_json::from_value(list["items"].take()).unwrap();
+        for item in &mut items {
+            let annotations = item["metadata"]["annotations"].as_object_mut().unwrap();
+            annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
+        }
+        items
+    };
+    let undo = |script: &str| {
+        let commands = script.lines().filter_map(|it| it.strip_prefix("# undo: "));
+        run(&Vec::from_iter(commands).join("\n")).unwrap();
+    };
+
+    let workloads = [
+        loaded("advised/api"),
+        loaded("advised/local").in_same_zone(),
+        quiet("advised/web"),
+    ];
+    let first = zonewise(&workloads, "recommend -o kubectl");
+    run(&first).unwrap();
+    let changed = [
+        "api=66% zonewise.dev/Overlap 66%",
+        "local=true",
+        "web=true +",
+    ];
+    assert_eq!(settings(&services()), changed);
+    // Flux removes the fields of kubectl's own managers.
+    for service in services() {
+        let mut managers = service["metadata"]["managedFields"]
+            .as_array()
+            .unwrap()
+            .iter();
+        assert!(managers.any(|it| it["manager"] == "zonewise"), "{service}");
+    }
+
+    let second = zonewise(
+        &[ready_for_second_step("advised/api")],
+        "recommend -o kubectl",
+    );
+    run(&second).unwrap();
+    assert_eq!(
+        services()[0]["metadata"]["annotations"],
+        json!({TOPOLOGY_MODE: "zonewise.dev/Overlap"})
+    );
+    undo(&second);
+    assert_eq!(settings(&services()), changed);
+    undo(&first);
+    assert_eq!(settings(&services()), ["api=", "local=", "web="]);
+
+    let before = services();
+    for flag in ["--gains", "--safety-net"] {
+        let file = zonewise(&workloads, &format!("explain -A {flag} -o patch"));
+        let folder = Folder::with("patch.yaml", file);
+        let path = folder.0.path().join("patch.yaml");
+        let refusal = run(&format!("kubectl apply -f {}", path.display())).unwrap_err();
+        assert!(refusal.contains("patch"), "{refusal}");
+        assert_eq!(services(), before);
+    }
+}

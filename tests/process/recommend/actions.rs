@@ -1,0 +1,297 @@
+//! Which Service gets which action.
+
+use super::*;
+use crate::prometheus_server::{FUTURE, HOUR, Prometheus, Series, cadvisor};
+
+const EVEN_WEIGHTS: &str = "zone-a=33.3,zone-b=33.3,zone-c=33.3";
+
+fn namespace(key: &str, value: &str) -> Value {
+    let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
+    namespace.annotated(key, value)
+}
+
+#[test]
+fn a_candidate_gets_the_field_and_the_net_unless_that_is_on() {
+    let advice = advice_for(quiet("shop/web"));
+    assert_eq!(outcome(&advice), "PreferSameZone");
+    let change = json!({"trafficDistribution": "PreferClose", "annotations": {SAFETY_NET: "true"}});
+    assert_eq!(advice["change"], change);
+
+    let pilot = cluster(&[namespace(SAFETY_NET, "true")], &[quiet("shop/web")]);
+    let change = &recommend(&pilot, "")["services"][0]["change"];
+    assert_eq!(*change, json!({"trafficDistribution": "PreferClose"}));
+}
+
+#[test]
+fn overlap_starts_with_the_spread_that_explain_suggests() {
+    for (pods, millicores) in [(TWO_EACH, 450), ([40; 3], 450), ([4, 3, 3], 600)] {
+        let web = Workload::new("shop/web", pods, millicores);
+        let annotations = &advice_for(web.clone())["change"]["annotations"];
+        assert_eq!(annotations[TOPOLOGY_MODE], "zonewise.dev/Overlap");
+        assert_eq!(annotations[STARTING_SPREAD], annotations[SPREAD]);
+
+        let opted_in = web.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
+        let explained = cluster(&[], &[opted_in]).report("-f a");
+        let percent = &explained["services"][0]["spread"]["safe"]["percent"];
+        assert_eq!(annotations[SPREAD], format!("{percent}%"));
+    }
+}
+
+#[test]
+fn overlap_needs_no_spread_if_its_own_plan_is_safe() {
+    // One pod could not carry all traffic, but Overlap gives its zone more.
+    let advice = advice_for(Workload::new("shop/web", [5, 5, 1], 150));
+    let annotations = json!({TOPOLOGY_MODE: "zonewise.dev/Overlap"});
+    assert_eq!(advice["change"]["annotations"], annotations);
+}
+
+#[test]
+fn a_service_without_an_action_has_its_reason() {
+    let web = || loaded("shop/web");
+    let with_spec = |spec: Value| web().merged(&json!({"spec": spec}));
+    let mut one_hot_pod = Workload::new("shop/web", [4; 3], 300);
+    one_hot_pod.pods[0].1 = 950;
+    for (workload, reason) in [
+        (Workload::new("shop/web", [1, 0, 0], 100), "too few pods"),
+        (
+            Workload::new("shop/web", [3, 0, 0], 100),
+            "too few pods in a zone",
+        ),
+        (Workload::new("shop/web", [1; 3], 600), "too busy"),
+        (Workload::new("shop/web", [40; 3], 900), "too busy"),
+        (one_hot_pod, "too busy"),
+        (
+            with_spec(json!({"ports": [{"name": "grpc"}]})),
+            "open connections",
+        ),
+        (
+            with_spec(json!({"sessionAffinity": "ClientIP"})),
+            "session affinity",
+        ),
+        (with_spec(json!({"clusterIP": "None"})), "hints are ignored"),
+        (
+            with_spec(json!({"trafficDistribution": "PreferSameNode"})),
+            "fine as it is",
+        ),
+        (
+            web().in_same_zone().annotated(SAFETY_NET, "true"),
+            "fine as it is",
+        ),
+        (
+            web().annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap"),
+            "waits for its hints",
+        ),
+        (
+            web().annotated("zonewise.dev/cpu-capacity", "4"),
+            "not enough data",
+        ),
+    ] {
+        let advice = advice_for(workload.clone());
+        assert_eq!(outcome(&advice), reason, "{}: {advice}", workload.service);
+    }
+}
+
+#[test]
+fn without_samples_or_limits_only_the_net_is_recommended() {
+    let workloads = [quiet("shop/plain"), quiet("shop/local").in_same_zone()];
+    for kind in ["Pod", "PodMetrics"] {
+        let mut objects = nodes(EQUAL_ZONES);
+        objects.extend(workloads.iter().flat_map(Workload::objects));
+        objects.retain(|it| it["kind"] != kind);
+        let report = recommend(&Folder::with("a", dump(&objects, &[])), "");
+        assert_eq!(outcomes(&report), "local=SafetyNet, plain=not enough data");
+    }
+}
+
+#[test]
+fn every_exclusion_is_respected_on_the_service_and_on_its_namespace() {
+    let all = || {
+        let local = loaded("shop/local").in_same_zone();
+        [quiet("shop/quiet"), loaded("shop/loaded"), local]
+    };
+    let assert_no_action = |folder: &Folder, case: &str| {
+        let totals = &recommend(folder, "")["totals"];
+        assert_eq!(totals["actions"], json!({"None": 3}), "{case}");
+    };
+    for (key, value) in [
+        (SAFETY_NET, "false"),
+        (SAFETY_NET, "flase"),
+        (TOPOLOGY_MODE, "Disabled"),
+        (TOPOLOGY_MODE, "example.com/other"),
+    ] {
+        let annotated = all().map(|it| it.annotated(key, value));
+        assert_no_action(&cluster(&[], &annotated), value);
+        assert_no_action(&cluster(&[namespace(key, value)], &all()), value);
+    }
+    for mode in ["Off", "Observe", "Of"] {
+        let namespace = namespace("zonewise.dev/mode", mode);
+        assert_no_action(&cluster(&[namespace], &all()), mode);
+    }
+}
+
+#[test]
+fn a_service_with_another_owner_is_left_out_unless_it_is_named() {
+    let owned_by = |is_controller: bool| {
+        let owner = json!({"kind": "Collector", "name": "logs", "controller": is_controller});
+        json!({"metadata": {"ownerReferences": [owner]}})
+    };
+    let workloads = [
+        quiet("kube-system/dns"),
+        quiet("shop/logs").merged(&owned_by(true)),
+        quiet("shop/web").merged(&owned_by(false)),
+    ];
+    let folder = cluster(&[], &workloads);
+    assert_eq!(
+        outcomes(&recommend(&folder, "")),
+        "dns=in kube-system, logs=a controller owns it, web=PreferSameZone"
+    );
+    assert_eq!(
+        outcomes(&recommend(&folder, "kube-system/dns logs")),
+        "dns=PreferSameZone, logs=PreferSameZone"
+    );
+}
+
+#[test]
+fn the_starting_spread_goes_only_once_the_loop_has_stored_it() {
+    let started = || loaded("shop/web").started_with("66%");
+    let stored = |tuning| started().storing(EVEN_WEIGHTS, tuning);
+    for (workload, expected) in [
+        (started(), "waits for the load loop"),
+        (stored("spread=65"), "waits for the load loop"),
+        (stored("spread=66"), "RemoveSpread"),
+        (stored("spread=100"), "RemoveSpread"),
+        (
+            stored("spread=66").annotated("zonewise.dev/weights-from", "capacity"),
+            "the load loop is off",
+        ),
+    ] {
+        assert_eq!(outcome(&advice_for(workload)), expected);
+    }
+    let removal = json!({"annotations": {SPREAD: null, STARTING_SPREAD: null}});
+    assert_eq!(advice_for(stored("spread=66"))["change"], removal);
+}
+
+#[test]
+fn a_users_own_spread_is_never_removed_or_lowered() {
+    let changed = loaded("shop/web")
+        .started_with("66%")
+        .annotated(SPREAD, "83%");
+    let changed = changed.storing(EVEN_WEIGHTS, "spread=83");
+    assert_eq!(advice_for(changed.clone())["action"], "None");
+    // The earlier file has set the annotation, so a file without it would remove it.
+    assert!(output(&cluster(&[], &[changed]), "-o kustomize").contains("83%"));
+
+    let wide = advice_for(loaded("shop/web").annotated(SPREAD, "66%"));
+    let opt_in = json!({TOPOLOGY_MODE: "zonewise.dev/Overlap"});
+    assert_eq!(wide["change"]["annotations"], opt_in);
+    let narrow = advice_for(loaded("shop/web").annotated(SPREAD, "20%"));
+    assert_eq!(outcome(&narrow), "its spread is too narrow");
+}
+
+/// A Service under the net whose 90 pods are nearly busy, with the hints that zonewise decides for it.
+fn borrowing(weights: &str) -> Workload {
+    let web = Workload::new("shop/web", [30; 3], 550).in_same_zone();
+    let web = web.annotated(SAFETY_NET, "true");
+    let mut web = web.storing(weights, "spread=0,need=74");
+    let decided = cluster(&[], std::slice::from_ref(&web)).run("explain -o slices -f a");
+    web.take_hints(&serde_saphyr::from_multiple(stdout(&decided)).unwrap());
+    assert!(web.hints.iter().any(|zones| zones.len() > 1));
+    web
+}
+
+#[test]
+fn a_service_that_borrows_gets_overlap_only_for_ten_points_more() {
+    let advice = advice_for(borrowing("zone-a=50.0,zone-b=25.0,zone-c=25.0"));
+    assert_eq!(outcome(&advice), "Overlap", "{advice}");
+    let [now, _, end] = steps(&advice["inZone"]);
+    assert_eq!([now, end], ["65", "89"]);
+    // With the field, another topology-mode would keep Kubernetes rewriting the slices.
+    let annotations = &advice["change"]["annotations"];
+    assert_eq!(annotations["zonewise.dev/heuristic"], "Overlap");
+    assert!(annotations[SPREAD].is_string());
+
+    let advice = advice_for(borrowing("zone-a=60.0,zone-b=20.0,zone-c=20.0"));
+    assert_eq!(outcome(&advice), "fine as it is", "{advice}");
+}
+
+#[test]
+fn the_largest_services_get_the_rewrites_that_the_limit_allows() {
+    let opted_in = |number| {
+        let name = format!("old/web{number}");
+        quiet(&name).annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap")
+    };
+    let mut workloads: Vec<_> = (0..198).map(opted_in).collect();
+    for (name, millicores) in [("a", 400), ("b", 500), ("c", 450), ("d", 100)] {
+        workloads.push(Workload::new(&format!("shop/{name}"), TWO_EACH, millicores));
+    }
+    // The Services of other namespaces count too, although their hints are not stored yet.
+    assert_eq!(
+        outcomes(&recommend(&cluster(&[], &workloads), "-n shop")),
+        "b=Overlap, c=Overlap, a=limit on rewrites, d=PreferSameZone"
+    );
+}
+
+#[test]
+fn a_zone_without_pods_stops_all_hints_where_its_clients_would_be_refused() {
+    let case = include_str!("../check/cases/overload-of-ignored-hints.yaml");
+    let cilium = case.lines().filter(|line| line.contains("kube-system"));
+    let mut cilium: Vec<Value> = cilium.map(|it| serde_json::from_str(it).unwrap()).collect();
+    let image = "/spec/template/spec/containers/0/image";
+    *cilium[0].pointer_mut(image).unwrap() = "quay.io/cilium/cilium:v1.18.0".into();
+    let workloads = [
+        Workload::new("shop/two", [2, 2, 0], 100),
+        quiet("shop/three"),
+    ];
+    let report = recommend(&cluster(&cilium, &workloads), "");
+    assert_eq!(
+        outcomes(&report),
+        "three=PreferSameZone, two=a zone has no pod"
+    );
+    assert!(report["caveats"][0].as_str().unwrap().contains("1.18.0"));
+}
+
+#[test]
+fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
+    const DAY: i32 = 24 * HOUR;
+    let labels = [
+        ("namespace", "shop"),
+        ("pod", "peaky-p0"),
+        ("container", "app"),
+    ];
+    let cpu = Series::counter("container_cpu_usage_seconds_total", &labels, 0.1);
+    let cpu = cpu.scraped_every(120).between(7 * DAY, FUTURE);
+    let mut series = vec![cpu.rate_from(2 * DAY, 0.6).rate_from(2 * DAY - HOUR, 0.1)];
+    for pod in 0..6 {
+        series.extend(cadvisor("shop", &format!("peaky-p{pod}"), 3e6));
+        series.extend(cadvisor("shop", &format!("busy-p{pod}"), 1e6));
+    }
+    let Some(prometheus) = Prometheus::with(&series).start() else {
+        return;
+    };
+    let workloads = [
+        quiet("shop/peaky"),
+        Workload::new("shop/busy", TWO_EACH, 900),
+    ];
+    let folder = cluster(&[], &workloads);
+    let by_cpu = recommend(&folder, "");
+    assert_eq!(outcomes(&by_cpu), "busy=too busy, peaky=PreferSameZone");
+    assert_eq!(steps(&by_cpu["totals"]["inZone"]), ["33", "40", "40"]);
+
+    let by_bytes = recommend(&folder, &format!("--prometheus-url {}", prometheus.url()));
+    assert_eq!(outcomes(&by_bytes), "peaky=Overlap, busy=too busy");
+    // At the peak of 60 %, five of the six pods must serve each zone.
+    assert_eq!(
+        by_bytes["services"][0]["change"]["annotations"][SPREAD],
+        "83%"
+    );
+    let totals = &by_bytes["totals"];
+    assert_eq!(steps(&totals["inZone"]), ["33", "38", "83"]);
+    let explained = folder.report(&format!("-f a --prometheus-url {}", prometheus.url()));
+    let costs = explained["services"].as_array().unwrap().iter();
+    let cost: f64 = costs
+        .map(|it| it["traffic"]["monthlyCost"]["now"].as_f64().unwrap())
+        .sum();
+    let dollars = |key: &str| totals["monthlyCost"][key].as_f64().unwrap();
+    assert!((dollars("now") / cost - 1.0).abs() < 0.01, "{totals}");
+    assert!((dollars("end") / cost - 0.25).abs() < 0.01, "{totals}");
+}

@@ -1,0 +1,125 @@
+//! What an API server and an installation change.
+
+use super::report::commands;
+use super::*;
+use crate::api_server::Fault;
+use crate::api_server::fixed::FixedServer;
+use crate::dumps::raw;
+
+const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/zonewise/deployments";
+
+fn serving(workloads: &[Workload]) -> FixedServer {
+    let objects: Vec<Value> = workloads.iter().flat_map(Workload::objects).collect();
+    let of_kind =
+        |kind: &str| Vec::from_iter(objects.iter().filter(|it| it["kind"] == kind).cloned());
+    let now = jiff::Timestamp::now().to_string();
+    let metrics = of_kind("PodMetrics").into_iter();
+    let metrics: Vec<_> = metrics.map(|it| it.with("/timestamp", &*now)).collect();
+    let mut server = FixedServer::new()
+        .with_list("/api/v1/nodes", &nodes(EQUAL_ZONES))
+        .with_list("/api/v1/namespaces", &[])
+        .with_list("/api/v1/services", &of_kind("Service"))
+        .with_list(
+            "/apis/discovery.k8s.io/v1/endpointslices",
+            &of_kind("EndpointSlice"),
+        )
+        .with("/apis/metrics.k8s.io/v1beta1/pods", &raw(&metrics));
+    for pod in of_kind("Pod") {
+        let [namespace, name] =
+            ["namespace", "name"].map(|key| pod["metadata"][key].as_str().unwrap());
+        server = server.with(&format!("/api/v1/namespaces/{namespace}/pods/{name}"), &pod);
+    }
+    server
+}
+
+fn installed_with(server: FixedServer, flags: &[&str], ready: u32) -> FixedServer {
+    let arguments = [&["serve"], flags].concat();
+    let container = json!({"name": "zonewise", "args": arguments});
+    let deployment = json!({
+        "metadata": {"namespace": "zonewise", "name": "zonewise"},
+        "status": {"readyReplicas": ready},
+        "spec": {"selector": {}, "template": {"spec": {"containers": [container]}}},
+    });
+    server.with_list(DEPLOYMENTS, &[deployment])
+}
+
+async fn ask(server: FixedServer, format: &str) -> String {
+    let server = server.start();
+    let mut command = crate::program::zonewise();
+    command.env("KUBECONFIG", "no/such/file");
+    command.args(["recommend", "-o", format, "--server"]);
+    command.arg(format!("127.0.0.1:{}", server.port()));
+    let output = tokio::task::spawn_blocking(move || command.output().unwrap());
+    let output = output.await.unwrap();
+    assert!(output.status.success(), "{}", stderr(&output));
+    stdout(&output).to_owned()
+}
+
+async fn ask_json(server: FixedServer) -> Value {
+    serde_json::from_str(&ask(server, "json").await).unwrap()
+}
+
+/// Beyond 50 Services, a plain report reads no pods.
+#[tokio::test]
+async fn all_namespaces_of_a_large_cluster_are_covered_without_an_installation() {
+    let workloads: Vec<_> = (0..51).map(|it| loaded(&format!("team{it}/web"))).collect();
+    let report = ask_json(serving(&workloads)).await;
+    assert_eq!(report["totals"]["actions"], json!({"Overlap": 51}));
+}
+
+#[tokio::test]
+async fn the_commands_begin_with_what_the_installation_lacks() {
+    let server = || serving(&[quiet("shop/web")]);
+    let first = |report: &str| commands(report).remove(0);
+    let missing = ask(server().with_list(DEPLOYMENTS, &[]), "table").await;
+    assert!(first(&missing).contains("--pre"), "{missing}");
+    assert!(missing.contains("--kube-apiserver"), "{missing}");
+
+    let down = ask(installed_with(server(), &[], 0), "table").await;
+    assert!(first(&down).starts_with("zonewise check"), "{down}");
+    for (flags, value) in [
+        (["--mode=Observe"], Some("mode=Active")),
+        (["--measure-load=false"], Some("measureLoad=true")),
+        (["--measure-load=true"], None),
+    ] {
+        let report = ask(installed_with(server(), &flags, 1), "table").await;
+        assert!(first(&report).contains("-o kubectl"), "{report}");
+        assert_eq!(report.contains("upgrade"), value.is_some(), "{report}");
+        assert!(report.contains(value.unwrap_or_default()), "{report}");
+    }
+}
+
+#[tokio::test]
+async fn the_actions_follow_the_settings_of_the_installation() {
+    let workloads = [
+        loaded("shop/large"),
+        quiet("shop/local").in_same_zone(),
+        quiet("shop/web"),
+    ];
+    let with = |flags| ask_json(installed_with(serving(&workloads), flags, 1));
+    let net = with(&["--safety-net", "--weights-from=load"]).await;
+    assert_eq!(
+        outcomes(&net),
+        "large=Overlap, local=fine as it is, web=PreferSameZone"
+    );
+    assert_eq!(net["services"][2]["change"]["annotations"], Value::Null);
+
+    // Without a controller, there is no net, and the starting spread stays.
+    let alone = with(&["--controller=false"]).await;
+    assert_eq!(
+        outcomes(&alone),
+        "large=Overlap, local=the net can't protect it, web=Overlap"
+    );
+    assert_eq!(steps(&alone["services"][0]["inZone"]), ["33", "50", "50"]);
+}
+
+#[tokio::test]
+async fn an_unknown_data_plane_is_a_caveat_and_stops_no_action() {
+    let failure = json!({"kind": "Status", "status": "Failure", "code": 400}).to_string();
+    let server = serving(&[loaded("shop/large"), quiet("shop/web")]);
+    let server = server.with_fault("/apis/apps/v1/daemonsets", Fault::Answer(400, failure));
+    let report = ask_json(server).await;
+    assert_eq!(outcomes(&report), "large=Overlap, web=PreferSameZone");
+    let caveat = report["caveats"][0].as_str().unwrap();
+    assert!(caveat.contains("data plane is unknown"), "{caveat}");
+}

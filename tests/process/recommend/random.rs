@@ -1,0 +1,208 @@
+//! Follows the recommendation in random clusters, and judges it by a model of kube-proxy.
+
+use super::*;
+use crate::cluster::ZONES;
+use crate::dice::Dice;
+use zonewise_test_support::for_all::cases;
+
+/// A cluster whose Services come from Git, and get the file of `-o kustomize`.
+struct World {
+    nodes: Vec<Value>,
+    manifests: Vec<Value>,
+    workloads: Vec<Workload>,
+}
+
+impl World {
+    fn new(nodes: Vec<Value>, workloads: Vec<Workload>) -> Self {
+        Self {
+            nodes,
+            manifests: workloads.iter().map(|it| it.service.clone()).collect(),
+            workloads,
+        }
+    }
+
+    fn random(dice: &mut Dice) -> Self {
+        let mut nodes = nodes([(); 3].map(|()| dice.pick(&[8, 8, 8, 12, 16, 32])));
+        if dice.one_in(4) {
+            for (node, region) in nodes.iter_mut().zip(["east", "east", "west"]) {
+                *node = node
+                    .take()
+                    .labelled("topology.kubernetes.io/region", region);
+            }
+        }
+        let workloads = (0..12).map(|number| random_workload(dice, number));
+        Self::new(nodes, workloads.collect())
+    }
+
+    fn folder(&self) -> Folder {
+        Folder::with("a", dump(&self.nodes, &self.workloads))
+    }
+
+    /// Replaces the file in Git, and lets Kubernetes and zonewise write their hints. Returns the file.
+    fn follow(&mut self) -> String {
+        let file = output(&self.folder(), "-o kustomize");
+        let documents: Vec<Value> = serde_saphyr::from_multiple(&file).unwrap();
+        for (workload, manifest) in self.workloads.iter_mut().zip(&self.manifests) {
+            workload.service = manifest.clone();
+            // No manifest has an annotation that a target selects.
+            let is_target = |it: &&Value| {
+                it["target"]["name"] == manifest["metadata"]["name"]
+                    && it["target"]["annotationSelector"].is_null()
+            };
+            if let Some(document) = documents.iter().find(is_target) {
+                let patch = serde_saphyr::from_str(document["patch"].as_str().unwrap());
+                json_patch::merge(&mut workload.service, &patch.unwrap());
+            }
+            if workload.hints.is_empty()
+                && workload.service["spec"]["trafficDistribution"].is_string()
+            {
+                workload.hint_own_zones();
+            }
+        }
+        let decided = self
+            .folder()
+            .run("explain -o slices --weights-from load -f a");
+        let slices: Vec<Value> = serde_saphyr::from_multiple(stdout(&decided)).unwrap();
+        for workload in &mut self.workloads {
+            workload.take_hints(&slices);
+        }
+        file
+    }
+
+    /// The leader stores each fixed spread as its own.
+    fn store_spreads(&mut self) {
+        let cores = self
+            .nodes
+            .iter()
+            .map(|it| it["status"]["allocatable"]["cpu"].as_str());
+        let weights = ZONES.iter().zip(cores);
+        let weights = weights.map(|(zone, cores)| format!("{zone}={}.0", cores.unwrap()));
+        let weights = weights.collect::<Vec<_>>().join(",");
+        for workload in &mut self.workloads {
+            if let Some(spread) = annotation(workload, SPREAD) {
+                let tuning = format!("spread={}", spread.trim_end_matches('%'));
+                *workload = workload.clone().storing(&weights, &tuning);
+            }
+        }
+    }
+}
+
+fn annotation<'a>(workload: &'a Workload, key: &str) -> Option<&'a str> {
+    workload.service["metadata"]["annotations"][key].as_str()
+}
+
+fn random_workload(dice: &mut Dice, number: usize) -> Workload {
+    let size = dice.pick(&[1, 1, 2, 2, 3, 5, 10, 40]);
+    let pods = [(); 3].map(|()| dice.pick(&[size, size, size, size + 1, size / 2, 2 * size]));
+    let millicores = 10 + u32::try_from(dice.below(900)).unwrap();
+    let mut workload = Workload::new(&format!("shop/s{number}"), pods, millicores);
+    for (_, used) in &mut workload.pods {
+        *used = *used * dice.pick(&[95, 100, 100, 105]) / 100;
+    }
+    match dice.below(8) {
+        0 => workload.annotated(SPREAD, dice.pick(&["30%", "70%"])),
+        1 => workload.annotated("zonewise.dev/zone-weights", "zone-a=6,zone-b=1"),
+        2 => workload.annotated("zonewise.dev/overload-threshold", "1.5"),
+        _ => workload,
+    }
+}
+
+/// The millicores of the fullest pod, if all clients are in `zone`. kube-proxy uses the pods whose
+/// hints name the zone, unless a pod has none or no pod names it.
+fn fullest(workload: &Workload, zone: &str) -> usize {
+    let total: u32 = workload.pods.iter().map(|(_, millicores)| millicores).sum();
+    let hints = &workload.hints;
+    let mut serving = hints
+        .iter()
+        .filter(|it| it.iter().any(|name| name == zone))
+        .count();
+    if serving == 0 || hints.iter().any(Vec::is_empty) {
+        serving = workload.pods.len();
+    }
+    (total as usize).div_ceil(serving.max(1))
+}
+
+#[test]
+fn the_first_step_fills_no_pod_and_a_third_run_changes_nothing() {
+    let mut removed_spreads = 0;
+    for seed in cases(20) {
+        let mut world = World::random(&mut Dice(seed.into()));
+        world.follow();
+        for workload in &world.workloads {
+            for zone in ZONES {
+                let millicores = fullest(workload, zone);
+                assert!(millicores <= 1000, "seed {seed}, {zone}: {workload:?}");
+            }
+        }
+
+        // Until the loop has stored a spread, a second run must keep all settings.
+        let first: Vec<Value> = world
+            .workloads
+            .iter()
+            .map(|it| it.service.clone())
+            .collect();
+        world.follow();
+        assert!(
+            world.workloads.iter().map(|it| &it.service).eq(&first),
+            "seed {seed}"
+        );
+
+        world.store_spreads();
+        removed_spreads += world.follow().matches(": RemoveSpread").count();
+        for (workload, manifest) in world.workloads.iter().zip(&world.manifests) {
+            let own_spread = manifest["metadata"]["annotations"][SPREAD].as_str();
+            // Under fixed weights, no loop would protect the pods, so the starting spread stays.
+            if own_spread.is_some() || annotation(workload, "zonewise.dev/zone-weights").is_none() {
+                assert_eq!(annotation(workload, SPREAD), own_spread, "seed {seed}");
+            }
+        }
+
+        let second: Vec<Value> = world
+            .workloads
+            .iter()
+            .map(|it| it.service.clone())
+            .collect();
+        let third = recommend(&world.folder(), "");
+        for service in third["services"].as_array().unwrap() {
+            assert_eq!(service["action"], "None", "seed {seed}: {service}");
+        }
+        world.follow();
+        assert!(
+            world.workloads.iter().map(|it| &it.service).eq(&second),
+            "seed {seed}"
+        );
+    }
+    assert!(removed_spreads > 0);
+}
+
+#[test]
+fn the_actions_reach_most_of_the_cpu_if_large_services_have_headroom() {
+    let mut dice = Dice(1);
+    let mut workloads = Vec::new();
+    for number in 0..80 {
+        let is_large = number < 20;
+        let sizes: &[usize] = if is_large {
+            &[4, 8, 15, 40]
+        } else {
+            &[1, 1, 2]
+        };
+        let size = dice.pick(sizes);
+        let pods = [(); 3].map(|()| size + dice.pick(&[0, 0, 1]));
+        let least = if is_large { 250 } else { 20 };
+        let millicores = least + u32::try_from(dice.below(651 - least as usize)).unwrap();
+        workloads.push(Workload::new(&format!("shop/s{number}"), pods, millicores));
+    }
+    let cpu = |it: &Workload| {
+        it.pods
+            .iter()
+            .map(|(_, millicores)| millicores)
+            .sum::<u32>()
+    };
+    let mut world = World::new(nodes(EQUAL_ZONES), workloads);
+    world.follow();
+    let hinted = world.workloads.iter().filter(|it| !it.hints[0].is_empty());
+    let reached: u32 = hinted.map(cpu).sum();
+    let all: u32 = world.workloads.iter().map(cpu).sum();
+    println!("the actions reach {reached} of {all} millicores");
+    assert!(100 * reached > 85 * all);
+}
