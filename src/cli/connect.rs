@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::installed::is_given;
+use super::installed::{is_given, is_running};
 use super::{Failure, values, warn};
 use zonewise_client::api::{self, ApiError};
 pub(super) use zonewise_client::connect::ApiConnection;
@@ -170,21 +170,21 @@ pub(super) fn list_failure(connection: &ApiConnection, plural: &str, error: &Api
     })
 }
 
-/// What to do if RBAC refuses `explain` a list.
+/// What to do if RBAC refuses `explain` or `recommend` a list.
 fn missing_permission(plural: &str) -> String {
     let scope = match plural {
         "nodes" => ", which the role view lacks",
         "namespaces" => ", unless -n names one",
         _ => " in the whole cluster, or in the namespace of -n",
     };
-    // A replica gives no preview.
-    let alternative = if is_given("safety_net") {
+    // A replica gives neither a preview nor a recommendation.
+    let alternative = if is_given("safety_net") || is_running("recommend") {
         "read a dump with -f"
     } else {
         "use --live"
     };
     format!(
-        "explain needs permission to list {plural}{scope}; ask for the role in {}, or {alternative}",
+        "this command needs permission to list {plural}{scope}; ask for the role in {}, or {alternative}",
         doc_link!("security.md#the-preview")
     )
 }

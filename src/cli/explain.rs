@@ -49,14 +49,15 @@ use zonewise_core::words;
 ///
 /// --safety-net shows which Services with PreferSameZone would have a full pod if one pod were
 /// lost, and what the safety net would make of that. It also counts the Services that have headroom
-/// for PreferSameZone, and with -o patch sets it for them. With --prometheus-url, it uses the week's
-/// peak. It needs no installation. To choose a change for each Service, use zonewise recommend.
+/// for PreferSameZone, and with -o patch sets it for them. With --prometheus-url, it uses the
+/// week's peak. It needs no installation. To choose a change for each Service, use zonewise
+/// recommend.
 ///
 /// With --gains or names, -o patch writes the wanted annotations for Kustomize. The file has each
 /// gain, and repeats the heuristics that the selected Services have already, so it can replace an
 /// earlier file. An uncertain gain, one that would make a pod busy, or a change that keeps less
-/// traffic in its zone, is included only if you name the Service. If the file removes an annotation,
-/// remove it from your manifest too.
+/// traffic in its zone, is included only if you name the Service. If the file removes an
+/// annotation, remove it from your manifest too.
 ///
 /// Kustomize refuses an empty file. So if there is nothing to write, the file has one patch that names a Service and
 /// changes nothing. It is empty only if no Service is selected.
@@ -179,7 +180,14 @@ impl ExplainArgs {
 
     /// Prints the one line that leads from a report to the advice. A narrow terminal gets two.
     fn point_to_recommend(&self, out: &mut impl Write) -> io::Result<()> {
-        let omitted = ["all_namespaces"];
+        let mut omitted = vec!["all_namespaces"];
+        // With -A, explain ignores -n.
+        if self.services.selection.namespace().is_none() {
+            omitted.push("namespace");
+        }
+        if let Some(note) = self.invocation.note() {
+            render::wrapped(out, render::DIM, &note)?;
+        }
         let command = self.invocation.command("recommend", &omitted, &[]);
         let line = words::printable(&format!("{TO_RECOMMEND} {command}"));
         if line.chars().count() <= render::list_width() {

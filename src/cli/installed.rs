@@ -277,6 +277,12 @@ pub(super) fn is_given(id: &str) -> bool {
     )
 }
 
+/// Whether the user has run this subcommand.
+pub(super) fn is_running(subcommand: &str) -> bool {
+    let matches = super::command().try_get_matches();
+    matches.is_ok_and(|it| it.subcommand_name() == Some(subcommand))
+}
+
 /// Parses the command line again with other defaults, and returns the arguments of the subcommand.
 fn parse(defaults: &Flags) -> Result<ArgMatches, clap::Error> {
     let command = super::command()

@@ -30,15 +30,16 @@ use zonewise_core::report::{Depth, Filter, SCHEMA_VERSION};
 
 /// Recommend one safe change for each Service
 ///
-/// Shows how much traffic can stay in its zone, and what each Service needs for that: PreferSameZone with the safety net,
-/// Overlap, or nothing. At the measured load, the changes fill no pod, wherever the clients are. With --prometheus-url,
-/// that load is the week's peak. With a name, explains the choice.
+/// Shows how much traffic can stay in its zone, and what each Service needs for that:
+/// PreferSameZone with the safety net, Overlap, or nothing. At the measured load, the changes fill
+/// no pod, wherever the clients are. With --prometheus-url, that load is the week's peak. With a
+/// name, explains the choice.
 ///
-/// A Service that gets Overlap usually starts with a fixed spread. Run the command again after a few minutes: it verifies
-/// the changes, and removes that spread in a second step.
+/// A Service that gets Overlap usually starts with a fixed spread. Run the command again after a
+/// few minutes: it verifies the changes, and removes that spread in a second step.
 ///
-/// Reads all namespaces of a cluster, or files, and changes nothing. It needs no installation. It leaves out the Services
-/// in kube-system and those that a controller owns, unless you name them.
+/// Reads all namespaces of a cluster, or files, and changes nothing. It needs no installation. It
+/// leaves out the Services in kube-system and those that a controller owns, unless you name them.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise recommend
@@ -154,7 +155,7 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     // An empty file would undo an earlier one, so a wrong selection must fail.
     if !known.iter().any(|name| filter.selects(&cluster, name)) {
         let message = if known.is_empty() {
-            "there is no Service in the input"
+            "found no Service at all"
         } else {
             "no Service matches the selector"
         };

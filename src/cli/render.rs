@@ -266,14 +266,26 @@ pub(super) fn command(
     command: &str,
     width: usize,
 ) -> io::Result<()> {
-    // A line break inside quotes would change the argument.
-    let lines = if command.contains('\'') {
-        vec![words::printable(command)]
-    } else {
-        wrap(command, width - indent.len() - INDENT.len() - " \\".len())
-    };
+    let words = shell_words(command).into_iter();
+    let lines = wrap_words(words, width - indent.len() - INDENT.len() - " \\".len());
     let text = lines.join(&format!(" \\\n{indent}{INDENT}"));
     writeln!(out, "{indent}{CYAN}{text}{CYAN:#}")
+}
+
+/// Splits a command at the spaces outside quotes, because a line break inside would change the
+/// argument. The words keep their quotes.
+fn shell_words(command: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut start = 0;
+    for (end, _) in command.match_indices(' ') {
+        let word = &command[start..end];
+        if shlex::split(word).is_some() {
+            words.push(word);
+            start = end + 1;
+        }
+    }
+    words.push(&command[start..]);
+    words
 }
 
 /// Prints one line of comment, for YAML or a shell.
@@ -313,8 +325,12 @@ pub(super) fn paragraph(
 
 /// Wraps at whitespace. A word longer than `width` gets its own line.
 fn wrap(text: &str, width: usize) -> Vec<String> {
+    wrap_words(text.split_whitespace(), width)
+}
+
+fn wrap_words<'a>(all: impl Iterator<Item = &'a str>, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace().map(words::printable) {
+    for word in all.map(words::printable) {
         match lines.last_mut() {
             Some(line) if length(line) + 1 + length(&word) <= width => {
                 line.push(' ');

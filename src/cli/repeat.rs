@@ -56,7 +56,8 @@ impl GivenFlag {
 }
 
 impl Invocation {
-    /// `matches` are those of the whole command line. clap has taken the Services `names` for files.
+    /// `matches` are those of the whole command line. clap has taken the Services `names` for
+    /// files.
     pub(super) fn read(matches: &ArgMatches, names: &[String]) -> Self {
         let mut invocation = Self::default();
         let command = crate::cli::command();
@@ -73,7 +74,7 @@ impl Invocation {
             }
             for values in matches.get_raw_occurrences(id).into_iter().flatten() {
                 let values = values.map(|value| value.to_string_lossy().into_owned());
-                let mut values = Vec::from_iter(values);
+                let mut values: Vec<_> = values.collect();
                 // The first value is always a file.
                 if id == "files" {
                     let others = values.split_off(1);
@@ -136,7 +137,7 @@ impl Invocation {
     pub(super) fn command(&self, subcommand: &str, omitted: &[&str], arguments: &[&str]) -> String {
         let root = crate::cli::command();
         let known = root.find_subcommand(subcommand).into_iter();
-        let known = Vec::from_iter(known.flat_map(clap::Command::get_arguments));
+        let known: Vec<_> = known.flat_map(clap::Command::get_arguments).collect();
         let is_repeated = |flag: &GivenFlag| {
             known.iter().any(|it| *it.get_id() == flag.id) && !omitted.contains(&&*flag.id)
         };
@@ -193,12 +194,12 @@ fn zonewise(subcommand: &str, flags: &[String], arguments: &[&str]) -> String {
 
 fn note<'a>(flags: impl Iterator<Item = &'a GivenFlag>) -> Option<String> {
     let placeholders = flags.filter(|it| it.is_placeholder).map(|it| &*it.value);
-    let names = Vec::from_iter(placeholders).join(" and ");
+    let names = placeholders.collect::<Vec<_>>().join(" and ");
     if names.is_empty() {
         return None;
     }
     Some(format!(
-        "The command below leaves out values that are secret or can't be repeated: replace {names}."
+        "The commands below leave out values that are secret or can't be repeated: replace {names}."
     ))
 }
 

@@ -114,7 +114,7 @@ impl Platform {
 impl View {
     pub(super) async fn read(request: &Request<'_>) -> Result<Self, Failure> {
         let view = if request.files.is_empty() {
-            Self::of_cluster(request).await?
+            Box::pin(Self::of_cluster(request)).await?
         } else {
             Self::of_files(request).await?
         };
@@ -175,7 +175,8 @@ impl View {
         let options = discovery.options(decisions, &request.replicas.zonewise_namespace);
         let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
 
-        // A list keeps no whole slice in memory. If the filter is invalid, the command says so later.
+        // A list keeps no whole slice in memory. If the filter is invalid, the command says so
+        // later.
         let shown = |cluster: &Cluster| {
             let namespace = connection.namespace.clone();
             match selection.filter(Some(namespace), Some(&cluster.service_names())) {

@@ -26,7 +26,8 @@ const MAX_WITH_RESOURCES: usize = 50;
 const NO_PODS: &str =
     "the metrics API lists no pods; if metrics-server has just started, try again in a minute";
 
-/// What the samples are for. In a large selection, that decides whose pods are read for their limits.
+/// What the samples are for. In a large selection, that decides whose pods are read for their
+/// limits.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// The Services under the safety net.

@@ -96,9 +96,6 @@ impl ExplainArgs {
                         whose pods would be busy.";
             render::wrapped(out, render::DIM, text)?;
         }
-        if let Some(note) = self.invocation.note() {
-            render::wrapped(out, render::YELLOW, &note)?;
-        }
         let file = unused_file(PATCH_FILE);
         if file != PATCH_FILE {
             let text = format!(

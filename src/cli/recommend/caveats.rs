@@ -3,7 +3,7 @@
 use crate::cli::view::View;
 use crate::cli::view::data_plane::Interest;
 use zonewise_client::samples::source::SourceError;
-use zonewise_core::internal::{History, Recommendation, ServiceAction};
+use zonewise_core::internal::{Hindrance, History, Recommendation, ServiceAction};
 use zonewise_core::words;
 
 /// Each caveat is one or more sentences.
@@ -14,7 +14,7 @@ pub(super) fn of(
 ) -> Vec<String> {
     let names = |is_affected: fn(&ServiceAction) -> bool| {
         let affected = recommendation.services.iter().filter(|it| is_affected(it));
-        let names = Vec::from_iter(affected.map(ServiceAction::key));
+        let names: Vec<_> = affected.map(ServiceAction::key).collect();
         if names.is_empty() {
             return None;
         }
@@ -23,7 +23,27 @@ pub(super) fn of(
 
     let is_from_files = view.files().is_some();
     let of_data_plane = view.detection.warnings([], Interest::Net, is_from_files);
-    let mut caveats = Vec::from_iter(of_data_plane.iter().map(|it| words::sentence(it)));
+    let mut caveats = Vec::new();
+    if let Some(names) = names(|it| it.hindrance == Some(Hindrance::UnsafeSettings)) {
+        caveats.push(format!(
+            "Once zonewise runs, its hints could fill a pod of {names}. To see the spread that \
+             prevents this, name the Service."
+        ));
+    }
+    caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
+    if let Some(obstacle) = view.cluster.capacity().capacity.obstacle() {
+        caveats.push(obstacle.message());
+    }
+    if let Some(names) = names(|it| it.hindrance == Some(Hindrance::NoData)) {
+        caveats.push(format!(
+            "Not enough data: {names}. To see the cause, name a Service."
+        ));
+    }
+    if let Some(names) = names(|it| it.hindrance == Some(Hindrance::RewriteLimit)) {
+        caveats.push(format!(
+            "Overlap would exceed the limit on rewrites: {names}."
+        ));
+    }
     match (history, names(ServiceAction::lacks_history)) {
         (Err(problem), _) => {
             caveats.push(format!("No history, so only one sample counts: {problem}"));
@@ -49,7 +69,7 @@ pub(super) fn of(
             "The pods have just changed, so the sample may be off: {names}."
         ));
     }
-    if let Some(names) = names(|it| it.is_left_out) {
+    if let Some(names) = names(|it| it.hindrance == Some(Hindrance::OtherOwner)) {
         caveats.push(format!(
             "Left out, because their owners would revert a change: {names}."
         ));

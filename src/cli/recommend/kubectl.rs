@@ -25,7 +25,7 @@ pub(super) fn print(
     let flags = invocation.kubectl_flags();
     let mut suffix = String::new();
     if !flags.is_empty() {
-        let words = Vec::from_iter(flags.iter().map(String::as_str));
+        let words: Vec<_> = flags.iter().map(String::as_str).collect();
         suffix = format!(" {}", shell_line(&words));
     }
     if let Some(note) = invocation.cluster_note() {

@@ -21,11 +21,12 @@ const HEADING: &str = "\
 # nameSuffix, use the outermost overlay that adds one.
 #
 # A newer file keeps what this one has set in the cluster, so let this one sync first.
-# To exclude a Service, delete its documents, and annotate it with zonewise.dev/safety-net=false.
+# This file overrides the manifests. To change its settings for a Service, delete the documents of
+# that Service. To exclude it too, annotate it with zonewise.dev/safety-net=false.
 #
 # Removing this file is the undo. That ends any borrowing without a warning, so first look for
 # Services that borrow: zonewise explain -A --live
-# In an incident, set zonewise.dev/spread on the Namespace, because a sync resets the Service's.
+# In an incident, set zonewise.dev/spread on the Namespace: a sync can reset the Service's.
 ";
 
 pub(super) fn print(
@@ -91,7 +92,9 @@ fn documents(
     let mut removed = Vec::new();
     for (key, value) in &settings.annotations {
         match value {
-            Some(value) => _ = set.insert(key, value),
+            Some(value) => {
+                set.insert(key, value);
+            }
             None => removed.push(*key),
         }
     }
@@ -110,8 +113,8 @@ fn documents(
     // Kustomize would write a null as the text "null", and a JSON patch fails for a missing key.
     target["annotationSelector"] = removed.join(",").into();
     let remove = |key: &&str| {
-        let path = format!("/metadata/annotations/{}", key.replace('/', "~1"));
-        json!({"op": "remove", "path": path})
+        let pointer = format!("/metadata/annotations/{}", key.replace('/', "~1"));
+        json!({"op": "remove", "path": pointer})
     };
     let comment = "If the manifest has these annotations, delete them there too. A later file lacks this part.";
     let operations = removed.iter().map(remove).collect();

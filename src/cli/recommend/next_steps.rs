@@ -7,7 +7,7 @@ use crate::cli::render;
 use crate::cli::repeat::{Invocation, unused_file};
 use crate::cli::shell_line;
 use crate::cli::view::View;
-use zonewise_core::internal::{Health, Recommendation, ServiceAction};
+use zonewise_core::internal::{Health, Hindrance, Recommendation, ServiceAction};
 use zonewise_core::settings::Mode;
 
 pub(super) struct NextSteps<'a> {
@@ -21,9 +21,14 @@ pub(super) struct NextSteps<'a> {
 impl NextSteps<'_> {
     pub(super) fn print(&self, out: &mut impl Write) -> io::Result<()> {
         writeln!(out)?;
-        let services = &self.recommendation.services;
+        let mut hindrances = self
+            .recommendation
+            .services
+            .iter()
+            .filter_map(|it| it.hindrance);
+        let waits = hindrances.any(|it| matches!(it, Hindrance::Waits | Hindrance::UnsafeSettings));
         let has_changes = self.recommendation.has_changes();
-        if !has_changes && !services.iter().any(|it| it.waits_for_zonewise) {
+        if !has_changes && !waits {
             let mut text = "There is nothing to change.".to_owned();
             if self.names.is_empty() {
                 text.push_str(" To see why for one Service, name it.");
@@ -105,7 +110,7 @@ impl NextSteps<'_> {
         step(out, text, &commands)?;
 
         // A kustomization has one namespace, so the command is for that of the largest change.
-        let changed = Vec::from_iter(self.recommendation.changed());
+        let changed: Vec<_> = self.recommendation.changed().collect();
         let namespaces: BTreeSet<&str> = changed.iter().map(|it| &*it.namespace).collect();
         let namespace = &*changed[0].namespace;
         let mut arguments = vec!["-n", namespace];

@@ -73,8 +73,12 @@ fn totals(out: &mut impl Write, totals: &StepTotals) -> io::Result<()> {
         Weighing::Cpu => "CPU",
         Weighing::Pods => "pods",
     };
-    let text =
-        format!("This weighs by {measure}, and assumes clients that are spread like the nodes.");
+    let mut text =
+        format!("This weighs by {measure}, and assumes clients that are spread like the nodes");
+    if totals.knows_some_clients {
+        text.push_str(", except where zonewise has measured them");
+    }
+    text.push('.');
     render::wrapped(out, render::DIM, &text)
 }
 
@@ -109,7 +113,7 @@ fn table(out: &mut impl Write, services: &[ServiceAction], rows: usize) -> io::R
     let counts = by_action
         .iter()
         .map(|(action, count)| format!("{count} {action}"));
-    let counts = Vec::from_iter(counts).join(", ");
+    let counts = counts.collect::<Vec<_>>().join(", ");
     render::wrapped(
         out,
         render::PLAIN,
@@ -136,7 +140,7 @@ fn print_caveats(out: &mut impl Write, caveats: &[String], shown: usize) -> io::
         let parts = caveat
             .split(' ')
             .map(|it| words::truncate(it, render::width()));
-        render::wrapped(out, render::YELLOW, &Vec::from_iter(parts).join(" "))?;
+        render::wrapped(out, render::YELLOW, &parts.collect::<Vec<_>>().join(" "))?;
     }
     if shown < caveats.len() {
         let more = words::count(caveats.len() - shown, "more caveat");

@@ -78,9 +78,10 @@ fn a_service_without_an_action_has_its_reason() {
             "fine as it is",
         ),
         (
-            web().annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap"),
+            quiet("shop/web").annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap"),
             "waits for its hints",
         ),
+        (web().annotated(SPREAD, "100%"), "its spread is 100%"),
         (
             web().annotated("zonewise.dev/cpu-capacity", "4"),
             "not enough data",
@@ -161,6 +162,10 @@ fn the_starting_spread_goes_only_once_the_loop_has_stored_it() {
         (stored("spread=66"), "RemoveSpread"),
         (stored("spread=100"), "RemoveSpread"),
         (
+            stored("spread=66").annotated(SAFETY_NET, "false"),
+            "opted out",
+        ),
+        (
             stored("spread=66").annotated("zonewise.dev/weights-from", "capacity"),
             "the load loop is off",
         ),
@@ -188,7 +193,8 @@ fn a_users_own_spread_is_never_removed_or_lowered() {
     assert_eq!(outcome(&narrow), "its spread is too narrow");
 }
 
-/// A Service under the net whose 90 pods are nearly busy, with the hints that zonewise decides for it.
+/// A Service under the net whose 90 pods are nearly busy, with the hints that zonewise decides for
+/// it.
 fn borrowing(weights: &str) -> Workload {
     let web = Workload::new("shop/web", [30; 3], 550).in_same_zone();
     let web = web.annotated(SAFETY_NET, "true");
@@ -212,6 +218,70 @@ fn a_service_that_borrows_gets_overlap_only_for_ten_points_more() {
 
     let advice = advice_for(borrowing("zone-a=60.0,zone-b=20.0,zone-c=20.0"));
     assert_eq!(outcome(&advice), "fine as it is", "{advice}");
+}
+
+#[test]
+fn a_pod_at_its_limit_hides_the_demand_so_its_service_is_too_busy() {
+    let mut web = borrowing("zone-a=50.0,zone-b=25.0,zone-c=25.0");
+    for (zone, millicores) in &mut web.pods {
+        *millicores = if *zone == "zone-c" { 100 } else { 1000 };
+    }
+    assert_eq!(outcome(&advice_for(web)), "too busy");
+}
+
+#[test]
+fn a_candidate_with_slower_pods_starts_with_a_spread() {
+    let mut web = Workload::new("shop/web", TWO_EACH, 150);
+    web.pods[0].1 = 600;
+    web.pods[1].1 = 600;
+    assert_eq!(advice_for(web)["change"]["annotations"][SPREAD], "66%");
+}
+
+#[test]
+fn an_opt_in_before_the_installation_gets_a_caveat_if_it_could_fill_a_pod() {
+    for (mode, spread) in [("zonewise.dev/Overlap", "=66%"), ("Auto", "=100%")] {
+        let web = loaded("shop/web").annotated(TOPOLOGY_MODE, mode);
+        let report = recommend(&cluster(&[], &[web]), "");
+        assert_eq!(outcomes(&report), "web=set a spread first");
+        assert!(report["caveats"][0].as_str().unwrap().contains("shop/web"));
+        assert!(
+            report["services"][0]["message"]
+                .as_str()
+                .unwrap()
+                .contains(spread)
+        );
+    }
+}
+
+#[test]
+fn a_node_that_keeps_overlap_from_planning_is_named() {
+    let node = crate::builders::zoneless_node("node-new", 8);
+    let report = recommend(&cluster(&[node], &[loaded("shop/web")]), "");
+    assert_eq!(outcomes(&report), "web=the nodes allow no plan");
+    assert!(
+        report["caveats"].to_string().contains("node-new"),
+        "{report}"
+    );
+}
+
+#[test]
+fn a_starting_spread_that_an_undo_has_left_leads_to_overlap_again() {
+    let web = quiet("shop/web")
+        .annotated(SPREAD, "66%")
+        .annotated(STARTING_SPREAD, "66%");
+    assert_eq!(outcome(&advice_for(web)), "Overlap");
+}
+
+#[test]
+fn a_later_file_keeps_the_field_of_a_named_service_with_another_owner() {
+    let dns = quiet("kube-system/dns");
+    let pilot = namespace(SAFETY_NET, "true").with("/metadata/name", "kube-system");
+    let folder = cluster(&[pilot], std::slice::from_ref(&dns));
+    let change = recommend(&folder, "dns")["services"][0]["change"].take();
+    let changed = dns
+        .in_same_zone()
+        .merged(&json!({"metadata": {"annotations": change["annotations"]}}));
+    assert!(output(&cluster(&[], &[changed]), "-o kustomize").contains("PreferSameZone"));
 }
 
 #[test]

@@ -10,8 +10,13 @@ const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/zonewise/deployments";
 
 fn serving(workloads: &[Workload]) -> FixedServer {
     let objects: Vec<Value> = workloads.iter().flat_map(Workload::objects).collect();
-    let of_kind =
-        |kind: &str| Vec::from_iter(objects.iter().filter(|it| it["kind"] == kind).cloned());
+    let of_kind = |kind: &str| {
+        objects
+            .iter()
+            .filter(|it| it["kind"] == kind)
+            .cloned()
+            .collect::<Vec<_>>()
+    };
     let now = jiff::Timestamp::now().to_string();
     let metrics = of_kind("PodMetrics").into_iter();
     let metrics: Vec<_> = metrics.map(|it| it.with("/timestamp", &*now)).collect();
@@ -43,14 +48,18 @@ fn installed_with(server: FixedServer, flags: &[&str], ready: u32) -> FixedServe
     server.with_list(DEPLOYMENTS, &[deployment])
 }
 
-async fn ask(server: FixedServer, format: &str) -> String {
+async fn run(server: FixedServer, format: &str) -> std::process::Output {
     let server = server.start();
     let mut command = crate::program::zonewise();
     command.env("KUBECONFIG", "no/such/file");
     command.args(["recommend", "-o", format, "--server"]);
     command.arg(format!("127.0.0.1:{}", server.port()));
     let output = tokio::task::spawn_blocking(move || command.output().unwrap());
-    let output = output.await.unwrap();
+    output.await.unwrap()
+}
+
+async fn ask(server: FixedServer, format: &str) -> String {
+    let output = run(server, format).await;
     assert!(output.status.success(), "{}", stderr(&output));
     stdout(&output).to_owned()
 }
@@ -122,4 +131,19 @@ async fn an_unknown_data_plane_is_a_caveat_and_stops_no_action() {
     assert_eq!(outcomes(&report), "large=Overlap, web=PreferSameZone");
     let caveat = report["caveats"][0].as_str().unwrap();
     assert!(caveat.contains("data plane is unknown"), "{caveat}");
+}
+
+#[tokio::test]
+async fn a_refused_list_names_no_flag_of_another_command() {
+    let refusal =
+        json!({"kind": "Status", "status": "Failure", "reason": "Forbidden", "code": 403});
+    let fault = Fault::Answer(403, refusal.to_string());
+    let output = run(
+        FixedServer::new().with_fault("/api/v1/nodes", fault),
+        "table",
+    )
+    .await;
+    assert_eq!(output.status.code(), Some(2));
+    let error = stderr(&output);
+    assert!(error.contains("-f") && !error.contains("--live"), "{error}");
 }

@@ -38,7 +38,8 @@ impl World {
         Folder::with("a", dump(&self.nodes, &self.workloads))
     }
 
-    /// Replaces the file in Git, and lets Kubernetes and zonewise write their hints. Returns the file.
+    /// Replaces the file in Git, and lets Kubernetes and zonewise write their hints. Returns the
+    /// file.
     fn follow(&mut self) -> String {
         let file = output(&self.folder(), "-o kustomize");
         let documents: Vec<Value> = serde_saphyr::from_multiple(&file).unwrap();

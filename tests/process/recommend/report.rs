@@ -65,7 +65,10 @@ fn the_report_fits_a_screen_for_any_cluster() {
         pod["spec"]["containers"][0]["resources"] = json!({});
     }
     let folder = Folder::with("a", dump(&objects, &[]));
-    let report = output(&folder, "--prometheus-url http://127.0.0.1:1");
+    let report = output(
+        &folder,
+        "--prometheus-url http://127.0.0.1:1 --prometheus-match a=~b|c",
+    );
     assert!(report.lines().count() <= 40, "{report}");
     assert!(
         report.lines().all(|line| line.chars().count() <= 80),
@@ -164,7 +167,7 @@ fn the_script_and_its_undo_keep_the_context_as_text() {
 #[test]
 fn the_list_the_gains_and_the_preview_point_to_recommend() {
     let folder = cluster(&[], &[quiet("shop/web")]);
-    for flags in ["-A", "-A --gains", "-A --safety-net"] {
+    for flags in ["-A", "-A -n blog", "-A --gains", "-A --safety-net"] {
         let output = folder.run(&format!("explain {flags} -f a"));
         let lines = stdout(&output).lines();
         let pointers: Vec<_> = lines

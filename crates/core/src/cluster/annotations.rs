@@ -165,9 +165,7 @@ impl TopologyMode {
             Self::Other(value) => value,
         }
     }
-}
 
-impl TopologyMode {
     /// Ignores white space only around zonewise's own values. Kubernetes and the data planes compare `Auto` and
     /// `Disabled` literally, and zonewise must agree with them.
     fn read(value: &str) -> Self {

@@ -25,7 +25,7 @@ pub use self::change::{ServiceChange, ServiceSettings};
 use self::choice::Chooser;
 use self::totals::Weights;
 pub use self::totals::{StepTotals, Weighing};
-pub use self::verdict::{Action, Steps};
+pub use self::verdict::{Action, Hindrance, Steps};
 use self::verdict::{Choice, Verdict};
 use super::full_row::FullRow;
 use super::net_outlook::net_outlook;
@@ -82,11 +82,9 @@ pub struct ServiceAction {
     pub in_zone: Option<Steps>,
     /// What the action sets and removes.
     pub change: ServiceChange,
-    /// Whether it would have an action if it were named.
-    pub is_left_out: bool,
-    /// Whether its settings are complete, and only zonewise has yet to act.
+    /// Why it has no action, if the report needs that.
     #[serde(skip)]
-    pub waits_for_zonewise: bool,
+    pub hindrance: Option<Hindrance>,
     #[serde(skip)]
     load: Option<PeakLoad>,
 }
@@ -193,8 +191,7 @@ impl Choice {
             reason: self.verdict.reason,
             message: self.verdict.message,
             change: self.verdict.change,
-            is_left_out: self.is_left_out,
-            waits_for_zonewise: self.verdict.waits_for_zonewise,
+            hindrance: self.verdict.hindrance,
             load: self.verdict.load,
         }
     }
@@ -230,7 +227,8 @@ fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
                 "Overlap would keep more in zone. But with it and the larger Services, Kubernetes \
                  would rewrite over {MAX_REWRITES} slices after a restart, which delays all Services."
             );
-            choice.verdict = Verdict::none("limit on rewrites", message);
+            choice.verdict =
+                Verdict::hindered(Hindrance::RewriteLimit, "limit on rewrites", message);
         } else {
             total += added;
         }

@@ -50,7 +50,7 @@ impl Caveat {
 }
 
 /// The sample of a throttled pod can be a little below its limit.
-const THROTTLED: f64 = 0.97;
+pub(super) const THROTTLED: f64 = 0.97;
 
 const MISTYPED: &str = "An annotation is invalid. It is ignored, or excludes the Service if it is \
                         zonewise.dev/safety-net. --fail-on invalid names it.";

@@ -27,7 +27,7 @@ use crate::settings::Settings;
 /// A sidecar is *steady* if its busiest pod is within the first factor of its mean, while the app's
 /// is beyond the second. Traffic would show in both.
 const EVEN: f64 = 1.05;
-const UNEVEN: f64 = 1.25;
+pub(super) const UNEVEN: f64 = 1.25;
 
 pub(super) struct Demand {
     /// Those whose CPU says something about the pods' room.

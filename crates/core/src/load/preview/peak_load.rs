@@ -4,9 +4,10 @@
 use std::sync::Arc;
 
 use super::assumption::with_field;
-use super::caveats::{self, PodCaveat};
-use super::demand::Demand;
+use super::caveats::{self, PodCaveat, THROTTLED};
+use super::demand::{Demand, UNEVEN};
 use super::history::{Peaks, Week};
+use super::zoneless::require_zones;
 use super::{PreviewInput, Unknown};
 use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
@@ -56,6 +57,11 @@ impl PeakLoad {
         self.busiest >= BUSY - ROUNDING
     }
 
+    /// Whether the busiest pod is so far above the average that noise does not explain it.
+    pub(crate) fn is_uneven(&self) -> bool {
+        self.busiest > UNEVEN * self.mean
+    }
+
     /// `has_real_hints` is false if the hints in the cluster are only assumed.
     fn under_hints(
         input: &PreviewInput<'_>,
@@ -64,16 +70,21 @@ impl PeakLoad {
     ) -> Result<Self, Unknown> {
         let load = input.load(name);
         let timing = input.timing(name);
+        let service = load.service(name, timing.moment.now);
+        if !has_real_hints {
+            require_zones(&service)?;
+        }
         let demand = Demand::measure(&load, name, timing.moment)?;
         let week = Week::of(input, name, &demand);
         let has_history = week.as_ref().is_some_and(|it| it.gap.is_none());
         let mean = mean_fullness(&demand, &week.unwrap_or_default().highest);
 
+        // Hints explain an uneven load. But a pod at its limit hides how much its clients need.
+        let sampled = busiest_fullness(&demand);
         let mut busiest = mean;
-        if !has_real_hints || demand.has_hot_pod {
-            busiest = mean.max(busiest_fullness(&demand));
+        if !has_real_hints || demand.has_hot_pod || sampled >= THROTTLED {
+            busiest = mean.max(sampled);
         }
-        let service = load.service(name, timing.moment.now);
         let state = service.snapshot.service();
         let is_annotated = state.is_some_and(|it| it.cpu_capacity().is_some());
         let mut containers = demand.containers.iter();

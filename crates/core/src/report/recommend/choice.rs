@@ -1,8 +1,8 @@
 //! Chooses the action for one Service. The first rule that applies wins:
 //!
-//! 1. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
+//! 1. An exclusion or an opt-out allows no action.
+//! 2. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
 //!    stored that spread. The loop then narrows it in steps.
-//! 2. An exclusion or an opt-out allows no other action.
 //! 3. A Service under the safety net gets `Overlap` if it borrows, and Overlap does clearly better.
 //! 4. A Service with `PreferSameZone` alone gets `SafetyNet`.
 //! 5. A candidate gets `PreferSameZone`.
@@ -14,13 +14,14 @@ use std::sync::Arc;
 
 use super::change::{ServiceChange, other_owner};
 use super::overlap::{OverlapPlan, OverlapTrial};
-use super::verdict::{Action, Choice, Verdict};
+use super::verdict::{Action, Choice, Hindrance, Verdict};
 use crate::cluster::annotations::{SPREAD, TopologyMode};
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::ServiceState;
 use crate::decide::Snapshot;
-use crate::decide::policy::{NetSwitch, Policy};
-use crate::load::preview::{PeakLoad, PreviewInput, Protection};
+use crate::decide::policy::{NetSwitch, PlanParams, Policy};
+use crate::load::preview::{FULL, PeakLoad, PreviewInput, Protection};
+use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::ReasonName;
 use crate::report::advice::judge::MIN_CHANGE;
@@ -69,20 +70,17 @@ impl Chooser<'_> {
         };
 
         let mut verdict = service.verdict();
-        let mut is_left_out = false;
         if !self.are_named
             && verdict.action != Action::None
             && let Some(reason) = other_owner(name, state)
         {
             let message = "Its owner would revert a change. To get an action anyway, name it.";
-            verdict = Verdict::none(reason, message);
-            is_left_out = true;
+            verdict = Verdict::hindered(Hindrance::OtherOwner, reason, message);
         }
         Some(Choice {
             service: name.clone(),
             row,
             verdict,
-            is_left_out,
         })
     }
 }
@@ -100,7 +98,7 @@ struct Subject<'a> {
 impl Subject<'_> {
     fn verdict(&self) -> Verdict {
         if self.row.reason_name() == Some(ReasonName::IncompleteInput) {
-            return Verdict::none(NO_DATA, sentence(&self.row.why));
+            return Verdict::hindered(Hindrance::NoData, NO_DATA, sentence(&self.row.why));
         }
         if !self.snapshot.capacity().isolation.is_empty() {
             let message = "The load during an isolation says nothing about the usual one.";
@@ -110,13 +108,13 @@ impl Subject<'_> {
             let message = format!("Its Namespace has the mode {}.", self.row.mode.as_str());
             return Verdict::none(OPTED_OUT, message);
         }
+        if let Some(verdict) = self.exclusion() {
+            return verdict;
+        }
         if self.uses_overlap()
             && let Some(spread) = self.state.starting_spread()
         {
             return self.second_step(spread);
-        }
-        if let Some(verdict) = self.exclusion() {
-            return verdict;
         }
         if let Some(net) = &self.row.facts.safety_net {
             return self.under_net(net);
@@ -144,7 +142,7 @@ impl Subject<'_> {
 
     fn second_step(&self, spread: u8) -> Verdict {
         let params = Policy::of(self.snapshot, self.name, self.chooser.survey.settings).params();
-        let Some(params) = params.filter(|it| it.learns()) else {
+        let Some(params) = params.filter(PlanParams::learns) else {
             let message = format!(
                 "Its weights do not follow the load, so only the spread of {spread}% keeps its \
                  pods from filling. The chart's defaults turn the load loop on."
@@ -166,7 +164,7 @@ impl Subject<'_> {
                 "The starting spread of {spread}% stays until the slices show that the load loop \
                  has measured the Service. If that takes over five minutes, run zonewise check."
             );
-            Verdict::waiting("waits for the load loop", message)
+            Verdict::hindered(Hindrance::Waits, "waits for the load loop", message)
         };
         verdict.end = self.in_zone_once_narrowed(0);
         verdict
@@ -184,14 +182,23 @@ impl Subject<'_> {
         self.snapshot.cpu().valid_spread()
     }
 
-    /// The verdict on a Service whose row names a problem that no action solves.
-    fn other_problem(&self) -> Verdict {
-        let mut reason = self.row.why.clone();
-        if reason.is_empty() {
-            reason = self.row.category.label().to_owned();
+    /// The verdict on a Service that has a heuristic, and that no action would help.
+    fn as_it_is(&self) -> Verdict {
+        if let Some(verdict) = self.unsafe_first_hints() {
+            return verdict;
         }
-        let message = format!("zonewise explain {} has the details.", self.name);
-        Verdict::none(reason, message)
+        let more = format!("zonewise explain {} says more.", self.name);
+        if self.row.changes || self.row.category == Category::Excluded {
+            let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
+            Verdict::hindered(Hindrance::Waits, "waits for its hints", message)
+        } else if self.row.category == Category::Hinted && !self.row.problem {
+            Verdict::none(FINE, format!("Its slices have the planned hints. {more}"))
+        } else if self.row.category == Category::Hinted {
+            let message = format!("It has hints, but they do not solve its problem. {more}");
+            Verdict::none("see zonewise explain", message)
+        } else {
+            Verdict::none("no hints are safe", format!("It gets no hints. {more}"))
+        }
     }
 
     /// The verdict on a Service that its owner, or Kubernetes, keeps away from zonewise.
@@ -213,7 +220,12 @@ impl Subject<'_> {
         if self.row.category == Category::Ineligible {
             return Some(Verdict::none("not eligible", sentence(&self.row.why)));
         }
-        if self.uses_overlap() {
+        if self.snapshot.fixed_spread(self.name) == EVEN {
+            let message = format!("{SPREAD} asks for an even load, on it or on its Namespace.");
+            return Some(Verdict::none("its spread is 100%", message));
+        }
+        // Such a Service has no action left, so its state says more than an exclusion would.
+        if self.uses_overlap() && self.state.starting_spread().is_none() {
             return None;
         }
 
@@ -234,7 +246,11 @@ impl Subject<'_> {
     fn under_net(&self, net: &NetReport) -> Verdict {
         if net.state == NetState::Unprotected {
             let remedy = net.remedy.as_deref().unwrap_or_default();
-            return Verdict::waiting(UNPROTECTED, format!("{} Fix: {remedy}.", net.message));
+            return Verdict::hindered(
+                Hindrance::Waits,
+                UNPROTECTED,
+                format!("{} Fix: {remedy}.", net.message),
+            );
         }
         // A Service with a fixed spread borrows because its owner has asked for that.
         if net.borrowing.is_none() || self.snapshot.fixed_spread(self.name) > 0 {
@@ -259,10 +275,10 @@ impl Subject<'_> {
         let cluster = self.chooser.survey.cluster;
         let outlook = || (self.chooser.preview.outlook)(self.name);
         let outlook = cluster.assuming(self.name, ServiceState::with_safety_net, outlook);
-        let mut message =
-            "It has PreferSameZone, so a lost pod or a peak can fill the pods of one \
-                           zone. The safety net lets that zone borrow pods."
-                .to_owned();
+        let mut message = String::from(
+            "It has PreferSameZone, so a lost pod or a peak can fill the pods of one zone. The \
+             safety net lets that zone borrow pods.",
+        );
         if let Some(outlook) = outlook {
             match outlook.protection {
                 Protection::Possible => {}
@@ -280,12 +296,9 @@ impl Subject<'_> {
     }
 
     fn under_overlap(&self) -> Verdict {
-        if self.row.changes || self.row.category == Category::Excluded {
-            let message = "It has Overlap, but its slices lack the planned hints. If that lasts, \
-                           run zonewise check.";
-            return Verdict::waiting("waits for its hints", message);
-        }
-        if self.snapshot.tuning().spread > self.snapshot.fixed_spread(self.name) {
+        let has_loops_spread =
+            self.snapshot.tuning().spread > self.snapshot.fixed_spread(self.name);
+        if has_loops_spread && !self.row.changes {
             let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
                            the pods keep their headroom.";
             return Verdict {
@@ -293,25 +306,62 @@ impl Subject<'_> {
                 ..Verdict::none("the loop narrows its spread", message)
             };
         }
-        if self.row.category == Category::Hinted && !self.row.problem {
-            return Verdict::none(
-                FINE,
-                "It has Overlap, and its slices have the planned hints.",
-            );
+        self.as_it_is()
+    }
+
+    /// The verdict on a Service that its owner has opted in before zonewise runs, if its first
+    /// hints could fill a pod.
+    fn unsafe_first_hints(&self) -> Option<Verdict> {
+        let has_hints = self.state.slices.iter().any(|it| it.has_zone_hints());
+        if has_hints || !self.row.changes || self.state.stored_weights().is_some() {
+            return None;
         }
-        self.other_problem()
+        let load = PeakLoad::measure(self.chooser.preview, self.name).ok()?;
+        let fullest = load.mean * self.trial().decided_crowding();
+        if fullest < FULL {
+            return None;
+        }
+        // The other heuristics follow only a spread of 100 %.
+        let mut spread = EVEN;
+        if self.uses_overlap()
+            && let Some((least, _)) = self.trial().least_safe_spread(&load)
+        {
+            spread = least;
+        }
+        let message = format!(
+            "It is opted in, but has no hints yet. Its first hints could take a pod to {}. Before \
+             zonewise writes them, set {SPREAD}={spread}%.",
+            share(Some(fullest)),
+        );
+        Some(Verdict::hindered(
+            Hindrance::UnsafeSettings,
+            "set a spread first",
+            message,
+        ))
     }
 
     fn candidate(&self) -> Option<Verdict> {
+        // Under the safety net, no later step would remove a spread that an undo has left behind.
+        if self.state.starting_spread().is_some() {
+            return None;
+        }
+        let preview = self.chooser.preview;
         let field = self.chooser.field?;
-        let candidate = self.chooser.preview.candidate(self.name)?;
-        let load = PeakLoad::measure(self.chooser.preview, self.name).ok()?;
+        let candidate = preview.candidate(self.name)?;
+        let load = PeakLoad::measure(preview, self.name).ok()?;
+        // The preview judges the average pod, but a slower one gets the same traffic.
+        if load.is_uneven() && load.busiest * preview.crowding(self.name)? >= FULL {
+            return None;
+        }
         let message = format!(
             "{} So it has headroom wherever its clients are.",
             self.in_one_zone(&load)
         );
-        let lacks_net = NetSwitch::of(self.snapshot, self.name) != NetSwitch::On;
-        let change = ServiceChange::same_zone(Some(field), lacks_net);
+        // On a Service that is left out by default, the annotation tells a later file to keep the
+        // field.
+        let adds_net = NetSwitch::of(self.snapshot, self.name) != NetSwitch::On
+            || other_owner(self.name, self.state).is_some();
+        let change = ServiceChange::same_zone(Some(field), adds_net);
         Some(Verdict {
             load: Some(load),
             first_step: Some(candidate.gain.in_zone_after),
@@ -323,6 +373,9 @@ impl Subject<'_> {
         if self.row.ready_endpoints < 2 {
             let pods = count(self.row.ready_endpoints, "ready pod");
             return Verdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
+        }
+        if let Some(obstacle) = self.snapshot.capacity().capacity.obstacle() {
+            return Verdict::none("the nodes allow no plan", obstacle.message());
         }
         if let Some(verdict) = self.caveat() {
             return verdict;
@@ -340,14 +393,12 @@ impl Subject<'_> {
         let lacks_pods = self.row.doubts.iter().any(DoubtReport::is_futile)
             || self.row.one_more_pod().is_some()
             || self.row.placement.is_some();
-        if self.row.category == Category::Hinted && !self.row.problem {
-            Verdict::none(FINE, message)
-        } else if lacks_pods {
+        if lacks_pods && self.row.category != Category::Hinted {
             Verdict::none("too few pods in a zone", message)
         } else if self.row.category == Category::NotOptedIn {
             Verdict::none("no gain", message)
         } else {
-            self.other_problem()
+            self.as_it_is()
         }
     }
 
@@ -391,39 +442,46 @@ impl Subject<'_> {
             Err(unknown) => {
                 let cause = unknown.cause(self.chooser.is_from_files);
                 let message = format!("Its headroom is unknown, because {cause}.");
-                return Verdict::none(NO_DATA, message);
+                return Verdict::hindered(Hindrance::NoData, NO_DATA, message);
             }
         };
         if let Some(caveat) = load.caveat {
-            return Verdict::none(NO_DATA, caveat);
+            return Verdict::hindered(Hindrance::NoData, NO_DATA, caveat);
         }
         let in_one_zone = self.in_one_zone(&load);
         let too_busy = || {
-            let message = format!(
+            let mut message = format!(
                 "{in_one_zone} With the average pod at {} and the busiest at {}, no hints both \
                  gain and leave headroom wherever the clients are. Add pods or CPU.",
                 share(Some(load.mean)),
                 share(Some(load.busiest)),
             );
+            if load.is_capacity_assumed {
+                message.push_str(
+                    " The pods have no CPU limit, so their capacity is a guess. If they can use \
+                     more, set zonewise.dev/cpu-capacity.",
+                );
+            }
             Verdict::none(TOO_BUSY, message)
         };
 
-        let mut start = (None, plan.clone());
+        let mut spread = None;
+        let mut first = plan.clone();
         if !plan.is_safe(&load) {
-            let Some((spread, spread_plan)) = self.trial().least_safe_spread(&load) else {
+            let Some((least, spread_plan)) = self.trial().least_safe_spread(&load) else {
                 return too_busy();
             };
             // A starting spread would replace the owner's, and the second step would remove it.
             if self.snapshot.cpu().spread.is_some() && self.state.starting_spread().is_none() {
                 let message = format!(
-                    "{in_one_zone} Overlap needs a spread of {spread}%. Raise {SPREAD} to that, or \
+                    "{in_one_zone} Overlap needs a spread of {least}%. Raise {SPREAD} to that, or \
                      remove it."
                 );
                 return Verdict::none("its spread is too narrow", message);
             }
-            start = (Some(spread), spread_plan);
+            spread = Some(least);
+            first = spread_plan;
         }
-        let (spread, first) = start;
         let first_step = first.quality.in_zone;
         let end = plan.in_zone_at(load.mean).unwrap_or(first_step);
         if end - self.row.after.in_zone_share.unwrap_or(0.0) < MIN_CHANGE {

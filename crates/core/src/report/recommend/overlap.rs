@@ -77,7 +77,7 @@ impl OverlapPlan {
         opt_in.apply(&mut opted_in);
         Some(Self {
             quality: settled.quality,
-            crowding: ports.iter().map(PortTraffic::crowding).fold(1.0, f64::max),
+            crowding: crowding(&ports),
             pods: ports.iter().map(|it| it.endpoints.len() as u64).max()?,
             added_rewrites: rewrites(&opted_in, &settled.slices) - rewrites(service, &run.after),
             learns: params.learns(),
@@ -98,7 +98,12 @@ impl OverlapPlan {
     }
 }
 
-/// Whether a load of `crowding` times the average leaves headroom, and fills not even the busiest pod.
+fn crowding(ports: &[PortTraffic]) -> f64 {
+    ports.iter().map(PortTraffic::crowding).fold(1.0, f64::max)
+}
+
+/// Whether a load of `crowding` times the average leaves headroom, and fills not even the busiest
+/// pod.
 fn is_safe(load: &PeakLoad, crowding: f64) -> bool {
     !load.is_busy()
         && !would_be_busy_from(load.mean, crowding - 1.0)
@@ -122,6 +127,15 @@ impl<'a> OverlapTrial<'a> {
         let plans = self.survey.by_address_type(self.service, plan);
         let plans = plans.into_iter().flatten();
         plans.reduce(|all, next| all.with_other_type(&next))
+    }
+
+    /// Like [`OverlapPlan::crowding`], for the hints that zonewise decides without any change.
+    pub(super) fn decided_crowding(&self) -> f64 {
+        let all = self.survey.by_address_type(self.service, |run| {
+            let slices: Vec<&SliceRecord> = run.after.iter().map(Arc::as_ref).collect();
+            crowding(&by_port(run.snapshot, &slices, &run.weights()))
+        });
+        all.into_iter().fold(1.0, f64::max)
     }
 
     /// The lowest safe spread, and its plan. `None` if only an even load would be safe.

@@ -34,6 +34,9 @@ pub struct StepTotals {
     pub in_zone: Option<Steps>,
     /// The dollars a month for the traffic that crosses zones. `None` without bytes.
     pub monthly_cost: Option<Steps>,
+    /// Whether the figures of some Services rest on where zonewise has found their clients.
+    #[serde(skip)]
+    pub knows_some_clients: bool,
     /// The number of Services that have each action.
     pub actions: BTreeMap<Action, usize>,
 }
@@ -44,6 +47,7 @@ impl StepTotals {
             weighed_by: weights.weighing,
             in_zone: None,
             monthly_cost: None,
+            knows_some_clients: false,
             actions: BTreeMap::new(),
         };
         for choice in choices {
@@ -52,6 +56,8 @@ impl StepTotals {
             let Some(in_zone) = choice.in_zone().filter(|_| share > 0.0) else {
                 continue;
             };
+            let state = survey.cluster.service(&choice.service);
+            totals.knows_some_clients |= state.is_some_and(|it| it.stored_weights().is_some());
             let sum = totals.in_zone.get_or_insert_default();
             sum.add(in_zone, |it| share * it);
             if let Some(bytes) = survey.traffic.and_then(|it| it.bytes(&choice.service)) {
@@ -74,7 +80,7 @@ pub(super) struct Weights {
 impl Weights {
     /// Takes the best measure that any of the Services has.
     pub(super) fn of(survey: &Survey<'_>, sampling: Option<&Sampling>, choices: &[Choice]) -> Self {
-        let counted = Vec::from_iter(choices.iter().filter(|it| it.in_zone().is_some()));
+        let counted: Vec<&Choice> = choices.iter().filter(|it| it.in_zone().is_some()).collect();
         let bytes = counted.iter().map(|choice| {
             let bytes = survey.traffic.and_then(|it| it.bytes(&choice.service));
             bytes.map_or(0.0, |it| it.served)

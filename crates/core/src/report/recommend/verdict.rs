@@ -24,6 +24,21 @@ pub enum Action {
     None,
 }
 
+/// Why a Service has no action, where a report must say more than its reason.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Hindrance {
+    /// Its settings are complete, and zonewise has yet to act.
+    Waits,
+    /// It has no hints yet, and those that its own settings ask for could fill a pod.
+    UnsafeSettings,
+    /// It would have an action if it were named.
+    OtherOwner,
+    /// The headroom of its pods is unknown.
+    NoData,
+    /// Larger Services have used up the limit on rewrites.
+    RewriteLimit,
+}
+
 /// An action, with its reason and its result.
 pub(super) struct Verdict {
     pub action: Action,
@@ -31,9 +46,10 @@ pub(super) struct Verdict {
     pub message: String,
     pub change: ServiceChange,
     pub added_rewrites: i64,
-    pub waits_for_zonewise: bool,
+    pub hindrance: Option<Hindrance>,
     pub load: Option<PeakLoad>,
-    /// The traffic in zone after the first step and in the end. `None` stands for the decided hints.
+    /// The traffic in zone after the first step and in the end. `None` stands for the decided
+    /// hints.
     pub first_step: Option<f64>,
     pub end: Option<f64>,
 }
@@ -46,16 +62,20 @@ impl Verdict {
             message: message.into(),
             change: ServiceChange::default(),
             added_rewrites: 0,
-            waits_for_zonewise: false,
+            hindrance: None,
             load: None,
             first_step: None,
             end: None,
         }
     }
 
-    pub(super) fn waiting(reason: &'static str, message: impl Into<String>) -> Self {
+    pub(super) fn hindered(
+        hindrance: Hindrance,
+        reason: &'static str,
+        message: impl Into<String>,
+    ) -> Self {
         Self {
-            waits_for_zonewise: true,
+            hindrance: Some(hindrance),
             ..Self::none(reason, message)
         }
     }
@@ -80,7 +100,6 @@ pub(super) struct Choice {
     /// That of the address type with the most ready endpoints.
     pub row: FullRow,
     pub verdict: Verdict,
-    pub is_left_out: bool,
 }
 
 impl Choice {
