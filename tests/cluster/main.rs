@@ -53,12 +53,12 @@ fn limit() -> Duration {
 }
 
 /// Runs an async test. All tests share one runtime, because the shared API clients are bound to it.
-fn run(test: impl Future<Output = ()>) {
-    run_within(limit(), test);
+fn run<T>(test: impl Future<Output = T>) -> T {
+    run_within(limit(), test)
 }
 
 /// Like [`run`], with a custom timeout.
-fn run_within(limit: Duration, test: impl Future<Output = ()>) {
+fn run_within<T>(limit: Duration, test: impl Future<Output = T>) -> T {
     static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
         let mut runtime = tokio::runtime::Builder::new_multi_thread();
         runtime.worker_threads(4).enable_all();
@@ -66,8 +66,8 @@ fn run_within(limit: Duration, test: impl Future<Output = ()>) {
     });
     RUNTIME.block_on(async {
         let ended = tokio::time::timeout(limit, test).await;
-        ended.unwrap_or_else(|_| panic!("the test does not end within {limit:?}"));
-    });
+        ended.unwrap_or_else(|_| panic!("the test does not end within {limit:?}"))
+    })
 }
 
 /// Converts a test name to a namespace name.

@@ -38,8 +38,34 @@ pub async fn within<T>(
     }
 }
 
-/// The pause in a wait that has lasted this long. It prolongs the wait by at most 5 %. On a busy machine, polls at a fixed
-/// rate would take the CPU from what they wait for.
+/// Like [`eventually`], but the timeout starts again whenever the error changes. It suits long work
+/// that reports its progress, and whose pace depends on how busy the machine is.
+///
+/// # Panics
+/// After `limit` with the same error.
+pub async fn while_it_progresses<T>(
+    limit: Duration,
+    what: &str,
+    mut probe: impl AsyncFnMut() -> Result<T, String>,
+) -> T {
+    let started = Instant::now();
+    let mut deadline = Deadline::of(limit);
+    let mut last = String::new();
+    loop {
+        match probe().await {
+            Ok(value) => return value,
+            Err(missing) if missing == last => deadline.check(what, &missing),
+            Err(missing) => {
+                deadline = Deadline::of(limit);
+                last = missing;
+            }
+        }
+        tokio::time::sleep(pause_after(started.elapsed())).await;
+    }
+}
+
+/// The pause in a wait that has lasted this long. It prolongs the wait by at most 5 %. On a busy
+/// machine, polls at a fixed rate would take the CPU from what they wait for.
 pub fn pause_after(waited: Duration) -> Duration {
     // Full-size runs report how long they waited.
     if std::env::var_os("ZONEWISE_FULL_SIZE").is_some() {

@@ -175,71 +175,74 @@ fn older_chart(folder: &Path) -> PathBuf {
 }
 
 /// Installs the values of each release, then upgrades twice with `--reuse-values`.
-async fn reuse_released_values(helm: &Helm, prefix: &str) {
-    let plane = plane().await;
+fn reuse_released_values(helm: &Helm, prefix: &str) {
     // Equal values would only repeat the same calls, and each release would slow the test.
     let mut distinct = releases();
     distinct.dedup_by_key(|released| released.read("values.yaml"));
+    // Each release adds four calls of helm, so each has a time limit of its own.
+    let plane = crate::run(plane());
     for (index, released) in distinct.iter().enumerate() {
         let name = &format!("{prefix}-{index}");
-        let installed = Installed {
-            helm,
-            release: Release::new(name, &format!("{name}-lives")),
-            client: plane.client.clone(),
-            kubeconfig: plane.kubeconfig(),
-        };
-        let folder = TempDir::new().expect("a temporary folder can be made");
-        let older = chart_with_values(folder.path(), &released.path("values.yaml"));
-        installed.install(&older, &json!({"extraArgs": ["--drift-pace=5"]}));
-        let is_honored = released
-            .read("values.yaml")
-            .contains("\nhonorTrafficDistribution: true");
-        let follows_load = released.read("values.yaml").contains("\nweightsFrom: auto");
-        let chart = text(&installed.release.chart);
-        for (set, status_api) in [
-            ("mode=Observe", "true"),
-            ("statusApi.enabled=false", "false"),
-        ] {
-            let upgraded =
-                installed.helm(&["upgrade", name, &chart, "--reuse-values", "--set", set]);
-            upgraded.unwrap_or_else(|said| panic!("{released:?}: {said}"));
-            let deployment = installed.own("apps/v1", "Deployment", name).await;
-            let deployment = deployment.expect("there is a Deployment").data;
-            let flags = flags(&deployment["spec"]["template"]["spec"]["containers"][0]);
-            for (flag, value) in [
-                (
-                    "--traffic-distribution",
-                    if is_honored { "Overlap" } else { "None" },
-                ),
-                ("--drift-pace", "5"),
-                (
-                    "--weights-from",
-                    if follows_load { "load" } else { "capacity" },
-                ),
-                ("--mode", "Observe"),
-                ("--status-api", status_api),
+        crate::run(async {
+            let installed = Installed {
+                helm,
+                release: Release::new(name, &format!("{name}-lives")),
+                client: plane.client.clone(),
+                kubeconfig: plane.kubeconfig(),
+            };
+            let folder = TempDir::new().expect("a temporary folder can be made");
+            let older = chart_with_values(folder.path(), &released.path("values.yaml"));
+            installed.install(&older, &json!({"extraArgs": ["--drift-pace=5"]}));
+            let is_honored = released
+                .read("values.yaml")
+                .contains("\nhonorTrafficDistribution: true");
+            let follows_load = released.read("values.yaml").contains("\nweightsFrom: auto");
+            let chart = text(&installed.release.chart);
+            for (set, status_api) in [
+                ("mode=Observe", "true"),
+                ("statusApi.enabled=false", "false"),
             ] {
-                assert!(
-                    flags.contains(&(flag.to_owned(), value)),
-                    "{released:?}: {flags:?}"
-                );
+                let upgraded =
+                    installed.helm(&["upgrade", name, &chart, "--reuse-values", "--set", set]);
+                upgraded.unwrap_or_else(|said| panic!("{released:?}: {said}"));
+                let deployment = installed.own("apps/v1", "Deployment", name).await;
+                let deployment = deployment.expect("there is a Deployment").data;
+                let flags = flags(&deployment["spec"]["template"]["spec"]["containers"][0]);
+                for (flag, value) in [
+                    (
+                        "--traffic-distribution",
+                        if is_honored { "Overlap" } else { "None" },
+                    ),
+                    ("--drift-pace", "5"),
+                    (
+                        "--weights-from",
+                        if follows_load { "load" } else { "capacity" },
+                    ),
+                    ("--mode", "Observe"),
+                    ("--status-api", status_api),
+                ] {
+                    assert!(
+                        flags.contains(&(flag.to_owned(), value)),
+                        "{released:?}: {flags:?}"
+                    );
+                }
             }
-        }
-        installed
-            .helm(&["uninstall", name])
-            .unwrap_or_else(|said| panic!("{said}"));
+            installed
+                .helm(&["uninstall", name])
+                .unwrap_or_else(|said| panic!("{said}"));
+        });
     }
 }
 
 #[test]
 fn released_values_are_reused_with_helm_4() {
-    crate::run(reuse_released_values(&Helm::four(), "zonewise-reused-4"));
+    reuse_released_values(&Helm::four(), "zonewise-reused-4");
 }
 
 #[test]
 #[ignore = "needs helm 3: make ci"]
 fn released_values_are_reused_with_helm_3() {
-    crate::run(reuse_released_values(&Helm::three(), "zonewise-reused-3"));
+    reuse_released_values(&Helm::three(), "zonewise-reused-3");
 }
 
 async fn run_lifecycle(helm: &Helm, name: &str) {

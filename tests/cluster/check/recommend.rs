@@ -64,7 +64,7 @@ fn settings(built: &[Value]) -> Vec<String> {
             .into_iter()
             .flatten()
             .map(|(_, it)| it.as_str().unwrap());
-        let mut values = Vec::from_iter(values);
+        let mut values: Vec<_> = values.collect();
         if object["spec"]["trafficDistribution"].is_string() {
             values.push("+");
         }
@@ -74,7 +74,7 @@ fn settings(built: &[Value]) -> Vec<String> {
             values.join(" ")
         )
     };
-    let mut all = Vec::from_iter(built.iter().map(describe));
+    let mut all: Vec<_> = built.iter().map(describe).collect();
     all.sort();
     all
 }
@@ -224,7 +224,7 @@ pub async fn the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files() 
     };
     let undo = |script: &str| {
         let commands = script.lines().filter_map(|it| it.strip_prefix("# undo: "));
-        run(&Vec::from_iter(commands).join("\n")).unwrap();
+        run(&commands.collect::<Vec<_>>().join("\n")).unwrap();
     };
 
     let workloads = [

@@ -17,7 +17,7 @@ use crate::support::namespaced::create_all;
 use crate::support::objects::{self, ZONES};
 use crate::support::plane::{FAILED_OPEN, Plane};
 use crate::support::replica::Replica;
-use crate::support::wait::{eventually, within};
+use crate::support::wait::{eventually, while_it_progresses};
 use crate::support::{documented, metrics, slices, webhook};
 
 /// CPUs of a node.
@@ -243,7 +243,7 @@ impl ControllerEnv {
     /// Waits until a Service has `count` ready endpoints.
     pub async fn has_ready(&self, service: &str, count: usize) {
         let what = format!("{service} has {count} ready endpoints");
-        within(Duration::from_mins(2), &what, async || {
+        while_it_progresses(Duration::from_mins(2), &what, async || {
             let ready = slices::ready_count(&self.slices(service).await);
             (ready == count)
                 .then_some(())

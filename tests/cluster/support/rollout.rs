@@ -10,13 +10,13 @@ use kube::api::{Api, ListParams};
 
 use super::objects::SERVICE_NAME;
 use super::slices::{endpoints, is_ready};
-use super::wait::{MAX_WAIT, within};
+use super::wait::{MAX_WAIT, while_it_progresses};
 
 /// Waits until the Deployment `app` has only ready pods of its last template, and the Service `app` lists exactly those.
 /// Returns the slices. Counting endpoints is not enough: old and new pods together can have the final counts.
 pub async fn complete(client: &Client, namespace: &str, app: &str) -> Vec<EndpointSlice> {
     let deployments: Api<Deployment> = Api::namespaced(client.clone(), namespace);
-    within(2 * MAX_WAIT, "the Deployment is rolled out", async || {
+    while_it_progresses(2 * MAX_WAIT, "the Deployment is rolled out", async || {
         let deployment = deployments.get(app).await.map_err(|e| e.to_string())?;
         let status = deployment.status.unwrap_or_default();
         if status.observed_generation != deployment.metadata.generation {
@@ -37,7 +37,7 @@ pub async fn complete(client: &Client, namespace: &str, app: &str) -> Vec<Endpoi
     let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
     let slices: Api<EndpointSlice> = Api::namespaced(client.clone(), namespace);
     let labelled = |key| ListParams::default().labels(&format!("{key}={app}"));
-    within(2 * MAX_WAIT, "the slices list all pods", async || {
+    while_it_progresses(2 * MAX_WAIT, "the slices list all pods", async || {
         let pods = pods.list_metadata(&labelled("app")).await;
         let pods = pods.map_err(|error| error.to_string())?.items;
         let names: BTreeSet<_> = pods.into_iter().map(|pod| pod.metadata.name).collect();
