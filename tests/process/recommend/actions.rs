@@ -227,6 +227,12 @@ fn a_pod_at_its_limit_hides_the_demand_so_its_service_is_too_busy() {
         *millicores = if *zone == "zone-c" { 100 } else { 1000 };
     }
     assert_eq!(outcome(&advice_for(web)), "too busy");
+
+    let full = Workload::new("shop/web", TWO_EACH, 950).in_same_zone();
+    assert_eq!(
+        outcome(&advice_for(full.annotated(SAFETY_NET, "true"))),
+        "too busy"
+    );
 }
 
 #[test]
@@ -241,8 +247,11 @@ fn a_candidate_with_slower_pods_starts_with_a_spread() {
 fn an_opt_in_before_the_installation_gets_a_caveat_if_it_could_fill_a_pod() {
     for (mode, spread) in [("zonewise.dev/Overlap", "=66%"), ("Auto", "=100%")] {
         let web = loaded("shop/web").annotated(TOPOLOGY_MODE, mode);
+        let excluded = web.clone().annotated(SAFETY_NET, "false");
+        assert_eq!(outcome(&advice_for(excluded)), "set a spread first");
         let report = recommend(&cluster(&[], &[web]), "");
         assert_eq!(outcomes(&report), "web=set a spread first");
+        assert_eq!(steps(&report["totals"]["inZone"]), ["33"; 3]);
         assert!(report["caveats"][0].as_str().unwrap().contains("shop/web"));
         assert!(
             report["services"][0]["message"]

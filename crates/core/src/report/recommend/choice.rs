@@ -109,7 +109,8 @@ impl Subject<'_> {
             return Verdict::none(OPTED_OUT, message);
         }
         if let Some(verdict) = self.exclusion() {
-            return verdict;
+            // An exclusion from the safety net does not end an opt-in.
+            return self.unsafe_first_hints().unwrap_or(verdict);
         }
         if self.uses_overlap()
             && let Some(spread) = self.state.starting_spread()
@@ -252,9 +253,16 @@ impl Subject<'_> {
                 format!("{} Fix: {remedy}.", net.message),
             );
         }
+        let stays = |message: String| {
+            if self.row.is_overloaded() {
+                let message = format!("{message} A pod is nearly full, so add pods or CPU.");
+                return Verdict::none(TOO_BUSY, message);
+            }
+            Verdict::none(FINE, message)
+        };
         // A Service with a fixed spread borrows because its owner has asked for that.
         if net.borrowing.is_none() || self.snapshot.fixed_spread(self.name) > 0 {
-            return Verdict::none(FINE, format!("The safety net covers it. {}", net.message));
+            return stays(format!("The safety net covers it. {}", net.message));
         }
 
         let now = self.row.now.in_zone_share.unwrap_or(1.0);
@@ -263,7 +271,7 @@ impl Subject<'_> {
         let plan = plan.filter(|it| it.learns && it.quality.in_zone - now >= CLEARLY_MORE);
         let Some(plan) = plan else {
             let message = format!("{} Overlap would not keep much more in zone.", net.message);
-            return Verdict::none(FINE, message);
+            return stays(message);
         };
         if let Some(verdict) = self.caveat() {
             return verdict;
@@ -321,23 +329,23 @@ impl Subject<'_> {
         if fullest < FULL {
             return None;
         }
-        // The other heuristics follow only a spread of 100 %.
-        let mut spread = EVEN;
-        if self.uses_overlap()
-            && let Some((least, _)) = self.trial().least_safe_spread(&load)
-        {
-            spread = least;
-        }
+        let remedy = if self.uses_overlap() {
+            let safe = self.trial().least_safe_spread(&load);
+            format!("set {SPREAD}={}%", safe.map_or(EVEN, |(spread, _)| spread))
+        } else {
+            // The other heuristics follow only a spread of 100 %.
+            format!("remove the opt-in to get a safe action, or set {SPREAD}={EVEN}%")
+        };
         let message = format!(
             "It is opted in, but has no hints yet. Its first hints could take a pod to {}. Before \
-             zonewise writes them, set {SPREAD}={spread}%.",
+             zonewise writes them, {remedy}.",
             share(Some(fullest)),
         );
-        Some(Verdict::hindered(
-            Hindrance::UnsafeSettings,
-            "set a spread first",
-            message,
-        ))
+        Some(Verdict {
+            // The totals must not count a gain that is unsafe.
+            first_step: self.row.now.in_zone_share,
+            ..Verdict::hindered(Hindrance::UnsafeSettings, "set a spread first", message)
+        })
     }
 
     fn candidate(&self) -> Option<Verdict> {
@@ -450,11 +458,13 @@ impl Subject<'_> {
         }
         let in_one_zone = self.in_one_zone(&load);
         let too_busy = || {
+            let mut pods = format!("the average pod at {}", share(Some(load.mean)));
+            if load.busiest > load.mean {
+                pods = format!("{pods} and the busiest at {}", share(Some(load.busiest)));
+            }
             let mut message = format!(
-                "{in_one_zone} With the average pod at {} and the busiest at {}, no hints both \
-                 gain and leave headroom wherever the clients are. Add pods or CPU.",
-                share(Some(load.mean)),
-                share(Some(load.busiest)),
+                "{in_one_zone} With {pods}, no hints both gain and leave headroom wherever the \
+                 clients are. Add pods or CPU."
             );
             if load.is_capacity_assumed {
                 message.push_str(
