@@ -118,6 +118,23 @@ fn a_node_takes_all_its_pods_with_it() {
 }
 
 #[test]
+fn a_node_of_dead_pods_does_not_hide_the_loss_of_another() {
+    let mut web = sharing_a_node(
+        &[0, 1],
+        workload("web", [&[200; 6], &[100; 30], &[100; 30]]),
+    );
+    for pod in 2..5 {
+        let endpoint = &mut web.last_mut().unwrap()["endpoints"][pod];
+        endpoint["nodeName"] = "broken".into();
+        endpoint["conditions"] = json!({"ready": true, "serving": false});
+    }
+    let forecast = &preview(web)["services"][0];
+    let [node, pod] = ["ifNodeLost", "ifPodLost"].map(|key| forecast[key].as_f64().unwrap());
+    // Of the zone's three live pods, a lost node leaves one, and a lost pod two.
+    assert!((node - 2.0 * pod).abs() < 0.01, "{forecast}");
+}
+
+#[test]
 fn a_full_pod_makes_the_forecasts_lower_bounds() {
     let caveats = preview(workload("web", ONE_FULL))["caveats"].to_string();
     assert!(caveats.contains("lower bounds"), "{caveats}");

@@ -105,7 +105,9 @@ impl Losses<'_> {
             if_pod_lost,
             if_pod_lost_at_peak: week.map(|it| at_peak(&it.usual)),
             if_pod_lost_at_highest_peak: week.map(|it| at_peak(&it.highest)),
-            if_node_lost: self.if_node_lost(&zones).map(|it| it.max(if_pod_lost)),
+            if_node_lost: self
+                .if_node_lost(&zones, &dead)
+                .map(|it| it.max(if_pod_lost)),
             lost_in: lost_in.ok_or(Silence::UncountedZone)?,
             with_net,
             risk,
@@ -119,10 +121,11 @@ impl Losses<'_> {
     }
 
     /// The worst loss of a node with several pods. `None` if that leaves no pod.
-    fn if_node_lost(&self, zones: &[ZonePods]) -> Option<f64> {
+    fn if_node_lost(&self, zones: &[ZonePods], dead: &BTreeSet<PodId>) -> Option<f64> {
+        let alive = |pods: &[PodId]| pods.iter().filter(|pod| !dead.contains(pod)).count();
         let mut worst: f64 = 0.0;
         for zone in zones {
-            if let Some(pods) = zone.by_node.values().max_by_key(|pods| pods.len())
+            if let Some(pods) = zone.by_node.values().max_by_key(|pods| alive(pods))
                 && pods.len() > 1
             {
                 let routes = Routes::of(&without_pods(&self.snapshot, pods), self.settings).ok()?;
