@@ -246,7 +246,7 @@ impl<A: Args> Discovery<A> {
     pub(super) fn warn_if_absent(&self, namespace: &str) {
         if self.is_absent() && is_given("zonewise_namespace") {
             super::warn(&format!(
-                "zonewise is not installed in namespace {namespace}, so this command uses its own flags"
+                "zonewise is not installed in namespace {namespace}, so this command uses its own settings"
             ));
         }
     }

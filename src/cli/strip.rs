@@ -138,7 +138,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     if !plan.leftovers.is_empty() {
         completeness = discovery.check_read("the hints that remain may be its own");
         if services.lacks_namespaces {
-            warn("strip ignores the opt-ins of Namespaces, because you may not read them");
+            warn("strip ignores the annotations of Namespaces, because you may not read them");
         }
     }
     let report = |slices: &[String]| {

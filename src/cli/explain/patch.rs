@@ -176,7 +176,7 @@ impl<'a> PatchFile<'a> {
                 "There is nothing to write. Kustomize refuses an empty file, so the patch only names {name}."
             );
         }
-        writeln!(out, "The patch only repeats the present opt-ins.")
+        writeln!(out, "The patch only repeats the present annotations.")
     }
 }
 

@@ -88,7 +88,7 @@ impl Forecast {
             best.is_some_and(|row| fits_rewrite_limit(self.decided, self.cost(&row.key())));
         if added > 0 && !best_fits {
             warn(&format!(
-                "{cause}. {delay}. The present opt-ins leave no room for the best change; see {DOCS}"
+                "{cause}. {delay}. The best change does not fit beside the opted-in Services; see {DOCS}"
             ));
         } else if added > 0 {
             warn(&format!(
@@ -200,7 +200,7 @@ impl Budget {
         );
         if fitting == 0 {
             return format!(
-                "The best change does not fit under the limit on rewrites. With the present opt-ins, {rewrites} To make room, \
+                "The best change does not fit under the limit on rewrites. With the opted-in Services, {rewrites} For fewer rewrites, \
                  see {DOCS}"
             );
         }

@@ -140,7 +140,7 @@ func lostPodScenes() []scene {
 	return []scene{
 		lostPod(service{name: spotControlService, title: "no hints", isKubernetes: true}, secondRound, spotLoss),
 		lostPod(service{name: spotSameZoneService, title: sameZone, isKubernetes: true, distribution: sameZone}, secondRound, spotLoss),
-		lostPod(service{name: spotService, title: "the opt-in", annotations: kube.OverlapAsMode}, secondRound, spotLoss),
+		lostPod(service{name: spotService, title: "Overlap", annotations: kube.OverlapAsMode}, secondRound, spotLoss),
 		lostPod(service{name: netSpotService, title: "with the safety net", distribution: sameZone}, 0, netLoss),
 		quiet,
 	}

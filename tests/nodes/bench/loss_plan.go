@@ -63,7 +63,7 @@ func forEachRouter(prefix string, row scene) []scene {
 	for _, router := range []service{
 		{name: prefix + "-no-hints", title: "no hints", isKubernetes: true},
 		{name: prefix + "-same-zone", title: "PreferSameZone", isKubernetes: true, distribution: "PreferSameZone"},
-		{name: prefix + "-opt-in", title: "the opt-in", annotations: kube.OverlapAsMode},
+		{name: prefix + "-opt-in", title: "Overlap", annotations: kube.OverlapAsMode},
 		{name: prefix + "-net", title: "the safety net", distribution: "PreferSameZone"},
 	} {
 		row.service = router

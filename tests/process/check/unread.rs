@@ -139,7 +139,7 @@ async fn strip_admits_that_remaining_hints_may_have_an_unread_opt_in() {
     assert_exit(hinted(failing(DEPLOYMENTS)), line, 2).await;
     assert_exit(hinted(forbidding(DEPLOYMENTS)), line, 0).await;
     let output = assert_exit(hinted(forbidding("/api/v1/namespaces")), line, 0).await;
-    assert!(stderr(&output).contains("opt-ins of Namespaces"));
+    assert!(stderr(&output).contains("annotations of Namespaces"));
 }
 
 #[tokio::test]

@@ -141,8 +141,9 @@ pub(super) fn with_fixed_spread<'a>(run: &DryRun<'a>, percent: u8) -> Option<Sna
     }))
 }
 
-/// The percentage that gives each zone the fewest of `pods` under which the worst load is safe. `is_safe` takes that load
-/// as a multiple of the average. Of the percentages that give so many pods, the largest is nearest to their true share.
+/// The percentage that gives each zone the fewest of `pods` under which the worst load is safe.
+/// `is_safe` takes that load as a multiple of the average. Of the percentages that give so many
+/// pods, the largest is nearest to their true share.
 pub(super) fn least_spread(pods: u64, is_safe: impl Fn(f64) -> bool) -> u8 {
     let serving = |percent: u8| (pods * u64::from(percent)).div_ceil(100);
     let is_enough = |percent: &u8| is_safe(ratio(pods, serving(*percent)));

@@ -107,7 +107,7 @@ pub async fn the_commands_of_the_notes_work_in_their_order() {
     let mut env = start(&json!({})).await;
     roll_out(&mut env).await;
     let lines = commands_of_the_notes(&env);
-    let [rollout, test, preview, pilot, opt_in, stop @ ..] = &lines[..] else {
+    let [rollout, test, recommend, pilot, opt_in, stop @ ..] = &lines[..] else {
         panic!("commands are missing: {lines:?}");
     };
 
@@ -115,7 +115,7 @@ pub async fn the_commands_of_the_notes_work_in_their_order() {
     // This command needs a process for its pod, so `helm_test::passes` runs it.
     assert_eq!(*test, command("helm -n zonewise test "));
 
-    run(&env, &[preview]).await;
+    run(&env, &[recommend]).await;
     wait_for(&env, Hints::OfKubernetes).await;
     run(&env, &[pilot]).await;
     wait_for(&env, Hints::Borrowed).await;

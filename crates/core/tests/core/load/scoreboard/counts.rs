@@ -82,7 +82,7 @@ fn cell(seconds: &Seconds) -> String {
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        line(f, "", ["the opt-in", "the safety net"])?;
+        line(f, "", ["Overlap", "the safety net"])?;
         line(f, "", ["scenes  seconds  worst seeds"; 2])?;
         for ((kind, cause), seconds) in &self.misses {
             let name = match cause {
