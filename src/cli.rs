@@ -210,7 +210,7 @@ pub fn main() -> ExitCode {
         Command::Recommend(args) => recommend::run(*args, &matches),
         Command::Explain(args) => explain::run(*args, &matches),
         Command::Dashboard(args) => dashboard::run(&args),
-        Command::Check(args) => check::run(&args),
+        Command::Check(args) => check::run(&args, &matches),
         Command::Isolate(args) => isolate::run(&args),
         Command::Strip(args) => strip::run(&args, &matches),
         Command::Cleanup(args) => strip::cleanup::run(&args),

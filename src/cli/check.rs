@@ -9,6 +9,7 @@ use super::connect::ClusterArgs;
 use super::decisions::DecisionArgs;
 use super::installed::{Discovery, is_given};
 use super::render::{self, Cell, Column, Indent, Output, Table};
+use super::repeat::Invocation;
 use super::{Failure, values};
 use crate::check::connections::TestPod;
 use crate::check::report::{
@@ -72,7 +73,7 @@ pub(super) struct CheckArgs {
     decisions: DecisionArgs,
 }
 
-pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
+pub(super) fn run(args: &CheckArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
     let mut checks = super::block_on(run_checks(args))?;
     if let Output::Table = args.output {
         checks.retain(|(_, finding)| finding.outage != Some(Outage::Reported));
@@ -84,8 +85,9 @@ pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
     };
     let inconclusive: Vec<String> = inconclusive_lines(&checks).collect();
     let report = CheckReport::new(checks);
+    let recommend = Invocation::read(matches, &[]).in_same_cluster("recommend", &[]);
     let printed = match args.output {
-        Output::Table => table(&report, &mut anstream::stdout().lock()),
+        Output::Table => table(&report, &recommend, &mut anstream::stdout().lock()),
         Output::Json => render::json(&report),
     };
     printed.or_else(super::ignore_closed_pipe)?;
@@ -174,7 +176,8 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     }
 }
 
-fn table(report: &CheckReport, out: &mut impl Write) -> io::Result<()> {
+/// `recommend` is that command for the same cluster.
+fn table(report: &CheckReport, recommend: &str, out: &mut impl Write) -> io::Result<()> {
     // The text starts below the check's name: after the width of "warning" and the gap between the columns.
     const MESSAGE: Indent = Indent::all("         ");
     const ADVICE: Indent = Indent {
@@ -205,6 +208,7 @@ fn table(report: &CheckReport, out: &mut impl Write) -> io::Result<()> {
     let ok = report.count(Status::Ok);
     let warnings = words::count(report.count(Status::Warning), "warning");
     let failures = words::count(report.count(Status::Failure), "failure");
-    writeln!(out, "\n{} zonewise recommend", render::TO_RECOMMEND)?;
+    writeln!(out)?;
+    render::point_to_recommend(out, recommend, render::width())?;
     writeln!(out, "{ok} ok, {warnings}, {failures}")
 }

@@ -24,7 +24,7 @@ use super::files::FileArgs;
 use super::installed::is_given;
 use super::price::PriceArgs;
 use super::prometheus::PrometheusArgs;
-use super::render::{self, TO_RECOMMEND};
+use super::render;
 use super::repeat::Invocation;
 use super::replicas::ReplicaArgs;
 use super::view::data_plane::Interest;
@@ -38,7 +38,6 @@ use zonewise_core::cluster::rewrites::Rewrites;
 use zonewise_core::files::Retention;
 use zonewise_core::internal::{NetInstallation, NetReports, Survey};
 use zonewise_core::report::{Depth, Filter, ServiceRow};
-use zonewise_core::words;
 
 /// Explain the decision for each Service
 ///
@@ -98,7 +97,7 @@ pub(super) struct ExplainArgs {
     /// do not apply
     #[arg(long, conflicts_with_all = ["files", "PrometheusArgs", "price_per_gb"])]
     live: bool,
-    /// With --live, show only Services that needed a spread for busy pods in the last day
+    /// With --live, show only Services that had a rescue, or needed a spread for busy pods, in the last day
     #[arg(long, conflicts_with_all = ["problems", "gains"])]
     needed_help: bool,
     #[command(flatten)]
@@ -178,7 +177,7 @@ impl ExplainArgs {
         }
     }
 
-    /// Prints the one line that leads from a report to the advice. A narrow terminal gets two.
+    /// Leads from this report to the advice for the same Services.
     fn point_to_recommend(&self, out: &mut impl Write) -> io::Result<()> {
         let mut omitted = vec!["all_namespaces"];
         // With -A, explain ignores -n.
@@ -189,12 +188,7 @@ impl ExplainArgs {
             render::wrapped(out, render::DIM, &note)?;
         }
         let command = self.invocation.command("recommend", &omitted, &[]);
-        let line = words::printable(&format!("{TO_RECOMMEND} {command}"));
-        if line.chars().count() <= render::list_width() {
-            return writeln!(out, "{line}");
-        }
-        writeln!(out, "{TO_RECOMMEND}")?;
-        render::command(out, "  ", &command, render::list_width())
+        render::point_to_recommend(out, &command, render::list_width())
     }
 }
 

@@ -146,18 +146,20 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     };
     let mut view = View::read(&request).await?;
     let cluster = view.cluster.clone();
-    let known = cluster.service_names();
+    let mut known = cluster.service_names();
     let filter = args.selection.filter(None, Some(&known))?;
     let mut surveyor = Surveyor::new(cluster.clone(), view.context.clone());
     let plain = surveyor.survey(Depth::Decisions);
     let input = view.announce_input(&plain, &filter);
     args.selection.check_exist(&filter, &known)?;
-    // An empty file would undo an earlier one, so a wrong selection must fail.
+    // An empty file would undo an earlier one, so a wrong selection must fail. A name is also
+    // known if only its slices exist.
+    known.retain(|name| cluster.service(name).is_some_and(|it| it.service.is_some()));
     if !known.iter().any(|name| filter.selects(&cluster, name)) {
         let message = if known.is_empty() {
             "found no Service at all"
         } else {
-            "no Service matches the selector"
+            "no Service matches the selection"
         };
         return Err(Failure::usage(message));
     }
@@ -197,15 +199,15 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     })
 }
 
-/// An object that could not be read may be an exclusion, or have a setting that a file must keep.
+/// An object that the input lacks may be an exclusion, or have a setting that a file must keep.
 fn check_complete(output: RecommendOutput, input: Option<&InputReport>) -> Result<(), Failure> {
     let is_for_reading = matches!(output, RecommendOutput::Table | RecommendOutput::Json);
-    if is_for_reading || input.is_none_or(|it| !it.has_unread_object) {
+    if is_for_reading || input.is_none_or(|it| it.complete) {
         return Ok(());
     }
     Err(Failure::usage(
-        "the changes could miss an exclusion or undo an earlier file, because some objects could \
-         not be read; see the warnings above",
+        "the changes could miss an exclusion or undo an earlier file, because the input is \
+         incomplete; see the warnings above",
     ))
 }
 

@@ -68,8 +68,20 @@ pub(super) fn json(value: &impl Serialize) -> io::Result<()> {
     writeln!(out)
 }
 
-/// How each report introduces the command that has the advice.
-pub(super) const TO_RECOMMEND: &str = "For the changes that are safe:";
+/// Prints the one line that leads from a report to the advice. A long command gets its own line.
+pub(super) fn point_to_recommend(
+    out: &mut impl Write,
+    recommend: &str,
+    width: usize,
+) -> io::Result<()> {
+    const TEXT: &str = "For the changes that are safe:";
+    let line = words::printable(&format!("{TEXT} {recommend}"));
+    if line.chars().count() <= width {
+        return writeln!(out, "{line}");
+    }
+    writeln!(out, "{TEXT}")?;
+    command(out, "  ", recommend, width)
+}
 
 const INDENT: &str = "  ";
 

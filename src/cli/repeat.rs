@@ -154,15 +154,15 @@ impl Invocation {
         self.words(GivenFlag::selects_cluster)
     }
 
-    /// The same for Helm, as far as it has such flags.
-    pub(super) fn helm_flags(&self) -> Vec<String> {
+    /// The same for Helm. `None` if Helm lacks one of them, and so could reach another cluster.
+    pub(super) fn helm_flags(&self) -> Option<Vec<String>> {
         let mut words = Vec::new();
         for flag in &self.flags {
-            if let Some((_, Some(name))) = CLUSTER_FLAGS.iter().find(|(id, _)| *id == flag.id) {
-                words.extend([(*name).to_owned(), flag.value.clone()]);
+            if let Some(&(_, name)) = CLUSTER_FLAGS.iter().find(|(id, _)| *id == flag.id) {
+                words.extend([name?.to_owned(), flag.value.clone()]);
             }
         }
-        words
+        Some(words)
     }
 
     fn words(&self, is_wanted: impl Fn(&GivenFlag) -> bool) -> Vec<String> {

@@ -1,9 +1,9 @@
 //! What a recommendation does not know, the most important first.
 
-use crate::cli::view::View;
 use crate::cli::view::data_plane::Interest;
+use crate::cli::view::{Origin, View};
 use zonewise_client::samples::source::SourceError;
-use zonewise_core::internal::{Hindrance, History, Recommendation, ServiceAction};
+use zonewise_core::internal::{Action, Hindrance, History, Recommendation, ServiceAction};
 use zonewise_core::words;
 
 /// Each caveat is one or more sentences.
@@ -26,11 +26,12 @@ pub(super) fn of(
     let mut caveats = Vec::new();
     if let Some(names) = names(|it| it.hindrance == Some(Hindrance::UnsafeSettings)) {
         caveats.push(format!(
-            "Once zonewise runs, its hints could fill a pod of {names}. To see the spread that \
-             prevents this, name the Service."
+            "Set a spread before zonewise runs, or its first hints could fill a pod of {names}. \
+             To see the spread, name the Service."
         ));
     }
     caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
+    caveats.extend(of_unread_objects(recommendation, view));
     if let Some(obstacle) = view.cluster.capacity().capacity.obstacle() {
         caveats.push(obstacle.message());
     }
@@ -78,4 +79,27 @@ pub(super) fn of(
         caveats.extend(view.unseen_routes());
     }
     caveats
+}
+
+/// What the actions would respect if the command had seen it.
+fn of_unread_objects(recommendation: &Recommendation, view: &View) -> Vec<String> {
+    let mut caveats = Vec::new();
+    if view.lacks_settings {
+        caveats
+            .push("Some settings of the installation are unknown, so the chart's defaults count.");
+    }
+    let mut changed = recommendation.changed();
+    match &view.origin {
+        Origin::Files(_) => {
+            if changed.any(|it| view.cluster.namespace_labels(&it.namespace).is_none()) {
+                caveats.push("The files lack Namespaces, so the actions can miss an exclusion.");
+            }
+        }
+        Origin::Cluster(listed) => {
+            if listed.refusals.hides_callers() && changed.any(|it| it.action == Action::Overlap) {
+                caveats.push("Only this namespace counts toward the cluster's limit on rewrites.");
+            }
+        }
+    }
+    caveats.into_iter().map(str::to_owned).collect()
 }

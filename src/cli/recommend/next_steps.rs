@@ -29,7 +29,7 @@ impl NextSteps<'_> {
         let waits = hindrances.any(|it| matches!(it, Hindrance::Waits | Hindrance::UnsafeSettings));
         let has_changes = self.recommendation.has_changes();
         if !has_changes && !waits {
-            let mut text = "There is nothing to change.".to_owned();
+            let mut text = "No Service gets an action.".to_owned();
             if self.names.is_empty() {
                 text.push_str(" To see why for one Service, name it.");
             }
@@ -38,6 +38,11 @@ impl NextSteps<'_> {
 
         if let Some(note) = self.invocation.note() {
             render::wrapped(out, render::YELLOW, &note)?;
+        }
+        let mut services = self.recommendation.services.iter();
+        if services.any(|it| it.hindrance == Some(Hindrance::UnsafeSettings)) {
+            let text = "Go on only once no Service has the reason \"set a spread first\".";
+            render::wrapped(out, render::BOLD, text)?;
         }
         self.install(out)?;
         if has_changes {
@@ -91,7 +96,10 @@ impl NextSteps<'_> {
         let mut helm = vec!["helm", "install", "zonewise", "charts/zonewise"];
         helm.extend(["-n", namespace, "--create-namespace", "--wait"]);
         let flags = self.invocation.helm_flags();
-        helm.extend(flags.iter().map(String::as_str));
+        match &flags {
+            Some(flags) => helm.extend(flags.iter().map(String::as_str)),
+            None => helm.extend(["--kube-context", "CONTEXT_OF_THIS_CLUSTER"]),
+        }
         let commands = [
             check(&["--pre"]),
             "make image IMAGE=registry.example.com/zonewise IMAGE_ARGS=--push".to_owned(),

@@ -31,7 +31,8 @@ pub(in crate::cli) fn print(
         let fits = String::from_utf8_lossy(&text).lines().count() <= SCREEN;
         if !fits && rows > FEWEST_ROWS {
             rows -= 1;
-        } else if !fits && shown_caveats > 0 {
+        } else if !fits && shown_caveats > 1 {
+            // The first caveat stays, because it can be about a pod that would fill.
             shown_caveats -= 1;
         } else {
             return out.write_all(&text);
@@ -136,10 +137,12 @@ fn print_caveats(out: &mut impl Write, caveats: &[String], shown: usize) -> io::
         writeln!(out)?;
     }
     for caveat in &caveats[..shown] {
-        // A name or an address can be longer than a line.
-        let parts = caveat
-            .split(' ')
-            .map(|it| words::truncate(it, render::width()));
+        // A name or a link can be longer than a line. A shortened link would lead nowhere, and the
+        // page's path in the checkout stands before it.
+        let width = render::width();
+        let is_long_link = |word: &str| word.starts_with("(https://") && word.len() > width;
+        let parts = caveat.split(' ').filter(|it| !is_long_link(it));
+        let parts = parts.map(|it| words::truncate(it, width));
         render::wrapped(out, render::YELLOW, &parts.collect::<Vec<_>>().join(" "))?;
     }
     if shown < caveats.len() {

@@ -3,7 +3,7 @@
 use super::*;
 use crate::prometheus_server::{FUTURE, HOUR, Prometheus, Series, cadvisor};
 
-const EVEN_WEIGHTS: &str = "zone-a=33.3,zone-b=33.3,zone-c=33.3";
+pub(super) const EVEN_WEIGHTS: &str = "zone-a=33.3,zone-b=33.3,zone-c=33.3";
 
 fn namespace(key: &str, value: &str) -> Value {
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
@@ -57,6 +57,7 @@ fn a_service_without_an_action_has_its_reason() {
             Workload::new("shop/web", [3, 0, 0], 100),
             "too few pods in a zone",
         ),
+        (Workload::new("shop/web", [0; 3], 0), "not enough data"),
         (Workload::new("shop/web", [1; 3], 600), "too busy"),
         (Workload::new("shop/web", [40; 3], 900), "too busy"),
         (one_hot_pod, "too busy"),
@@ -131,6 +132,14 @@ fn every_exclusion_is_respected_on_the_service_and_on_its_namespace() {
 }
 
 #[test]
+fn files_without_the_namespace_get_a_caveat() {
+    for (others, has_caveat) in [(vec![], true), (vec![namespace("team", "a")], false)] {
+        let caveats = recommend(&cluster(&others, &[quiet("shop/web")]), "")["caveats"].to_string();
+        assert_eq!(caveats.contains("lack Namespaces"), has_caveat, "{caveats}");
+    }
+}
+
+#[test]
 fn a_service_with_another_owner_is_left_out_unless_it_is_named() {
     let owned_by = |is_controller: bool| {
         let owner = json!({"kind": "Collector", "name": "logs", "controller": is_controller});
@@ -174,6 +183,18 @@ fn the_starting_spread_goes_only_once_the_loop_has_stored_it() {
     }
     let removal = json!({"annotations": {SPREAD: null, STARTING_SPREAD: null}});
     assert_eq!(advice_for(stored("spread=66"))["change"], removal);
+}
+
+#[test]
+fn full_pods_stop_the_second_step_and_show_after_it() {
+    let mut full = Workload::new("shop/web", TWO_EACH, 990).storing(EVEN_WEIGHTS, "spread=66");
+    full.hint_own_zones();
+    let after_second_step = full
+        .clone()
+        .annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
+    for workload in [full.started_with("66%"), after_second_step] {
+        assert_eq!(outcome(&advice_for(workload)), "too busy");
+    }
 }
 
 #[test]
@@ -247,8 +268,15 @@ fn a_candidate_with_slower_pods_starts_with_a_spread() {
 fn an_opt_in_before_the_installation_gets_a_caveat_if_it_could_fill_a_pod() {
     for (mode, spread) in [("zonewise.dev/Overlap", "=66%"), ("Auto", "=100%")] {
         let web = loaded("shop/web").annotated(TOPOLOGY_MODE, mode);
-        let excluded = web.clone().annotated(SAFETY_NET, "false");
-        assert_eq!(outcome(&advice_for(excluded)), "set a spread first");
+        for other_hindrance in [
+            json!({"metadata": {"annotations": {SAFETY_NET: "false"}}}),
+            json!({"metadata": {"ownerReferences": [{"controller": true}]}}),
+            json!({"spec": {"ports": [{"name": "grpc"}]}}),
+            json!({"spec": {"sessionAffinity": "ClientIP"}}),
+        ] {
+            let advice = advice_for(web.clone().merged(&other_hindrance));
+            assert_eq!(outcome(&advice), "set a spread first", "{other_hindrance}");
+        }
         let report = recommend(&cluster(&[], &[web]), "");
         assert_eq!(outcomes(&report), "web=set a spread first");
         assert_eq!(steps(&report["totals"]["inZone"]), ["33"; 3]);

@@ -1,5 +1,6 @@
 //! What an API server and an installation change.
 
+use super::actions::EVEN_WEIGHTS;
 use super::report::commands;
 use super::*;
 use crate::api_server::Fault;
@@ -146,4 +147,28 @@ async fn a_refused_list_names_no_flag_of_another_command() {
     assert_eq!(output.status.code(), Some(2));
     let error = stderr(&output);
     assert!(error.contains("-f") && !error.contains("--live"), "{error}");
+}
+
+#[tokio::test]
+async fn unknown_settings_are_a_caveat() {
+    let server = installed_with(serving(&[quiet("shop/web")]), &["--weights-from=later"], 1);
+    let caveats = ask_json(server).await["caveats"].to_string();
+    assert!(caveats.contains("the chart's defaults"), "{caveats}");
+}
+
+#[tokio::test]
+async fn the_starting_spread_stays_while_zonewise_writes_no_hints() {
+    let web = loaded("shop/web").started_with("66%");
+    let workloads = [web.storing(EVEN_WEIGHTS, "spread=66")];
+    let with =
+        |mode, ready| installed_with(serving(&workloads), &["--weights-from=load", mode], ready);
+    let waits = "web=waits for the load loop";
+    for (server, expected) in [
+        (with("--mode=Active", 1), "web=RemoveSpread"),
+        (with("--mode=Active", 0), waits),
+        (with("--mode=Observe", 1), waits),
+        (serving(&workloads).with_list(DEPLOYMENTS, &[]), waits),
+    ] {
+        assert_eq!(outcomes(&ask_json(server).await), expected);
+    }
 }

@@ -105,7 +105,17 @@ fn the_printed_command_replaces_the_file_only_on_success() {
     );
 
     let other_cluster = dump(&nodes(EQUAL_ZONES), &[quiet("blog/site")]);
-    for input in ["{", "", &other_cluster] {
+    let mut objects = [nodes(EQUAL_ZONES), loaded("shop/web").objects()].concat();
+    objects.retain(|it| it["kind"] != "Service");
+    let lacks_all_services = dump(&objects, &[]);
+    let lacks_one_service = dump(&objects, &[quiet("shop/cart")]);
+    for input in [
+        "{",
+        "",
+        &other_cluster,
+        &lacks_all_services,
+        &lacks_one_service,
+    ] {
         folder.add("a", input);
         assert!(!shell(&folder, command), "{input}");
         assert_eq!(file(), written);
@@ -161,6 +171,16 @@ fn the_script_and_its_undo_keep_the_context_as_text() {
         "--field-manager=zonewise",
     ] {
         assert_eq!(calls.matches(flag).count(), 2, "{calls}");
+    }
+}
+
+#[test]
+fn helm_does_not_fall_back_to_the_current_context() {
+    let folder = cluster(&[], &[quiet("shop/web")]);
+    for flag in ["--context", "--cluster", "--user"] {
+        let commands = commands(&output(&folder, &format!("{flag} other")));
+        let helm = commands.iter().find(|it| it.starts_with("helm")).unwrap();
+        assert!(helm.contains("--kube-context"), "{helm}");
     }
 }
 

@@ -9,9 +9,10 @@ use crate::binary::{kubeconfig, replace, run, stderr, stdout};
 use crate::port::Port;
 use crate::program::{folder, zonewise};
 
-const COMMANDS: [&str; 11] = [
+const COMMANDS: [&str; 12] = [
     "serve",
     "demo",
+    "recommend",
     "explain",
     "dashboard",
     "check",

@@ -11,7 +11,7 @@ use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in a folder with the inputs of the release.
-const CALLS: [&str; 35] = [
+const CALLS: [&str; 39] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
     "explain -A -f cluster.yaml -o slices",
@@ -47,6 +47,10 @@ const CALLS: [&str; 35] = [
     "explain -A -f demo.yaml --safety-net -o json",
     "explain -A -f demo.yaml --safety-net --fail-on overload",
     "explain -A -f demo.yaml --safety-net -o patch",
+    "recommend -f demo.yaml -o json",
+    "recommend -f demo.yaml -o kubectl",
+    "recommend -f demo.yaml -n shop -o kustomize",
+    "recommend -f demo.yaml shop/no-such-service",
 ];
 
 #[test]
@@ -66,7 +70,7 @@ fn released_calls_keep_their_exit_code_and_json_keys() {
     });
 }
 
-const ROUTES: [&str; 18] = [
+const ROUTES: [&str; 19] = [
     "webhook POST /mutate",
     "webhook POST /validate",
     "webhook GET /healthz",
@@ -85,6 +89,7 @@ const ROUTES: [&str; 18] = [
     "status GET /api/v1/services?sort=overload",
     "status GET /api/v1/services?detail=fallbacks",
     "status GET /api/v1/services?unprotected=true",
+    "status GET /api/v1/services?borrowing=true",
 ];
 
 #[test]

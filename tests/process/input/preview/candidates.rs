@@ -20,13 +20,15 @@ fn fields(patch: &str) -> Vec<String> {
 
 #[test]
 fn the_smallest_zone_must_be_able_to_carry_all_traffic() {
-    let cases: [(Loads, bool); 8] = [
+    let cases: [(Loads, bool); 9] = [
         ([&[0, 0]; 3], true),
         ([&[330, 330]; 3], true),
         ([&[340, 340]; 3], false),
         ([&[140; 3], &[140; 3], &[140]], true),
         ([&[150; 3], &[150; 3], &[150]], false),
         ([&[450, 450], &[450, 450], &[]], true),
+        // The pods of one zone are slower.
+        ([&[600, 600], &[150, 150], &[150, 150]], false),
         // Nothing would gain.
         ([&[10, 10], &[], &[]], false),
         ([&[900, 10, 10], &[10; 3], &[10; 3]], false),
@@ -66,6 +68,7 @@ fn a_setting_or_a_doubt_rules_a_service_out() {
         ("zonewise.dev/cpu-capacity", "much"),
         ("zonewise.dev/cpu-capacity", "8"),
         ("zonewise.dev/spread", "100%"),
+        ("zonewise.dev/spread", "100 percent"),
     ] {
         all.push(annotated(key, value, web()));
     }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use super::assumption::with_field;
-use super::demand::Demand;
+use super::demand::{Demand, UNEVEN};
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
 use super::peak_load::{busiest_fullness, mean_fullness};
@@ -195,6 +195,12 @@ fn has_room(demand: &Demand, pods: &BTreeMap<Arc<str>, usize>, peaks: &Peaks) ->
     let Some(crowding) = crowding(pods) else {
         return false;
     };
+    let busiest = busiest_fullness(demand);
+    let mut fullness = mean_fullness(demand, peaks);
+    // Noise does not explain such a pod. It may be slower, and would get the same traffic.
+    if busiest > UNEVEN * fullness {
+        fullness = busiest;
+    }
     // A pod that is beyond the mark without any hints has work or connections of its own.
-    mean_fullness(demand, peaks) * crowding < FULL && busiest_fullness(demand) < MARK
+    fullness * crowding < FULL && busiest < MARK
 }

@@ -133,7 +133,7 @@ pub(super) fn of_annotations(
     let is_mistyped = |it: &CpuAnnotations| {
         let has_bad_size = matches!(it.capacity, Some(Err(_))) || matches!(it.target, Some(Err(_)));
         if is_covered {
-            return has_bad_size;
+            return has_bad_size || matches!(it.spread, Some(Err(_)));
         }
         matches!(it.safety_net, Some(Err(_)))
     };

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::assumption::with_field;
 use super::caveats::{self, PodCaveat, THROTTLED};
-use super::demand::{Demand, UNEVEN};
+use super::demand::Demand;
 use super::history::{Peaks, Week};
 use super::zoneless::require_zones;
 use super::{PreviewInput, Unknown};
@@ -55,11 +55,6 @@ impl PeakLoad {
     /// Whether a pod is nearly full without any hints.
     pub(crate) fn is_busy(&self) -> bool {
         self.busiest >= BUSY - ROUNDING
-    }
-
-    /// Whether the busiest pod is so far above the average that noise does not explain it.
-    pub(crate) fn is_uneven(&self) -> bool {
-        self.busiest > UNEVEN * self.mean
     }
 
     /// `has_real_hints` is false if the hints in the cluster are only assumed.

@@ -1,8 +1,9 @@
 //! Chooses the action for one Service. The first rule that applies wins:
 //!
-//! 1. An exclusion or an opt-out allows no action.
+//! 1. An exclusion or an opt-out allows no action. Neither do settings whose first hints could
+//!    fill a pod, because the installation would write those hints before any action.
 //! 2. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
-//!    stored that spread. The loop then narrows it in steps.
+//!    stored that spread, and while no pod is nearly full. The loop then narrows it in steps.
 //! 3. A Service under the safety net gets `Overlap` if it borrows, and Overlap does clearly better.
 //! 4. A Service with `PreferSameZone` alone gets `SafetyNet`.
 //! 5. A candidate gets `PreferSameZone`.
@@ -28,7 +29,9 @@ use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
 use crate::report::full_row::{FullRow, has_unseen_opt_in};
 use crate::report::net_outlook::stays_open;
+use crate::report::safety_net::installation::Health;
 use crate::report::safety_net::{NetReport, NetState};
+use crate::report::survey::Observer;
 use crate::report::{Category, Survey};
 use crate::settings::Mode;
 use crate::words::{count, sentence, share};
@@ -54,6 +57,17 @@ pub(super) struct Chooser<'a> {
 }
 
 impl Chooser<'_> {
+    /// False if zonewise is known to write no hints. The slices keep what it has stored before.
+    fn may_be_running(&self) -> bool {
+        let Observer::Command(installation) = self.survey.observer else {
+            return true;
+        };
+        matches!(
+            installation.health,
+            Health::Assumed | Health::Running | Health::Unknown
+        ) && installation.mode.is_none_or(|it| it == Mode::Active)
+    }
+
     /// `None` if only slices of the Service `namespace/name` exist.
     pub(super) fn choose(&self, name: &Arc<str>) -> Option<Choice> {
         let snapshot = Snapshot::take(self.survey.cluster, Some(name));
@@ -108,9 +122,19 @@ impl Subject<'_> {
             let message = format!("Its Namespace has the mode {}.", self.row.mode.as_str());
             return Verdict::none(OPTED_OUT, message);
         }
+        // This comes first, because an exclusion from the safety net does not end an opt-in.
+        if let Some(verdict) = self.unsafe_first_hints() {
+            return verdict;
+        }
         if let Some(verdict) = self.exclusion() {
-            // An exclusion from the safety net does not end an opt-in.
-            return self.unsafe_first_hints().unwrap_or(verdict);
+            return verdict;
+        }
+        if self.uses_overlap() && self.has_busy_pod() {
+            let message = format!(
+                "A pod is nearly full. If that lasts, add pods or CPU. zonewise explain {} says more.",
+                self.name
+            );
+            return Verdict::none(TOO_BUSY, message);
         }
         if self.uses_overlap()
             && let Some(spread) = self.state.starting_spread()
@@ -137,6 +161,11 @@ impl Subject<'_> {
         heuristic == Some(Heuristic::Overlap.as_str()) && self.row.facts.safety_net.is_none()
     }
 
+    fn has_busy_pod(&self) -> bool {
+        let pods = self.chooser.survey.loads.cpu(self.name).pods;
+        pods.is_some_and(|it| it.pressure.is_some())
+    }
+
     fn trial(&self) -> OverlapTrial<'_> {
         OverlapTrial::new(self.chooser.survey, self.name)
     }
@@ -153,7 +182,8 @@ impl Subject<'_> {
 
         let stored = self.state.stored_weights();
         let stored = stored.filter(|it| params.has_learned(it));
-        let mut verdict = if stored.is_some_and(|it| it.tuning().spread >= spread) {
+        let is_taken_over = stored.is_some_and(|it| it.tuning().spread >= spread);
+        let mut verdict = if is_taken_over && self.chooser.may_be_running() {
             let message = format!(
                 "The load loop has taken over the starting spread of {spread}%. Once that is \
                  removed, the loop narrows the spread in steps, and stops before pods get busy."
@@ -162,7 +192,7 @@ impl Subject<'_> {
             Verdict::act(Action::RemoveSpread, change, "the second step", message)
         } else {
             let message = format!(
-                "The starting spread of {spread}% stays until the slices show that the load loop \
+                "The starting spread of {spread}% stays until the load loop runs, and \
                  has measured the Service. If that takes over five minutes, run zonewise check."
             );
             Verdict::hindered(Hindrance::Waits, "waits for the load loop", message)
@@ -185,9 +215,6 @@ impl Subject<'_> {
 
     /// The verdict on a Service that has a heuristic, and that no action would help.
     fn as_it_is(&self) -> Verdict {
-        if let Some(verdict) = self.unsafe_first_hints() {
-            return verdict;
-        }
         let more = format!("zonewise explain {} says more.", self.name);
         if self.row.changes || self.row.category == Category::Excluded {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
@@ -324,6 +351,10 @@ impl Subject<'_> {
         if has_hints || !self.row.changes || self.state.stored_weights().is_some() {
             return None;
         }
+        // The net starts from Kubernetes' own hints, and hints without effect fill no pod.
+        if self.row.facts.safety_net.is_some() || has_unseen_opt_in(self.row) {
+            return None;
+        }
         let load = PeakLoad::measure(self.chooser.preview, self.name).ok()?;
         let fullest = load.mean * self.trial().decided_crowding();
         if fullest < FULL {
@@ -334,7 +365,10 @@ impl Subject<'_> {
             format!("set {SPREAD}={}%", safe.map_or(EVEN, |(spread, _)| spread))
         } else {
             // The other heuristics follow only a spread of 100 %.
-            format!("remove the opt-in to get a safe action, or set {SPREAD}={EVEN}%")
+            format!(
+                "set {SPREAD}={EVEN}%. Or, to get a safe action, remove the topology-mode or the \
+                 heuristic that opts it in"
+            )
         };
         let message = format!(
             "It is opted in, but has no hints yet. Its first hints could take a pod to {}. Before \
@@ -357,10 +391,6 @@ impl Subject<'_> {
         let field = self.chooser.field?;
         let candidate = preview.candidate(self.name)?;
         let load = PeakLoad::measure(preview, self.name).ok()?;
-        // The preview judges the average pod, but a slower one gets the same traffic.
-        if load.is_uneven() && load.busiest * preview.crowding(self.name)? >= FULL {
-            return None;
-        }
         let message = format!(
             "{} So it has headroom wherever its clients are.",
             self.in_one_zone(&load)
@@ -378,6 +408,10 @@ impl Subject<'_> {
     }
 
     fn gain(&self) -> Verdict {
+        if self.chooser.is_from_files && self.state.slices.is_empty() {
+            let message = "The files have no EndpointSlice for it.";
+            return Verdict::hindered(Hindrance::NoData, NO_DATA, message);
+        }
         if self.row.ready_endpoints < 2 {
             let pods = count(self.row.ready_endpoints, "ready pod");
             return Verdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
