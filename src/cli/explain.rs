@@ -97,7 +97,7 @@ pub(super) struct ExplainArgs {
     /// do not apply
     #[arg(long, conflicts_with_all = ["files", "PrometheusArgs", "price_per_gb"])]
     live: bool,
-    /// With --live, show only Services that had a rescue, or needed a spread for busy pods, in the last day
+    /// With --live, show only Services that needed a rescue or a spread in the last day
     #[arg(long, conflicts_with_all = ["problems", "gains"])]
     needed_help: bool,
     #[command(flatten)]

@@ -27,6 +27,7 @@ use crate::survey::metrics::Purpose;
 use zonewise_core::files::Retention;
 use zonewise_core::internal::{RecommendInput, Recommendation, Survey};
 use zonewise_core::report::{Depth, Filter, SCHEMA_VERSION};
+use zonewise_core::words;
 
 /// Recommend one safe change for each Service
 ///
@@ -146,7 +147,7 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     };
     let mut view = View::read(&request).await?;
     let cluster = view.cluster.clone();
-    let mut known = cluster.service_names();
+    let known = cluster.service_names();
     let filter = args.selection.filter(None, Some(&known))?;
     let mut surveyor = Surveyor::new(cluster.clone(), view.context.clone());
     let plain = surveyor.survey(Depth::Decisions);
@@ -154,7 +155,9 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     args.selection.check_exist(&filter, &known)?;
     // An empty file would undo an earlier one, so a wrong selection must fail. A name is also
     // known if only its slices exist.
-    known.retain(|name| cluster.service(name).is_some_and(|it| it.service.is_some()));
+    let (known, mut missing): (Vec<_>, Vec<_>) = known
+        .into_iter()
+        .partition(|name| cluster.service(name).is_some_and(|it| it.service.is_some()));
     if !known.iter().any(|name| filter.selects(&cluster, name)) {
         let message = if known.is_empty() {
             "found no Service at all"
@@ -164,6 +167,14 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
         return Err(Failure::usage(message));
     }
     check_complete(args.output, input.as_ref())?;
+    missing.retain(|name| filter.selects(&cluster, name));
+    if args.output == RecommendOutput::Kustomize && view.files().is_some() && !missing.is_empty() {
+        return Err(Failure::usage(format!(
+            "the input has only the slices of {}, so the file could undo an earlier one; add those \
+             Services to the input, or remove their slices",
+            words::short_list(&missing)
+        )));
+    }
 
     // 2. Read the load, the week's peaks and the bytes.
     let timeout = args.metrics_timeout;

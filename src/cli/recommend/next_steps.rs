@@ -41,7 +41,7 @@ impl NextSteps<'_> {
         }
         let mut services = self.recommendation.services.iter();
         if services.any(|it| it.hindrance == Some(Hindrance::UnsafeSettings)) {
-            let text = "Go on only once no Service has the reason \"set a spread first\".";
+            let text = "Before you go on, fix each Service that says \"set a spread first\".";
             render::wrapped(out, render::BOLD, text)?;
         }
         self.install(out)?;

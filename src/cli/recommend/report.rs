@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
+use zonewise_client::docs::doc_url;
 use zonewise_core::internal::{Action, Recommendation, ServiceAction, StepTotals, Steps, Weighing};
 use zonewise_core::words;
 
@@ -137,12 +138,7 @@ fn print_caveats(out: &mut impl Write, caveats: &[String], shown: usize) -> io::
         writeln!(out)?;
     }
     for caveat in &caveats[..shown] {
-        // A name or a link can be longer than a line. A shortened link would lead nowhere, and the
-        // page's path in the checkout stands before it.
-        let width = render::width();
-        let is_long_link = |word: &str| word.starts_with("(https://") && word.len() > width;
-        let parts = caveat.split(' ').filter(|it| !is_long_link(it));
-        let parts = parts.map(|it| words::truncate(it, width));
+        let parts = caveat.split(' ').map(fit_in_line);
         render::wrapped(out, render::YELLOW, &parts.collect::<Vec<_>>().join(" "))?;
     }
     if shown < caveats.len() {
@@ -150,4 +146,15 @@ fn print_caveats(out: &mut impl Write, caveats: &[String], shown: usize) -> io::
         render::wrapped(out, render::YELLOW, &format!("-o json has {more}."))?;
     }
     Ok(())
+}
+
+/// A name or a link can be longer than a line. A link to the manual then becomes the page's path in
+/// the checkout, because a shortened link would lead nowhere.
+fn fit_in_line(word: &str) -> String {
+    let width = render::width();
+    if word.len() <= width {
+        return word.to_owned();
+    }
+    let repository = doc_url!("").trim_end_matches("docs/");
+    words::truncate(&word.replace(repository, ""), width)
 }

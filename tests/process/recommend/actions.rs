@@ -57,7 +57,6 @@ fn a_service_without_an_action_has_its_reason() {
             Workload::new("shop/web", [3, 0, 0], 100),
             "too few pods in a zone",
         ),
-        (Workload::new("shop/web", [0; 3], 0), "not enough data"),
         (Workload::new("shop/web", [1; 3], 600), "too busy"),
         (Workload::new("shop/web", [40; 3], 900), "too busy"),
         (one_hot_pod, "too busy"),
@@ -355,6 +354,8 @@ fn a_zone_without_pods_stops_all_hints_where_its_clients_would_be_refused() {
         "three=PreferSameZone, two=a zone has no pod"
     );
     assert!(report["caveats"][0].as_str().unwrap().contains("1.18.0"));
+    let text = output(&cluster(&cilium, &workloads), "");
+    assert!(!text.contains("..."), "a link is cut: {text}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Chooses the action for one Service. The first rule that applies wins:
 //!
-//! 1. An exclusion or an opt-out allows no action. Neither do settings whose first hints could
-//!    fill a pod, because the installation would write those hints before any action.
+//! 1. An exclusion or an opt-out allows no action. An opted-in Service also gets no action if its
+//!    first hints could fill a pod, because zonewise writes those as soon as it is installed.
 //! 2. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
 //!    stored that spread, and while no pod is nearly full. The loop then narrows it in steps.
 //! 3. A Service under the safety net gets `Overlap` if it borrows, and Overlap does clearly better.
@@ -408,10 +408,6 @@ impl Subject<'_> {
     }
 
     fn gain(&self) -> Verdict {
-        if self.chooser.is_from_files && self.state.slices.is_empty() {
-            let message = "The files have no EndpointSlice for it.";
-            return Verdict::hindered(Hindrance::NoData, NO_DATA, message);
-        }
         if self.row.ready_endpoints < 2 {
             let pods = count(self.row.ready_endpoints, "ready pod");
             return Verdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
