@@ -32,7 +32,7 @@ pub fn rewrite_delay(slices: u32) -> Option<String> {
 pub fn rewrite_warning(slices: u32) -> Option<[String; 2]> {
     let delay = rewrite_delay(slices)?;
     let cause = format!(
-        "if all these Services opt in, Kubernetes' EndpointSlice controller would rewrite about {slices} slices after a restart"
+        "if all of these opt in, Kubernetes' EndpointSlice controller would rewrite about {slices} slices after a restart"
     );
     Some([cause, delay])
 }
