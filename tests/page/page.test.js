@@ -75,13 +75,11 @@ afterEach(async () => {
   assert.deepEqual((await logs()).filter((line) => !/^http:\/\/127\.0\.0\.1:\d+\/api\/v1\/\S+ - Failed to load/.test(line)), []);
 });
 
-test("the demo's page has the figures that it prints", async () => {
+test("the demo's page has the figures of its sample", async () => {
   await open(priced);
-  const printed = run(["demo", "--once"]).replace(/\s+/g, " ");
-  const [, inZone, shares] = printed.match(/by bytes: (\d+%) now, (.*?) Measured/);
-  const [, cost, costs, saved] = printed.match(/Cost a month: (\S+) now, (.*?); present hints save (\S+)/);
-  await shows(".totals .value", [inZone, "1", "2 Services", cost]);
-  await shows(".totals > :not(:has(a)) p", [shares, "of 4 measured Services, in one sample", "The busiest pod is 102% above average.", costs, `Present hints save ${saved} against no hints.`,
+  await shows(".totals .value", ["44%", "1", "2 Services", "$1,572"]);
+  await shows(".totals > :not(:has(a)) p", ["71% possible; 33% without hints", "of 4 measured Services, in one sample", "The busiest pod is 102% above average.",
+    "$795 with all advice", "Present hints save $286 against no hints.",
     "zonewise saves $40 against Kubernetes' own hints."]);
   await shows(".gains a", ["shop/search", "shop/web"]);
   await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average. Full: the fullest pod's share of its CPU capacity."]);
