@@ -85,6 +85,7 @@ pub struct ServiceAction {
     /// Why it has no action, if the report needs that.
     #[serde(skip)]
     pub hindrance: Option<Hindrance>,
+    /// The load that the action rests on. A Service without an action has none.
     #[serde(skip)]
     load: Option<PeakLoad>,
 }
@@ -97,23 +98,17 @@ impl ServiceAction {
 
     /// Whether the action rests on a guess of the pods' CPU capacity.
     pub fn assumes_capacity(&self) -> bool {
-        self.load_of_action()
-            .is_some_and(|it| it.is_capacity_assumed)
+        self.load.is_some_and(|it| it.is_capacity_assumed)
     }
 
     /// Whether the action rests on one sample, and not on the week's peak.
     pub fn lacks_history(&self) -> bool {
-        self.load_of_action().is_some_and(|it| !it.has_history)
+        self.load.is_some_and(|it| !it.has_history)
     }
 
     /// Whether the action assumes that a recent change of the pods was small.
     pub fn assumes_small_change(&self) -> bool {
-        self.load_of_action()
-            .is_some_and(|it| it.assumes_small_change)
-    }
-
-    fn load_of_action(&self) -> Option<PeakLoad> {
-        self.load.filter(|_| self.action != Action::None)
+        self.load.is_some_and(|it| it.assumes_small_change)
     }
 }
 

@@ -53,7 +53,10 @@ impl StepTotals {
         for choice in choices {
             *totals.actions.entry(choice.verdict.action).or_default() += 1;
             let share = weights.share(choice);
-            let Some(in_zone) = choice.in_zone().filter(|_| share > 0.0) else {
+            if share <= 0.0 {
+                continue;
+            }
+            let Some(in_zone) = choice.in_zone() else {
                 continue;
             };
             let state = survey.cluster.service(&choice.service);
