@@ -141,12 +141,13 @@ impl Objects {
 #[doc(hidden)]
 pub struct LeanObjects(Reading<LeanObject>);
 
+/// Every object takes as much memory as the largest variant, so the large parts are boxed.
 #[derive(Debug)]
 enum LeanObject {
     Node(Box<HostedNode>),
     Namespace(Box<Namespace<Box<str>>>),
     Service(ServiceUpdate),
-    Slice(SliceUpdate, Option<SteadySlice>),
+    Slice(SliceUpdate, Option<Box<SteadySlice>>),
 }
 
 impl LeanObject {
@@ -175,7 +176,7 @@ impl LeanObjects {
     pub fn take_sampling(&mut self) -> Option<Sampling> {
         let objects = self.0.objects.iter().flatten().map(|(_, object)| object);
         let slices = objects.clone().filter_map(|object| match object {
-            LeanObject::Slice(_, steady) => steady.clone(),
+            LeanObject::Slice(_, steady) => steady.as_deref().cloned(),
             _ => None,
         });
         let pods = objects.flat_map(LeanObject::pods);
@@ -223,7 +224,8 @@ impl LeanObject {
                 Self::Service(ServiceUpdate::read(&service.wire, service.facts))
             }
             Resource::EndpointSlices => {
-                Self::Slice(SliceUpdate::read(&typed(object)), SteadySlice::read(object))
+                let steady = SteadySlice::read(object).map(Box::new);
+                Self::Slice(SliceUpdate::read(&typed(object)), steady)
             }
         }
     }

@@ -214,7 +214,9 @@ impl Input {
                 }
             }
             LeanObject::Slice(slice, steady) => {
-                self.steady.extend(steady.take());
+                if let Some(steady) = steady.take() {
+                    self.steady.push(*steady);
+                }
                 // Labels and annotations have a warning of their own.
                 if let Some(field) = slice.record.malformed_field
                     && !field.starts_with("metadata.")

@@ -47,21 +47,36 @@ pub(crate) struct SliceUpdate {
     pub has_malformed_labels: bool,
     pub record: Arc<SliceRecord>,
     /// The zones of the endpoints that name a Node. The record has only their hashes.
-    pub zones: Vec<Arc<str>>,
+    pub zones: ZoneNames,
+}
+
+/// Names of zones, separated by spaces. Files have the updates of all slices in memory at once, and
+/// one text is far smaller than a list of texts.
+#[derive(Debug)]
+pub(crate) struct ZoneNames(Box<str>);
+
+impl ZoneNames {
+    fn read(wire: &EndpointSlice<Box<str>>) -> Self {
+        let on_nodes = wire.endpoints().filter(|it| it.node_name.text().is_some());
+        let zones: BTreeSet<&str> = on_nodes.filter_map(|it| it.zone.text()).collect();
+        // The API server refuses a hint that is no label value. A label value has no spaces.
+        let valid: Vec<&str> = zones.into_iter().filter(|zone| is_name(zone)).collect();
+        Self(valid.join(" ").into())
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &str> {
+        self.0.split_ascii_whitespace()
+    }
 }
 
 impl SliceUpdate {
     pub fn read(wire: &EndpointSlice<Box<str>>) -> Self {
-        let on_nodes = wire.endpoints().filter(|it| it.node_name.text().is_some());
-        let mut zones: BTreeSet<&str> = on_nodes.filter_map(|it| it.zone.text()).collect();
-        // The API server refuses a hint that is no label value.
-        zones.retain(|zone| is_name(zone));
         Self {
             name: wire.full_name(),
             service: slice::service_of(wire),
             has_malformed_labels: wire.metadata().is_none_or(|m| m.labels.is_malformed()),
             record: SliceRecord::read(wire).into(),
-            zones: zones.into_iter().map(Arc::from).collect(),
+            zones: ZoneNames::read(wire),
         }
     }
 }

@@ -6,12 +6,13 @@ use std::sync::Arc;
 
 use super::Writer;
 use crate::cluster::name_hash::NameHash;
+use crate::cluster::store::update::ZoneNames;
 use crate::planner::capacity::MAX_ZONES;
 
 impl Writer {
-    pub(super) fn note_endpoint_zones(&mut self, zones: Vec<Arc<str>>) {
-        for zone in zones {
-            if self.endpoint_zones.len() < MAX_ZONES && self.endpoint_zones.insert(zone) {
+    pub(super) fn note_endpoint_zones(&mut self, zones: &ZoneNames) {
+        for zone in zones.iter() {
+            if self.endpoint_zones.len() < MAX_ZONES && self.endpoint_zones.insert(zone.into()) {
                 self.capacity_is_stale = true;
             }
         }

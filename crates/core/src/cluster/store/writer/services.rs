@@ -107,7 +107,7 @@ impl Writer {
         let Some(service) = service else {
             return;
         };
-        self.note_endpoint_zones(update.zones);
+        self.note_endpoint_zones(&update.zones);
         let slice_name = record.name.clone();
         let version = record.version;
         let changed = self.update(&service, |state| {
