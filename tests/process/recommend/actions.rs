@@ -46,6 +46,36 @@ fn overlap_needs_no_spread_if_its_own_plan_is_safe() {
 }
 
 #[test]
+fn the_cpu_of_unready_pods_counts_as_traffic() {
+    // Six ready pods at 30 % would need 90 % in one zone. With three more, they would need 135 %.
+    let web = Workload::new("shop/web", TWO_EACH, 300);
+    let annotated = web.clone().annotated("zonewise.dev/cpu-capacity", "1");
+    // The busiest pod rules this Service out, and a higher average must not hide that pod.
+    let mut uneven = Workload::new("shop/web", TWO_EACH, 250);
+    uneven.pods[0].1 = 340;
+    for (mut workload, container, millicores, action) in [
+        (web.clone(), "app", 0, "PreferSameZone"),
+        (web.clone(), "app", 300, "Overlap"),
+        (web, "renamed", 300, "Overlap"),
+        (annotated, "app", 300, "Overlap"),
+        (uneven, "app", 20, "Overlap"),
+    ] {
+        workload.pods.extend([("zone-a", millicores); 3]);
+        let mut objects = workload.objects();
+        let samples = objects.iter_mut().filter(|it| it["kind"] == "PodMetrics");
+        for sample in samples.skip(6) {
+            sample["containers"][0]["name"] = json!(container);
+        }
+        let slice = objects.last_mut().unwrap();
+        for index in 6..9 {
+            slice["endpoints"][index]["conditions"]["ready"] = json!(false);
+        }
+        let advice = &recommend(&cluster(&objects, &[]), "")["services"][0];
+        assert_eq!(outcome(advice), action, "{advice}");
+    }
+}
+
+#[test]
 fn a_service_without_an_action_has_its_reason() {
     let web = || loaded("shop/web");
     let with_spec = |spec: Value| web().merged(&json!({"spec": spec}));

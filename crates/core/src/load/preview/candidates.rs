@@ -14,7 +14,7 @@ use super::assumption::with_field;
 use super::demand::{Demand, UNEVEN};
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
-use super::peak_load::{busiest_fullness, mean_fullness};
+use super::peak_load::{busiest_fullness, mean_fullness, unready_fullness};
 use super::zoneless::require_zones;
 use super::{FULL, NetPreview, PreviewInput, Protection, Unjudged, Unknown, caveats};
 use crate::cluster::service::TrafficDistribution;
@@ -201,6 +201,7 @@ fn has_room(demand: &Demand, pods: &BTreeMap<Arc<str>, usize>, peaks: &Peaks) ->
     if busiest > UNEVEN * fullness {
         fullness = busiest;
     }
+    fullness += unready_fullness(demand);
     // A pod that is beyond the mark without any hints has work or connections of its own.
     fullness * crowding < FULL && busiest < MARK
 }

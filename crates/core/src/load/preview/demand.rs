@@ -50,6 +50,8 @@ pub(super) struct Container {
     pub mean_cores: f64,
     /// What it uses in the busiest pod.
     pub most_cores: f64,
+    /// What it uses in the pods that are not ready, divided among the ready ones.
+    pub unready_cores: f64,
     /// The cores that fill it.
     pub capacity: f64,
     /// The same for the need, which gives a program with one thread at most one core.
@@ -170,6 +172,7 @@ impl Demand {
                 name,
                 mean_cores: mean(cores.clone()),
                 most_cores: cores.fold(0.0, f64::max),
+                unready_cores: cores_of_unready_pods(&service, name) / float(usages.len()),
                 capacity,
                 counted_capacity: capacity.min(usable),
                 least_capacity: usages.values().map(Usage::capacity).fold(usable, f64::min),
@@ -226,6 +229,26 @@ fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
     ready
         .filter_map(|(_, endpoint)| PodCpu::of(service, endpoint))
         .collect()
+}
+
+/// What all pods that are not ready use in the `container`, or in the whole pod for `None`.
+fn cores_of_unready_pods(service: &CachedService<'_>, container: Option<NameHash>) -> f64 {
+    let mut total = 0.0;
+    for (pod, endpoint) in pods(&service.snapshot) {
+        if endpoint.ready {
+            continue;
+        }
+        let Some(sample) = service.current_sample(pod) else {
+            continue;
+        };
+        let mut containers = service.samples().containers(pod);
+        total += match containers.find(|(name, _)| Some(*name) == container) {
+            Some((_, cores)) => cores,
+            // A rollout can rename a container, so any CPU of this pod may move to it.
+            None => sample.load,
+        };
+    }
+    total
 }
 
 /// The containers of the pods that drain or count as dead, each with its zone. The `routing` lacks

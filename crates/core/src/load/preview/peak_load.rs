@@ -22,6 +22,8 @@ pub(crate) struct PeakLoad {
     pub mean: f64,
     /// That of the busiest pod, unless hints explain its load.
     pub busiest: f64,
+    /// The part of both figures that comes from pods that are not ready.
+    pub unready: f64,
     /// Whether the capacity is the pods' CPU limit.
     pub is_of_limit: bool,
     /// Whether the capacity is a guess.
@@ -84,9 +86,11 @@ impl PeakLoad {
         let is_annotated = state.is_some_and(|it| it.cpu_capacity().is_some());
         let mut containers = demand.containers.iter();
         let counts_one_thread = containers.any(|it| it.counted_capacity < it.capacity);
+        let unready = unready_fullness(&demand);
         Ok(Self {
-            mean,
-            busiest,
+            mean: mean + unready,
+            busiest: busiest + unready,
+            unready,
             is_of_limit: !demand.is_capacity_assumed && !is_annotated && !counts_one_thread,
             is_capacity_assumed: demand.is_capacity_assumed,
             has_history,
@@ -113,4 +117,9 @@ pub(super) fn mean_fullness(demand: &Demand, peaks: &Peaks) -> f64 {
 /// The same for the busiest pod of the sample.
 pub(super) fn busiest_fullness(demand: &Demand) -> f64 {
     demand.highest(|it| it.most_cores / it.least_capacity)
+}
+
+/// What each ready pod gets on top once the clients of the unready pods have moved.
+pub(super) fn unready_fullness(demand: &Demand) -> f64 {
+    demand.highest(|it| it.unready_cores / it.least_capacity)
 }

@@ -560,6 +560,13 @@ impl Subject<'_> {
         };
         let crowding = self.chooser.preview.crowding(self.name);
         let needed = share(crowding.map(|it| it * load.mean));
-        format!("{subject} its traffic in one zone would need {needed} of a pod's {capacity}.")
+        let unready = if load.unready > 0.0 {
+            ", if the ready pods take over the CPU of the unready ones"
+        } else {
+            ""
+        };
+        format!(
+            "{subject} its traffic in one zone would need {needed} of a pod's {capacity}{unready}."
+        )
     }
 }
