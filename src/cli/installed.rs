@@ -46,18 +46,26 @@ impl<A: Args> Discovery<A> {
 
     /// Takes every flag of `A` except `--mode`: a command shows or removes hints even if the installation writes none.
     pub(super) async fn run(client: &Client, search: &Search) -> Self {
-        Self::run_with(client, search, parse).await
+        Self::run_with(client, search, parse, "pass").await
     }
 
     /// The same for a command that does not take the flags of `A` itself.
     pub(super) async fn without_own_flags(client: &Client, search: &Search) -> Self {
-        Self::run_with(client, search, parse_defaults::<A>).await
+        Self::run_with(
+            client,
+            search,
+            parse_defaults::<A>,
+            "this command assumes the default of",
+        )
+        .await
     }
 
+    /// A problem has the words `if_missing` before the flags whose values are unknown.
     async fn run_with(
         client: &Client,
         search: &Search,
         parse: fn(&Flags) -> Result<ArgMatches, clap::Error>,
+        if_missing: &str,
     ) -> Self {
         let installed = match search.run(client).await {
             Ok(Some(installed)) => installed,
@@ -95,7 +103,7 @@ impl<A: Args> Discovery<A> {
             }
         };
 
-        // A flag has no value here if the installation takes it from another object. The user can supply it.
+        // A flag has no value here if the installation takes it from another object.
         let mut missing = Vec::new();
         for (name, value) in &flags {
             if value.is_none() && !is_given(&name.replace('-', "_")) {
@@ -107,7 +115,7 @@ impl<A: Args> Discovery<A> {
         } else {
             let missing = missing.join(" and ");
             Some(format!(
-                "{origin} takes values from other objects; pass {missing}"
+                "{origin} takes values from other objects; {if_missing} {missing}"
             ))
         };
         Self {

@@ -78,6 +78,15 @@ async fn all_namespaces_of_a_large_cluster_are_covered_without_an_installation()
 }
 
 #[tokio::test]
+async fn an_unknown_setting_asks_for_no_flag_that_the_command_lacks() {
+    let server = serving(&[quiet("shop/web")]);
+    let server = installed_with(server, &["--weights-from=$(SOURCE)"], 1);
+    let output = run(server, "json").await;
+    let warning = stderr(&output);
+    assert!(warning.contains("default of --weights-from"), "{warning}");
+}
+
+#[tokio::test]
 async fn the_commands_begin_with_what_the_installation_lacks() {
     let server = || serving(&[quiet("shop/web")]);
     let first = |report: &str| commands(report).remove(0);
