@@ -156,7 +156,7 @@ fn is_complete(slice: &[EndpointSlice]) -> bool {
     slices::ready_count(slice) == 6
 }
 
-/// Writes the patch with the `--limit` that the table of gains ends with, and applies it. Returns that limit.
+/// Writes the patch with the `--limit` that the table of gains ends with, and applies it with Kustomize. Returns that limit.
 async fn apply_advice(env: &ControllerEnv) -> usize {
     let kubeconfig = format!("--kubeconfig={}", env.kubeconfig().display());
     let table = run(&["explain", "-A", "--gains", &kubeconfig]).await;
@@ -173,11 +173,17 @@ async fn apply_advice(env: &ControllerEnv) -> usize {
     ];
     let patch = run(&patch).await;
 
-    let file = env.dir().join("patch.yaml");
-    std::fs::write(&file, patch.out).unwrap();
-    let mut kubectl = Command::new(plane::program());
-    kubectl.args(["kubectl", &kubeconfig, "apply", "--server-side", "-f"]);
-    output_of(&kubectl.arg(file).output().unwrap()).unwrap();
+    let kubectl = |arguments: &[&str]| {
+        let mut command = Command::new(plane::program());
+        command.args(["kubectl", &kubeconfig]).args(arguments);
+        output_of(&command.current_dir(env.dir()).output().unwrap()).unwrap()
+    };
+    let write = |name: &str, text: &str| std::fs::write(env.dir().join(name), text).unwrap();
+    write("base.yaml", &kubectl(&["get", "services", "-A", "-oyaml"]));
+    write("hints.yaml", &patch.out);
+    let kustomization = json!({"resources": ["base.yaml"], "patches": [{"path": "hints.yaml"}]});
+    write("kustomization.yaml", &kustomization.to_string());
+    kubectl(&["apply", "--server-side", "-k", "."]);
     limit.parse().unwrap()
 }
 
