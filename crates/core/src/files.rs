@@ -54,6 +54,7 @@ pub use self::reduced::{Retention, is_read_by_lists};
 pub use self::repair::written_address;
 #[doc(hidden)]
 pub use self::warning::{Problem, Warning};
+use crate::cluster::interner::Interner;
 use crate::cluster::node;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::provider::HostedNode;
@@ -244,6 +245,18 @@ impl FromObject for LeanObject {
     fn new(resource: Resource, mut object: Value) -> Self {
         names::default_namespace(resource, &mut object, DEFAULT_NAMESPACE);
         Self::read(resource, &object)
+    }
+
+    /// The store shares these parts too, but by then the heap has grown for all copies.
+    fn share_parts(objects: &mut [(Resource, Self)]) {
+        let mut records = Interner::default();
+        let mut facts = Interner::default();
+        for (_, object) in objects {
+            if let Self::Service(service) = object {
+                records.share(&mut service.record);
+                facts.share(&mut service.facts);
+            }
+        }
     }
 }
 

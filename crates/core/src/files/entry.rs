@@ -34,8 +34,11 @@ pub(super) const KINDS: [(Resource, &str, &str); 4] = [
 ];
 
 /// A type that parsed objects are converted to.
-pub(super) trait FromObject {
+pub(super) trait FromObject: Sized {
     fn new(resource: Resource, object: Value) -> Self;
+
+    /// Lets the objects of one file share their equal parts, before the next file is read.
+    fn share_parts(_objects: &mut [(Resource, Self)]) {}
 }
 
 /// What a file contains.

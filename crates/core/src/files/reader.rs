@@ -144,8 +144,9 @@ impl<T: FromObject> Reading<T> {
             .any(|(kind, _)| *kind == resource)
     }
 
-    fn add(&mut self, contents: Contents<T>) {
+    fn add(&mut self, mut contents: Contents<T>) {
         self.has_any_kind |= contents.has_other_kind || contents.is_used();
+        T::share_parts(&mut contents.objects);
         self.objects.push(contents.objects);
         self.usages.extend(contents.usages);
         self.pods.extend(contents.pods);
