@@ -151,7 +151,7 @@ func expectEvenLoad(t *testing.T, from rates) {
 func hasLearnedHints(t *testing.T, busiest string) error {
 	stored := slicesOf(t, "web")
 	endpoints := kube.Ready(stored, "web")
-	if heaviestZone(stored[0].Weights()) != busiest || serving(endpoints, busiest) <= 2 {
+	if heaviestZone(stored[0].Weights()) != busiest || usedBy(endpoints, busiest) <= 2 {
 		return fmt.Errorf("web has the weights %q and the hints %q", stored[0].Weights(), kube.Hints(endpoints))
 	}
 	return nil
