@@ -74,7 +74,7 @@ const _: fn() = || {
     use zonewise_core::cluster::changes::{ChangeSet, Changes, ServiceChange, Subscriber};
     let ChangeSet { services, capacity } = any::<ChangeSet>();
     <Changes>::subscribe(any(), any(), || any());
-    items!(Changes: take);
+    items!(Changes: take take_edited);
     let ServiceChange { written } = any::<ServiceChange>();
     variants!(Subscriber: Controller, Status);
 };
@@ -124,7 +124,7 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::cluster::isolation::{Isolation};
+    use zonewise_core::cluster::isolation::{Isolation, valid_isolations};
     <Isolation>::read::<Box<str>>(any());
     items!(Isolation: parse with without at is_empty zones until next_expiry);
 };
@@ -716,7 +716,7 @@ const _: fn() = || {
     items!(Exposure: is_confined is_helped);
     let Filter { namespace, names, text, selector, problems, gains } = any::<Filter>();
     items!(Filter: selects keeps);
-    let FullRecord { record, spread, .. } = any::<FullRecord>();
+    let FullRecord { record, spread, uneven, .. } = any::<FullRecord>();
     let Gain { overlap, score, command } = any::<Gain>();
     let HoldReport { reason, message } = any::<HoldReport>();
     let IgnoredNodeReport { name, because } = any::<IgnoredNodeReport>();
@@ -747,11 +747,9 @@ const _: fn() = || {
     let Report { schema_version, capacity, opted_in_services, totals, services } = any::<Report<Box<str>>>();
     items!(Report: new);
     let Reporter { cluster, settings, depth, source, excludes, loads, traffic } = any::<Reporter<'static>>();
-    items!(Reporter<'static>: reservations exposures);
     items!(Reporter<'static>: remeasured);
-    items!(Reporter<'static>: repeats);
-    items!(Reporter<'static>: new rows records records_of_lasting_overload patches fallback full_records list full full_without_stored
-        full_record_list patch_list is_opted_in);
+    items!(Reporter<'static>: new rows records records_of_lasting_overload full_records patches fallback list full full_without_stored
+        full_record_list patch_list is_opted_in reservations exposures repeats);
     let Reservation { service, address_type, ready_endpoints, reserved_endpoints, zone_weights, command, undo_command, .. } =
         any::<Reservation>();
     let RoutingReport { quality, matrix, loads } = any::<RoutingReport>();
@@ -761,8 +759,9 @@ const _: fn() = || {
     let SafeSpread { percent, result, command, .. } = any::<SafeSpread>();
     let Savings { monthly_saved_by_zonewise, doubted_saving, .. } = any::<Savings>();
     <Savings>::of(std::iter::empty());
-    let ServiceFallback { service, worst_overload, overloads, is_unknown, avoidable_rewrites, is_own_choice, makes_pods_busy, .. } =
-        any::<ServiceFallback>();
+    let ServiceFallback { service, worst_overload, overloads, is_unknown, avoidable_rewrites, is_own_choice, makes_pods_busy, borrows, .. }
+        = any::<ServiceFallback>();
+    items!(ServiceFallback: relies_on_borrowing);
     let ServiceLoad { measurement, hold, is_one_sample } = any::<ServiceLoad>();
     let ServicePatch { row, own_opt_in, step, .. } = any::<ServicePatch>();
     let ServiceReport { row, threshold, weights, message, cause, ports_differ, worst_overload, in_zone_share, least_threshold, remedies,
@@ -916,5 +915,5 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::words::{MAX_LISTED, and_more, at_least_of_pods, busiest, byte_rate, count, dollars, for_log, in_percent,
-        looks_complete, looks_even, nearest, printable, share, short_list, truncate, with_causes};
+        looks_complete, looks_even, nearest, printable, sentence, share, short_list, truncate, with_causes};
 };
