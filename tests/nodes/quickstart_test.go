@@ -121,7 +121,7 @@ func bothServicesHaveHints(t *testing.T) error {
 		return err
 	}
 	for _, zone := range zones {
-		if pods := usedBy(endpointsOf(t, "web"), zone); pods < 4 {
+		if pods := serving(endpointsOf(t, "web"), zone); pods < 4 {
 			return fmt.Errorf("%d pods of web serve %s, but the page says at least four", pods, zone)
 		}
 	}

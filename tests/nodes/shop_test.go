@@ -88,7 +88,8 @@ func serving(endpoints []kube.Endpoint, zone string) int {
 	return count
 }
 
-// usedBy counts the endpoints that the hints give a zone. A plan can give a zone all endpoints by naming it in no hint.
+// usedBy counts the endpoints that the hints give a zone.
+// A plan can give a zone all endpoints by naming it in no hint.
 func usedBy(endpoints []kube.Endpoint, zone string) int {
 	named := serving(endpoints, zone)
 	if named == 0 && !lacksAHint(endpoints) {
