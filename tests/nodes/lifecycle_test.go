@@ -118,7 +118,7 @@ func anUninstallLeavesNoHintsAndNoObjects(t *testing.T) {
 	createService(t, "auto", kube.OverlapBesideAuto+weights)
 	eventually(t, func() error {
 		for _, service := range []string{"web", "auto"} {
-			if endpoints := endpointsOf(t, service); usedBy(endpoints, "zone-a") <= 2 {
+			if endpoints := endpointsOf(t, service); serving(endpoints, "zone-a") <= 2 {
 				return fmt.Errorf("%s has the hints %q", service, kube.Hints(endpoints))
 			}
 		}
