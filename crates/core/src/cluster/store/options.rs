@@ -19,6 +19,9 @@ pub struct ClusterOptions {
     /// Whether the safety net covers the Services with `PreferSameZone`. The annotation
     /// `zonewise.dev/safety-net` overrides it.
     pub safety_net: bool,
+    /// Whether a Service's first hints have a spread of 100 %, if its weights follow its load. Only
+    /// a leader that measures the load narrows that spread.
+    pub safe_start: bool,
 }
 
 impl ClusterOptions {
