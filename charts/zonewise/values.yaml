@@ -122,6 +122,11 @@ measureLoad: true
 # @section -- Behavior
 weightsFrom: auto
 
+# -- Give a Service's first hints a spread of 100 % if its weights follow its load. The leader narrows the spread once it has measured the
+# pods, so new hints take about five minutes to become local. Without the controller, this has no effect. A missing or empty key means `true`.
+# @section -- Behavior
+safeStart: true
+
 # -- How often the leader reads the pods' load; from 1 to 3600.
 # @section -- Behavior
 loadWindowSeconds: 60

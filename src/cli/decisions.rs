@@ -51,6 +51,10 @@ pub(super) struct DecisionArgs {
     /// load
     #[arg(long, default_value = "capacity", value_parser = values::weights_from, value_name = "capacity|load")]
     weights_from: WeightsFrom,
+    /// Give a Service's first hints a spread of 100% if its weights follow its load, until the load
+    /// loop has measured it. This has no effect without the controller, or with --from-files
+    #[arg(long, default_value_t = false, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set, value_name = "BOOL")]
+    safe_start: bool,
     /// Default of zonewise.dev/target-cpu-utilization: the load loop raises the threshold while the busiest pod would stay
     /// below this share of its CPU request, such as 80%
     #[arg(long, default_value = "none", value_parser = values::cpu_target, allow_negative_numbers = true, value_name = "PERCENT|none")]
@@ -152,7 +156,7 @@ impl DecisionArgs {
     /// As the chart sets them by default.
     pub(super) fn of_chart() -> Self {
         let command = Self::augment_args(clap::Command::new("chart"));
-        let matches = command.get_matches_from(["chart", "--weights-from=load"]);
+        let matches = command.get_matches_from(["chart", "--weights-from=load", "--safe-start"]);
         Self::from_arg_matches(&matches).expect("the flags are valid")
     }
 
@@ -184,6 +188,7 @@ impl DecisionArgs {
         options.store.own_namespace = self.settings().own_namespace().map(str::to_owned);
         options.cpu_target = self.target_cpu_utilization;
         options.safety_net = self.opt_in.safety_net;
+        options.safe_start = self.safe_start;
         options.store.nodes = NodeRules {
             excluded_labels: without_empty(&self.excluded_node_labels),
             selector: self.capacity_node_selector.clone(),

@@ -134,9 +134,13 @@ impl<A: Args> Discovery<A> {
     pub(super) fn options(&self, decisions: &DecisionArgs, namespace: &str) -> ClusterOptions {
         let mut options = decisions.cluster_options_in(self.namespace_or(namespace));
         if let Some(installed) = self.installed() {
-            // `serve` decides this in the same way.
-            options.lacks_cpu_samples = installed.flags.contains_key("load-query")
-                || installed.flag("controller") == Some("false");
+            // `serve` decides these in the same way.
+            let has_leader = installed.flag("controller") != Some("false");
+            options.lacks_cpu_samples = installed.flags.contains_key("load-query") || !has_leader;
+            options.safe_start &= has_leader;
+        } else if !self.is_absent() && !is_given("safe_start") {
+            // An installation that can't be read may lack the safe start, so no advice relies on it.
+            options.safe_start = false;
         }
         options
     }

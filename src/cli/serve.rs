@@ -292,13 +292,17 @@ impl ServeArgs {
         })
     }
 
+    /// Whether a replica becomes the leader, and so runs the load loop.
+    fn has_leader(&self) -> bool {
+        self.source.from_files.is_empty() && self.controller.is_enabled()
+    }
+
     /// Reads the flags for Prometheus, and logs their warnings. `None` without a URL.
     fn prometheus(&self) -> Result<Option<Sources>, Failure> {
         let Some(sources) = self.prometheus.sources(None)? else {
             return Ok(None);
         };
-        let has_leader = self.source.from_files.is_empty() && self.controller.is_enabled();
-        if sources.load_query.is_some() && !has_leader {
+        if sources.load_query.is_some() && !self.has_leader() {
             tracing::warn!(
                 "--load-query has no effect, because only the controller's leader measures; run against a cluster with \
                  --controller true"
@@ -315,6 +319,14 @@ impl ServeArgs {
         let mut options = self.decisions.cluster_options();
         let has_query = prometheus.is_some_and(|sources| sources.load_query.is_some());
         options.lacks_cpu_samples = has_query || !self.controller.is_enabled();
+        // The loop needs no samples to end a start, so any leader is enough.
+        if options.safe_start && !self.has_leader() {
+            tracing::warn!(
+                "--safe-start has no effect, because only the controller's leader narrows a spread; \
+                 run against a cluster with --controller true"
+            );
+            options.safe_start = false;
+        }
         let is_standard_input = |path: &PathBuf| path.as_os_str() == files::STANDARD_INPUT;
         if paths.iter().any(is_standard_input) {
             return Err(Failure::usage(

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::helm::{Helm, Objects, Release};
+use super::helm::{Helm, Objects, Release, variables};
 use super::notes::notes;
 use super::refusals::refused;
 use super::values::{certificates, merged};
@@ -61,6 +61,30 @@ fn the_weights_follow_the_load_wherever_the_leader_measures_it() {
         let has_controller = measures.is_some();
         assert_eq!(is_advised, has_controller && weights != "load", "{values}");
     }
+}
+
+#[test]
+fn the_safe_start_is_on_wherever_a_leader_can_end_it() {
+    for (values, expected) in [
+        (json!({}), Some("true")),
+        (json!({"safeStart": null}), Some("true")),
+        // An annotation can still make a Service's weights follow its load.
+        (json!({"measureLoad": false}), Some("true")),
+        (json!({"safeStart": false}), None),
+        (without_controller(), None),
+    ] {
+        let objects = Helm::four().objects(&Release::usual(), &values);
+        assert_eq!(objects.flag("--safe-start"), expected, "{values}");
+    }
+}
+
+/// An older image ignores an unknown variable, but exits on an unknown argument.
+#[test]
+fn the_safe_start_is_no_argument() {
+    let objects = Helm::four().objects(&Release::usual(), &json!({}));
+    let arguments = objects.arguments().join(" ");
+    assert!(!arguments.contains("--safe-start"), "{arguments}");
+    assert!(variables(objects.container()).contains(&("ZONEWISE_SAFE_START", "true")));
 }
 
 #[test]

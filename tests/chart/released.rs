@@ -15,6 +15,7 @@ each_helm!(
     reused_values_give_the_objects_of_the_current_defaults,
     reused_values_keep_their_traffic_distribution,
     reused_values_keep_the_load_loop_off,
+    reused_values_get_the_safe_start,
     former_flags_are_accepted_once,
     released_alerts_can_be_disabled,
     the_default_status_port_yields,
@@ -135,6 +136,14 @@ fn reused_values_keep_the_load_loop_off(helm: &Helm) {
             let objects = helm.objects(&chart, &values);
             assert_eq!(load_settings(&objects), expected, "{release:?}");
         }
+    }
+}
+
+fn reused_values_get_the_safe_start(helm: &Helm) {
+    for release in releases() {
+        let folder = TempDir::new().expect("a temporary folder can be made");
+        let objects = helm.objects(&reused(&folder, &release), &json!({}));
+        assert_eq!(objects.flag("--safe-start"), Some("true"), "{release:?}");
     }
 }
 

@@ -147,6 +147,7 @@ replicaCount: 2
 resources: {}
 revisionHistoryLimit: 3
 runtimeClassName: ""
+safeStart: true
 safetyNet:
   enabled: false
 securityContext: {}

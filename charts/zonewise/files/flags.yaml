@@ -63,6 +63,7 @@
 - --replica-name
 - --request-timeout
 - --resync-period
+- --safe-start
 - --safety-net
 - --server
 - --service-metrics

@@ -20,6 +20,7 @@ always:
   - --owner-deployment
   - --panic-on-service
   - --replica-name
+  - --safe-start
   - --safety-net
   - --tls-cert-file
   - --tls-private-key-file

@@ -7,14 +7,16 @@ use jiff::Timestamp;
 use crate::cli::decisions::DecisionArgs;
 use crate::cli::{recommend, render};
 use crate::survey::{Context, Surveyor};
-use zonewise_core::cluster::store::StoreRules;
+use zonewise_core::cluster::store::Writer;
 use zonewise_core::files::Input;
 use zonewise_core::internal::{DataPlane, RecommendInput, Recommendation, Survey};
 use zonewise_core::report::{Depth, Filter, SourceObjects};
 
 pub(super) fn show(out: &mut impl Write, input: &Input) -> io::Result<()> {
-    let writer = input.objects.load(StoreRules::default(), Timestamp::now());
-    let context = Context::assumed(DecisionArgs::of_chart().settings(), DataPlane::default());
+    let of_chart = DecisionArgs::of_chart();
+    let mut writer = Writer::with_options(of_chart.cluster_options());
+    input.objects.apply(&mut writer, Timestamp::now());
+    let context = Context::assumed(of_chart.settings(), DataPlane::default());
     let mut surveyor = Surveyor::new(writer.cluster(), context);
     let all = Filter::default();
     surveyor.measure(input.sampling.as_ref(), &all);

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use crate::binary::{Setup, run, stdout};
 use crate::client::head;
-use crate::cluster::{ZONES, balanced, hinted};
+use crate::cluster::{self, ZONES, balanced, hinted};
 use crate::wait::blocking::until;
 
 fn fail(flag: &str, value: &str) -> (Option<i32>, String) {
@@ -327,4 +327,18 @@ fn a_limit_of_zero_is_refused() {
     ] {
         assert_refused(&Setup::new().flag(flag, zero).fail(), 2, &[flag]);
     }
+}
+
+/// Nothing would narrow the spread of a start here.
+#[test]
+fn the_safe_start_has_no_effect_without_a_leader() {
+    let overlap = cluster::service("near", "zonewise.dev/Overlap");
+    let serve = Setup::new()
+        .cluster(&(cluster::sample() + &overlap))
+        .flag("--weights-from", "load")
+        .variable("ZONEWISE_SAFE_START", "true")
+        .start();
+    let slice = cluster::slice_of("near", cluster::endpoints(&ZONES));
+    assert_eq!(serve.create(&slice).stored, hinted(&slice, &ZONES));
+    assert!(serve.log_text().contains("--safe-start has no effect"));
 }

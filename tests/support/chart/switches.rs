@@ -145,6 +145,7 @@ fn decisions() -> Vec<Switch> {
             switch("weightsFrom", json!("capacity")),
             &json!({"weightsFrom": "load"}),
         ),
+        switch("safeStart", json!(false)),
         switch("loadWindowSeconds", json!(30)),
         given(
             switch("readPodResources", json!(false)),
