@@ -31,7 +31,7 @@ pub struct PortEndpoint {
     pub endpoint: (String, i64),
     zones: Vec<NameHash>,
     nodes: Vec<String>,
-    /// Whether it counts as dead, and is hinted only for its own zone.
+    /// Whether it counts as dead, and is hinted only for its own zone or the reserved name.
     pub is_confined: bool,
 }
 
@@ -162,6 +162,9 @@ impl Model {
     /// All nodes of a case are Ready, so an endpoint is dead only if it does not serve, or if neither
     /// its Node nor any other of its zone exists.
     fn is_confined(&self, record: &EndpointRecord, json: &Value) -> bool {
+        if record.hints.zones() == [NameHash::of("zonewise-nowhere")] {
+            return json["conditions"]["serving"] == false;
+        }
         let Some(zone) = record
             .zone
             .or_else(|| self.cluster.zone_of_node(record.node?))

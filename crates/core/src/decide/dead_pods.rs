@@ -7,12 +7,12 @@
 //!
 //! - its node's Ready condition is `Unknown`;
 //! - its node is NotReady in a zone that has no counted node left;
-//! - its node is gone, and its zone has no Node at all; or
+//! - its node is gone, and its zone has no Node at all, or Kubernetes has dropped its zone; or
 //! - it is not `serving`, which Kubernetes writes under `publishNotReadyAddresses`.
 //!
-//! It is planned as if it were unready, and is hinted only for its own zone. The other endpoints
-//! name every zone that has a Ready node.
-//! Otherwise, a zone's clients would use all endpoints, or only the dead ones.
+//! It is planned as if it were unready, and is hinted only for its own zone. If that is unknown, it
+//! is hinted for a reserved name that no zone has. The other endpoints name every zone that has a
+//! Ready node. Otherwise, a zone's clients would use all endpoints, or only the dead ones.
 //!
 //! Example: three zones have two pods each. If all nodes of zone c are `Unknown`, the hints stay `a a b b c c`. If a node
 //! without these pods is left there, they become `a+c a+c b+c b+c c c`.
@@ -23,7 +23,7 @@
 
 use super::snapshot::Snapshot;
 use super::verdict::{Planned, Verdict};
-use crate::cluster::slice::{Address, EndpointRecord, HintSet, SliceRecord};
+use crate::cluster::slice::{Address, EndpointRecord, HintSet, Manager, SliceRecord};
 use crate::planner::zone_set::ZoneSet;
 
 /// The slices of one address type, of which some ready endpoints are dead and some are not.
@@ -69,15 +69,17 @@ impl<'a> DeadPods<'a> {
         self.zone_if_dead(endpoint).is_some()
     }
 
-    /// No hint can confine an endpoint whose zone is unknown, so that is planned as usual.
+    /// The number of the only zone that a dead endpoint's hint may name.
     #[inline]
     fn zone_if_dead(&self, endpoint: &EndpointRecord) -> Option<u16> {
         let is_dead = endpoint.fails_probes() || self.has_lost_node(endpoint);
         if !endpoint.ready || !is_dead {
             return None;
         }
-        let zone = self.snapshot.zone_name_at(endpoint.location())?;
-        self.snapshot.capacity().hint_number(zone)
+        let capacity = self.snapshot.capacity();
+        let zone = self.snapshot.zone_name_at(endpoint.location());
+        let own = zone.and_then(|zone| capacity.hint_number(zone));
+        own.or_else(|| capacity.nowhere())
     }
 
     /// An unknown Node in a zone that has others may just be new. It does not count, because
@@ -91,14 +93,24 @@ impl<'a> DeadPods<'a> {
         if capacity.facts.dead.contains(&node) {
             return true;
         }
-        let emptied = &capacity.zones_without_nodes;
+        let may_be_gone = match endpoint.zone {
+            Some(zone) => capacity.zones_without_nodes.contains(&zone),
+            // Kubernetes copies the zone from the Node, so it found none either. Other managers
+            // can name the Nodes of another cluster.
+            None => self.is_written_by_kubernetes(),
+        };
         // A Node whose zone label has changed or gone still runs its pods.
-        endpoint.zone.is_some_and(|zone| emptied.contains(&zone))
+        may_be_gone
             && self.snapshot.cluster.zone_of_node(node).is_none()
             && !capacity.facts.unlabelled.contains(&node)
     }
 
-    /// Whether the endpoint is dead, and its hint names only its own zone.
+    fn is_written_by_kubernetes(&self) -> bool {
+        let mut slices = self.slices.iter();
+        slices.all(|slice| slice.manager == Manager::EndpointSliceController)
+    }
+
+    /// Whether the endpoint is dead, and its hint names only its own zone or the reserved one.
     pub(super) fn is_confined(&self, endpoint: &EndpointRecord) -> bool {
         let HintSet::One(zone) = endpoint.hints else {
             return false;

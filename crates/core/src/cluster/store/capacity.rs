@@ -32,7 +32,7 @@ pub struct MeasuredCapacity {
     /// The region of every Node that has one, even an ignored Node. Empty if the cluster is one region.
     pub(super) node_regions: HashMap<NameHash, u16>,
     pub(crate) facts: NodeFacts,
-    /// The same zones, and then those without capacity. `None` if there are no such zones.
+    /// The same zones, and then those without capacity. `None` if there are too many zones.
     all_zones: Option<Arc<Self>>,
     /// The [numbers](Self::hint_number) of the zones that have a Ready node, even one that does not count.
     pub(crate) ready_zones: Vec<u16>,

@@ -1,6 +1,8 @@
 //! Dead pods that Kubernetes lists as ready.
 
 use zonewise_core::cluster::changes::Subscriber;
+use zonewise_core::cluster::isolation::Isolation;
+use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::decide::breach::Breach;
 use zonewise_core::decide::rounds::MAX_ROUNDS;
 use zonewise_core::decide::{decide_all, decide_stored};
@@ -12,6 +14,7 @@ use crate::for_all::cases;
 use crate::sample::{SERVICE, Sample, Shape};
 
 const OVERLAP: &str = "zonewise.dev/Overlap";
+const NOWHERE: &str = "zonewise-nowhere";
 const MODES: [&str; 3] = ["Auto", OVERLAP, "zonewise.dev/PreferZone"];
 
 /// Each letter of `nodes` is a node in that zone. Uppercase means NotReady.
@@ -43,6 +46,17 @@ fn pods_from(name: &str, nodes: &str, first: usize) -> Value {
 
 fn pods(nodes: &str) -> Value {
     pods_from("web-1", nodes, 1)
+}
+
+/// The slice as Kubernetes writes it under `publishNotReadyAddresses`, once the Nodes with
+/// uppercase names are deleted.
+fn without_deleted_zones(mut slice: Value) -> Value {
+    for pod in slice["endpoints"].as_array_mut().unwrap() {
+        if pod["nodeName"] != pod["zone"] {
+            *pod = pod.take().without("/zone");
+        }
+    }
+    slice.labelled(builders::MANAGED_BY, "endpointslice-controller.k8s.io")
 }
 
 fn rewritten(env: &Fixture, slice: &Value) -> String {
@@ -172,12 +186,21 @@ fn in_any_slices_the_hints_come_to_rest_and_lend_no_dead_pod() {
                 10 * number,
             ));
         }
+        if dice.one_in(3) {
+            let is_ready = |node: &Value| node["status"]["conditions"][0]["status"] == "True";
+            env.objects.nodes.retain(is_ready);
+            for slice in &mut env.objects.slices {
+                *slice = without_deleted_zones(slice.take());
+            }
+        }
         for index in [0, 1].repeat(3) {
             let hints = rewritten(&env, &env.objects.slices[index]);
             for (pod, hint) in hints.split(' ').enumerate() {
                 assert_ne!(hint, "-", "{seed}");
-                env.objects.slices[index]["endpoints"][pod]["hints"] =
-                    builders::hints(hint.chars());
+                env.objects.slices[index]["endpoints"][pod]["hints"] = match hint {
+                    NOWHERE => builders::hints([NOWHERE]),
+                    zones => builders::hints(zones.chars()),
+                };
             }
         }
 
@@ -192,7 +215,8 @@ fn in_any_slices_the_hints_come_to_rest_and_lend_no_dead_pod() {
             if pod["nodeName"] == pod["zone"] {
                 served.extend(zones.iter().map(|zone| zone["name"].as_str().unwrap()));
             } else {
-                assert_eq!(*zones, [json!({"name": pod["zone"]})], "{seed}");
+                let own = pod["zone"].as_str().unwrap_or(NOWHERE);
+                assert_eq!(*zones, [json!({"name": own})], "{seed}");
             }
         }
         for zone in nodes.matches(char::is_lowercase) {
@@ -307,4 +331,67 @@ fn a_ready_pod_that_does_not_serve_is_not_lent() {
 
     let only_pod = pods("b").with("/endpoints/0/conditions/serving", false);
     assert_eq!(rewritten(&env, &only_pod), rewritten(&env, &pods("b")));
+}
+
+#[test]
+fn the_pods_of_a_deleted_node_are_not_lent_after_kubernetes_drops_their_zone() {
+    let lent = hinted(without_deleted_zones(pods("aabbCC")), "a a b b b c");
+    let failing = lent
+        .clone()
+        .with("/endpoints/4/conditions/serving", false)
+        .with("/endpoints/5/conditions/serving", false);
+    for mode in MODES {
+        for slice in [&lent, &failing] {
+            let hints = rewritten(&cluster(mode, "ab"), slice);
+            assert_eq!(hints, format!("a a b b {NOWHERE} {NOWHERE}"));
+            let breach = breach(cluster(mode, "ab"), slice.clone());
+            assert!(matches!(breach, Some(Breach::UsesNotReadyNode { .. })));
+        }
+    }
+}
+
+#[test]
+fn a_dead_pod_on_a_node_without_a_zone_label_is_not_lent() {
+    let mut env = cluster(OVERLAP, "abC");
+    env.objects.nodes[2]["metadata"]["labels"] = json!({});
+    let slice = pods("abC").without("/endpoints/2/zone");
+    assert_eq!(rewritten(&env, &slice), format!("a b {NOWHERE}"));
+}
+
+#[test]
+fn a_serving_pod_without_a_zone_lives_unless_kubernetes_has_lost_its_node() {
+    let mut env = cluster(OVERLAP, "ab");
+    annotate(&mut env.objects.services[0], "zonewise.dev/spread", "100%");
+    let of_another_cluster = pods("abC").without("/endpoints/2/zone");
+    assert_eq!(rewritten(&env, &of_another_cluster), "ab ab ab");
+
+    let unlabelled = node('C', 'c', 4).with("/metadata/labels", json!({}));
+    let unlabelled = unlabelled.labelled("node-role.kubernetes.io/control-plane", "");
+    env.objects.nodes.push(unlabelled);
+    let slice = without_deleted_zones(pods("abC"));
+    assert_eq!(rewritten(&env, &slice), "ab ab ab");
+}
+
+#[test]
+fn an_isolation_leaves_a_pod_without_a_zone_unused() {
+    let mut env = cluster(OVERLAP, "ab");
+    let mut writer = env.add(without_deleted_zones(pods("abbbC"))).writer();
+    let until = crate::now() + jiff::SignedDuration::from_hours(1);
+    writer.assume_isolation(Isolation::default().with("b", until), crate::now());
+    let cache = writer.cluster();
+    let snapshot = Snapshot::take(&cache, Some("shop/web"));
+    let stored = snapshot.service().unwrap().slices.get("web-1").unwrap();
+    let decision = decide_stored(&snapshot, Some("shop/web"), stored, &env.settings);
+    let written = decision.apply(stored);
+    for (pod, zone) in written.endpoints.iter().zip(["a", "b", "b", "b", NOWHERE]) {
+        assert_eq!(pod.hints.zones(), [NameHash::of(zone)]);
+    }
+    let snapshot = snapshot.with_slices(vec![written.into()]);
+    assert_eq!(Breach::find(&snapshot, "shop/web", &env.settings), None);
+}
+
+#[test]
+fn a_pod_that_comes_back_loses_the_reserved_name() {
+    let stored = hinted(pods("abc"), &format!("a b {NOWHERE}"));
+    assert_eq!(rewritten(&cluster(OVERLAP, "abc"), &stored), "a b c");
 }

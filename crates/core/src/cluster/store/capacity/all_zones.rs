@@ -9,9 +9,13 @@ use crate::cluster::name_hash::NameHash;
 use crate::planner::capacity::{CapacityNode, MAX_ZONES, Zone};
 use crate::planner::quantity::Millicores;
 
+/// A reserved zone name. No client runs there, so an endpoint with this hint gets no traffic. An
+/// endpoint without any hint would make kube-proxy ignore the hints of all others.
+const NOWHERE: &str = "zonewise-nowhere";
+
 impl MeasuredCapacity {
-    /// Numbers the zones of all `nodes`, and those `without_nodes`. Zones without capacity come
-    /// last, so that the others keep their numbers.
+    /// Numbers the zones of all `nodes`, those `without_nodes`, and [`NOWHERE`]. Zones without
+    /// capacity come last, so that the others keep their numbers.
     pub(in crate::cluster::store) fn index_all_zones<'a>(
         &mut self,
         nodes: impl Iterator<Item = &'a CapacityNode>,
@@ -31,10 +35,9 @@ impl MeasuredCapacity {
             self.zones_without_nodes.insert(NameHash::of(zone));
         }
 
-        if has_ready_node.len() > self.capacity.zones.len() {
-            let all = self.with_empty_zones(has_ready_node.keys().copied());
-            self.all_zones = Some(Arc::new(all));
-        }
+        let nowhere = Arc::from(NOWHERE);
+        let names = has_ready_node.keys().copied().chain([&nowhere]);
+        self.all_zones = Some(Arc::new(self.with_empty_zones(names)));
         for (zone, is_ready) in has_ready_node {
             if is_ready && let Some(number) = self.hint_number(NameHash::of(zone)) {
                 self.ready_zones.push(number);
@@ -67,6 +70,11 @@ impl MeasuredCapacity {
     /// Like [`Self::zone_number`], for any zone that has a node or a pod.
     pub(crate) fn hint_number(&self, zone: NameHash) -> Option<u16> {
         self.all_zones.as_deref().unwrap_or(self).zone_number(zone)
+    }
+
+    /// The [number](Self::hint_number) of [`NOWHERE`]. `None` if the cluster has too many zones.
+    pub(crate) fn nowhere(&self) -> Option<u16> {
+        self.hint_number(NameHash::of(NOWHERE))
     }
 
     /// The capacity that has all of these [numbers](Self::hint_number).
