@@ -182,7 +182,7 @@ fn a_service_with_another_owner_is_left_out_unless_it_is_named() {
     let folder = cluster(&[], &workloads);
     assert_eq!(
         outcomes(&recommend(&folder, "")),
-        "dns=in kube-system, logs=a controller owns it, web=PreferSameZone"
+        "dns=in kube-system, logs=a controller owns it, web=a controller owns it"
     );
     assert_eq!(
         outcomes(&recommend(&folder, "kube-system/dns logs")),

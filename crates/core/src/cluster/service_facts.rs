@@ -26,8 +26,9 @@ pub(crate) struct ServiceFacts {
     pub has_distribution: bool,
     /// Unlike zonewise, some data planes know only this older name of `PreferSameZone`.
     pub says_prefer_close: bool,
-    /// Whether an `ownerReference` names a controller, which would revert a change.
-    pub has_controller: bool,
+    /// Whether it has an `ownerReference`. Operators such as Strimzi revert a change although their
+    /// reference says `controller: false`.
+    pub has_owner: bool,
     /// [`STARTING_SPREAD`] in percent, if it is valid.
     pub starting_spread: Option<u8>,
     /// The first port whose connections stay open.
@@ -132,10 +133,7 @@ struct MetadataFields {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(default)]
-struct OwnerFields {
-    controller: Loose<bool>,
-}
+struct OwnerFields {}
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -201,8 +199,7 @@ impl From<Fields> for FullService {
             facts.add_port(port);
         }
         let owners = fields.metadata.get().map(|it| it.owner_references.items());
-        let mut owners = owners.unwrap_or_default().iter().filter_map(Loose::get);
-        facts.has_controller = owners.any(|it| it.controller.get() == Some(&true));
+        facts.has_owner = owners.is_some_and(|it| !it.is_empty());
         let facts = facts.into();
         Self { wire, facts }
     }

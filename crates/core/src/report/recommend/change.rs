@@ -98,7 +98,7 @@ impl ServiceChange {
 pub(super) fn other_owner(name: &str, state: &ServiceState) -> Option<&'static str> {
     if split(name).0 == "kube-system" {
         Some("in kube-system")
-    } else if state.facts.has_controller {
+    } else if state.facts.has_owner {
         Some("a controller owns it")
     } else {
         None
