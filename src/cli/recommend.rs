@@ -236,7 +236,7 @@ fn print(
             caveats: &answer.caveats,
             input: answer.input.as_ref(),
         }),
-        RecommendOutput::Kubectl => kubectl::print(out, recommendation, invocation),
+        RecommendOutput::Kubectl => kubectl::print(out, recommendation, &answer.view, invocation),
         RecommendOutput::Kustomize => {
             kustomize::print(out, recommendation, &answer.view.cluster, &answer.filter)
         }

@@ -34,13 +34,13 @@ pub(super) fn unused_file(name: &str) -> String {
 }
 
 /// The flags that the user has given.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Invocation {
     flags: Vec<GivenFlag>,
 }
 
 /// One value of a flag, or a switch.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct GivenFlag {
     id: String,
     words: Vec<String>,
@@ -84,6 +84,12 @@ impl Invocation {
             }
         }
         invocation
+    }
+
+    /// Acts as if the user had passed `--context` with this name.
+    pub(super) fn set_context(&mut self, name: &str) {
+        self.flags.retain(|it| it.id != "context");
+        self.add(&Arg::new("context").long("context"), vec![name.to_owned()]);
     }
 
     /// Adds one occurrence of a flag.

@@ -256,6 +256,14 @@ impl View {
         }
     }
 
+    /// The context of the kubeconfig from which the objects were read, if any.
+    pub(super) fn kube_context(&self) -> Option<&str> {
+        match &self.origin {
+            Origin::Cluster(listed) => Some(&*listed.connection.context).filter(|it| !it.is_empty()),
+            Origin::Files(_) => None,
+        }
+    }
+
     /// Warns of what the input lacks. `None` if a whole cluster was read.
     pub(super) fn announce_input(
         &self,

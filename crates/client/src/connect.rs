@@ -49,6 +49,8 @@ use crate::api::{ApiError, call};
 /// An API server, with a client that is logged in.
 pub struct ApiConnection {
     pub client: Client,
+    /// The name of the kubeconfig's context. It is empty if none is selected, as in a pod.
+    pub context: String,
     /// The namespace of the kubeconfig context or of the pod.
     pub namespace: String,
     /// Whether this is the pod's own cluster, so that `namespace` is that of the pod.
@@ -70,6 +72,7 @@ impl ApiConnection {
         let transport = Transport::new(&target, credentials, patience).await?;
         Ok(Self {
             client: transport.client(&target.namespace),
+            context: target.context,
             namespace: target.namespace,
             is_of_pod: target.is_of_pod,
             server: target.server.uri,

@@ -4,24 +4,33 @@ use std::io::{self, Write};
 
 use crate::cli::render;
 use crate::cli::repeat::Invocation;
+use crate::cli::view::View;
 use crate::cli::{shell_line, warn};
-use zonewise_core::internal::Recommendation;
+use zonewise_core::internal::{ChangeCommands, Recommendation};
 
 const HEADING: &str = "\
 # Written by zonewise recommend. Run it with sh -e, and keep it for the undo.
 # An undo ends any borrowing, so first look for Services that borrow: zonewise explain -A --live
 # Undo later scripts first. This undoes a whole script: sed -n 's/^# undo: //p' FILE | sh -e
+# Don't mix this script with a file for Kustomize. The script keeps owning its fields, so removing
+# the file would undo nothing. Undo the script first.
 ";
 
 pub(super) fn print(
     out: &mut impl Write,
     recommendation: &Recommendation,
+    view: &View,
     invocation: &Invocation,
 ) -> io::Result<()> {
     if !recommendation.has_changes() {
         return render::comment(out, "There is nothing to change.");
     }
-    // The script must reach the cluster that it was written for.
+    // The script must reach the cluster that it was written for, also after the current context
+    // has changed.
+    let mut invocation = invocation.clone();
+    if let Some(context) = view.kube_context() {
+        invocation.set_context(context);
+    }
     let flags = invocation.kubectl_flags();
     let mut suffix = String::new();
     if !flags.is_empty() {
@@ -33,13 +42,21 @@ pub(super) fn print(
     }
 
     out.write_all(HEADING.as_bytes())?;
+    if flags.is_empty() {
+        render::comment(
+            out,
+            "The commands name no context, so check kubectl's current one.",
+        )?;
+    }
     for service in recommendation.changed() {
         let name = service.key();
-        let [command, undo] = service.change.commands(&name);
+        let ChangeCommands { apply, find, undo } = service.change.commands(&view.cluster, &name);
         writeln!(out)?;
         render::comment(out, &format!("{}: {name}", service.action))?;
-        writeln!(out, "{command}{suffix}")?;
-        render::comment(out, &format!("undo: {undo}{suffix}"))?;
+        writeln!(out, "{apply}{suffix}")?;
+        // The undo skips a Service that is gone. Under `sh -e`, any other error still stops it.
+        let undo = format!(r#"found=$({find}{suffix}); [ -z "$found" ] || {undo}{suffix}"#);
+        render::comment(out, &format!("undo: {undo}"))?;
     }
     Ok(())
 }

@@ -161,16 +161,17 @@ fn the_script_and_its_undo_keep_the_context_as_text() {
     let undo = script.replace("# undo: ", "");
     folder.add(
         "script",
-        format!("kubectl() {{ echo \"$*\" >>calls; }}\n{undo}"),
+        format!("kubectl() {{ echo \"$*\" | tee -a calls; }}\n{undo}"),
     );
     assert!(shell(&folder, "sh -e script"));
     assert!(!folder.0.path().join("pwned").exists(), "{script}");
     let calls = std::fs::read_to_string(folder.0.path().join("calls")).unwrap();
-    for flag in [
-        "--context it's;$(touch${IFS}pwned)",
-        "--field-manager=zonewise",
+    // The undo looks for the Service before it changes it.
+    for (flag, count) in [
+        ("--context it's;$(touch${IFS}pwned)", 3),
+        ("--field-manager=zonewise", 2),
     ] {
-        assert_eq!(calls.matches(flag).count(), 2, "{calls}");
+        assert_eq!(calls.matches(flag).count(), count, "{calls}");
     }
 }
 

@@ -62,6 +62,7 @@ pub(super) struct Target {
     /// The cluster's CA certificates, in PEM. Without them, the machine's are trusted.
     pub(super) authority: Option<Vec<u8>>,
     pub(super) user: Named<User>,
+    pub(super) context: String,
     pub(super) namespace: String,
     pub(super) is_of_pod: bool,
     pub(super) doubt: Option<String>,
@@ -166,6 +167,7 @@ impl Target {
             cluster,
             authority,
             user: user(config, &context, flags)?,
+            context: name.to_owned(),
             namespace: or(&context.namespace, "default").to_owned(),
             is_of_pod: false,
             doubt: None,

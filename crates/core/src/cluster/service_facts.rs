@@ -7,13 +7,28 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::annotations::STARTING_SPREAD;
+use super::annotations::{
+    HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+};
 use super::cpu_annotations::read_spread;
 use super::loose::{Field, Loose, Shape};
 use super::open_connections::Port;
 use super::service::has_node_port;
 use super::slice::SliceRecord;
 use super::wire::{Metadata, Service, ServicePort, ServiceSpec, ServiceStatus, Wire};
+
+/// The annotations that an action of `recommend` can set or remove.
+const CHANGEABLE: [&str; 6] = [
+    HEURISTIC,
+    SAFETY_NET,
+    SPREAD,
+    STARTING_SPREAD,
+    TOPOLOGY_AWARE_HINTS,
+    TOPOLOGY_MODE,
+];
+
+/// Valid values of those annotations are far shorter. The limit bounds the memory of the cache.
+const MAX_VALUE_BYTES: usize = 200;
 
 /// What only advice needs to know about a Service. Services with the same facts share one copy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
@@ -31,6 +46,8 @@ pub(crate) struct ServiceFacts {
     pub has_owner: bool,
     /// [`STARTING_SPREAD`] in percent, if it is valid.
     pub starting_spread: Option<u8>,
+    /// The [`CHANGEABLE`] annotations that the Service has, as they are spelled.
+    annotations: Vec<(&'static str, Box<str>)>,
     /// The first port whose connections stay open.
     open_port: Option<String>,
     /// The names of the ports whose `appProtocol` shows HTTP/1.1. The cached slices lack that field.
@@ -51,8 +68,15 @@ impl ServiceFacts {
             has_node_port: spec.is_some_and(has_node_port),
             has_distribution: distribution.is_some_and(|it| !it.is_empty()),
             says_prefer_close: distribution == Some("PreferClose"),
+            annotations: wire.metadata().map(changeable).unwrap_or_default(),
             ..Self::default()
         }
+    }
+
+    /// The exact text of an annotation that an action can change.
+    pub fn annotation(&self, key: &str) -> Option<&str> {
+        let (_, value) = self.annotations.iter().find(|(known, _)| *known == key)?;
+        Some(value)
     }
 
     fn add_port(&mut self, port: &PortFields) {
@@ -88,6 +112,18 @@ impl ServiceFacts {
         }
         None
     }
+}
+
+fn changeable(metadata: &Metadata<Box<str>>) -> Vec<(&'static str, Box<str>)> {
+    let mut annotations = Vec::new();
+    for key in CHANGEABLE {
+        if let Some(value) = metadata.annotation(key)
+            && value.len() <= MAX_VALUE_BYTES
+        {
+            annotations.push((key, value.into()));
+        }
+    }
+    annotations
 }
 
 /// Whether a load balancer of AWS or GKE targets the pods. That of EKS Auto Mode, which has its own `class`, does by default.

@@ -38,6 +38,14 @@ pub(super) fn patch(service: &str, patch: &serde_json::Value) -> String {
     format!("kubectl patch -n {namespace} svc/{name} --field-manager=zonewise -p {patch}")
 }
 
+/// The command that prints the name of the Service `namespace/name`, or nothing if it is gone.
+pub(super) fn find(service: &str) -> String {
+    let (namespace, name) = split(service);
+    let namespace = quoted(namespace);
+    let name = quoted(name);
+    format!("kubectl get -n {namespace} svc/{name} --ignore-not-found -o name")
+}
+
 /// Quotes a word for a POSIX shell. Valid names, percentages, and annotations made of them need no quotes.
 pub(super) fn quoted(word: &str) -> String {
     let names = word.strip_suffix('%').unwrap_or(word);

@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-pub use self::change::{ServiceChange, ServiceSettings};
+pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
 use self::choice::Chooser;
 use self::totals::Weights;
 pub use self::totals::{StepTotals, Weighing};

@@ -9,7 +9,7 @@ use crate::cluster::annotations::{
     HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
     TopologyMode,
 };
-use crate::cluster::service::{ServiceRecord, TrafficDistribution};
+use crate::cluster::service::TrafficDistribution;
 use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::opt_in::AnnotationChange;
 use crate::load::preview::traffic_distribution;
@@ -28,9 +28,18 @@ pub struct ServiceChange {
     traffic_distribution: Option<&'static str>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     annotations: Annotations,
-    /// The present values of those annotations.
-    #[serde(skip)]
-    before: Annotations,
+}
+
+/// The shell commands for a [`ServiceChange`]. The change and its undo are one write each, so the
+/// Service never has only a part of the change.
+#[derive(Debug)]
+pub struct ChangeCommands {
+    /// Makes the change.
+    pub apply: String,
+    /// Prints the Service's name, or nothing if the Service is gone.
+    pub find: String,
+    /// Restores what the Service has now.
+    pub undo: String,
 }
 
 impl ServiceChange {
@@ -40,57 +49,55 @@ impl ServiceChange {
             ..Self::default()
         };
         if adds_net {
-            change.set(SAFETY_NET, None, Some("true".to_owned()));
+            change
+                .annotations
+                .insert(SAFETY_NET, Some("true".to_owned()));
         }
         change
     }
 
-    pub(super) fn overlap(
-        service: &ServiceRecord,
-        opt_in: &[AnnotationChange],
-        spread: Option<u8>,
-    ) -> Self {
+    pub(super) fn overlap(opt_in: &[AnnotationChange], spread: Option<u8>) -> Self {
         let mut change = Self::default();
-        for (key, value) in opt_in {
-            change.set(key, present_opt_in(service, key), value.clone());
-        }
+        change.annotations.extend(opt_in.iter().cloned());
         if let Some(spread) = spread {
             for key in [SPREAD, STARTING_SPREAD] {
-                change.set(key, None, Some(format!("{spread}%")));
+                change.annotations.insert(key, Some(format!("{spread}%")));
             }
         }
         change
     }
 
-    pub(super) fn remove_spread(spread: u8) -> Self {
-        let mut change = Self::default();
-        for key in [SPREAD, STARTING_SPREAD] {
-            change.set(key, Some(format!("{spread}%")), None);
+    pub(super) fn remove_spread() -> Self {
+        Self {
+            traffic_distribution: None,
+            annotations: [(SPREAD, None), (STARTING_SPREAD, None)].into(),
         }
-        change
     }
 
-    fn set(&mut self, key: &'static str, before: Option<String>, after: Option<String>) {
-        self.before.insert(key, before);
-        self.annotations.insert(key, after);
-    }
+    /// The commands for the Service `namespace/name`.
+    pub fn commands(&self, cluster: &Cluster, name: &str) -> ChangeCommands {
+        let state = cluster.service(name).unwrap_or_default();
+        let mut change = json!({});
+        let mut undo = json!({});
+        for (key, value) in &self.annotations {
+            change["metadata"]["annotations"][*key] = json!(value);
+            undo["metadata"]["annotations"][*key] = json!(state.facts.annotation(key));
+        }
 
-    /// The command that makes the change to the Service `namespace/name`, and the one that undoes
-    /// it. Each is one write, so the Service never has only a part of the change.
-    pub fn commands(&self, service: &str) -> [String; 2] {
-        let Some(field) = self.traffic_distribution else {
-            return [&self.annotations, &self.before].map(|annotations| {
-                let changes = Vec::from_iter(annotations.clone());
-                command::annotate(service, &command::arguments(&changes))
-            });
+        let apply = if let Some(field) = self.traffic_distribution {
+            change["spec"] = json!({"trafficDistribution": field});
+            undo["spec"] = json!({"trafficDistribution": null});
+            command::patch(name, &change)
+        } else {
+            let changes = Vec::from_iter(self.annotations.clone());
+            command::annotate(name, &command::arguments(&changes))
         };
-        [(Some(field), &self.annotations), (None, &self.before)].map(|(field, annotations)| {
-            let mut patch = json!({"spec": {"trafficDistribution": field}});
-            if !annotations.is_empty() {
-                patch["metadata"] = json!({"annotations": annotations});
-            }
-            command::patch(service, &patch)
-        })
+        ChangeCommands {
+            apply,
+            find: command::find(name),
+            // Only JSON can hold any earlier value, such as one with a line break, on one line.
+            undo: command::patch(name, &undo),
+        }
     }
 }
 
@@ -103,20 +110,6 @@ pub(super) fn other_owner(name: &str, state: &ServiceState) -> Option<&'static s
     } else {
         None
     }
-}
-
-/// The value that the Service has for a key of the opt-in.
-fn present_opt_in(service: &ServiceRecord, key: &str) -> Option<String> {
-    let own = &service.annotations;
-    if key == HEURISTIC {
-        let heuristic = own.heuristic.as_ref()?.as_ref().ok()?;
-        return Some(heuristic.as_str().to_owned());
-    }
-    let (in_force, mode) = own.topology_mode.as_ref()?;
-    if in_force.key() != key {
-        return None;
-    }
-    Some(mode.value().to_owned())
 }
 
 /// All that a file must set on a Service. It replaces an earlier file, so it repeats what that one
@@ -172,16 +165,17 @@ fn kept_annotations(state: &ServiceState) -> Annotations {
     }
 
     let own = &service.annotations;
+    let present = |key| state.facts.annotation(key).map(str::to_owned);
     let has_heuristic = own.heuristic == Some(Ok(Heuristic::Overlap));
     if has_heuristic {
-        kept.insert(HEURISTIC, present_opt_in(service, HEURISTIC));
+        kept.insert(HEURISTIC, present(HEURISTIC));
     }
     // Some data planes need Auto beside the heuristic. No action sets the deprecated key.
     if let Some((key, TopologyMode::Heuristic(mode))) = &own.topology_mode
         && key.key() != TOPOLOGY_AWARE_HINTS
         && (has_heuristic || *mode == Heuristic::Overlap)
     {
-        kept.insert(TOPOLOGY_MODE, present_opt_in(service, TOPOLOGY_MODE));
+        kept.insert(TOPOLOGY_MODE, present(TOPOLOGY_MODE));
     }
 
     // The earlier file has set the spread, so one without it would remove the owner's newer value.

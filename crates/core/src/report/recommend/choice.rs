@@ -188,7 +188,7 @@ impl Subject<'_> {
                 "The load loop has taken over the starting spread of {spread}%. Once that is \
                  removed, the loop narrows the spread in steps, and stops before pods get busy."
             );
-            let change = ServiceChange::remove_spread(spread);
+            let change = ServiceChange::remove_spread();
             Verdict::act(Action::RemoveSpread, change, "the second step", message)
         } else {
             let message = format!(
@@ -536,7 +536,7 @@ impl Subject<'_> {
             "{in_one_zone} {how} no pod passes {}, wherever the clients are.",
             share(Some(load.busiest * first.crowding))
         );
-        let change = ServiceChange::overlap(self.record, &plan.opt_in, spread);
+        let change = ServiceChange::overlap(&plan.opt_in, spread);
         Verdict {
             added_rewrites: plan.added_rewrites.max(first.added_rewrites),
             load: Some(load),
