@@ -24,6 +24,7 @@ use super::view::{Request, View, bytes};
 use super::{Failure, ignore_closed_pipe, render, values, warn};
 use crate::survey::Surveyor;
 use crate::survey::metrics::Purpose;
+use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::files::Retention;
 use zonewise_core::internal::{RecommendInput, Recommendation, Survey};
 use zonewise_core::report::{Depth, Filter, SCHEMA_VERSION};
@@ -90,6 +91,12 @@ enum RecommendOutput {
     Kubectl,
 }
 
+impl RecommendOutput {
+    fn is_for_applying(self) -> bool {
+        matches!(self, Self::Kustomize | Self::Kubectl)
+    }
+}
+
 /// The JSON output.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -119,11 +126,7 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
     args.selection.default_to_all_namespaces();
     let answer = super::block_on(answer(&args))?;
 
-    let is_for_applying = matches!(
-        args.output,
-        RecommendOutput::Kustomize | RecommendOutput::Kubectl
-    );
-    if is_for_applying {
+    if args.output.is_for_applying() {
         // Standard output is the file, so the caveats go to standard error.
         for caveat in &answer.caveats {
             warn(caveat);
@@ -180,7 +183,8 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     let timeout = args.metrics_timeout;
     let sampling = view.sample(&plain, &filter, Purpose::Advice, timeout).await;
     let sampling = sampling.as_ref();
-    let history = view.history(&filter, sampling).await;
+    let peaks = view.peaks(&filter, sampling).await;
+    check_peaks(args.output, &peaks)?;
     let price = args.price.price();
     let (traffic, _) = bytes::read(&view.sources, &cluster, &view.context.settings, price).await;
     surveyor.measure(sampling, &filter);
@@ -194,13 +198,13 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     };
     let facts = RecommendInput {
         sampling,
-        history: history.as_ref().ok().and_then(Option::as_ref),
+        history: peaks.history(),
         field: view.platform.field,
         refuses_unnamed_zones: view.platform.refuses_unnamed_zones,
         is_from_files: view.files().is_some(),
     };
     let recommendation = Recommendation::new(&survey, facts, &filter);
-    let caveats = caveats::of(&recommendation, &view, &history);
+    let caveats = caveats::of(&recommendation, &view, &peaks);
     Ok(Answer {
         view,
         filter,
@@ -212,14 +216,24 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
 
 /// An object that the input lacks may be an exclusion, or have a setting that a file must keep.
 fn check_complete(output: RecommendOutput, input: Option<&InputReport>) -> Result<(), Failure> {
-    let is_for_reading = matches!(output, RecommendOutput::Table | RecommendOutput::Json);
-    if is_for_reading || input.is_none_or(|it| it.complete) {
+    if !output.is_for_applying() || input.is_none_or(|it| it.complete) {
         return Ok(());
     }
     Err(Failure::usage(
         "the changes could miss an exclusion or undo an earlier file, because the input is \
          incomplete; see the warnings above",
     ))
+}
+
+/// A day that was not read may have the peak that rules out a change.
+fn check_peaks(output: RecommendOutput, peaks: &Peaks) -> Result<(), Failure> {
+    match peaks {
+        Peaks::Failed { problem, .. } if output.is_for_applying() => Err(Failure::usage(format!(
+            "the changes could fill pods at the week's peak, because the history can't be read: \
+             {problem}"
+        ))),
+        _ => Ok(()),
+    }
 }
 
 fn print(

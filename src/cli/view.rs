@@ -27,7 +27,7 @@ use crate::check::versions::Version;
 use crate::survey::Context;
 use crate::survey::metrics::{self, Purpose};
 use zonewise_client::api::Progress;
-use zonewise_client::prometheus::peaks;
+use zonewise_client::prometheus::peaks::{self, Peaks};
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
@@ -35,7 +35,7 @@ use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{History, Survey, has_routes};
+use zonewise_core::internal::{Survey, has_routes};
 use zonewise_core::report::{Filter, SourceObjects};
 
 /// The arguments that say what to read.
@@ -259,7 +259,9 @@ impl View {
     /// The context of the kubeconfig from which the objects were read, if any.
     pub(super) fn kube_context(&self) -> Option<&str> {
         match &self.origin {
-            Origin::Cluster(listed) => Some(&*listed.connection.context).filter(|it| !it.is_empty()),
+            Origin::Cluster(listed) => {
+                Some(&*listed.connection.context).filter(|it| !it.is_empty())
+            }
             Origin::Files(_) => None,
         }
     }
@@ -308,16 +310,12 @@ impl View {
         Some(Box::new(api.with_signs()))
     }
 
-    /// The week's peaks of the selected Services. `None` without Prometheus, or without a sample
-    /// to scale.
-    pub(super) async fn history(
-        &self,
-        filter: &Filter,
-        sampling: Option<&Sampling>,
-    ) -> Result<Option<History>, SourceError> {
-        let sources = self.sources.as_ref().map_err(Clone::clone)?;
-        let (Some(sources), Some(sampling)) = (sources, sampling) else {
-            return Ok(None);
+    /// The week's peaks of the selected Services.
+    pub(super) async fn peaks(&self, filter: &Filter, sampling: Option<&Sampling>) -> Peaks {
+        let (sources, sampling) = match (&self.sources, sampling) {
+            (Err(problem), _) => return Peaks::failed(problem.clone()),
+            (Ok(Some(sources)), Some(sampling)) => (sources, sampling),
+            _ => return Peaks::NotAsked,
         };
         let mut services = self.cluster.service_names();
         services.retain(|name| filter.selects(&self.cluster, name));
@@ -327,8 +325,7 @@ impl View {
         let matchers = &sources.traffic.matchers;
         let days = peaks::read(&sources.prometheus, matchers, only_namespace, sampling);
         let mut progress = Progress::start();
-        let history = progress.during(days, "reading the daily peaks").await?;
-        Ok(Some(history))
+        progress.during(days, "reading the daily peaks").await
     }
 
     /// What the objects show beyond the cache.

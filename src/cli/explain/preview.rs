@@ -63,19 +63,19 @@ pub(super) async fn assume(
     let cluster = decider.cluster;
     let mut services = cluster.service_names();
     services.retain(|name| filter.selects(cluster, name));
-    let history = view.history(filter, sampling).await;
+    let peaks = view.peaks(filter, sampling).await;
 
     let input = PreviewInput {
         cluster,
         settings: decider.settings,
         sampling,
-        history: history.as_ref().ok().and_then(Option::as_ref),
+        history: peaks.history(),
         outlook: &|service| net_outlook(decider, service),
         seeks_candidates: is_asked_by_switch(cluster) && view.platform.field.is_some(),
         refuses_unnamed_zones: view.platform.refuses_unnamed_zones,
     };
     let mut preview = NetPreview::assume(&input, &services);
-    preview.history_problem = history.err().map(|problem| problem.to_string());
+    preview.history_problem = peaks.problem().map(ToString::to_string);
     preview
 }
 

@@ -2,15 +2,15 @@
 
 use crate::cli::view::data_plane::Interest;
 use crate::cli::view::{Origin, View};
-use zonewise_client::samples::source::SourceError;
-use zonewise_core::internal::{Action, Hindrance, History, Recommendation, ServiceAction};
+use zonewise_client::prometheus::peaks::Peaks;
+use zonewise_core::internal::{Action, Hindrance, Recommendation, ServiceAction};
 use zonewise_core::words;
 
 /// Each caveat is one or more sentences.
 pub(super) fn of(
     recommendation: &Recommendation,
     view: &View,
-    history: &Result<Option<History>, SourceError>,
+    peaks: &Peaks,
 ) -> Vec<String> {
     let names = |is_affected: fn(&ServiceAction) -> bool| {
         let affected = recommendation.services.iter().filter(|it| is_affected(it));
@@ -45,21 +45,7 @@ pub(super) fn of(
             "Overlap would exceed the limit on rewrites: {names}."
         ));
     }
-    match (history, names(ServiceAction::lacks_history)) {
-        (Err(problem), _) => {
-            caveats.push(format!("No history, so only one sample counts: {problem}"));
-        }
-        (Ok(Some(_)), Some(names)) => {
-            caveats.push(format!(
-                "Too little history, so one sample counts: {names}."
-            ));
-        }
-        (Ok(None), Some(_)) => {
-            let text = "The load is one sample. Take it at the peak, or pass --prometheus-url.";
-            caveats.push(text.to_owned());
-        }
-        (Ok(_), None) => {}
-    }
+    caveats.extend(of_peaks(peaks, names(ServiceAction::lacks_history)));
     if let Some(names) = names(ServiceAction::assumes_capacity) {
         caveats.push(format!(
             "No CPU limit, so the headroom is a guess: {names}."
@@ -79,6 +65,23 @@ pub(super) fn of(
         caveats.extend(view.unseen_routes());
     }
     caveats
+}
+
+/// `by_sample` names the Services whose action rests on one sample.
+fn of_peaks(peaks: &Peaks, by_sample: Option<String>) -> Option<String> {
+    Some(match peaks {
+        Peaks::NotAsked => {
+            by_sample?;
+            "The load is one sample. Take it at the peak, or pass --prometheus-url.".to_owned()
+        }
+        Peaks::Whole(_) => format!("Too little history, so one sample counts: {}.", by_sample?),
+        Peaks::Failed { read: Some(_), problem } => {
+            format!("Some days of the history are missing, and may have the peak: {problem}")
+        }
+        Peaks::Failed { read: None, problem } | Peaks::Empty(problem) => {
+            format!("No history, so only one sample counts: {problem}")
+        }
+    })
 }
 
 /// What the actions would respect if the command had seen it.

@@ -20,13 +20,57 @@ const FACT: &str = "fact";
 const WHOLE_DAY: &str = "whole_day";
 const NO_CONTAINER: &str = "no_container";
 
+/// What Prometheus has told about the week.
+#[derive(Debug)]
+pub enum Peaks {
+    /// There is no Prometheus, or no sample to scale.
+    NotAsked,
+    /// All days were read.
+    Whole(History),
+    /// All days were read, and none has a peak.
+    Empty(SourceError),
+    /// Prometheus may have peaks that were not read.
+    Failed {
+        /// The days before the failure, if they have peaks that can be trusted.
+        read: Option<History>,
+        problem: SourceError,
+    },
+}
+
+impl Peaks {
+    /// A failure that leaves no day.
+    pub fn failed(problem: SourceError) -> Self {
+        let read = None;
+        Self::Failed { read, problem }
+    }
+
+    /// The days that were read.
+    pub fn history(&self) -> Option<&History> {
+        match self {
+            Self::Whole(history) => Some(history),
+            Self::Failed { read, .. } => read.as_ref(),
+            Self::NotAsked | Self::Empty(_) => None,
+        }
+    }
+
+    /// Why some or all days are missing.
+    pub fn problem(&self) -> Option<&SourceError> {
+        match self {
+            Self::Empty(problem) | Self::Failed { problem, .. } => Some(problem),
+            Self::NotAsked | Self::Whole(_) => None,
+        }
+    }
+}
+
 /// The last week of the workloads in `sampling`. A `namespace` spares Prometheus the others.
+///
+/// The first failure ends the reading, so that a store that is busy or slow gets no more queries.
 pub async fn read(
     prometheus: &Prometheus,
     matchers: &Matchers,
     namespace: Option<&str>,
     sampling: &Sampling,
-) -> Result<History, SourceError> {
+) -> Peaks {
     let mut query = Query::own(&template(namespace), matchers);
     query.subject = Subject::Peaks;
     let now = Timestamp::now().as_duration();
@@ -52,31 +96,34 @@ pub async fn read(
                 }
             }
         };
-        let warnings = prometheus
-            .query_at(&query, Some(time), &LABELS, add)
-            .await?;
-        // A partial answer may lack the peak, and that of another cluster is not this one's.
-        let mut problems = warnings
-            .into_iter()
-            .flatten()
-            .chain(survey.several_clusters());
-        if let Some(problem) = problems.next() {
-            return Err(problem);
+        let answer = prometheus.query_at(&query, Some(time), &LABELS, add).await;
+        // The peak of another cluster is not this one's.
+        if let Some(problem) = survey.several_clusters() {
+            return Peaks::failed(problem);
+        }
+        let problem = match answer {
+            // A partial answer may lack the peak.
+            Ok(warnings) => warnings.into_iter().flatten().next(),
+            Err(problem) => Some(problem),
+        };
+        if let Some(problem) = problem {
+            let read = has_peaks.then_some(history);
+            return Peaks::Failed { read, problem };
         }
     }
     if has_peaks {
-        return Ok(history);
+        return Peaks::Whole(history);
     }
     let address = prometheus.address();
     if lacks_label {
-        return Err(SourceError::new(
+        return Peaks::Empty(SourceError::new(
             Cause::Failed,
             format!("the series of {CPU} at {address} lack the label container"),
             "check that the kubelets' /metrics/cadvisor has that label, and that no relabeling \
              rule drops it",
         ));
     }
-    Err(SourceError::new(
+    Peaks::Empty(SourceError::new(
         Cause::Failed,
         format!("Prometheus at {address} has no whole day of {CPU}"),
         "let it scrape the kubelets' /metrics/cadvisor for three days, and check any \

@@ -5,8 +5,14 @@ use zonewise_core::internal::{NetPreview, NoHistory};
 
 /// One paragraph for each reason.
 pub(super) fn warnings(preview: &NetPreview) -> Vec<String> {
+    let mut warnings = Vec::new();
     if let Some(problem) = &preview.history_problem {
-        return vec![format!("No history, so only the sample counts: {problem}")];
+        if !preview.has_history {
+            return vec![format!("No history, so only the sample counts: {problem}")];
+        }
+        warnings.push(format!(
+            "Some days of the history are missing, and may have the peak: {problem}"
+        ));
     }
     let causes = preview.without_history.iter().map(|it| {
         let cause = match it.reason {
@@ -17,7 +23,8 @@ pub(super) fn warnings(preview: &NetPreview) -> Vec<String> {
         };
         (cause, &*it.service)
     });
-    by_text(causes)
-        .map(|(cause, names)| format!("No history for {names}: {cause}."))
-        .collect()
+    for (cause, names) in by_text(causes) {
+        warnings.push(format!("No history for {names}: {cause}."));
+    }
+    warnings
 }
