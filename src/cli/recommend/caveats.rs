@@ -3,15 +3,11 @@
 use crate::cli::view::data_plane::Interest;
 use crate::cli::view::{Origin, View};
 use zonewise_client::prometheus::peaks::Peaks;
-use zonewise_core::internal::{Action, Hindrance, Recommendation, ServiceAction};
+use zonewise_core::internal::{Action, Hindrance, Recommendation, ServiceAction, Weighing};
 use zonewise_core::words;
 
 /// Each caveat is one or more sentences.
-pub(super) fn of(
-    recommendation: &Recommendation,
-    view: &View,
-    peaks: &Peaks,
-) -> Vec<String> {
+pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) -> Vec<String> {
     let names = |is_affected: fn(&ServiceAction) -> bool| {
         let affected = recommendation.services.iter().filter(|it| is_affected(it));
         let names: Vec<_> = affected.map(ServiceAction::key).collect();
@@ -61,6 +57,13 @@ pub(super) fn of(
             "Left out, because their owners would revert a change: {names}."
         ));
     }
+    if recommendation.totals.weighed_by == Weighing::Bytes
+        && let Some(names) = names(|it| it.in_zone.is_some() && it.share <= 0.0)
+    {
+        caveats.push(format!(
+            "Prometheus shows no bytes, so the totals leave out {names}."
+        ));
+    }
     if recommendation.has_changes() {
         caveats.extend(view.unseen_routes());
     }
@@ -75,10 +78,17 @@ fn of_peaks(peaks: &Peaks, by_sample: Option<String>) -> Option<String> {
             "The load is one sample. Take it at the peak, or pass --prometheus-url.".to_owned()
         }
         Peaks::Whole(_) => format!("Too little history, so one sample counts: {}.", by_sample?),
-        Peaks::Failed { read: Some(_), problem } => {
+        Peaks::Failed {
+            read: Some(_),
+            problem,
+        } => {
             format!("Some days of the history are missing, and may have the peak: {problem}")
         }
-        Peaks::Failed { read: None, problem } | Peaks::Empty(problem) => {
+        Peaks::Failed {
+            read: None,
+            problem,
+        }
+        | Peaks::Empty(problem) => {
             format!("No history, so only one sample counts: {problem}")
         }
     })
