@@ -4,6 +4,7 @@ mod actions;
 mod installed;
 mod random;
 mod report;
+mod tools;
 
 use serde_json::{Value, json};
 use zonewise_test_support::workloads::{

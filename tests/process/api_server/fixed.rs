@@ -1,5 +1,8 @@
 //! Objects and lists that do not change.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use hyper::Request;
 use hyper::body::Bytes;
 use serde_json::{Value, json};
@@ -42,6 +45,20 @@ impl FixedServer {
         let answers = self.answers.clone();
         self.server
             .start(move |request| answer(answers.clone(), request));
+        self
+    }
+
+    /// Like [`Self::start`], but every request after the first `answered` ones meets the fault.
+    pub fn start_failing_after(self, answered: usize, fault: Fault) -> Self {
+        let answers = self.answers.clone();
+        let requests = Arc::new(AtomicUsize::new(0));
+        self.server.start(move |request: Request<Bytes>| {
+            let mut answers = answers.clone();
+            if requests.fetch_add(1, Ordering::Relaxed) >= answered {
+                answers = vec![(request.uri().path().to_owned(), fault.clone())];
+            }
+            answer(answers, request)
+        });
         self
     }
 }

@@ -9,7 +9,7 @@ use crate::dumps::raw;
 
 const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/zonewise/deployments";
 
-fn serving(workloads: &[Workload]) -> FixedServer {
+pub(super) fn serving(workloads: &[Workload]) -> FixedServer {
     let objects: Vec<Value> = workloads.iter().flat_map(Workload::objects).collect();
     let of_kind = |kind: &str| {
         objects
