@@ -22,6 +22,8 @@ const HEADING: &str = "\
 # This file is only for Kustomize. kubectl apply would try to remove the Services' other fields.
 # Each Service below must be in the kustomization. Narrow the selection with -n or -l.
 # If the manifest of a Service has no namespace, delete that line from its patch.
+# Kustomize can delete one of two ports that have the same number, as for DNS. Review the build, or
+# use zonewise recommend -o kustomize.
 ";
 
 const TOO_OLD: &str = "No Service can take PreferSameZone before Kubernetes 1.31.";
