@@ -66,7 +66,7 @@ test-page: page-tools ## Test the status page in a browser (needs Node.js, Chrom
 	@$(PAGE_NODE) --test --test-reporter spec tests/page/page.test.js
 
 .PHONY: test-cluster
-test-cluster: need-rust prometheus-tools $(CONTROLPLANE) $(HELM) ## Test zonewise on a real control plane (builds it first)
+test-cluster: need-rust prometheus-tools $(CONTROLPLANE) $(HELM) $(KUSTOMIZE) ## Test zonewise on a real control plane (builds it first)
 	$(call step,on the control plane (CASES=$(CASES)))
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
 

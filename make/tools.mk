@@ -25,6 +25,8 @@ PAGE_MODULES := tests/page/node_modules/.package-lock.json
 HELM := $(CACHE)/helm/v4.3.1/helm
 HELM_3 := $(CACHE)/helm/v3.19.0/helm
 HELM_DOCS := $(CACHE)/helm-docs/v1.14.2/helm-docs
+# The control plane's kubectl has Kustomize 5.8, which treats the objects of a chart differently.
+KUSTOMIZE := $(CACHE)/kustomize/v5.7.1/kustomize
 PROMTOOL := $(CACHE)/prometheus/promtool
 # The module v0.316 is Prometheus 3.16.
 PROMETHEUS_MODULE := v0.316.0
@@ -36,10 +38,10 @@ STORES := $(if $(filter 1,$(ZONEWISE_NO_STORES)),,$(PROMETHEUS_3) $(VICTORIA_MET
 PROMETHEUS_OPERATOR := github.com/prometheus-operator/prometheus-operator@v0.85.0
 CERT_MANAGER := github.com/cert-manager/cert-manager@v1.21.2
 CHART_CRDS := $(CACHE)/crds/$(subst /,+,$(notdir $(PROMETHEUS_OPERATOR))+$(notdir $(CERT_MANAGER)))
-CHART_TOOLS := $(HELM) $(HELM_3) $(HELM_DOCS) $(PROMTOOL) $(CHART_CRDS)
+CHART_TOOLS := $(HELM) $(HELM_3) $(HELM_DOCS) $(KUSTOMIZE) $(PROMTOOL) $(CHART_CRDS)
 CHART_ENV := ZONEWISE_HELM=$(abspath $(HELM)) ZONEWISE_HELM_3=$(abspath $(HELM_3)) ZONEWISE_HELM_DOCS=$(abspath $(HELM_DOCS)) \
 	ZONEWISE_CRDS=$(abspath $(CHART_CRDS))
-CLUSTER_ENV := ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) $(CHART_ENV)
+CLUSTER_ENV := ZONEWISE_CONTROLPLANE=$(abspath $(CONTROLPLANE)) ZONEWISE_KUSTOMIZE=$(abspath $(KUSTOMIZE)) $(CHART_ENV)
 
 # Waits for the last background job, and prints progress every 20 s. Ctrl-C ends the job.
 wait_for_job = trap 'kill -- -$$! 2>/dev/null || true' EXIT; while kill -0 $$! 2>/dev/null; do sleep 1; (( SECONDS % 20 )) || echo "  still building, $$SECONDS s"; done; wait $$!
@@ -71,7 +73,7 @@ $(VERSIONED):
 	@mv $@.new $@
 
 .PHONY: chart-tools
-chart-tools: $(CHART_TOOLS) ## Fetch or build the tools for the chart tests: helm 4 and 3, helm-docs, promtool, CRDs
+chart-tools: $(CHART_TOOLS) ## Fetch or build the tools for the chart tests: helm 4 and 3, helm-docs, Kustomize, promtool, CRDs
 
 $(HELM):
 	@$(call fetch_or_build,kubernetes-helm,helm.sh/helm/v4/cmd/helm)
@@ -81,6 +83,9 @@ $(HELM_3):
 
 $(HELM_DOCS):
 	@$(call fetch_or_build,helm-docs,github.com/norwoodj/helm-docs/cmd/helm-docs)
+
+$(KUSTOMIZE):
+	@$(call fetch_or_build,kustomize,sigs.k8s.io/kustomize/kustomize/v5)
 
 $(CHART_CRDS): ; $(call step,fetching the CRDs of the Prometheus operator and of cert-manager)
 	@.ci/require go

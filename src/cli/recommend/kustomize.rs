@@ -2,8 +2,12 @@
 //!
 //! Unlike `patches`, these apply after `namespace` and `namePrefix`, and skip a Service that the
 //! kustomization lacks.
+//!
+//! The patches are JSON operations. A strategic merge would delete one of two ports that have the
+//! same number, and is far slower. An `add` finds the map of annotations even if the manifest has
+//! none, because Kustomize first stores the Service's name in that map.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::io::{self, Write};
 
 use serde_json::{Value, json};
@@ -15,10 +19,10 @@ use zonewise_core::internal::{Recommendation, ServiceSettings};
 use zonewise_core::report::Filter;
 
 const HEADING: &str = "\
-# Written by zonewise recommend. List this file under transformers: in the overlay that sets
-# namespace:. A target matches nothing without a namespace, and also matches that of a base, so
-# write one file for each overlay, with -n. The names are those in the cluster: with namePrefix or
-# nameSuffix, use the outermost overlay that adds one.
+# Written by zonewise recommend. List this file under transformers: in the overlay of its namespace.
+# A target also matches the namespace of a base, so write one file for each overlay, with -n. The
+# names are those in the cluster: with namePrefix or nameSuffix, use the outermost overlay that adds
+# one.
 #
 # A newer file keeps what this one has set in the cluster, so let this one sync first.
 # This file overrides the manifests. To change its settings for a Service, delete the documents of
@@ -26,8 +30,33 @@ const HEADING: &str = "\
 #
 # Removing this file is the undo. That ends any borrowing without a warning, so first look for
 # Services that borrow: zonewise explain -A --live
+# Don't mix this file with the script of -o kubectl. The script keeps owning its fields, so removing
+# this file would undo nothing. Undo the script first.
 # In an incident, set zonewise.dev/spread on the Namespace: a sync can reset the Service's.
 ";
+
+const WITH_NAMESAKES: &str = "\
+#
+# A chart's Service often has no namespace in the build, and Kustomize counts it as one in default.
+# So the targets match default too, and would also change a namesake there.
+";
+
+const WITHOUT_NAMESAKES: &str = "\
+#
+# This file misses a Service that has no namespace in the build, as a chart's often does. A file
+# that is written with -n finds it.
+";
+
+/// Marks the Services of other namespaces while the file applies.
+const ELSEWHERE: &str = "recommend.zonewise.dev/elsewhere";
+
+/// One Service of the file.
+struct Entry<'a> {
+    namespace: &'a str,
+    name: &'a str,
+    comment: String,
+    settings: ServiceSettings,
+}
 
 pub(super) fn print(
     out: &mut impl Write,
@@ -41,11 +70,10 @@ pub(super) fn print(
     let selected: BTreeSet<&str> = selected.collect();
     let is_everywhere = filter.namespace.is_none() && filter.names.is_empty();
 
-    out.write_all(HEADING.as_bytes())?;
-    let mut namespaces = BTreeSet::new();
-    let names = cluster.service_names();
-    for service in &names {
-        let namespace = split(service).0;
+    let mut entries = Vec::new();
+    let services = cluster.service_names();
+    for service in &services {
+        let (namespace, name) = split(service);
         if !is_everywhere && !selected.contains(namespace) {
             continue;
         }
@@ -54,71 +82,164 @@ pub(super) fn print(
         if settings.is_empty() {
             continue;
         }
-        namespaces.insert(namespace);
         let comment = match action {
             Some(action) => format!("{service}: {}", action.action),
             None => format!("{service}: no change"),
         };
-        documents(out, service, &comment, &settings)?;
+        entries.push(Entry {
+            namespace,
+            name,
+            comment,
+            settings,
+        });
     }
-    if namespaces.len() > 1 {
+
+    out.write_all(HEADING.as_bytes())?;
+    let Some(first) = entries.first() else {
+        return Ok(());
+    };
+    if entries.iter().any(|it| it.namespace != first.namespace) {
         warn(
             "the file covers several namespaces, and a target also matches the namespace of a \
              base; write one file for each overlay, with -n",
         );
     }
+    // Only the user's selection shows to which namespace a Service without one belongs.
+    if is_everywhere || selected.len() > 1 {
+        out.write_all(WITHOUT_NAMESAKES.as_bytes())?;
+    } else if first.namespace != "default" {
+        out.write_all(WITH_NAMESAKES.as_bytes())?;
+        return print_with_namesakes(out, first.namespace, &entries);
+    }
+    for entry in &entries {
+        entry.print(out, entry.namespace, None)?;
+    }
     Ok(())
 }
 
-fn documents(
+/// Also changes the Services that have no namespace, as in the output of most charts.
+///
+/// Kustomize counts those as Services in `default`. But a target also matches the namespace that a
+/// Service had at first. So in a root over the overlays `shop` and `blog`, it would match
+/// `blog/web`, whose base has no namespace. The file therefore marks such Services, and skips them.
+///
+/// Kustomize's own annotation `previousNamespaces` can't be that mark. A prefix or a JSON patch
+/// sets it too, so a chart's Service with either would be skipped.
+fn print_with_namesakes(
     out: &mut impl Write,
-    service: &str,
-    comment: &str,
-    settings: &ServiceSettings,
+    namespace: &str,
+    entries: &[Entry<'_>],
 ) -> io::Result<()> {
-    let (namespace, name) = split(service);
-    // Names and namespaces have no dots, so no two documents get the same name.
-    let id = format!("{namespace}.{name}");
-    // An empty group would match that of Knative's Service too.
-    let mut target = json!({
-        "group": "^$",
-        "version": "v1",
-        "kind": "Service",
-        "namespace": namespace,
-        "name": name,
-    });
+    let path = pointer(ELSEWHERE);
+    let mark = [json!({"op": "add", "path": path, "value": "true"})];
+    let unmark = [json!({"op": "remove", "path": path})];
+    let marked_in = |namespace: &str| {
+        let mut marked = target(namespace, ".*");
+        marked["annotationSelector"] = ELSEWHERE.into();
+        marked
+    };
+    // No Service's name has an underscore, so these names differ from those of the other documents.
+    let [first, second, last] = ["mark", "own", "unmark"].map(|it| format!("{namespace}._{it}"));
 
-    let mut set = BTreeMap::new();
-    let mut removed = Vec::new();
-    for (key, value) in &settings.annotations {
-        match value {
-            Some(value) => {
-                set.insert(key, value);
+    let names: Vec<_> = entries.iter().map(|it| it.name).collect();
+    let others = target(&other_than([namespace, "default"]), &names.join("|"));
+    let comment = "Keep this document. It marks the namesakes in other namespaces, to skip them.";
+    document(out, comment, &first, &others, &mark)?;
+    let comment = "Keep this document. It unmarks a Service whose base has another namespace.";
+    document(out, comment, &second, &marked_in(namespace), &unmark)?;
+
+    let is_unmarked = format!("!{ELSEWHERE}");
+    for entry in entries {
+        entry.print(out, &format!("{namespace}|default"), Some(&is_unmarked))?;
+    }
+    let comment = "Keep this document. It removes the marks.";
+    document(out, comment, &last, &marked_in(".*"), &unmark)
+}
+
+impl Entry<'_> {
+    /// `namespaces` is a regular expression, and `condition` a selector of annotations.
+    fn print(
+        &self,
+        out: &mut impl Write,
+        namespaces: &str,
+        condition: Option<&str>,
+    ) -> io::Result<()> {
+        // Names and namespaces have no dots, so no two documents get the same name.
+        let id = format!("{}.{}", self.namespace, self.name);
+        let mut target = target(namespaces, self.name);
+        if let Some(condition) = condition {
+            target["annotationSelector"] = condition.into();
+        }
+
+        let mut conditions = Vec::from_iter(condition);
+        let mut additions = Vec::new();
+        let mut removals = Vec::new();
+        for (key, value) in &self.settings.annotations {
+            let path = pointer(key);
+            if let Some(value) = value {
+                additions.push(json!({"op": "add", "path": path, "value": value}));
+            } else {
+                removals.push(json!({"op": "remove", "path": path}));
+                conditions.push(key);
             }
-            None => removed.push(*key),
+        }
+        if let Some(value) = self.settings.traffic_distribution {
+            let path = "/spec/trafficDistribution";
+            additions.push(json!({"op": "add", "path": path, "value": value}));
+        }
+        if !additions.is_empty() {
+            document(out, &self.comment, &id, &target, &additions)?;
+        }
+        if removals.is_empty() {
+            return Ok(());
+        }
+
+        // A JSON patch fails for a missing key, so the target selects a Service that has them.
+        target["annotationSelector"] = conditions.join(",").into();
+        let comment = format!(
+            "{}. If the manifest has these annotations, delete them there too. A later file lacks \
+             this part.",
+            self.comment
+        );
+        document(out, &comment, &format!("{id}.remove"), &target, &removals)
+    }
+}
+
+/// Both arguments are regular expressions, which must match the whole name. A valid name has no
+/// special character, and zonewise refuses a dump with any other.
+fn target(namespace: &str, name: &str) -> Value {
+    // An empty group would match that of Knative's Service too.
+    json!({"group": "^$", "version": "v1", "kind": "Service", "namespace": namespace, "name": name})
+}
+
+/// The regular expression for any other name, because Go's syntax has no negation. Another name
+/// begins like one of the `names`, and then ends or goes on differently.
+///
+/// Example: `ab` and `c` give `[^ac].*|a|a[^b].*|ab.+|c.+`.
+fn other_than(names: [&str; 2]) -> String {
+    let mut starts = BTreeSet::from(names);
+    for name in names {
+        starts.extend(name.char_indices().map(|(end, _)| &name[..end]));
+    }
+    let mut patterns = Vec::new();
+    for start in starts {
+        let rests = names.iter().filter_map(|it| it.strip_prefix(start));
+        let next: String = rests.filter_map(|it| it.chars().next()).collect();
+        if !start.is_empty() && !names.contains(&start) {
+            patterns.push(start.to_owned());
+        }
+        if next.is_empty() {
+            patterns.push(format!("{start}.+"));
+        } else {
+            patterns.push(format!("{start}[^{next}].*"));
         }
     }
-    let mut patch = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}});
-    if !set.is_empty() {
-        patch["metadata"]["annotations"] = json!(set);
-    }
-    if let Some(value) = settings.traffic_distribution {
-        patch["spec"] = json!({"trafficDistribution": value});
-    }
-    document(out, comment, &id, &target, &patch)?;
-    if removed.is_empty() {
-        return Ok(());
-    }
+    patterns.join("|")
+}
 
-    // Kustomize would write a null as the text "null", and a JSON patch fails for a missing key.
-    target["annotationSelector"] = removed.join(",").into();
-    let remove = |key: &&str| {
-        let pointer = format!("/metadata/annotations/{}", key.replace('/', "~1"));
-        json!({"op": "remove", "path": pointer})
-    };
-    let comment = "If the manifest has these annotations, delete them there too. A later file lacks this part.";
-    let operations = removed.iter().map(remove).collect();
-    document(out, comment, &format!("{id}.remove"), &target, &operations)
+/// The JSON pointer to an annotation.
+fn pointer(key: &str) -> String {
+    format!("/metadata/annotations/{}", key.replace('/', "~1"))
 }
 
 fn document(
@@ -126,7 +247,7 @@ fn document(
     comment: &str,
     name: &str,
     target: &Value,
-    patch: &Value,
+    operations: &[Value],
 ) -> io::Result<()> {
     writeln!(out, "---")?;
     render::comment(out, comment)?;
@@ -135,9 +256,8 @@ fn document(
     writeln!(out, "metadata:\n  name: {}", json!(name))?;
     writeln!(out, "target: {target}")?;
     writeln!(out, "patch: |")?;
-    let patch = serde_saphyr::to_string(patch).map_err(io::Error::other)?;
-    for line in patch.lines() {
-        writeln!(out, "  {line}")?;
+    for operation in operations {
+        writeln!(out, "  - {operation}")?;
     }
     Ok(())
 }

@@ -51,8 +51,12 @@ impl World {
                     && it["target"]["annotationSelector"].is_null()
             };
             if let Some(document) = documents.iter().find(is_target) {
-                let patch = serde_saphyr::from_str(document["patch"].as_str().unwrap());
-                json_patch::merge(&mut workload.service, &patch.unwrap());
+                let patch = document["patch"].as_str().unwrap();
+                let patch: json_patch::Patch = serde_saphyr::from_str(patch).unwrap();
+                // As in Kustomize, the map of annotations exists before a patch applies.
+                let empty = json!({"metadata": {"annotations": {}}});
+                json_patch::merge(&mut workload.service, &empty);
+                json_patch::patch(&mut workload.service, &patch).unwrap();
             }
             if workload.hints.is_empty()
                 && workload.service["spec"]["trafficDistribution"].is_string()

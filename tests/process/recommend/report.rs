@@ -151,7 +151,7 @@ fn a_file_for_some_services_keeps_the_settings_of_their_neighbours() {
     let file = output(&cluster(&[], &workloads), "web -o kustomize");
     let documents: Vec<Value> = serde_saphyr::from_multiple(&file).unwrap();
     let names: Vec<_> = documents.iter().map(|it| &it["target"]["name"]).collect();
-    assert_eq!(names, ["done", "web"]);
+    assert_eq!(names, ["done|web", ".*", "done", "web", ".*"]);
 }
 
 #[test]

@@ -105,6 +105,12 @@ const KEYS: &[[&str; 4]] = &[
         "Marks the spread that `zonewise recommend` has set. Its [second step](recommend.md#two-steps) removes the spread only while both values are equal",
     ],
     [
+        "recommend.zonewise.dev/elsewhere",
+        "Service, within a build",
+        "`true`",
+        "Marks a namesake in another namespace while [the file for Kustomize](recommend.md#with-kustomize) applies. The file removes it again",
+    ],
+    [
         "zonewise.dev/webhook-selectors",
         "zonewise's Deployment",
         "JSON with `namespaceSelector`, `objectSelector` and `hasConditions`",
