@@ -12,6 +12,7 @@ mod patch;
 mod platforms;
 mod recommend;
 mod strips;
+mod tools;
 mod versions;
 
 use futures::future::LocalBoxFuture;
@@ -48,6 +49,8 @@ tests![live::a_viewer_gets_the_answers_of_a_replica()];
 tests![live::a_viewer_gets_all_pages()];
 tests![one_namespace::explain_reads_one_namespace_and_names_what_it_lacks()];
 tests![recommend::the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files()];
+tests![tools::the_undo_skips_a_service_that_is_gone_and_restores_the_rest()];
+tests![tools::the_recipes_for_helm_work_and_can_be_undone()];
 tests![dashboard::dashboard_follows_the_leader()];
 tests![versions::version_queries_the_ready_replicas()];
 tests![isolate::a_replica_that_cannot_isolate_is_named()];

@@ -9,14 +9,15 @@ use zonewise_test_support::workloads::{
     SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_MODE, Workload, dump, nodes,
 };
 
+use super::tools::kustomize;
 use crate::chart::helm::output_of;
 use crate::support::plane::{self, Plane};
 
-fn quiet(key: &str) -> Workload {
+pub(super) fn quiet(key: &str) -> Workload {
     Workload::new(key, [2; 3], 100)
 }
 
-fn loaded(key: &str) -> Workload {
+pub(super) fn loaded(key: &str) -> Workload {
     Workload::new(key, [2; 3], 450)
 }
 
@@ -26,13 +27,13 @@ fn ready_for_second_step(key: &str) -> Workload {
     started.storing("zone-a=33.3,zone-b=33.3,zone-c=33.3", "spread=66")
 }
 
-fn zonewise(workloads: &[Workload], arguments: &str) -> String {
+pub(super) fn zonewise(workloads: &[Workload], arguments: &str) -> String {
     let folder = Folder::with("a", dump(&nodes([8; 3]), workloads));
     output_of(&folder.run(&format!("{arguments} -f a"))).unwrap()
 }
 
 /// Builds an `overlay` of a base with the `manifests`, and with `file` as its transformer.
-fn build(manifests: &[Value], overlay: &Value, file: &str) -> Vec<Value> {
+pub(super) fn build(manifests: &[Value], overlay: &Value, file: &str) -> Vec<Value> {
     let folder = Folder::with("base/all.yaml", documents(manifests));
     folder.add("base/kustomization.yaml", "resources: [all.yaml]");
     let lists = json!({"resources": ["../base"], "transformers": ["hints.yaml"]});
@@ -41,23 +42,17 @@ fn build(manifests: &[Value], overlay: &Value, file: &str) -> Vec<Value> {
         lists.merged(overlay).to_string(),
     );
     folder.add("overlay/hints.yaml", file);
-    // ZONEWISE_KUSTOMIZE names another version than that in kubectl.
-    let mut command = Command::new(plane::program());
-    command.args(["kubectl", "kustomize"]);
-    if let Some(program) = std::env::var_os("ZONEWISE_KUSTOMIZE") {
-        command = Command::new(program);
-        command.arg("build");
-    }
-    let built = command.arg(folder.0.path().join("overlay")).output();
-    serde_saphyr::from_multiple(&output_of(&built.unwrap()).unwrap()).unwrap()
+    let [older, newer] = kustomize(&folder, "overlay", &[]);
+    assert_eq!(older, newer);
+    newer
 }
 
-fn manifest(name: &str) -> Value {
+pub(super) fn manifest(name: &str) -> Value {
     service(name).without("/metadata/namespace")
 }
 
 /// `name=annotations` for each object. A field shows as `+`.
-fn settings(built: &[Value]) -> Vec<String> {
+pub(super) fn settings(built: &[Value]) -> Vec<String> {
     let describe = |object: &Value| {
         let annotations = object["metadata"]["annotations"].as_object();
         let values = annotations
@@ -79,7 +74,7 @@ fn settings(built: &[Value]) -> Vec<String> {
     all
 }
 
-fn in_shop() -> Value {
+pub(super) fn in_shop() -> Value {
     json!({"namespace": "shop"})
 }
 
@@ -104,7 +99,7 @@ fn the_file_applies_after_the_namespace_and_skips_what_the_kustomization_lacks()
             "web=true +"
         ]
     );
-    // The heading says that the overlay needs a namespace.
+    // The heading says that a Service without a namespace needs `-n`.
     assert_eq!(
         settings(&build(&[manifest("web")], &json!({}), &file)),
         ["web="]

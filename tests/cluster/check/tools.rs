@@ -1,0 +1,336 @@
+//! The output of `recommend` under the tools that teams use: two versions of Kustomize, with and
+//! without charts, and the manual's recipes for Helm.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use zonewise_test_support::builders::{Build as _, service};
+use zonewise_test_support::dumps::{Folder, documents};
+use zonewise_test_support::program::binary;
+use zonewise_test_support::workloads::{
+    SAFETY_NET, SPREAD, STARTING_SPREAD, Workload, dump, nodes,
+};
+
+use super::recommend::{build, in_shop, loaded, manifest, quiet, settings, zonewise};
+use crate::chart::helm::{Helm, output_of, text};
+use crate::chart::tools::{text_of, tool};
+use crate::support::plane::{self, Plane};
+
+/// Builds a kustomization with Kustomize 5.7, and with the 5.8 of the control plane's kubectl.
+pub(super) fn kustomize(folder: &Folder, path: &str, flags: &[&str]) -> [Vec<Value>; 2] {
+    let mut older = Command::new(tool(
+        "ZONEWISE_KUSTOMIZE",
+        "kustomize",
+        "v5.7.",
+        "kustomize",
+    ));
+    older.arg("build");
+    let mut newer = Command::new(plane::program());
+    newer.args(["kubectl", "kustomize"]);
+    [older, newer].map(|mut command| {
+        command.args(flags);
+        let built = command.arg(folder.0.path().join(path)).output();
+        serde_saphyr::from_multiple(&output_of(&built.unwrap()).unwrap()).unwrap()
+    })
+}
+
+/// The file for these Services of the namespace `shop`. Each gets the field and the net.
+fn file_for(names: &[&str]) -> String {
+    let workloads: Vec<_> = names
+        .iter()
+        .map(|it| quiet(&format!("shop/{it}")))
+        .collect();
+    zonewise(&workloads, "recommend -n shop -o kustomize")
+}
+
+fn add_chart(folder: &Folder, path: &str, templates: &[Value]) {
+    let chart = "{apiVersion: v2, name: app, version: 1.0.0}";
+    folder.add(&format!("{path}/Chart.yaml"), chart);
+    folder.add(&format!("{path}/values.yaml"), "{}");
+    folder.add(&format!("{path}/templates/all.yaml"), documents(templates));
+}
+
+#[test]
+fn the_file_changes_nothing_but_its_settings() {
+    let ports =
+        json!([{"name": "dns", "port": 53, "protocol": "UDP"}, {"name": "tcp", "port": 53}]);
+    let manifests = [
+        manifest("dns").with("/spec/ports", ports),
+        manifest("null").with("/metadata/annotations", Value::Null),
+        manifest("own")
+            .annotated("team", "on")
+            .annotated("port", "080"),
+    ];
+    let ours = json!({
+        "metadata": {"annotations": {SAFETY_NET: "true"}},
+        "spec": {"trafficDistribution": "PreferClose"},
+    });
+    let file = file_for(&["dns", "null", "own"]);
+    for overlay in [in_shop(), json!({})] {
+        let before = build(&manifests, &overlay, "");
+        let expected: Vec<_> = before.into_iter().map(|it| it.merged(&ours)).collect();
+        assert_eq!(build(&manifests, &overlay, &file), expected);
+    }
+}
+
+#[test]
+fn the_namespace_of_a_base_does_not_count() {
+    let base = [service("web").in_namespace("base")];
+    let file = file_for(&["web"]);
+    for (namespace, expected) in [("shop", "web=true +"), ("blog", "web=")] {
+        let overlay = json!({"namespace": namespace});
+        assert_eq!(settings(&build(&base, &overlay, &file)), [expected]);
+    }
+}
+
+#[test]
+fn a_target_matches_only_whole_names() {
+    let manifests = [
+        manifest("web"),
+        manifest("web-admin"),
+        manifest("old-web"),
+        service("api").in_namespace("shop-2"),
+        service("api").in_namespace("no-default"),
+    ];
+    let built = build(&manifests, &json!({}), &file_for(&["api", "web"]));
+    assert_eq!(
+        settings(&built),
+        ["api=", "api=", "old-web=", "web-admin=", "web=true +"]
+    );
+}
+
+#[test]
+fn keys_are_removed_with_and_without_a_namespace() {
+    let ready = |key| {
+        let started = loaded(key).started_with("66%");
+        started.storing("zone-a=33.3,zone-b=33.3,zone-c=33.3", "spread=66")
+    };
+    let workloads = [ready("shop/copied"), ready("shop/own"), ready("shop/plain")];
+    let file = zonewise(&workloads, "recommend -n shop -o kustomize");
+    let manifests = [
+        manifest("copied")
+            .annotated(SPREAD, "66%")
+            .annotated(STARTING_SPREAD, "66%"),
+        manifest("own").annotated(SPREAD, "90%"),
+        manifest("plain"),
+    ];
+    for overlay in [in_shop(), json!({})] {
+        assert_eq!(
+            settings(&build(&manifests, &overlay, &file)),
+            [
+                "copied=zonewise.dev/Overlap",
+                "own=zonewise.dev/Overlap 90%",
+                "plain=zonewise.dev/Overlap",
+            ]
+        );
+    }
+}
+
+#[test]
+fn a_root_over_several_overlays_changes_only_the_namespace_of_the_file() {
+    let namespaces = ["shop", "blog", "sho", "shoe", "shop-2", "d", "defaults"];
+    let folder = Folder::with("base/all.yaml", documents(&[manifest("web")]));
+    folder.add("base/kustomization.yaml", "resources: [all.yaml]");
+    let root = json!({"resources": namespaces, "transformers": ["hints.yaml"]});
+    folder.add("kustomization.yaml", root.to_string());
+    for prefix in ["", "eu-"] {
+        for namespace in namespaces {
+            let overlay =
+                json!({"namespace": namespace, "namePrefix": prefix, "resources": ["../base"]});
+            folder.add(
+                &format!("{namespace}/kustomization.yaml"),
+                overlay.to_string(),
+            );
+        }
+        folder.add("hints.yaml", file_for(&[&format!("{prefix}web")]));
+        for mut built in kustomize(&folder, ".", &[]) {
+            built.retain(|it| !it["metadata"]["annotations"].is_null());
+            assert_eq!(settings(&built), [format!("{prefix}web=true +")]);
+            assert_eq!(built[0]["metadata"]["namespace"], "shop");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs helm 3: make ci"]
+fn the_services_of_a_chart_get_their_changes_in_the_overlay_and_in_a_root() {
+    // Kustomize 5.7 can't run Helm 4.
+    let helm = text(Helm::three().program());
+    let flags = ["--enable-helm", "--helm-command", &helm];
+    let templates = [
+        manifest("web"),
+        service("named").in_namespace("{{ .Release.Namespace }}"),
+    ];
+    let operations = json!([{"op": "add", "path": "/spec/type", "value": "NodePort"}]);
+    let patch = json!({"target": {"name": "web"}, "patch": operations.to_string()});
+    for (place, prefix, patches) in [
+        ("shop", "", json!([])),
+        ("shop", "", json!([patch])),
+        ("shop", "eu-", json!([])),
+        (".", "eu-", json!([])),
+    ] {
+        let folder = Folder::new();
+        add_chart(&folder, "shop/charts/app", &templates);
+        let overlay = json!({
+            "namespace": "shop", "namePrefix": prefix, "patches": patches,
+            "helmCharts": [{"name": "app", "releaseName": "app"}],
+        });
+        for (path, mut kustomization) in [("shop", overlay), (".", json!({"resources": ["shop"]}))]
+        {
+            if path == place {
+                kustomization["transformers"] = json!(["hints.yaml"]);
+            }
+            folder.add(
+                &format!("{path}/kustomization.yaml"),
+                kustomization.to_string(),
+            );
+        }
+        let [named, web] = ["named", "web"].map(|it| format!("{prefix}{it}"));
+        folder.add(&format!("{place}/hints.yaml"), file_for(&[&named, &web]));
+        for built in kustomize(&folder, ".", &flags) {
+            assert_eq!(
+                settings(&built),
+                [&named, &web].map(|it| format!("{it}=true +"))
+            );
+        }
+    }
+}
+
+/// A shell in a folder of its own, with kubectl, Helm 4 and zonewise. zonewise reads a dump,
+/// because the Services have no pods.
+struct Terminal {
+    plane: Arc<Plane>,
+    folder: Folder,
+    namespace: &'static str,
+}
+
+impl Terminal {
+    async fn open(namespace: &'static str, workloads: &[Workload]) -> Self {
+        let folder = Folder::with("dump.json", dump(&nodes([8; 3]), workloads));
+        let add_program = |name: &str, program: &Path, arguments: &str| {
+            let script = format!("#!/bin/sh\nexec '{}' {arguments}\n", program.display());
+            let path = folder.add(&format!("bin/{name}"), script);
+            std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
+        };
+        add_program("kubectl", &plane::program(), r#"kubectl "$@""#);
+        add_program("helm", Helm::four().program(), r#""$@""#);
+        add_program("zonewise", binary().as_ref(), r#""$@" -f dump.json"#);
+        let terminal = Self {
+            plane: Plane::shared().await,
+            folder,
+            namespace,
+        };
+        terminal.run("kubectl create namespace shop").unwrap();
+        terminal
+    }
+
+    /// Runs commands that are written for the namespace `shop`.
+    fn run(&self, commands: &str) -> Result<String, String> {
+        let commands = commands.replace("shop", self.namespace);
+        let mut shell = zonewise_test_support::program::unconfigured(Command::new("sh"));
+        shell.args(["-ec", &format!("PATH=$PWD/bin:$PATH\n{commands}")]);
+        shell.current_dir(&self.folder.0);
+        shell.env("HOME", self.folder.0.path());
+        shell.env("KUBECONFIG", self.plane.kubeconfig());
+        output_of(&shell.output().unwrap())
+    }
+
+    /// The Services by their names, without Helm's annotations.
+    fn services(&self) -> Vec<Value> {
+        let list = self.run("kubectl -n shop get services -o json").unwrap();
+        let mut list: Value = serde_json::from_str(&list).unwrap();
+        let mut items: Vec<Value> = serde_json::from_value(list["items"].take()).unwrap();
+        for item in &mut items {
+            let metadata = item["metadata"].as_object_mut().unwrap();
+            metadata.remove("resourceVersion");
+            if let Some(Value::Object(annotations)) = metadata.get_mut("annotations") {
+                annotations.retain(|key, _| !key.starts_with("meta.helm.sh/"));
+            }
+        }
+        items
+    }
+}
+
+/// The shell blocks of a section of the manual's page on `recommend`.
+fn recipes<const N: usize>(heading: &str) -> [String; N] {
+    let page = text_of("docs/recommend.md");
+    let (_, rest) = page.split_once(&format!("# {heading}\n")).unwrap();
+    let section = rest.split("\n##").next().unwrap();
+    let blocks = section.split("```sh\n").skip(1);
+    let blocks = blocks.map(|it| it.split_once("```").unwrap().0.to_owned());
+    blocks.collect::<Vec<_>>().try_into().unwrap()
+}
+
+/// What an API server needs in a Service.
+fn creatable(service: Value) -> Value {
+    service.merged(&json!({"spec": {"clusterIP": null, "ports": [{"port": 80}]}}))
+}
+
+pub async fn the_undo_skips_a_service_that_is_gone_and_restores_the_rest() {
+    let workloads = [
+        quiet("undone/api"),
+        loaded("undone/leftover")
+            .annotated(SPREAD, "40%")
+            .annotated(STARTING_SPREAD, "40%"),
+        loaded("undone/spelled")
+            .started_with("66%")
+            .annotated(SPREAD, "66%\n")
+            .storing("zone-a=33.3,zone-b=33.3,zone-c=33.3", "spread=66"),
+        quiet("undone/web"),
+    ];
+    let terminal = Terminal::open("undone", &workloads).await;
+    let manifests = workloads.map(|it| creatable(it.service));
+    terminal.folder.add("all.yaml", documents(&manifests));
+    terminal.run("kubectl create -f all.yaml").unwrap();
+    let before = terminal.services();
+
+    let [apply] = recipes("With kubectl");
+    let [undo] = recipes("Undo");
+    terminal.run(&apply).unwrap();
+    for (changed, original) in terminal.services().iter().zip(&before) {
+        assert_ne!(changed, original);
+    }
+    // Only a Service that is gone may be skipped.
+    let as_stranger = undo.replace("| sh", "| sed 's/kubectl/& --as nobody/g' | sh");
+    let refusal = terminal.run(&as_stranger).unwrap_err();
+    assert!(refusal.contains("Forbidden"), "{refusal}");
+
+    terminal.run("kubectl -n shop delete service api").unwrap();
+    terminal.run(&undo).unwrap();
+    assert_eq!(terminal.services(), before[1..]);
+}
+
+pub async fn the_recipes_for_helm_work_and_can_be_undone() {
+    let terminal = Terminal::open("charted", &[quiet("charted/web")]).await;
+    let web = creatable(manifest("web"));
+    let write_chart = |service: Value| add_chart(&terminal.folder, "chart", &[service]);
+    let after = |commands: &str| {
+        terminal.run(commands).unwrap();
+        settings(&terminal.services()).join(", ")
+    };
+    let [script] = recipes("With kubectl");
+    let [undo_script] = recipes("Undo");
+    let [force, post_renderer, upgrade] = recipes("With Helm");
+    write_chart(web.clone());
+    assert_eq!(after("helm install web ./chart -n shop"), "web=");
+
+    assert_eq!(after(&post_renderer), "web=true +");
+    assert_eq!(after(&upgrade), "web=");
+
+    assert_eq!(after(&script), "web=true +");
+    write_chart(web.clone().labelled("version", "2"));
+    assert_eq!(after(&upgrade), "web=true +");
+    assert_eq!(after("helm rollback web -n shop"), "web=true +");
+    assert_eq!(after(&undo_script), "web=");
+
+    terminal.run(&script).unwrap();
+    write_chart(web.distribution("PreferSameZone"));
+    let refusal = terminal.run(&upgrade).unwrap_err();
+    assert!(refusal.contains("conflict"), "{refusal}");
+    terminal.run(&force).unwrap();
+    let field = &terminal.services()[0]["spec"]["trafficDistribution"];
+    assert_eq!(field, "PreferSameZone");
+}
