@@ -31,7 +31,7 @@ impl World {
         self.write_kubernetes_hints();
     }
 
-    fn prefers_same_zone(&self) -> bool {
+    pub fn prefers_same_zone(&self) -> bool {
         self.scene.services[0]["spec"]["trafficDistribution"] == "PreferSameZone"
     }
 

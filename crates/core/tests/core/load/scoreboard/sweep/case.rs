@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::super::super::world::{Router, Scrapes, World, float};
-use super::super::is_traced;
+use super::super::super::world::{Router, Scrapes, TICKS_IN_WINDOW, World, float};
 use super::super::play::{Play, WayIn};
+use super::super::{is_traced, number};
 use super::phase::{Phase, fullest_in_own_zones};
 
 /// The mean load of the pods before the event, in percent of their limit.
@@ -64,18 +64,27 @@ struct Zone {
 }
 
 /// It is written as `lose:221:112:60:15`: the event, each zone's pods, each zone's clients, the
-/// load, and the seconds between samples.
+/// load, and the seconds between samples. `:grown` follows if the Service began at half that load.
 pub struct Case {
+    pub way_in: WayIn,
     pub event: Event,
     zones: Vec<Zone>,
     load: usize,
     scrapes: Scrapes,
+    /// Overlap keeps a Service spread that is hot from its start. Only growth brings it to a high
+    /// load with its traffic in zone.
+    pub has_grown: bool,
 }
 
 impl Case {
-    pub fn all(zones: usize) -> Vec<Self> {
+    pub fn all(way_in: WayIn, zones: usize) -> Vec<Self> {
+        // The net begins with Kubernetes' hints, which very uneven clients would fill at once.
+        let (clients, growths): (&[usize], &[bool]) = match way_in {
+            WayIn::SafetyNet => (&[0, 1, 2], &[false]),
+            WayIn::OptIn => (&[0, 1, 2, 4, 8], &[false, true]),
+        };
         let mut distinct = BTreeSet::new();
-        for shape in shapes(zones) {
+        for shape in shapes(zones, clients) {
             let pods: usize = shape.iter().map(|it| it.pods).sum();
             for &event in <Event as strum::VariantArray>::VARIANTS {
                 if shape[0].pods >= event.lost_pods() && pods >= 2 + event.lost_pods() {
@@ -90,29 +99,35 @@ impl Case {
         for (event, zones) in distinct {
             for load in LOADS {
                 for scrapes in [Scrapes::METRICS_SERVER, Scrapes::EACH_MINUTE] {
-                    let zones = zones.clone();
-                    all.push(Self {
+                    all.extend(growths.iter().map(|&has_grown| Self {
+                        way_in,
                         event,
-                        zones,
+                        zones: zones.clone(),
                         load,
                         scrapes,
-                    });
+                        has_grown,
+                    }));
                 }
             }
         }
         all
     }
 
-    pub fn parse(name: &str) -> Self {
+    pub fn parse(way_in: WayIn, name: &str) -> Self {
         let zones = name.split(':').nth(1).map_or(0, str::len).clamp(2, 4);
-        let case = Self::all(zones)
+        let case = Self::all(way_in, zones)
             .into_iter()
             .find(|it| it.to_string() == name);
         case.unwrap_or_else(|| panic!("the sweep has no case {name}"))
     }
 
     fn pods(&self) -> Vec<usize> {
-        self.zones.iter().map(|it| it.pods).collect()
+        let scale = usize::try_from(number("SCALE", 1)).unwrap();
+        self.zones.iter().map(|it| scale * it.pods).collect()
+    }
+
+    pub fn has_even_clients(&self) -> bool {
+        self.zones.iter().all(|it| it.clients == 1)
     }
 
     /// The traffic of each zone, in pods that it would fill.
@@ -125,8 +140,8 @@ impl Case {
             .collect()
     }
 
-    /// Whether the Service begins with pods in every zone and none full, keeps its clients, and
-    /// always has room under an even load.
+    /// Whether the Service keeps its clients, and always has room under an even load. Under the
+    /// safety net, it must also begin with pods in every zone and none full.
     pub fn is_promised(&self) -> bool {
         let pods = self.pods();
         let demand = self.demand();
@@ -134,8 +149,9 @@ impl Case {
         if self.event != Event::Replace {
             fewest -= self.event.lost_pods();
         }
-        !pods.contains(&0)
-            && fullest_in_own_zones(&pods, &demand) * (1.0 + POD_VARIATION) < 1.0
+        let suits_own_zones = !pods.contains(&0)
+            && fullest_in_own_zones(&pods, &demand) * (1.0 + POD_VARIATION) < 1.0;
+        (self.way_in == WayIn::OptIn || suits_own_zones)
             && self.event != Event::Move
             && demand.iter().sum::<f64>() / float(fewest) < NO_ROOM - 1e-9
     }
@@ -145,13 +161,21 @@ impl Case {
         for byte in self.to_string().bytes() {
             seed = seed.wrapping_mul(31).wrapping_add(byte.into());
         }
-        let mut play = Play::new(Router::Zonewise, WayIn::SafetyNet, self.scrapes, seed);
+        let mut play = Play::new(Router::Zonewise, self.way_in, self.scrapes, seed);
         play.is_traced = is_traced();
         play.add_service(&self.pods(), 0.0);
         play.services[0].pod_variation = POD_VARIATION;
         play.services[0].demand = self.demand();
 
-        let mut phases = vec![Phase::play(&mut play, 12)];
+        if self.has_grown {
+            self.grow(&mut play);
+        }
+        // The steps of Overlap's start belong to the first phase.
+        let first_minutes = match self.way_in {
+            WayIn::SafetyNet => 12,
+            WayIn::OptIn => 25,
+        };
+        let mut phases = vec![Phase::play(&mut play, first_minutes)];
         for _ in 0..self.event.lost_pods() {
             play.services[0].remove_pod(0);
         }
@@ -171,6 +195,15 @@ impl Case {
         phases.push(Phase::play(&mut play, minutes));
         phases
     }
+
+    /// Plays a quarter of an hour at half the load, and another in which it rises to the whole.
+    fn grow(&self, play: &mut Play) {
+        for minute in 0..=30 {
+            let part = (float(minute) / 30.0).max(0.5);
+            play.services[0].demand = self.demand().iter().map(|it| part * it).collect();
+            play.run(TICKS_IN_WINDOW);
+        }
+    }
 }
 
 impl fmt::Display for Case {
@@ -178,20 +211,24 @@ impl fmt::Display for Case {
         let pods: String = self.zones.iter().map(|it| it.pods.to_string()).collect();
         let clients: String = self.zones.iter().map(|it| it.clients.to_string()).collect();
         let seconds = self.scrapes.seconds();
-        write!(f, "{}:{pods}:{clients}:{}:{seconds}", self.event, self.load)
+        write!(f, "{}:{pods}:{clients}:{}:{seconds}", self.event, self.load)?;
+        if self.has_grown {
+            f.write_str(":grown")?;
+        }
+        Ok(())
     }
 }
 
-/// All numbers of pods. The clients are even, except that one zone may have none or twice as many.
-fn shapes(zones: usize) -> Vec<Vec<Zone>> {
+/// All numbers of pods. The clients are even, except that one zone may have any of these `multiples`.
+fn shapes(zones: usize, multiples: &[usize]) -> Vec<Vec<Zone>> {
     if zones == 0 {
         return vec![Vec::new()];
     }
     let mut all = Vec::new();
-    for others in shapes(zones - 1) {
+    for others in shapes(zones - 1, multiples) {
         let is_even = others.iter().all(|it| it.clients == 1);
         for pods in 0..=MOST_PODS {
-            for clients in 0..=2 {
+            for &clients in multiples {
                 if is_even || clients == 1 {
                     all.push([&others[..], &[Zone { pods, clients }]].concat());
                 }

@@ -51,6 +51,9 @@ pub struct Rescue {
 impl Rescue {
     /// `None` unless the leader begins one now.
     fn of(world: &mut World) -> Option<Self> {
+        if !world.prefers_same_zone() {
+            return None;
+        }
         let record = world.new_rescue()?;
         let zone: char = record.zone.parse().unwrap();
         let index = ('a'..zone).count();
@@ -74,7 +77,7 @@ impl Phase {
     pub fn play(play: &mut Play, minutes: usize) -> Self {
         let world = &mut play.services[0];
         world.workload.replicas = world.pods.len();
-        let was_watching = world.is_called_watching();
+        let was_watching = world.prefers_same_zone() && world.is_called_watching();
         world.publish();
         let mut phase = Self {
             was_watching,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::super::super::world::{TICKS_IN_WINDOW, float};
+use super::super::play::WayIn;
 use super::case::{Case, NO_ROOM};
 use super::phase::{AT_EASE, Phase};
 
@@ -14,6 +15,12 @@ enum Miss {
     Fill,
     #[strum(to_string = "a loss under Kubernetes' hints fills a pod")]
     FullAfterLoss,
+    #[strum(to_string = "the first hints fill a pod")]
+    FullAtStart,
+    #[strum(to_string = "a loss fills a pod, with even clients")]
+    FullAmongEvenClients,
+    #[strum(to_string = "a loss fills a pod, with uneven clients")]
+    FullAmongUnevenClients,
     #[strum(to_string = "help stays although all pods would be under 70%")]
     NoReturn,
     #[strum(to_string = "the hints still change after an hour")]
@@ -57,49 +64,73 @@ impl Tally {
         self.in_zone += last.in_zone;
         self.writes += phases.iter().map(|it| it.writes).sum::<usize>();
 
-        let mut judge = |scope: Scope, miss: Miss, is_missed: bool| {
-            let count = self.counts.entry((scope, miss)).or_default();
-            count.judged += 1;
-            if is_missed {
-                count.missed += 1;
-                println!("{case} {scope}: {miss}");
-            }
-        };
-        let scope = if case.is_promised() {
-            Scope::Promised
-        } else {
-            Scope::Counted
-        };
-        judge(
-            scope,
-            Miss::Fill,
-            with_room().any(|it| !it.fills.is_empty()),
-        );
+        let mut scope = Scope::Counted;
+        if case.is_promised() {
+            scope = Scope::Promised;
+        }
+        let fills = with_room().any(|it| !it.fills.is_empty());
+        self.judge(case, scope, Miss::Fill, fills);
+        match case.way_in {
+            WayIn::SafetyNet => self.judge_net(case, scope, phases),
+            WayIn::OptIn => self.judge_overlap(case, scope, phases),
+        }
+        if last.even < NO_ROOM {
+            let late_changes = last.changes.iter().filter(|minute| **minute >= 60);
+            let is_restless = late_changes.count() > 1;
+            self.judge(case, Scope::Counted, Miss::Restless, is_restless);
+        }
+    }
 
+    fn judge_net(&mut self, case: &Case, scope: Scope, phases: &[Phase]) {
         let [before, after, ..] = phases else {
             unreachable!("each play has an event");
         };
         if case.event.lost_pods() > 0 && after.even < NO_ROOM {
             if !before.ends_with_help {
-                judge(scope, Miss::FullAfterLoss, after.begins_full);
+                self.judge(case, scope, Miss::FullAfterLoss, after.begins_full);
             }
             if after.was_watching && after.without_help > 1.1 {
-                judge(scope, Miss::FalseWatching, !after.begins_with_help);
+                self.judge(case, scope, Miss::FalseWatching, !after.begins_with_help);
             }
         }
         for rescue in phases.iter().flat_map(|it| &it.rescues) {
-            judge(Scope::Promised, Miss::WrongZone, !rescue.names_a_borrower);
+            let is_wrong = !rescue.names_a_borrower;
+            self.judge(case, Scope::Promised, Miss::WrongZone, is_wrong);
             // A sample can straddle a move of the clients, and none shows a zone without pods.
             if let Some(figure) = rescue.figure {
-                judge(scope, Miss::WrongFigure, (figure - 1.0).abs() > 0.15);
+                self.judge(case, scope, Miss::WrongFigure, (figure - 1.0).abs() > 0.15);
             }
         }
+        let last = phases.last().unwrap();
         if last.without_help < AT_EASE {
-            judge(scope, Miss::NoReturn, last.ends_with_help);
+            self.judge(case, scope, Miss::NoReturn, last.ends_with_help);
         }
-        if last.even < NO_ROOM {
-            let late_changes = last.changes.iter().filter(|minute| **minute >= 60);
-            judge(Scope::Counted, Miss::Restless, late_changes.count() > 1);
+    }
+
+    fn judge_overlap(&mut self, case: &Case, scope: Scope, phases: &[Phase]) {
+        let [before, after, ..] = phases else {
+            unreachable!("each play has an event");
+        };
+        if !case.has_grown {
+            self.judge(case, Scope::Promised, Miss::FullAtStart, before.begins_full);
+        }
+        if case.event.lost_pods() == 0 || after.even >= NO_ROOM {
+            return;
+        }
+        if case.has_even_clients() {
+            self.judge(case, scope, Miss::FullAmongEvenClients, after.begins_full);
+        } else {
+            let miss = Miss::FullAmongUnevenClients;
+            self.judge(case, Scope::Counted, miss, after.begins_full);
+        }
+    }
+
+    fn judge(&mut self, case: &Case, scope: Scope, miss: Miss, is_missed: bool) {
+        let count = self.counts.entry((scope, miss)).or_default();
+        count.judged += 1;
+        if is_missed {
+            count.missed += 1;
+            println!("{case} {scope}: {miss}");
         }
     }
 
