@@ -62,6 +62,7 @@ pub mod settling;
 mod siblings;
 mod slice;
 mod snapshot;
+pub(crate) mod start;
 pub mod stored;
 mod target;
 #[doc(hidden)]

@@ -30,6 +30,8 @@ pub struct Tuning {
     /// The zone whose endpoints the spread does not lend to other zones.
     pub(crate) spared: Option<NameHash>,
     pub(crate) need: Option<Need>,
+    /// Whether the spread is that of the Service's safe start, or one of its steps.
+    pub is_start: bool,
 }
 
 impl Tuning {
@@ -42,6 +44,7 @@ impl Tuning {
                 ("threshold", value) => tuning.threshold = value.parse().ok()?,
                 ("need", value) => tuning.need = Some(Need::parse(value)?),
                 (SPARED, zone) => tuning.spared = Some(NameHash::of(zone)),
+                ("cause", value) => tuning.is_start = value == "start",
                 // A later release may store more.
                 _ => {}
             }
@@ -52,15 +55,11 @@ impl Tuning {
         Some(tuning)
     }
 
-    /// Whether a CPU target may raise the threshold.
-    pub(crate) fn raises_threshold(self) -> bool {
-        self.need.is_some() || self.threshold > 0
-    }
-
     pub(crate) fn without_spread(self) -> Self {
         Self {
             spread: 0,
             spared: None,
+            is_start: false,
             ..self
         }
     }
@@ -81,6 +80,9 @@ impl fmt::Display for Tuning {
             (0, _) => write!(f, "threshold={threshold}"),
             _ => write!(f, "spread={spread},threshold={threshold}"),
         }?;
+        if self.is_start {
+            f.write_str(",cause=start")?;
+        }
         match self.need {
             Some(need) => write!(f, ",need={need}"),
             None => Ok(()),
@@ -96,10 +98,11 @@ mod tests {
 
     #[test]
     fn a_value_reads_as_it_was_written() {
-        for (spread, threshold) in [(100, 0), (0, 200), (65, 35)] {
+        for (spread, threshold, is_start) in [(100, 0, true), (0, 200, false), (65, 35, false)] {
             let tuning = Tuning {
                 spread,
                 threshold,
+                is_start,
                 ..Tuning::default()
             };
             let text = format!("{TIME} {tuning},later=1");

@@ -14,6 +14,7 @@ use super::tuning::{SPARED, TUNING, Tuning};
 use super::wire::{EndpointSlice, Wire as _};
 use crate::planner::capacity::{MAX_ZONES, Zone};
 use crate::planner::decimal;
+use crate::planner::floor::EVEN;
 use crate::planner::zone_weights::ZoneWeights;
 
 /// The annotation that stores weights on a slice, such as `2026-01-01T00:00:00Z eu-1a=5,eu-1b=7`. A time without
@@ -105,10 +106,13 @@ impl StoredWeights {
         names.find(|name| NameHash::of(name) == spared)
     }
 
-    /// Only a spread can spare a zone, and only one that the weights name.
-    pub(crate) fn with_tuning(self, tuning: Tuning) -> Self {
+    /// Only a spread can be a start, or spare a zone. That zone must be one that the weights name.
+    pub(crate) fn with_tuning(self, mut tuning: Tuning) -> Self {
+        if tuning.spread == 0 {
+            tuning = tuning.without_spread();
+        }
         let mut value = Self(self.0, tuning);
-        if tuning.spread == 0 || value.spared_zone().is_none() {
+        if value.spared_zone().is_none() {
             value.1.spared = None;
         }
         value
@@ -207,6 +211,23 @@ impl StoredWeights {
             (&*zone.name, u64::try_from(scaled).unwrap_or(ONE).max(1))
         });
         Self::after(previous, now, &weights.collect()).filter(Self::is_confirmed)
+    }
+
+    /// When the leader wrote the value. The webhook reads no clock, so the time of a safe start
+    /// only orders it.
+    #[doc(hidden)]
+    pub fn written_at(&self) -> Option<Timestamp> {
+        if self.is_first_of_start() {
+            return None;
+        }
+        self.timestamp()
+    }
+
+    /// Whether the value is the one with which the webhook begins a safe start. Its weights are
+    /// the zones' capacity, although they have the form of learned ones.
+    #[doc(hidden)]
+    pub fn is_first_of_start(&self) -> bool {
+        self.1.is_start && self.1.spread == EVEN
     }
 
     pub(crate) fn timestamp(&self) -> Option<Timestamp> {

@@ -1,4 +1,5 @@
-//! The threshold of a Service with a CPU target, or under the safety net.
+//! The threshold of a Service whose pods' headroom is known. A CPU target or the safety net can
+//! raise it. Under the net, and for Overlap without a target, a lack of headroom lowers it.
 //!
 //! The load loop stores the [`Need`], and each plan counts the ready pods. So the
 //! write that removes a pod also lowers the threshold.
@@ -68,6 +69,17 @@ impl Headroom {
         let highest = Need::of(pods_at_share).threshold(ready);
         self.configured.min(highest.max(least))
     }
+}
+
+/// The threshold of a plan without a CPU target: the `configured` one, unless so many `ready` pods
+/// lack the headroom for it.
+pub(crate) fn bearable_threshold(configured: Threshold, need: Need, ready: usize) -> Threshold {
+    let headroom = Headroom {
+        configured,
+        is_net: false,
+        mark: MARK,
+    };
+    headroom.keeping_under(FULLEST_PLANNED, need, ready, TIGHTEST)
 }
 
 /// The pods that can take traffic, in `slices` of one address type.

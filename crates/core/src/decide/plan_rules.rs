@@ -17,6 +17,8 @@ pub(super) struct PlanRules {
     pub naming: Naming,
     /// Whether the plan is help of the [safety net](super::safety_net), which only adds zones to hints.
     pub is_help: bool,
+    /// Whether the pods lack the headroom for the configured threshold, so that this one is lower.
+    pub is_lowered: bool,
 }
 
 /// Whether hints name every zone with capacity. See `plan/naming.rs`.

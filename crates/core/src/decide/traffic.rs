@@ -1,5 +1,7 @@
 //! Computes how kube-proxy distributes the traffic of each port under the slices' hints.
 
+use std::collections::BTreeMap;
+
 use super::dead_pods::DeadPods;
 use super::endpoint_set::{Backend, EndpointSet};
 use super::ports;
@@ -44,11 +46,32 @@ impl PortTraffic {
         ratio(self.endpoints.len() as u64, used.min().unwrap_or(0) as u64)
     }
 
+    /// The part of each zone's traffic that an endpoint gets, once for each set of hints.
+    pub(crate) fn parts_of_endpoints(&self) -> Vec<Vec<f64>> {
+        let zones = 0..self.traffic.modes.len();
+        let used: Vec<usize> = zones.map(|zone| self.used_by(zone).count()).collect();
+        let by_hints: BTreeMap<_, _> = self.endpoints.iter().map(|it| (&it.hints, it)).collect();
+
+        let mut all = Vec::new();
+        for endpoint in by_hints.values() {
+            let parts = used.iter().enumerate().map(|(zone, used)| {
+                let is_used = self.is_used(endpoint, zone);
+                ratio(is_used.into(), *used as u64)
+            });
+            all.push(parts.collect());
+        }
+        all
+    }
+
     /// The endpoints that the clients in a zone use.
     fn used_by(&self, zone: usize) -> impl Iterator<Item = &RoutedEndpoint> + Clone {
-        let uses_all = self.traffic.modes[zone] != TrafficMode::PreferSameZone;
         let endpoints = self.endpoints.iter();
-        endpoints.filter(move |endpoint| uses_all || endpoint.hints.contains(&zone))
+        endpoints.filter(move |endpoint| self.is_used(endpoint, zone))
+    }
+
+    fn is_used(&self, endpoint: &RoutedEndpoint, zone: usize) -> bool {
+        let uses_all = self.traffic.modes[zone] != TrafficMode::PreferSameZone;
+        uses_all || endpoint.hints.contains(&zone)
     }
 }
 

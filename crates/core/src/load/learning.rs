@@ -2,7 +2,7 @@
 //!
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks their result, and can also
 //! happen between two windows (`help`). If nothing else changes, the Service may keep more traffic in its zone again
-//! (`tuning`, `target`). The safety net has rules and an order of its own (`net`).
+//! (`tuning`, `target`, `loss`), if that is safe (`safe_step`). The safety net has rules and an order of its own (`net`).
 //!
 //! A new leader keeps the stored weights and spreads, but forgets pauses and relapses.
 
@@ -10,9 +10,12 @@ pub(super) mod change;
 mod confirm;
 mod demand;
 mod help;
+mod loss;
 mod net;
 mod prediction;
+mod safe_step;
 pub(super) mod spread;
+mod start;
 mod target;
 mod tuning;
 mod weights;
@@ -23,6 +26,7 @@ use self::change::{Review, WeightsUpdate};
 use self::demand::DemandEstimate;
 use self::net::NetMemory;
 use self::spread::{Patience, SpreadState, SpreadWait};
+use self::start::StartWatch;
 pub(crate) use self::target::FALL_WINDOWS;
 use self::target::RecentNeeds;
 pub use self::weights::TOLERANCE;
@@ -35,6 +39,7 @@ use super::judge::response::StepTest;
 use super::sample::measurement::PodLoads;
 use super::sample::namespace::CachedService;
 use super::sample::pods::PodHistory;
+use super::sample::silence::Silence;
 use super::sample::zone_means::mean_load;
 use super::state::cause::ChangeCause;
 use super::state::failing::ServiceReport;
@@ -51,6 +56,8 @@ pub(super) struct ServiceReading<'a> {
     pub pod_loads: Option<&'a PodLoads<'a>>,
     /// Whether they cover time that no window has counted.
     pub is_new: bool,
+    /// Why there are no `pod_loads`.
+    pub silence: Option<&'a Silence>,
     pub busy: &'a BusyWatch,
     pub pods: &'a PodHistory,
 }
@@ -99,7 +106,10 @@ pub(super) struct Learner {
     pub last_report: Option<ServiceReport>,
 
     patience: Patience,
+    start: StartWatch,
     needs: RecentNeeds,
+    /// Without a CPU target: the last window in which the stored need was not too high.
+    needed_in: usize,
     net: NetMemory,
 }
 
@@ -125,19 +135,24 @@ impl Learner {
             baseline: Baseline::new(window),
             last_report: None,
             patience: Patience::new(window),
+            start: StartWatch::new(window),
             needs: RecentNeeds::new(window),
+            needed_in: window,
             net: NetMemory::new(window),
         }
     }
 
     /// Called when the stored weights have changed. If this leader has not proposed them, its estimate continues from them as
     /// that of a new leader does. They can come from a restore, or from the last write of an earlier leader.
-    pub(super) fn notice_weights(&mut self, service: &CachedService<'_>) {
+    pub(super) fn notice_weights(&mut self, service: &CachedService<'_>, window: usize) {
         if let Some(stored) = &service.stored
             && let Some(proposed) = &mut self.proposed
             && proposed.contains(stored)
         {
             *proposed = stored.clone()..=proposed.end().clone();
+        } else if service.tuning().is_start {
+            // The time without hints has shown nothing, so it counts toward no wait.
+            *self = Self::new(service, self.config_hash, window);
         } else if service.is_learned() || service.is_confirmed() {
             self.demand = stored_estimate(service);
             // The estimate no longer belongs to any earlier proposal.
@@ -163,7 +178,7 @@ impl Learner {
             self.drop_weights();
         }
         self.is_learned = service.is_learned();
-        self.has_raised_threshold = service.tuning().raises_threshold();
+        self.has_raised_threshold = service.is_raised_by(service.tuning());
 
         // 1. What depends only on time, and so must happen whatever the window brings.
         self.holds.observe(service, window);
@@ -199,16 +214,25 @@ impl Learner {
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> (Review, Option<SpreadWait>) {
+        self.start.observe(service, reading);
         self.needs.add(reading, service.tuning().spread > 0);
+        self.note_need(service, reading);
         let mut review = self.review(service, reading, Self::observe_load);
         let mut wait = None;
-        if let Some(urgent) = self.react(service, reading, &self.demand.shares()) {
+        let has_update = matches!(review, Ok(Some(_)));
+        if let Some(urgent) = self.react(service, reading, &self.demand.shares())
+            && !(has_update && urgent.cause.is_bookkeeping())
+        {
             review = Ok(Some(urgent));
         } else if let Err(hold) = &review {
             wait = Some(SpreadWait::Hold(hold.clone()));
         } else if matches!(review, Ok(None)) {
             match self.narrow(service, reading) {
-                Ok(step) => review = Ok(step.or_else(|| self.lower_need(service))),
+                Ok(Some(step)) => review = Ok(Some(step)),
+                Ok(None) if service.mark().is_none() => {
+                    review = Ok(self.relax_need(service, reading));
+                }
+                Ok(None) => review = Ok(self.lower_need(service, reading)),
                 Err(reason) => wait = Some(reason),
             }
         }
@@ -323,7 +347,7 @@ impl Learner {
     ) {
         let tuning = update.stored.tuning();
         self.is_learned = update.is_learned;
-        self.has_raised_threshold = tuning.raises_threshold();
+        self.has_raised_threshold = service.is_raised_by(tuning);
         self.last_cause = Some(update.cause);
         let oldest = match &self.proposed {
             Some(proposed) => proposed.start(),
@@ -374,11 +398,13 @@ impl Learner {
             return;
         }
         let windows = self.patience.windows_left(reading.window);
-        let since = earlier.map(|it| it.since).or(stored.timestamp());
+        let since = earlier.map(|it| it.since).or(stored.written_at());
         let wait = if percent <= service.fixed_spread() {
             SpreadWait::Fixed
         } else if reading.busy.is_busy() {
             SpreadWait::Busy
+        } else if stored.tuning().is_start {
+            wait.unwrap_or(SpreadWait::Samples(1))
         } else {
             wait.unwrap_or(SpreadWait::Calm(windows.max(1)))
         };

@@ -2,6 +2,7 @@
 //! `namespace.rs`.
 
 pub(super) mod estimator;
+pub(super) mod fitting;
 pub(super) mod measurement;
 pub(super) mod namespace;
 pub(super) mod outliers;

@@ -122,6 +122,7 @@ impl Tracker {
                 window,
                 pod_loads: pod_loads.as_ref().ok(),
                 is_new: self.has_new_samples,
+                silence: pod_loads.as_ref().err(),
                 busy: &self.busy,
                 pods: &self.pods,
             };
@@ -182,6 +183,7 @@ impl Tracker {
             window: self.window,
             pod_loads: pod_loads.as_ref().ok(),
             is_new: false,
+            silence: pod_loads.as_ref().err(),
             busy: &self.busy,
             pods: &self.pods,
         };
@@ -300,7 +302,7 @@ impl Tracker {
         let mut replanned_at = None;
         if service.stored != self.weights {
             if let Some(learner) = &mut self.learner {
-                learner.notice_weights(service);
+                learner.notice_weights(service, self.window);
             }
             // The stored time has whole seconds, and may come from another clock. But the change happened between the
             // last reading and this one, so the time is clamped to that range.

@@ -10,9 +10,10 @@ use super::weights;
 use crate::cluster::slice::{self, Manager, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::cluster::weights::StoredWeights;
+use crate::decide::start::decide_write;
 use crate::decide::stored::StoredHints;
 use crate::decide::weights::WeightsAction;
-use crate::decide::{Snapshot, Verdict, decide};
+use crate::decide::{Snapshot, Verdict};
 use crate::patch::patch;
 use crate::planner::reason::ReasonName;
 use crate::settings::{Mode, Settings, Validation};
@@ -38,11 +39,11 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
 
     let sent = SliceRecord::read(object);
     // The cache can lag behind the API server, so either version of the slice may have newer weights.
-    let snapshot = Snapshot::take(cluster, service.as_deref())
+    let mut snapshot = Snapshot::take(cluster, service.as_deref())
         .with_weights(sent.weights.clone())
         .with_weights(request.stored().and_then(StoredWeights::read));
     let stored = StoredHints::of(object, request.stored());
-    let decision = decide(&snapshot, service.as_deref(), &sent, &stored, settings);
+    let decision = decide_write(&mut snapshot, service.as_deref(), &sent, &stored, settings);
 
     let patch = match decision.mode {
         Mode::Active => {

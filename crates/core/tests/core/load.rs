@@ -7,10 +7,12 @@ mod few_pods;
 mod harmless;
 mod headroom;
 mod learning;
+mod loss;
 mod readiness;
 mod response;
 mod safety_net;
 mod scoreboard;
+mod start;
 mod workers;
 mod world;
 

@@ -87,11 +87,12 @@ impl Strategy for Overlap {
         }
     }
 
-    /// In a region, each endpoint serves all zones. That keeps the traffic in the region. A spread and the safety net get
-    /// the same hints, so that they never remove them.
+    /// In a region, each endpoint serves all zones. That keeps the traffic in the region. A spread, a lowered
+    /// threshold and the safety net get the same hints, so that they never remove them.
     fn last_resort(&self, area: &Area<'_>, reason: Reason) -> Result<ZoneSet, Reason> {
         if !area.is_region {
-            if !area.zones.floor.has_spread() && !area.rules.is_help {
+            let rules = area.rules;
+            if !area.zones.floor.has_spread() && !rules.is_help && !rules.is_lowered {
                 return Err(reason);
             }
             // The zones that do not fit into a hint use all endpoints too, because no hint names them.

@@ -11,6 +11,7 @@ use super::size::{DISPROVED, PodCpu, PodSize};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::cluster::utilization::{BUSY, Basis};
+use crate::decide::headroom::MARK;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::{PodHistory, pods};
 use crate::load::sample::routing::{float, mean};
@@ -49,12 +50,13 @@ pub(in crate::load) struct ReadyPod<'a> {
     cpu: Option<PodCpu<'a>>,
 }
 
-/// Empty unless the Service has a mark. The pods of an isolated zone can't help others, so they are left out.
+/// Empty unless the Service has a mark or learns its weights. The pods of an isolated zone can't help others, so they are left out.
 pub(in crate::load) fn ready_pods<'a>(
     service: &'a CachedService<'_>,
     history: &PodHistory,
 ) -> Vec<ReadyPod<'a>> {
-    if service.mark().is_none() || !service.samples().is_cpu() {
+    let is_sized = service.mark().is_some() || service.learns();
+    if !is_sized || !service.samples().is_cpu() {
         return Vec::new();
     }
     let snapshot = &service.snapshot;
@@ -92,21 +94,35 @@ pub(in crate::load) struct SizedPods<'a> {
 }
 
 impl SizedPods<'_> {
-    /// `None` if the CPU of most settled pods is unknown.
+    /// Whether the CPU of most settled pods is known.
+    fn are_known(&self) -> bool {
+        let pods = self.pods;
+        let known = pods.iter().filter(|pod| pod.cpu.is_some()).count();
+        let unknown = pods.iter().filter(|pod| pod.cpu.is_none() && !pod.is_young);
+        known > 0 && known >= unknown.count()
+    }
+
+    /// The share of its capacity, or of one thread, that the average pod uses. `None` if the CPU of
+    /// most settled pods is unknown.
+    pub(in crate::load) fn mean_fullness(&self) -> Option<f64> {
+        if !self.are_known() || settled(self.pods).next().is_none() {
+            return None;
+        }
+        Some(MARK * self.mean_of_mark(MARK))
+    }
+
+    /// `None` without a mark, or if the CPU of most settled pods is unknown.
     pub(in crate::load) fn need(
         &self,
         service: &CachedService<'_>,
         history: &PodHistory,
     ) -> Option<MeasuredNeed> {
-        let pods = self.pods;
-        let known = pods.iter().filter(|pod| pod.cpu.is_some()).count();
-        let unknown = pods.iter().filter(|pod| pod.cpu.is_none() && !pod.is_young);
-        let unknown = unknown.count();
-        if known == 0 || known < unknown {
+        let mark = service.mark()?;
+        if !self.are_known() {
             return None;
         }
 
-        let mark = service.mark()?;
+        let pods = self.pods;
         let of_mark;
         let hot_zones;
         if service.is_sized_by_capacity() {

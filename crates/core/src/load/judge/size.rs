@@ -14,8 +14,8 @@
 //! The loop remembers such a request for an hour, so that a load near it does not move the hints
 //! back and forth.
 //!
-//! Under the safety net, no capacity exceeds the allocatable CPU of the pod's node. For the need, a
-//! container that may have one thread (`threads.rs`) has at most one core.
+//! Under the safety net, no capacity exceeds the allocatable CPU of the pod's node. For the need and
+//! for Overlap's steps, a container that may have one thread (`threads.rs`) has at most one core.
 
 use super::threads::Threads;
 use crate::cluster::pod_resources::{LEAST_REQUEST, Usage};
@@ -118,9 +118,16 @@ impl PodSize {
     ) {
         self.small_request_in
             .take_if(|seen| window - *seen > MEMORY_WINDOWS);
-        if let Some(cores) = pods.clone().map(|cpu| cpu.largest).reduce(f64::max) {
-            self.threads.observe(cores, service.is_helped(), window);
+        let Some(cores) = pods.clone().map(|cpu| cpu.largest).reduce(f64::max) else {
+            return;
+        };
+        // Without a mark, a request is no size, and each reading judges it anew.
+        if service.mark().is_none() {
+            self.threads
+                .trust(cores, service.tuning().spread > 0, window);
+            return;
         }
+        self.threads.observe(cores, service.is_helped(), window);
 
         let mut excess = 0.0;
         for cpu in pods {

@@ -6,6 +6,9 @@
 //! | more than one core, in this window or in three in a row within the last hour | its capacity |
 //! | else about one core, at any time since; or only help that an earlier leader began | one core |
 //! | neither | its capacity if it [asks for several cores](Threads::may_be_one), else one core |
+//!
+//! For Overlap without a CPU target, one sample with more than one core is enough. A spread evens
+//! the load out before a second could come.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -30,6 +33,8 @@ pub(in crate::load) struct Threads {
     was_full_at_one_core: bool,
     /// Help hides a full thread, and a new leader can't know whether that was its cause.
     has_inherited_help: bool,
+    /// The last window in which one sample was a proof, or a spread kept that from expiring.
+    trusted_in: Option<usize>,
 }
 
 impl Threads {
@@ -38,6 +43,7 @@ impl Threads {
         if self.window.is_none() || !is_helped {
             self.has_inherited_help = is_helped;
         }
+        self.trusted_in = None;
         if ONE.contains(&cores) {
             self.was_full_at_one_core = true;
         }
@@ -55,6 +61,19 @@ impl Threads {
         }
     }
 
+    /// Like [`Self::observe`], if one sample is enough.
+    pub(in crate::load) fn trust(&mut self, cores: f64, is_spread: bool, window: usize) {
+        if cores > SEVERAL || (is_spread && self.trusted_in.is_some()) {
+            self.trusted_in = Some(window);
+        }
+        let mut trusted_in = self.trusted_in;
+        trusted_in.take_if(|seen| window - *seen > MEMORY_WINDOWS);
+        *self = Self {
+            trusted_in,
+            ..Self::default()
+        };
+    }
+
     fn is_proven(&self) -> bool {
         let seen = self.several_in.clone();
         seen.is_some_and(|it| it.count() >= PROOF_WINDOWS)
@@ -62,6 +81,9 @@ impl Threads {
 
     /// A pod `asks_for_several` cores if a container's request and limit both exceed one.
     pub(in crate::load) fn may_be_one(&self, asks_for_several: bool) -> bool {
+        if self.trusted_in.is_some() {
+            return false;
+        }
         if let Some(seen) = &self.several_in
             && (self.is_proven() || self.window == Some(*seen.end()))
         {

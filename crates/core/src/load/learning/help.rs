@@ -2,8 +2,8 @@
 //! doubt, the loop helps first, and takes that back if it was wrong.
 
 use super::change::{Comparison, WeightsUpdate};
-use super::spread;
 use super::{Learner, ServiceReading};
+use super::{loss, spread};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
@@ -24,10 +24,28 @@ impl Learner {
         if let Some(update) = self.widen(service, reading, demand, None) {
             return Some(update);
         }
-        if let Some(update) = self.raise_need(service, reading, demand) {
+        if let Some(update) = self.higher_need(service, reading, demand) {
             return Some(update);
         }
         restore_hints(service)
+    }
+
+    /// The update to a higher need. `demand` has each zone's share.
+    fn higher_need(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        demand: &[f64],
+    ) -> Option<WeightsUpdate> {
+        // The pods of a zone whose load or samples have just ended may be dead, and a higher need would lend them.
+        let is_silent = reading.busy.newly_silent_zone(reading.window).is_some();
+        if is_silent || self.idle_hold(service, reading).is_some() {
+            return None;
+        }
+        if service.is_raised_by(service.tuning()) {
+            return self.raise_need(service, reading, demand);
+        }
+        loss::raise_need(service, reading, demand)
     }
 
     /// The `estimate`, unless the cluster holds the weights.
@@ -81,6 +99,7 @@ impl Learner {
             threshold: 0,
             need,
             spared: spared.map(NameHash::of),
+            is_start: false,
         };
 
         // A fixed spread promises a bound for every zone, so none is spared. A mere doubt does not change the widest spread.

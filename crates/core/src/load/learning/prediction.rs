@@ -41,6 +41,11 @@ impl<'a> Prediction<'a> {
         endpoints.map(|endpoint| &endpoint.hints[..])
     }
 
+    /// The part of each zone's traffic that a pod gets, once for each port and set of hints.
+    pub(in crate::load) fn parts_of_pods(&self) -> impl Iterator<Item = Vec<f64>> {
+        self.ports.iter().flat_map(PortTraffic::parts_of_endpoints)
+    }
+
     /// The share of the traffic that the pods of `zone` get, on the worst port.
     pub(in crate::load) fn received(&self, zone: usize) -> f64 {
         let by_port = self

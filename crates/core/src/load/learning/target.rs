@@ -7,6 +7,7 @@
 //! The first need is stored once it raises the threshold, and ends after two windows without samples.
 
 use super::change::{Comparison, WeightsUpdate};
+use super::safe_step::is_safe;
 use super::weights::{TOLERANCE, tolerance};
 use super::{Learner, ServiceReading};
 use crate::cluster::need::{Need, RESERVE};
@@ -71,21 +72,13 @@ impl RecentNeeds {
 }
 
 impl Learner {
-    /// The update to a higher need, which can't wait. `demand` has each zone's share.
+    /// The update to a higher need, if one raises the threshold. `demand` has each zone's share.
     pub(super) fn raise_need(
         &self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
         demand: &[f64],
     ) -> Option<WeightsUpdate> {
-        // The pods of a zone whose load or samples have just ended may be dead, and a higher need would lend them.
-        let is_silent = reading.busy.newly_silent_zone(reading.window).is_some();
-        if is_silent || self.idle_hold(service, reading).is_some() {
-            return None;
-        }
-        if !service.tuning().raises_threshold() {
-            return None;
-        }
         // Busy pods end a raised threshold, even if they can't have more pods.
         if service.mark().is_none() || reading.busy.need.is_some() {
             return lower_threshold(service, demand, None, ChangeCause::NoSpareCpu);
@@ -115,7 +108,11 @@ impl Learner {
     }
 
     /// The update to a lower need, once it is due.
-    pub(super) fn lower_need(&self, service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    pub(super) fn lower_need(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<WeightsUpdate> {
         let need = Need::of(RESERVE * self.needs.upper_bound()?);
         let is_due = match service.tuning().need {
             Some(stored) => {
@@ -135,9 +132,13 @@ impl Learner {
         let update = comparison
             .change_to(service.learned_shares(), ChangeCause::SpareCpu)
             .ok()??;
-        if !is_far_too_high(service, &self.demand.shares(), need.pods())
-            && comparison.has_same_hints(&comparison.predict(update.stored.clone()))
-        {
+        let demand = self.demand.shares();
+        let is_worth_a_write = if comparison.keeps_hints(&update) {
+            is_far_too_high(service, &demand, need.pods())
+        } else {
+            is_safe(service, &demand, &update, reading)
+        };
+        if !is_worth_a_write {
             return None;
         }
         Some(update)
@@ -176,7 +177,7 @@ pub(super) fn misses_mark(
 
 /// While the threshold was high, no overload made the weights follow the estimate. So they do now, if they need to. The
 /// threshold stays if a lower one would send more traffic to a failing zone.
-fn lower_threshold(
+pub(super) fn lower_threshold(
     service: &CachedService<'_>,
     demand: &[f64],
     need: Option<Need>,

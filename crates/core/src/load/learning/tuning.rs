@@ -1,11 +1,12 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
 use super::change::{Comparison, WeightsUpdate};
-use super::demand::is_near;
+use super::loss::current_need;
+use super::safe_step::{is_bearable, is_safe, worst_overload};
 use super::spread::{self, SpreadWait};
-use super::weights::{has_too_few_pods, makes_pods_busy};
+use super::weights::has_too_few_pods;
 use super::{Learner, ServiceReading};
-use crate::load::judge::fullness::would_be_busy;
+use crate::load::judge::fullness::fills_pods;
 use crate::load::judge::lag::{NO_WORK, Response};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
@@ -24,68 +25,45 @@ impl Learner {
         if !service.has_own_spread() {
             return Ok(None);
         }
-        let cause = self.cause_of_step(reading)?;
-
-        let present = service.tuning().spread;
+        let tuning = service.tuning();
+        let cause = if tuning.is_start {
+            self.check_calm(reading)?;
+            self.start.cause_of_step(reading)?
+        } else {
+            self.cause_of_step(reading)?
+        };
         let demand = self.demand.shares();
-        let steps = spread::steps_below(present).map(|step| step.max(service.fixed_spread()));
-        let step_to = |spread: u8, weights: &[f64]| {
-            let comparison = Comparison::new(service, &demand)
-                .with_need(service.tuning().need)
-                .with_spread(spread);
-            step_to(&comparison, weights, cause, reading)
+        let steps = Steps {
+            service,
+            reading,
+            demand: &demand,
+            cause,
         };
 
-        if reading.revealing_loads().is_some() {
-            if let Some(update) = step_to_start(service, &demand, reading) {
-                return Ok(Some(update));
-            }
-            // The plan of a step can be less even than that of a later one.
-            for step in steps {
-                if let Some(update) = step_to(step, &demand)? {
-                    return Ok(Some(update));
-                }
-            }
-            return Err(SpreadWait::NoRoom);
+        // No step can reveal the demand of a Service that has no samples.
+        let is_revealed = reading.revealing_loads().is_some();
+        let gives_up_start = tuning.is_start && cause == ChangeCause::Unmeasured;
+        if (is_revealed || gives_up_start)
+            && let Some(update) = steps.to_starting_weights()
+        {
+            return Ok(Some(update));
         }
 
         // Only the return of the overload would show whether it is over, so the loop tries that as rarely as it tries anything.
         let windows = self.patience.longest_left(reading.window);
-        if present == spread::NARROWEST
+        if !is_revealed
+            && tuning.spread == spread::NARROWEST
+            && !tuning.is_start
             && windows > 0
             && !self.patience.follows_help()
             && has_too_few_pods(service, &demand, reading)
         {
             return Err(SpreadWait::Calm(windows));
         }
-
-        // Under equal hints, nothing shows whether the clients have moved for good or only for a burst, so the step must suit
-        // both. The plan for the starting weights comes first, because its load shows the difference best.
-        let mut candidates = Vec::new();
-        for step in steps {
-            if step >= spread::STEPS[0] {
-                candidates.push((step, &service.starting));
-            }
-            candidates.push((step, &demand));
-            // A step is skipped only once the estimate has no say left.
-            if !is_near(&demand, &service.starting) {
-                break;
-            }
-        }
-        let as_at_start = Comparison::new(service, &service.starting);
-        for (step, weights) in candidates {
-            if let Some(update) = step_to(step, weights)?
-                && !makes_pods_busy(&as_at_start, &update, reading)
-            {
-                return Ok(Some(update));
-            }
-        }
-        // No sample can correct the estimate, so it would refuse the step for ever.
-        self.demand.distrust();
-        Err(SpreadWait::NoRoom)
+        steps.to_narrower_spread().map(Some)
     }
 
-    /// Why the spread may narrow now.
+    /// Why a spread that is no start may narrow now.
     ///
     /// # Errors
     /// What the step waits for.
@@ -93,13 +71,7 @@ impl Learner {
         &mut self,
         reading: ServiceReading<'_>,
     ) -> Result<ChangeCause, SpreadWait> {
-        if reading.busy.is_busy() {
-            return Err(SpreadWait::Busy);
-        }
-        if let Some(wait) = self.wait_for_load() {
-            self.patience.restart(reading.window);
-            return Err(wait);
-        }
+        self.check_calm(reading)?;
         let windows = self.patience.windows_left(reading.window);
         if windows > 0 {
             return Err(SpreadWait::Calm(windows));
@@ -113,6 +85,18 @@ impl Learner {
         Err(SpreadWait::Unmeasured)
     }
 
+    /// Checks that no pod is busy, and that the load has followed the hints.
+    fn check_calm(&mut self, reading: ServiceReading<'_>) -> Result<(), SpreadWait> {
+        if reading.busy.is_busy() {
+            return Err(SpreadWait::Busy);
+        }
+        if let Some(wait) = self.wait_for_load() {
+            self.patience.restart(reading.window);
+            return Err(wait);
+        }
+        Ok(())
+    }
+
     /// Whether the load has yet to follow the hints. Pods that lag a little do work, and may just have a faster CPU.
     fn wait_for_load(&self) -> Option<SpreadWait> {
         match &self.response {
@@ -123,37 +107,91 @@ impl Learner {
     }
 }
 
-/// The update to these `weights` and the spread of the `comparison`, unless it makes pods busy.
-pub(super) fn step_to(
-    comparison: &Comparison<'_>,
-    weights: &[f64],
+/// The steps that a Service could take in one window.
+struct Steps<'a> {
+    service: &'a CachedService<'a>,
+    reading: ServiceReading<'a>,
+    /// The estimate of each zone's share.
+    demand: &'a [f64],
     cause: ChangeCause,
-    reading: ServiceReading<'_>,
-) -> Result<Option<WeightsUpdate>, SpreadWait> {
-    let review = comparison.change_to(Some(weights), cause);
-    let update = review.map_err(SpreadWait::Hold)?;
-    Ok(update.filter(|it| !makes_pods_busy(comparison, it, reading)))
 }
 
-/// The return to the starting weights, if their plan keeps the threshold under this `demand`.
-fn step_to_start(
-    service: &CachedService<'_>,
-    demand: &[f64],
-    reading: ServiceReading<'_>,
-) -> Option<WeightsUpdate> {
-    if service.fixed_spread() > 0 {
-        return None;
+impl Steps<'_> {
+    /// A step also stores a higher need, which so takes no write of its own.
+    fn comparison(&self) -> Comparison<'_> {
+        let need = current_need(self.service, self.reading);
+        Comparison::new(self.service, self.demand).with_need(need)
     }
-    let comparison = Comparison::new(service, demand);
-    let update = comparison.change_to(None, ChangeCause::Calm).ok()??;
-    let planned = comparison.predict(update.stored.clone()).quality()?;
-    if is_overload(planned.worst_overload, service.threshold()) {
-        return None;
+
+    /// The return to the starting weights, if they suit the demand, and their plan is safe.
+    fn to_starting_weights(&self) -> Option<WeightsUpdate> {
+        let service = self.service;
+        // Wrong weights can suit the present pods by chance, but not those that a loss leaves.
+        let mut zones = self.demand.iter().zip(&service.starting);
+        let threshold = service.configured_threshold();
+        let is_wrong =
+            zones.any(|(share, starting)| is_overload(share / starting - 1.0, threshold));
+        if service.fixed_spread() > 0 || is_wrong {
+            return None;
+        }
+        let comparison = self.comparison();
+        let update = comparison.change_to(None, self.cause).ok()??;
+        let planned = comparison.predict(update.stored.clone()).quality()?;
+        if is_overload(planned.worst_overload, service.threshold())
+            || !is_safe(service, self.demand, &update, self.reading)
+        {
+            return None;
+        }
+        Some(update)
     }
-    if let Some(utilization) = &reading.busy.utilization
-        && would_be_busy(utilization, planned.worst_overload)
-    {
-        return None;
+
+    /// The first safe one of the usual steps, or else of the smaller ones.
+    ///
+    /// # Errors
+    /// Why none is safe.
+    fn to_narrower_spread(&self) -> Result<WeightsUpdate, SpreadWait> {
+        let service = self.service;
+        let present = service.tuning().spread;
+        let is_revealed = self.reading.revealing_loads().is_some();
+        // The plan of a step can be less even than that of a later one, so all are tried.
+        let usual = spread::steps_below(present).map(|step| (step, true));
+        let smaller = spread::smaller_steps(present).map(|step| (step, false));
+
+        let mut least_overload = f64::INFINITY;
+        for (step, is_usual) in usual.chain(smaller) {
+            let comparison = self.comparison().narrowed_to(step);
+            // Under equal hints, the plan for the starting weights comes first. Its load shows
+            // best whether the clients have moved.
+            let mut candidates = vec![self.demand];
+            if !is_revealed && step >= spread::STEPS[0] {
+                candidates.insert(0, &service.starting);
+            }
+            for weights in candidates {
+                let review = comparison.change_to(Some(weights), self.cause);
+                let Some(update) = review.map_err(SpreadWait::Hold)? else {
+                    continue;
+                };
+                // A smaller step is worth its write only if it moves a pod. And a step that costs
+                // traffic in zone shares more pods, which hides the demand from the next.
+                let planned = comparison.predict(update.stored.clone());
+                let is_futile = !is_usual && comparison.has_same_hints(&planned);
+                if is_futile || (step > 0 && comparison.keeps_less_in_zone(&planned)) {
+                    continue;
+                }
+                let overload = worst_overload(service, self.demand, &update, self.reading);
+                if is_bearable(overload, self.reading) {
+                    return Ok(update);
+                }
+                least_overload = least_overload.min(overload);
+            }
+        }
+
+        // A step that the capacity alone allows has failed only for the guess of one thread.
+        let utilization = self.reading.busy.utilization;
+        let of_capacity = utilization.and_then(|it| it.mean_fullness());
+        if least_overload.is_finite() && !fills_pods(of_capacity.unwrap_or(0.0), least_overload) {
+            return Err(SpreadWait::OneCore);
+        }
+        Err(SpreadWait::NoRoom)
     }
-    Some(update)
 }

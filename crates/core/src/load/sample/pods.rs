@@ -83,8 +83,10 @@ impl PodHistory {
 
         let listed = pods(snapshot);
 
-        // A new leader can't know how old the pods are, and takes them for old.
+        // A new leader can't know how old the pods are, and takes them for old. But those of a
+        // Service that is starting have often just been created.
         let is_first_look = self.known.is_none();
+        let are_old = is_first_look && !snapshot.tuning().is_start;
         let before = self.known.take().unwrap_or_default();
         let mut known = Vec::with_capacity(listed.len());
         let mut unchanged = 0;
@@ -102,7 +104,7 @@ impl PodHistory {
                     self.has_starting_pods = true;
                     continue;
                 }
-                (Err(_), State::Ready(_)) if !is_first_look => {
+                (Err(_), State::Ready(_)) if !are_old => {
                     let youth = Youth {
                         since: now,
                         is_first_in_zone: !zones_before.is_empty() && !zones_before.contains(&zone),

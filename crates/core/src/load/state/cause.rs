@@ -51,6 +51,8 @@ pub enum ChangeCause {
     TooFewPods,
     /// The need is stored, under the safety net with the demand, and no hint changes.
     Measured,
+    /// The spread of a safe start narrows.
+    Start,
 }
 
 impl ChangeCause {
@@ -111,6 +113,7 @@ impl fmt::Display for ChangeCause {
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",
             Self::Measured => "the traffic was measured against the pods' CPU",
+            Self::Start => "the load of the starting Service was measured",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })
     }

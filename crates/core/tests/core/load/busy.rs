@@ -177,35 +177,39 @@ fn a_container_at_its_limit_counts_although_the_pod_always_runs_above_its_reques
 }
 
 #[test]
-fn a_hot_service_tries_to_return_ever_more_rarely() {
+fn a_hot_service_keeps_its_spread_until_its_load_falls() {
     let mut world = loaded(SIX);
     world.limit = Some(1.25);
     world.play(2, SKEWED);
-    // Only a step can show that the clients have moved for good. Each that fails doubles the wait for the next.
-    let mut steps = Vec::new();
-    for window in 0..180 {
-        world.play(1, SKEWED);
-        if world.spread() < 100 {
-            steps.push(window);
-        }
-    }
-    assert_eq!(steps.len(), 5, "{steps:?}");
-    let waits: Vec<usize> = steps.windows(2).map(|two| two[1] - two[0]).collect();
-    assert!(waits.windows(2).all(|two| two[1] > two[0]), "{steps:?}");
+    // At 80 %, all clients in one zone would take five pods to 96 %.
+    assert_eq!(world.play(180, SKEWED), 0);
     let spread = world.tracker.spread().unwrap();
-    assert!(matches!(spread.wait, SpreadWait::Calm(_)), "{spread:?}");
+    assert_eq!((spread.percent, spread.wait), (100, SpreadWait::NoRoom));
     assert_eq!(spread.since, crate::now() + 7 * MINUTE);
 
     // The same clients at night.
-    world.play(180, &[0.6, 0.2, 0.2]);
-    assert_eq!(world.spread(), 0);
-
-    // A calm hour resets the wait.
-    world.play(60, &[0.6, 0.2, 0.2]);
-    world.play(1, &[0.6, 0.6, 3.0]);
-    assert_eq!(world.spread(), 100);
     world.play(10, &[0.6, 0.2, 0.2]);
     assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn a_service_whose_bursts_recur_tries_to_return_ever_more_rarely() {
+    let mut world = loaded(SIX);
+    let windows_of_spread = |world: &mut World| {
+        world.play(1, SKEWED);
+        let mut windows = 0;
+        while world.spread() > 0 {
+            world.play(1, EVEN);
+            windows += 1;
+        }
+        windows
+    };
+    let waits = [(); 5].map(|()| windows_of_spread(&mut world));
+    assert_eq!(waits.map(|it| it - waits[0]), [0, 8, 18, 38, 78]);
+
+    // A calm hour resets the wait.
+    world.play(61, EVEN);
+    assert_eq!(windows_of_spread(&mut world), waits[0]);
 }
 
 #[test]
@@ -493,6 +497,8 @@ fn pods_that_fall_to_idle_are_spared_while_the_others_stay_busy_and_lent_again_o
 #[test]
 fn a_fixed_spread_that_is_lowered_or_removed_narrows_in_steps() {
     let mut world = loaded(SIX);
+    // No sample under an even load shows that the pods can use more than one core.
+    annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "1700m".into();
     let mut spreads_after = |value: Option<&str>| {
         annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = value.into();
         let mut spreads = Vec::new();

@@ -73,6 +73,8 @@ fn starting_weights_give_way_to_a_demand_that_keeps_more_in_zone() {
             let zones = ["a", "b", "c"].into_iter().zip(cores);
             world.scene.nodes = zones.map(|(zone, cores)| node(zone, zone, cores)).collect();
             world.idle = idle;
+            // The pods use one core each, and would otherwise count as full.
+            annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "4".into();
             world.write_kubernetes_hints();
             world.play(1, EVEN);
             assert!(world.in_zone() < 0.8, "{cores:?}: {}", world.in_zone());

@@ -11,6 +11,8 @@ fn two_pods() -> World {
     world.idle = 0.0;
     world.request = Some(4.0);
     world.limit = Some(4.0);
+    // Under an even load, no sample shows a new leader that the pods can use more than one core.
+    annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "4".into();
     world.play(2, &[1.0, 1.0]);
     world
 }

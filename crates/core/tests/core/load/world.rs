@@ -80,9 +80,9 @@ pub struct World {
     pub is_cpu: bool,
     pub is_sampled: bool,
     pub dice: Dice,
-    /// How often the leader has stored weights, without confirmations.
+    /// How often the leader has stored weights, without Overlap's bookkeeping.
     pub changes: usize,
-    /// The same with confirmations.
+    /// The same with that bookkeeping.
     pub writes: usize,
 
     // Only `windows.rs` reads the following settings. It applies them to the pods before each step.

@@ -175,9 +175,6 @@ impl Plays {
     fn cause_of_full_pod(&self, tick: usize) -> String {
         let cpu = self.scene.cpu;
         if self.scene.way_in == WayIn::OptIn {
-            if tick < MEASURED {
-                return "price: a first plan from a wrong guess".into();
-            }
             if !cpu.shows_capacity() {
                 return "price: the pods' capacity is unknown".into();
             }

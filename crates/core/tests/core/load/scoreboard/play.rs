@@ -36,6 +36,8 @@ pub struct Play {
     pub remembered_demand: Vec<f64>,
     pub is_watched: bool,
     pub is_traced: bool,
+    /// The windows that pass before the scene's first, without being watched.
+    pub warm_up: usize,
     zones: ZoneWatch,
     router: Router,
     way_in: WayIn,
@@ -55,6 +57,7 @@ impl Play {
             remembered_demand: Vec::new(),
             is_watched: false,
             is_traced: false,
+            warm_up: 0,
             zones: ZoneWatch::default(),
             router,
             way_in,
@@ -105,6 +108,7 @@ impl Play {
         if self.way_in == WayIn::SafetyNet {
             world.use_safety_net();
         }
+        world.use_safe_start();
         world.publish();
         self.services.push(world);
     }
@@ -123,6 +127,11 @@ impl Play {
                     world.tick(false, &self.zones);
                 }
             }
+            let is_watched = std::mem::take(&mut self.is_watched);
+            let recording = self.recording.take();
+            self.run(self.warm_up * TICKS_IN_WINDOW);
+            self.recording = recording;
+            self.is_watched = is_watched;
         }
         for _ in 0..ticks {
             self.tick();

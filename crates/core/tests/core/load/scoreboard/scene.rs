@@ -7,6 +7,9 @@ use super::moment::Moment;
 use super::play::{APP, Play, WayIn};
 use super::score::{Figure, Score};
 
+/// The safe start of Overlap and its steps take about so many windows.
+const START_WINDOWS: usize = 8;
+
 type Step = Box<dyn Fn(&mut Play) + Sync>;
 
 pub struct Scene {
@@ -39,19 +42,27 @@ impl Scene {
     }
 
     pub fn play(&self, router: Router, scrapes: Scrapes, seed: u64) -> Score {
-        self.run(Play::new(router, self.way_in, scrapes, seed))
-            .score
+        self.run(self.begin(router, scrapes, seed)).score
+    }
+
+    /// A scene is about a Service that has started. The sweep judges the start.
+    fn begin(&self, router: Router, scrapes: Scrapes, seed: u64) -> Play {
+        let mut play = Play::new(router, self.way_in, scrapes, seed);
+        if self.way_in == WayIn::OptIn {
+            play.warm_up = START_WINDOWS;
+        }
+        play
     }
 
     /// Every tick from the first [`Self::phase`] on.
     pub fn record(&self, router: Router, scrapes: Scrapes, seed: u64) -> Vec<Moment> {
-        let play = self.run(Play::new(router, self.way_in, scrapes, seed));
+        let play = self.run(self.begin(router, scrapes, seed));
         play.recording.unwrap().moments
     }
 
     pub fn trace(&self, scrapes: Scrapes, seed: u64) {
         println!("=== {}, seed {seed}", self.name);
-        let mut play = Play::new(Router::Zonewise, self.way_in, scrapes, seed);
+        let mut play = self.begin(Router::Zonewise, scrapes, seed);
         play.is_traced = true;
         self.run(play);
     }

@@ -6,7 +6,9 @@ use zonewise_core::cluster::store::{ClusterOptions, Writer};
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::cluster::wire::EndpointSlice;
 use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Decision, EndpointHints, Snapshot, decide, decide_all};
+use zonewise_core::decide::weights::WeightsAction;
+use zonewise_core::decide::{Decision, EndpointHints, Snapshot, decide_all};
+use zonewise_core::internal::decide_write;
 use zonewise_core::load::ChangeCause;
 
 use super::{NAME, Pod, World, annotations, store_rules};
@@ -29,6 +31,13 @@ impl World {
         options.safety_net = true;
         self.cache = Writer::with_options(options);
         self.write_kubernetes_hints();
+    }
+
+    /// A Service's first hints have a spread, as under the chart's defaults.
+    pub fn use_safe_start(&mut self) {
+        let mut options = self.cache.cluster().options().clone();
+        options.safe_start = true;
+        self.cache = Writer::with_options(options);
     }
 
     pub fn prefers_same_zone(&self) -> bool {
@@ -69,13 +78,17 @@ impl World {
         let sent = self.slice();
 
         let cluster = self.cache.cluster();
-        let decision = decide(
-            &Snapshot::take(&cluster, Some(NAME)),
+        let mut snapshot = Snapshot::take(&cluster, Some(NAME));
+        let decision = decide_write(
+            &mut snapshot,
             Some(NAME),
             &SliceRecord::read(&sent),
             &StoredHints::of(&sent, Some(&stored)),
             &self.settings,
         );
+        if let WeightsAction::Set(Some(weights)) = WeightsAction::of(&snapshot, &decision) {
+            self.annotate(weights);
+        }
         for (index, before) in hints_before.into_iter().enumerate() {
             if matches!(decision.endpoint(index), EndpointHints::Stored(_)) {
                 self.pods[index].hints = before;
@@ -92,12 +105,20 @@ impl World {
         self.scene.slices[0]["endpoints"] = self.pods.iter().map(Pod::endpoint).collect();
     }
 
-    pub fn store(&mut self, weights: &StoredWeights) {
+    fn annotate(&mut self, weights: &StoredWeights) {
         for (key, value) in StoredWeights::annotations(Some(weights)) {
             annotations(&mut self.scene.slices[0])[key] = value.into();
         }
-        // A confirmation changes no hint.
-        if self.tracker.last_cause() != Some(ChangeCause::Confirmed) {
+    }
+
+    pub fn store(&mut self, weights: &StoredWeights) {
+        self.annotate(weights);
+        // A confirmation changes no hint, and nor does the need that prepares Overlap for a loss.
+        let cause = self.tracker.last_cause();
+        let prepares_for_loss = cause == Some(ChangeCause::Measured)
+            && weights.tuning().threshold == 0
+            && !self.prefers_same_zone();
+        if cause != Some(ChangeCause::Confirmed) && !prepares_for_loss {
             self.changes += 1;
         }
         self.writes += 1;
@@ -133,7 +154,7 @@ impl World {
         self.weights = decision.weights();
     }
 
-    fn fill_cache(&mut self) {
+    pub(super) fn fill_cache(&mut self) {
         let (scene, now) = (&self.scene, self.now);
         self.cache.replace_all(now, |cache| {
             for node in &scene.nodes {

@@ -1,9 +1,9 @@
 //! Plays a whole window or glance as one step, with pods that the test sets and samples that are neither late nor noisy.
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use zonewise_core::cluster::samples::Samples;
 use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::load::{NamespaceLoad, ZoneWatch};
+use zonewise_core::load::{NamespaceLoad, Observation, ZoneWatch};
 use zonewise_core::settings::Settings;
 
 use super::super::MINUTE;
@@ -83,6 +83,14 @@ impl World {
             self.scene.slices = slices;
         }
         self.last().writes[0].1.clone()
+    }
+
+    /// Shows `samples` to the leader, although the webhook has not seen the slice.
+    pub fn observe_without_write(&mut self, samples: &Samples, now: Timestamp) -> Observation {
+        self.fill_cache();
+        let cluster = self.cache.cluster();
+        let load = NamespaceLoad::new(&cluster, &self.settings, &[], samples);
+        self.tracker.observe(&load, &self.name, now)
     }
 
     /// Plays a window in which the leader sees the Service, but none of its slices.

@@ -1,0 +1,129 @@
+//! Prepares a Service without a CPU target for the loss of pods. Once its pods are half full, it
+//! stores the [need](crate::cluster::need), as under the safety net. `decide/headroom.rs` then
+//! lowers the threshold in the write that removes a pod. This need never raises the threshold.
+//!
+//! Example: six pods at 77 % lose one. The usual plan for five has a pod at +17 %, which would be
+//! 108 % of its capacity. With the need, all five share the load at 92 %.
+
+use super::change::{Comparison, WeightsUpdate};
+use super::safe_step::is_safe;
+use super::spread::WIDEST;
+use super::target::{FALL_WINDOWS, lower_threshold};
+use super::{Learner, ServiceReading, spread};
+use crate::cluster::need::{Need, RESERVE};
+use crate::decide::headroom::MARK;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::float;
+use crate::load::state::cause::ChangeCause;
+
+/// Pods that use this share of their capacity on average can lose a third of their number, and
+/// the default threshold still makes none busy.
+const LOADED: f64 = 0.5;
+
+/// The average pod's share of its CPU capacity. The guess of one thread is no part of it, because
+/// it would change the hints of many Services that have ample CPU.
+fn fullness(reading: ServiceReading<'_>) -> Option<f64> {
+    reading.busy.utilization?.mean_fullness()
+}
+
+/// The pods that the traffic needs at the safety net's mark, without a reserve.
+fn measured_pods(service: &CachedService<'_>, reading: ServiceReading<'_>) -> Option<f64> {
+    Some(fullness(reading)? / MARK * float(service.ready_pods()))
+}
+
+fn is_loaded(reading: ServiceReading<'_>) -> bool {
+    fullness(reading).is_some_and(|mean| mean > LOADED)
+}
+
+/// The stored need, or a higher one if the traffic has outgrown it.
+pub(super) fn current_need(
+    service: &CachedService<'_>,
+    reading: ServiceReading<'_>,
+) -> Option<Need> {
+    let stored = service.tuning().need;
+    // After a scale-out, the samples of the old pods still have the traffic of the new ones.
+    if service.mark().is_none()
+        && is_loaded(reading)
+        && reading.pod_loads.is_some()
+        && let Some(pods) = measured_pods(service, reading)
+        && stored < Some(Need::of(pods))
+    {
+        return Some(Need::of(RESERVE * pods));
+    }
+    stored
+}
+
+/// The update to a higher need, which can't wait. `demand` has each zone's share.
+pub(super) fn raise_need(
+    service: &CachedService<'_>,
+    reading: ServiceReading<'_>,
+    demand: &[f64],
+) -> Option<WeightsUpdate> {
+    let need = current_need(service, reading);
+    // No threshold changes the hints of the widest spread, and its next step stores the need.
+    if need == service.tuning().need || service.tuning().spread == WIDEST {
+        return None;
+    }
+    // While the hints stay, the weights have rules of their own, which wait for more evidence.
+    let comparison = Comparison::new(service, demand).with_need(need);
+    let update = comparison.update_to(service.learned_shares(), ChangeCause::Measured)?;
+    if comparison.keeps_hints(&update) {
+        return Some(update);
+    }
+    lower_threshold(service, demand, need, ChangeCause::NoSpareCpu)
+}
+
+impl Learner {
+    /// Remembers the last window in which the traffic may have needed about the stored pods.
+    pub(super) fn note_need(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) {
+        let is_too_high = match (service.tuning().need, measured_pods(service, reading)) {
+            (None, _) => false,
+            (Some(_), None) => true,
+            (Some(stored), Some(pods)) => RESERVE * Need::of(RESERVE * pods).pods() < stored.pods(),
+        };
+        // Full pods understate the need, and young ones may lack their share.
+        if !is_too_high || reading.busy.is_busy() || reading.pods.has_young_pods() {
+            self.needed_in = reading.window;
+        }
+    }
+
+    /// The update to a lower need or to none, once it is due.
+    pub(super) fn relax_need(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<WeightsUpdate> {
+        let pods = measured_pods(service, reading);
+        let (windows, cause) = match pods {
+            Some(_) => (FALL_WINDOWS, ChangeCause::SpareCpu),
+            None => (spread::HOUR, ChangeCause::Unmeasured),
+        };
+        if reading.window - self.needed_in < windows {
+            return None;
+        }
+        let mut need = None;
+        if is_loaded(reading) {
+            need = pods.map(|pods| Need::of(RESERVE * pods));
+        }
+
+        let demand = self.demand.shares();
+        let comparison = Comparison::new(service, &demand).with_need(need);
+        let mut update = comparison
+            .change_to(service.learned_shares(), cause)
+            .ok()??;
+        if comparison.keeps_hints(&update) {
+            update.cause = ChangeCause::Measured;
+            return Some(update);
+        }
+        if is_safe(service, &demand, &update, reading) {
+            return Some(update);
+        }
+        // Equal hints would hide the demand for ever. The steps of a spread can reveal it.
+        if reading.is_new && reading.revealing_loads().is_none() {
+            return comparison
+                .with_spread(WIDEST)
+                .update_to(Some(&demand), cause);
+        }
+        None
+    }
+}

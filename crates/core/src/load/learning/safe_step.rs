@@ -1,0 +1,62 @@
+//! The rule for every change of Overlap that can wait: it must keep all pods under 90 % of their
+//! CPU capacity, under every demand that fits the load.
+//!
+//! Example: six pods at 72 % serve all zones, so any demand fits. Each zone may be left with five
+//! pods, which all clients would take to 86 %. Four would be at 108 %.
+
+use super::ServiceReading;
+use super::change::WeightsUpdate;
+use super::prediction::Prediction;
+use crate::load::judge::fullness::fills_pods;
+use crate::load::sample::fitting::FittingDemands;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::mean;
+use crate::load::sample::zone_means::mean_load;
+
+/// Whether the `update` is safe. `estimate` has each zone's share.
+pub(super) fn is_safe(
+    service: &CachedService<'_>,
+    estimate: &[f64],
+    update: &WeightsUpdate,
+    reading: ServiceReading<'_>,
+) -> bool {
+    is_bearable(worst_overload(service, estimate, update, reading), reading)
+}
+
+/// How far the `update` can take a pod above the average, under any demand that the load can't
+/// tell from the `estimate`.
+pub(super) fn worst_overload(
+    service: &CachedService<'_>,
+    estimate: &[f64],
+    update: &WeightsUpdate,
+    reading: ServiceReading<'_>,
+) -> f64 {
+    let (planned, has_plan) = service.planned_with(update.stored.clone());
+    let fitting = FittingDemands::new(estimate, reading.revealing_loads());
+    let mut worst: f64 = 0.0;
+    for parts in Prediction::of(&planned, estimate, has_plan).parts_of_pods() {
+        let demand = fitting.worst_for(&parts);
+        if let Some(quality) = Prediction::of(&planned, &demand, has_plan).quality() {
+            worst = worst.max(quality.worst_overload);
+        }
+    }
+    (1.0 + worst) * cost_in_slowest_zone(service, reading) - 1.0
+}
+
+/// The CPU that the same traffic takes in the slowest zone's pods, as a multiple of the average.
+/// Only equal hints show that. Under others, it passes for demand.
+fn cost_in_slowest_zone(service: &CachedService<'_>, reading: ServiceReading<'_>) -> f64 {
+    let Some(pod_loads) = reading.pod_loads.filter(|it| it.peers.len() == 1) else {
+        return 1.0;
+    };
+    let average = mean(pod_loads.by_pod.iter().flatten().copied());
+    let zones = (0..service.zones().len()).filter_map(|zone| mean_load(pod_loads, zone));
+    zones.map(|load| load / average).fold(1.0, f64::max)
+}
+
+/// Whether the pods have the headroom for this `overload`. Without samples of their CPU, nothing
+/// speaks against it.
+pub(super) fn is_bearable(overload: f64, reading: ServiceReading<'_>) -> bool {
+    let fullness = reading.busy.fullness;
+    !fullness.is_some_and(|mean| fills_pods(mean, overload))
+}

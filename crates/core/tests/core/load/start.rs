@@ -1,0 +1,242 @@
+//! Tests the safe start of Overlap, and the steps that narrow a spread. An even load is 1 core.
+
+use zonewise_core::cluster::tuning::TUNING;
+use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_core::load::{ChangeCause, SpreadWait};
+
+use super::world::{EVEN, NINE, SIX, World, annotations};
+use crate::builders::{Build as _, node};
+
+const START: Option<&str> = Some("spread=100,cause=start");
+
+/// Half a core for the average pod.
+const HALF_EVEN: &[f64] = &[0.5, 0.5, 0.5];
+const HALF_IN_A: &[f64] = &[1.2, 0.15, 0.15];
+const IDLE: &[f64] = &[0.001, 0.001, 0.001];
+
+/// A Service without hints, whose pods have a limit of one core.
+fn unhinted(pods: &str) -> World {
+    let mut world = World::new(pods);
+    world.idle = 0.0;
+    world.limit = Some(1.0);
+    world.use_safe_start();
+    world.write_kubernetes_hints();
+    world
+}
+
+fn starting(pods: &str) -> World {
+    let mut world = unhinted(pods);
+    world.publish();
+    world
+}
+
+fn with_same_zone(pods: &str) -> World {
+    let mut world = unhinted(pods);
+    let service = world.scene.services[0].take();
+    world.scene.services[0] = service.with("/spec/trafficDistribution", "PreferSameZone");
+    world.write_kubernetes_hints();
+    world
+}
+
+fn is_starting(world: &World) -> bool {
+    world.stored_annotation(TUNING).as_deref() == START
+}
+
+fn wait(world: &World) -> SpreadWait {
+    world.tracker.spread().unwrap().wait
+}
+
+/// Plays so many `windows`, and returns the most cores that the traffic has asked of a pod.
+fn fullest(world: &mut World, windows: usize, demand: &[f64]) -> f64 {
+    let mean = demand.iter().sum::<f64>() / super::world::float(demand.len());
+    let mut fullest: f64 = 0.0;
+    for _ in 0..windows {
+        world.play(1, demand);
+        fullest = fullest.max(mean * (1.0 + world.overload()));
+    }
+    fullest
+}
+
+#[test]
+fn first_hints_share_all_pods_and_store_a_value_that_needs_no_clock() {
+    let mut world = starting(SIX);
+    assert!(world.pods.iter().all(|pod| pod.hints == ['a', 'b', 'c']));
+    let stored = annotations(&mut world.scene.slices[0]);
+    let weights = "1970-01-01T00:00:00Z a=33.333333,b=33.333333,c=33.333333";
+    assert_eq!(stored[WEIGHTS], weights);
+    let tuning = "1970-01-01T00:00:00Z spread=100,cause=start";
+    assert_eq!(stored[TUNING], tuning);
+}
+
+#[test]
+fn a_service_does_not_start_if_its_weights_are_no_guess_or_stay_as_they_are() {
+    for (key, value) in [
+        ("zonewise.dev/zone-weights", "a=1,b=1,c=1"),
+        ("zonewise.dev/callers", "web"),
+        ("zonewise.dev/weights-from", "capacity"),
+        ("zonewise.dev/heuristic", "Auto"),
+    ] {
+        let mut world = unhinted(SIX);
+        annotations(&mut world.scene.services[0])[key] = value.into();
+        world.publish();
+        assert!(
+            world.has_kubernetes_hints() && !is_starting(&world),
+            "{key}"
+        );
+    }
+}
+
+#[test]
+fn a_service_with_hints_does_not_start_again_even_if_one_write_replaces_all_pods() {
+    let mut world = World::new(SIX);
+    world.use_safe_start();
+    world.publish();
+    world.scale_to(5);
+    world.rename_pods(1);
+    world.publish();
+    assert!(world.has_hints());
+    assert_eq!(world.stored(), None);
+}
+
+#[test]
+fn kubernetes_hints_count_as_a_start_only_if_overlap_would_keep_them() {
+    let mut uneven = with_same_zone("a a a a b c");
+    uneven.publish();
+    assert!(is_starting(&uneven));
+
+    let mut even = with_same_zone(SIX);
+    even.publish();
+    assert!(even.has_kubernetes_hints() && !is_starting(&even));
+}
+
+#[test]
+fn the_leader_stores_nothing_that_would_replace_a_start_which_is_due() {
+    let mut world = with_same_zone("a a a a b c");
+    annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "50%".into();
+    let millicores = [600.0; 6];
+    for minute in 0..3 {
+        let now = crate::now() + minute * super::MINUTE;
+        let observation = world.observe_without_write(&super::samples(&millicores, now), now);
+        assert!(observation.writes.is_empty());
+    }
+}
+
+#[test]
+fn the_first_step_waits_for_two_samples_of_pods_that_have_warmed_up() {
+    let mut world = starting(SIX);
+    // The sample of the fourth window is the first to begin after the pods' warm-up.
+    assert_eq!(world.play(4, HALF_EVEN), 0);
+    assert_eq!(wait(&world), SpreadWait::Samples(1));
+    assert_eq!(
+        world.tracker.spread().unwrap().since,
+        crate::now() + super::MINUTE
+    );
+
+    assert_eq!(world.play(1, HALF_EVEN), 1);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Start));
+    assert_eq!(world.spread(), 65);
+    world.play(1, HALF_EVEN);
+    assert!(world.has_kubernetes_hints());
+    assert_eq!(world.stored_annotation(TUNING), None);
+}
+
+#[test]
+fn no_step_of_a_start_makes_a_pod_busy_wherever_the_clients_are() {
+    for pods in [SIX, NINE, "a a a a b b b c c c c c"] {
+        for load in [0.3, 0.5, 0.6, 0.7, 0.8] {
+            for shares in [[0.8, 0.1, 0.1], [0.0, 0.5, 0.5], [0.0, 0.0, 1.0]] {
+                let mut world = starting(pods);
+                let fullest = fullest(&mut world, 20, &shares.map(|it| 3.0 * load * it));
+                assert!(fullest < 0.9, "{pods} at {load}, {shares:?}: {fullest}");
+                let has_gained = world.spread() < 100;
+                assert!(has_gained || load > 0.7, "{pods} at {load}, {shares:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn no_step_fills_the_pods_of_a_zone_with_slower_cpus() {
+    let mut world = starting(SIX);
+    // These pods are at 82 % under even hints, although the average pod is at 69 %.
+    world.bias = vec![1.3, 1.3];
+    assert_eq!(world.play(20, &[0.63; 3]), 0);
+    assert_eq!(wait(&world), SpreadWait::NoRoom);
+}
+
+#[test]
+fn no_step_gives_up_traffic_in_zone_and_the_demand_that_it_has_revealed() {
+    let pods = ["a"; 11].iter().chain(&["b"; 10]).chain(&["c"; 10]);
+    let mut world = starting(&pods.copied().collect::<Vec<_>>().join(" "));
+    assert!(fullest(&mut world, 12, &[0.33, 0.33, 0.99]) < 0.9);
+    assert!(world.spread() == 0 && world.in_zone() > 0.5);
+}
+
+#[test]
+fn the_start_lasts_while_the_pods_are_idle_and_through_a_gap_in_the_samples() {
+    let mut world = starting(SIX);
+    assert_eq!(world.play(200, IDLE), 0);
+    assert_eq!(wait(&world), SpreadWait::Traffic);
+    world.is_sampled = false;
+    assert_eq!(world.play(30, IDLE), 0);
+
+    world.is_sampled = true;
+    assert_eq!(world.play(1, HALF_IN_A), 0);
+    assert!(fullest(&mut world, 10, HALF_IN_A) < 0.9);
+    assert!(world.spread() == 0 && world.in_zone() > 0.4);
+}
+
+#[test]
+fn without_any_samples_the_usual_plan_applies_after_five_windows() {
+    let mut world = starting(SIX);
+    world.is_sampled = false;
+    assert_eq!(world.play(5, EVEN), 0);
+    assert_eq!(world.play(60, EVEN), 1);
+    assert!(world.has_kubernetes_hints());
+    world.publish();
+    assert!(!is_starting(&world));
+}
+
+#[test]
+fn busy_pods_soon_after_the_start_are_no_relapse() {
+    let mut world = starting(SIX);
+    world.play(7, HALF_EVEN);
+    world.play(1, HALF_IN_A);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Busy));
+    world.play(4, HALF_EVEN);
+    assert!(world.has_kubernetes_hints());
+}
+
+#[test]
+fn a_start_ends_at_a_fixed_spread() {
+    let mut world = unhinted(SIX);
+    annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "66%".into();
+    world.publish();
+    world.play(10, HALF_EVEN);
+    let tuning = world.stored_annotation(TUNING);
+    assert_eq!(tuning.as_deref(), Some("spread=66"));
+}
+
+#[test]
+fn only_the_guess_of_one_thread_holds_a_spread_until_the_capacity_is_set() {
+    let mut world = starting(SIX);
+    world.limit = Some(4.0);
+    let demand = [0.8; 3];
+    assert_eq!(world.play(20, &demand), 0);
+    assert_eq!(wait(&world), SpreadWait::OneCore);
+
+    annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "4".into();
+    world.play(3, &demand);
+    assert!(world.has_kubernetes_hints());
+}
+
+#[test]
+fn with_over_eight_zones_no_step_reveals_the_clients_so_loaded_pods_stay_shared() {
+    let mut world = unhinted("a a b b c c d d e e f f g g h h i i j j");
+    world.scene.nodes = ('a'..='j').map(|it| node(&it.to_string(), it, 4)).collect();
+    world.publish();
+    let mut demand = [0.25; 10];
+    demand[0] = 2.4;
+    assert!(fullest(&mut world, 20, &demand) < 0.47);
+    assert_eq!(wait(&world), SpreadWait::NoRoom);
+}
