@@ -397,6 +397,10 @@ test("a timeline says why a spread stays, has no dot in a gap, and does without 
   const line = await inPage(() => document.querySelector("path.inZoneShare").getAttribute("d"));
   assert.deepEqual(line.match(/M[\d.]+/g), ["M10.00", "M20.00", "M40.00", "M100.00"]);
   await audit();
+
+  const start = { share: 1, since: at(1), why: "the pods are idle", starting: true };
+  await answerWith({ generation: 2, timeline: { since: at(0), stepSeconds: 60, points, changes, cpu: null, spread: start } });
+  await shows(".lead", /^Starting since .*: each zone uses all pods, .*; the pods are idle\.$/);
 });
 
 test("a timeline draws no share before it is known, breaks its lines at a gap, and says when all pods were full", async () => {

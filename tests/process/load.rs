@@ -4,6 +4,7 @@
 pub mod busy;
 pub mod net_state;
 mod net_switch;
+mod start;
 mod timeline;
 
 use std::sync::Arc;

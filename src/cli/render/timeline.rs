@@ -47,7 +47,11 @@ fn about_spread(spread: &PresentSpread) -> String {
         "all pods".to_owned()
     };
     let since = spread.since.0;
-    let state = format!("The traffic has been spread since {since}, and each zone uses {pods}");
+    let state = if spread.starting {
+        format!("The Service has been starting since {since}, and each zone uses {pods}")
+    } else {
+        format!("The traffic has been spread since {since}, and each zone uses {pods}")
+    };
     match &spread.why {
         Some(why) => format!("{state}: {why}."),
         None => format!("{state}."),

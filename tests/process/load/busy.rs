@@ -48,13 +48,13 @@ pub fn set_limit(api: &LeaderApi, limit: &str) {
 }
 
 /// The stored tuning, without its time.
-fn tuning(api: &LeaderApi) -> Option<String> {
+pub fn tuning(api: &LeaderApi) -> Option<String> {
     let slice = api.objects.get(Resource::EndpointSlices, "shop/web");
     let value = slice["metadata"]["annotations"][TUNING].as_str()?;
     Some(value.split_once(' ')?.1.to_owned())
 }
 
-fn events(api: &LeaderApi, reason: &str) -> Vec<Value> {
+pub fn events(api: &LeaderApi, reason: &str) -> Vec<Value> {
     let mut events = api.calls().events.clone();
     events.retain(|event| event["reason"] == reason);
     events

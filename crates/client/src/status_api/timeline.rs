@@ -67,4 +67,7 @@ pub struct PresentSpread {
     pub since: Time,
     /// Why the spread stays and what would end it, as a lowercase clause. `None` until the next reading after a change.
     pub why: Option<String>,
+    /// Whether the spread belongs to the Service's safe start.
+    #[serde(default)]
+    pub starting: bool,
 }

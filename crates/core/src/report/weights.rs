@@ -96,7 +96,11 @@ impl WeightsReport {
             !learns || params.is_some_and(|params| params.has_learned(stored))
         });
 
-        let source = if run.is_by_capacity() {
+        let is_guess = learns
+            && stored
+                .as_ref()
+                .is_some_and(StoredWeights::is_first_of_start);
+        let source = if run.is_by_capacity() || is_guess {
             WeightsSource::Capacity
         } else if uses_stored {
             WeightsSource::Stored

@@ -5,7 +5,7 @@
 //! `InsufficientNodeInfo` when it prevents measuring capacity. Node Events are posted first, and those of gained hints last.
 //! Weights that follow the load cause `ZoneWeightsChanged` and `ZoneWeightsHeld`. zonewise's own Namespace gets the Warnings
 //! `ZoneLoadCollapsed` and `ZoneIsolated`, and `ZoneIsolationEnded`.
-//! The safety net causes `BorrowingStarted` and `BorrowingEnded`.
+//! The safety net causes `BorrowingStarted` and `BorrowingEnded`, and a safe start `StartEnded`.
 //!
 //! Every replica records the changes after its startup, but only the leader posts Events. A new leader also posts the
 //! changes of the last minute.
@@ -101,6 +101,8 @@ pub enum EventState {
     BorrowingStarted,
     /// That rescue has ended.
     BorrowingEnded,
+    /// The safe start has ended.
+    StartEnded,
     /// This zone seems to fail as a whole.
     ZoneCollapsed(Arc<str>),
     /// This zone is isolated until this time.

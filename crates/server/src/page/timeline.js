@@ -15,7 +15,7 @@ import { card, count, effect, heuristic, share, shortTime, time } from "./parts.
  * @property {string | null} [neededHelp]
  * @property {Change[]} changes
  * @property {number | null} cpu
- * @property {{ share: number, since: string, why: string | null } | null} spread
+ * @property {{ share: number, since: string, why: string | null, starting: boolean } | null} spread
  * @typedef {object} Decision
  * @property {string} time
  * @property {string} addressType
@@ -45,7 +45,7 @@ export function presentState({ now }, { spread, cpu }) {
   const inZone = `${share(now.inZoneShare)} of the traffic stays in its zone`;
   if (!spread) return `${inZone}${cpu == null ? "" : `, and the busiest pod uses ${share(cpu)} of its CPU capacity`}.`;
   const pods = spread.share < 1 ? `at least ${share(spread.share)} of the pods` : "all pods";
-  return ["Spread since ", shortTime(spread.since), `: each zone uses ${pods}, so ${inZone}`, spread.why && `; ${spread.why}`, "."];
+  return [spread.starting ? "Starting since " : "Spread since ", shortTime(spread.since), `: each zone uses ${pods}, so ${inZone}`, spread.why && `; ${spread.why}`, "."];
 }
 
 /**

@@ -16,7 +16,7 @@
 //! | `BusyGain` | the plan of Overlap would make a pod busy at the measured load | the gain is listed last |
 //! | `OneMorePod` | Overlap gives a Service that is not opted in no hints, but would with one more pod | none |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
-//! | `Spread`, `OutdatedHints` | the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
+//! | `Spread`, `OutdatedHints` | the Service is starting, the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
 //! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
 //! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | Overlap is advised, even if less stays in zone |
@@ -165,6 +165,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
     rule(Blocker, "InvalidAnnotation", "an annotation is invalid", spread::even_by_mistake),
+    rule(Blocker, "Spread", "the Service is starting", cpu::start),
     rule(Blocker, "Spread", "the slices lack the spread for busy pods", cpu::missing_spread),
     rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
     rule(Blocker, "SamePods", "the load can't tell two zones apart", cpu::same_pods),
@@ -217,6 +218,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Note, "Utilization", "", cpu::utilization),
     rule(Note, "SlowSamples", "", cpu::slow_samples),
     rule(Note, "CpuTarget", "", cpu::target),
+    rule(Note, "LoweredThreshold", "", cpu::lowered_threshold),
     rule(Note, "InvalidCpuAnnotation", "", cpu::invalid_annotation),
     rule(Note, "SpreadWithoutOptIn", "", spread::without_opt_in),
     rule(Note, "HandedToKubernetes", "", handed_to_kubernetes),

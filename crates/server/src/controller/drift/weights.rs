@@ -87,7 +87,11 @@ impl DriftController {
             self.deps.state.loads.add_change(name, change.clone());
             self.deps.metrics.learned.inc();
         }
-        if proposal.needs_event {
+        if proposal.ends_start {
+            let note = format!("The safe start has ended. {message}");
+            let state = EventState::StartEnded;
+            self.deps.events.announce(name, uid, state, note);
+        } else if proposal.needs_event {
             let state = EventState::WeightsChanged(proposal.weights.as_str().into());
             self.deps.events.announce(name, uid, state, message);
         }

@@ -349,7 +349,9 @@ impl ServiceHistory {
             record.note_spared_zone();
         }
         // The small steps between these changes are only logged.
-        let starts_or_ends_learning = is_learned != has_learned(&snapshot, params.as_ref());
+        let [was_starting, is_starting] = tunings.map(|it| it.is_start);
+        let starts_or_ends_learning =
+            !was_starting && is_learned != has_learned(&snapshot, params.as_ref());
         let needs_event = (starts_or_ends_learning && record.is_noticeable())
             || cause.is_help()
             || cause == ChangeCause::IdlePods;
@@ -360,6 +362,7 @@ impl ServiceHistory {
             weights,
             is_learned,
             needs_event: needs_event && is_reported,
+            ends_start: was_starting && !is_starting,
             is_withdrawn: false,
         })
     }

@@ -25,6 +25,8 @@ pub(crate) struct Proposal {
     /// What the timeline gets then.
     pub change: Option<LoopChange>,
     pub needs_event: bool,
+    /// Whether the change ends a safe start, which has an Event of its own.
+    pub ends_start: bool,
     /// No further write may begin. An earlier one may still store the weights, even after its timeout, and is then reported.
     pub is_withdrawn: bool,
 }

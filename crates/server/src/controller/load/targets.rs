@@ -86,7 +86,8 @@ fn find_in_namespace(
             .slices
             .iter()
             .filter_map(|slice| slice.weights.as_ref());
-        let has_learned = stored.any(|weights| params.has_learned(weights));
+        // The webhook stores a safe start without knowing whether the cluster has a source.
+        let has_learned = stored.any(|it| params.has_learned(it) && !it.tuning().is_start);
         let is_annotated = service.annotations.weights_from.is_some()
             || record
                 .as_ref()

@@ -153,8 +153,12 @@ impl Timeline {
         };
         let share = change.spread();
         if share > 0.0 {
-            let why = None;
-            self.spread = Some(Box::new(PresentSpread { share, since, why }));
+            self.spread = Some(Box::new(PresentSpread {
+                share,
+                since,
+                why: None,
+                starting: change.is_start,
+            }));
         }
     }
 

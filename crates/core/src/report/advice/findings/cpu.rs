@@ -4,8 +4,12 @@ use super::super::Advice;
 use crate::cluster::annotations::{CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU};
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{BUSY, Pressure};
+use crate::decide::headroom::bearable_threshold;
 use crate::decide::policy::{Cover, OptInSource, configured_threshold};
+use crate::load::judge::fullness::fills_pods;
 use crate::load::{FALL_WINDOWS, has_twin_zones, is_overload};
+use crate::planner::counts::ratio;
+use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::report::dry_run::DryRun;
@@ -21,21 +25,56 @@ fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
     Some(advice.run.snapshot.service()?.stored_weights()?.tuning())
 }
 
-/// The pods that the load loop's spread gives each zone, in words.
-fn spread_pods(advice: &Advice<'_>) -> Option<String> {
-    let spread = tuning(advice)?.spread;
+/// The tuning, if it has a spread of the load loop's own.
+fn own_spread(advice: &Advice<'_>) -> Option<Tuning> {
+    let tuning = tuning(advice)?;
     // The leader also stores a fixed spread, so that it can narrow it in steps later.
-    if spread <= advice.run.snapshot.fixed_spread(advice.run.service) {
+    if tuning.spread <= advice.run.snapshot.fixed_spread(advice.run.service) {
         return None;
     }
-    Some(at_least_of_pods(spread))
+    Some(tuning)
+}
+
+pub(super) fn start(advice: &Advice<'_>) -> Option<String> {
+    let tuning = own_spread(advice)?;
+    if !tuning.is_start {
+        return None;
+    }
+    Some(format!(
+        "The Service is starting, so each zone is served by {}. The start waits for two samples of \
+         pods that have traffic. {}",
+        at_least_of_pods(tuning.spread),
+        next_step(advice, tuning)
+    ))
+}
+
+/// How the load loop goes on from its spread, as far as one sample shows that.
+fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
+    // The smallest step takes one pod from a zone, and all clients may be in that zone.
+    let least_overload = ratio(1, (advice.ready as u64).saturating_sub(1));
+    if tuning.spread == EVEN
+        && let Some(mean) = advice.utilization.and_then(|it| it.mean_fullness())
+        && fills_pods(mean, least_overload)
+    {
+        return format!(
+            "At {} of their CPU capacity, the pods lack headroom for fewer pods in a zone. The spread \
+             stays until the load falls or there are more pods.",
+            share(Some(mean))
+        );
+    }
+    format!(
+        "The load loop narrows the spread in steps, and stops if the pods lack headroom for the next. \
+         It counts at most one core for a container, unless a sample shows more or you set \
+         {CPU_CAPACITY}. zonewise explain --live says what it waits for."
+    )
 }
 
 pub(super) fn missing_spread(advice: &Advice<'_>) -> Option<String> {
-    let pods = spread_pods(advice)?;
-    if !advice.run.needs_write {
+    let tuning = own_spread(advice)?;
+    if tuning.is_start || !advice.run.needs_write {
         return None;
     }
+    let pods = at_least_of_pods(tuning.spread);
     Some(format!(
         "Pods were busy, so each zone should be served by {pods}. The stored hints differ."
     ))
@@ -43,13 +82,14 @@ pub(super) fn missing_spread(advice: &Advice<'_>) -> Option<String> {
 
 /// Plans under a spread say nothing about the usual ones, so there is no advice meanwhile.
 pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
-    let pods = spread_pods(advice)?;
-    if advice.run.needs_write {
+    let tuning = own_spread(advice)?;
+    if tuning.is_start || advice.run.needs_write {
         return None;
     }
     Some(format!(
-        "Pods were busy, so each zone is served by {pods}. The load loop lowers that step by step, and \
-         stops before a step that would make pods busy."
+        "The load loop has spread the traffic, so each zone is served by {}. {}",
+        at_least_of_pods(tuning.spread),
+        next_step(advice, tuning)
     ))
 }
 
@@ -193,6 +233,24 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     };
     Some(format!(
         "Despite the CPU target of {target}, the configured threshold of {configured} applies, because {why}."
+    ))
+}
+
+/// Gives the reason why a Service without a CPU target is planned more evenly than it asks for.
+pub(super) fn lowered_threshold(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    if run.net().is_some() || run.snapshot.cpu_target(run.service).is_some() {
+        return None;
+    }
+    let lowered = bearable_threshold(run.threshold(), tuning(advice)?.need?, advice.ready);
+    if lowered == run.threshold() {
+        return None;
+    }
+    Some(format!(
+        "The pods lack headroom for the threshold of {}, so the hints are planned for {}. More pods \
+         or less load raise it again.",
+        share(Some(run.threshold().as_fraction())),
+        share(Some(lowered.as_fraction()))
     ))
 }
 

@@ -73,6 +73,7 @@ impl Fixture {
             is_learned: true,
             message: weights,
             needs_event: false,
+            ends_start: false,
             is_withdrawn: false,
         };
         self.proposals.add("shop/web".into(), proposal);
@@ -273,6 +274,7 @@ async fn a_confirmation_joins_only_a_short_queue() {
             is_learned: false,
             message: weights.to_owned(),
             needs_event: false,
+            ends_start: false,
             is_withdrawn: false,
         };
         leader.proposals.add("shop/web".into(), proposal);

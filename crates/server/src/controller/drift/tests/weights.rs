@@ -49,6 +49,7 @@ impl Fixture {
             is_learned: true,
             message: weights.to_owned(),
             needs_event: true,
+            ends_start: false,
             is_withdrawn: false,
         };
         self.proposals.add("shop/web".into(), proposal);

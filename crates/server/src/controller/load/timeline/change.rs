@@ -26,6 +26,8 @@ pub(crate) struct LoopChange {
     basis: Basis,
     /// Whether the pods of one zone serve no other after the change.
     spares: bool,
+    /// Whether the Service is still starting after the change.
+    pub(super) is_start: bool,
     relieves_a_pod: bool,
 }
 
@@ -51,6 +53,7 @@ impl LoopChange {
             cpu: Percent::UNKNOWN,
             basis: Basis::Annotation,
             spares: false,
+            is_start: tunings[1].is_start,
             relieves_a_pod: cause.relieves_a_pod(tunings[0], tunings[1]),
         }
     }

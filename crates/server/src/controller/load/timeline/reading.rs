@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use super::time;
 use zonewise_client::status_api::timeline::PresentSpread;
@@ -62,18 +61,21 @@ fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<PresentSpread> {
     if percent == 0 {
         return None;
     }
-    let mut report = PresentSpread {
-        share: f64::from(percent) / 100.0,
-        since: Time(stored.time().parse().ok()?),
-        why: None,
-    };
+    let mut since = stored.written_at();
+    let mut why = None;
     if let Some(state) = tracker.spread() {
-        report.since = time(state.since.as_second());
+        since = Some(state.since);
         if state.percent == percent {
-            report.why = Some(state.wait.to_string());
+            why = Some(state.wait.to_string());
         }
     }
-    Some(report)
+    let since = since?;
+    Some(PresentSpread {
+        share: f64::from(percent) / 100.0,
+        since: time(since.as_second()),
+        why,
+        starting: stored.tuning().is_start,
+    })
 }
 
 /// The planned share under the stored hints, on the worst port of any address type.
