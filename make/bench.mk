@@ -5,7 +5,7 @@ scoreboard: need-rust ## Score the load loop by traffic in zone and harm (SCENES
 	@cargo test --workspace --test core -- --ignored --nocapture --exact load::scoreboard::print
 
 .PHONY: sweep
-sweep: need-rust ## Hold the safety net to its promises in 1,200 small Services (PLAYS, FIRST_SEED, CASE; TRACE=1)
+sweep: need-rust ## Hold the safety net, or Overlap with WAY=opt-in, to its promises in 1,200 small Services (PLAYS, FIRST_SEED, CASE; TRACE=1)
 	@cargo test --workspace --test core -- --ignored --nocapture --exact load::scoreboard::sweep::print
 
 .PHONY: safety-net

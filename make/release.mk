@@ -81,5 +81,5 @@ test-opt-in: dist $(CONTROLPLANE)
 
 .PHONY: test-sweep
 test-sweep: need-rust
-	$(call step,the promises of the safety net in thousands of plays)
+	$(call step,the promises of the safety net and of Overlap in thousands of plays)
 	@cargo test --workspace --test core -- --ignored load::scoreboard::sweep::thousands

@@ -96,7 +96,7 @@ const KEYS: &[[&str; 4]] = &[
         TUNING,
         "EndpointSlice",
         "`2026-01-01T00:00:00Z spread=65` or `threshold=100,need=2.5`",
-        "The load loop's spread, or the required pod count of the safety net or a CPU target and the threshold that it allowed. The spread and the threshold are in percent. The annotation counts only beside weights of the same time",
+        "The load loop's spread, the required pod count, and the threshold that it allowed. The spread and the threshold are in percent. `cause=start` marks a safe start, whose first value the webhook writes with a time in 1970. The annotation counts only beside weights of the same time",
     ],
     [
         "recommend.zonewise.dev/starting-spread",
