@@ -72,6 +72,9 @@ pub struct NetPreview {
     pub candidates_not_judged: Vec<Unjudged>,
     /// The Services that only the history keeps from being candidates.
     pub no_room_at_peak: Vec<Arc<str>>,
+    /// The Services that would be candidates if their pods were known to have several threads.
+    #[serde(skip)]
+    pub no_room_in_one_core: Vec<Arc<str>>,
     /// The forecasts and candidates that assume that a recent change was small.
     pub just_changed: Vec<Arc<str>>,
     /// The forecasts and candidates to which the history does not apply.

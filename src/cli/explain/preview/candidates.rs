@@ -160,6 +160,13 @@ impl Candidates<'_> {
                 "Headroom now, but not at the week's peak: {names}."
             ));
         }
+        if !preview.no_room_in_one_core.is_empty() {
+            let names = words::short_list(&preview.no_room_in_one_core);
+            notes.push(format!(
+                "No headroom if the pods have one thread: {names}. If they can use several cores, \
+                 set zonewise.dev/cpu-capacity."
+            ));
+        }
         notes
     }
 

@@ -71,12 +71,12 @@ async fn the_version_of_a_node_without_a_zone_does_not_count() {
 
 #[test]
 fn a_candidate_is_judged_by_its_smallest_pod() {
-    // One zone would need three times the load, which must fit into 1930m.
-    for (millicores, expected) in [(630, 1), (650, 0)] {
+    // One zone would need three times the load, which must fit into 3930m.
+    for (millicores, expected) in [(1290, 1), (1320, 0)] {
         let web = unhinted("web", [&[millicores]; 3]);
-        let mut web = with_resources(&json!({"limits": {"cpu": "2"}}), web);
+        let mut web = with_resources(&json!({"limits": {"cpu": "4"}}), web);
         slice_in(&mut web)["endpoints"][0]["nodeName"] = "small".into();
-        web.push(node("small", "zone-a", 2).with("/status/allocatable/cpu", "1930m"));
+        web.push(node("small", "zone-a", 4).with("/status/allocatable/cpu", "3930m"));
         assert_eq!(candidates(web), expected, "{millicores}");
     }
 }

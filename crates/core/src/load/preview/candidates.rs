@@ -11,10 +11,10 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use super::assumption::with_field;
-use super::demand::{Demand, UNEVEN};
+use super::demand::Demand;
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
-use super::peak_load::{busiest_fullness, mean_fullness, unready_fullness};
+use super::peak_load::{Fullness, usable_cores};
 use super::zoneless::require_zones;
 use super::{FULL, NetPreview, PreviewInput, Protection, Unjudged, Unknown, caveats};
 use crate::cluster::service::TrafficDistribution;
@@ -161,15 +161,22 @@ impl NetPreview {
             return Ok(());
         }
         let demand = Demand::measure(&load, name, timing.moment)?;
-        if !has_room(&demand, &pods, &Peaks::default()) {
-            return Ok(());
-        }
-        if let Some(week) = Week::of(input, name, &demand) {
-            if !has_room(&demand, &pods, &week.highest) {
+        let week = Week::of(input, name, &demand);
+        let no_peaks = Peaks::default();
+        let peaks = week.as_ref().map_or(&no_peaks, |it| &it.highest);
+        let usable = usable_cores(&demand, peaks);
+        let has_room = |peaks, usable| has_room(&Fullness::of(&demand, peaks, usable), &pods);
+        if !has_room(peaks, usable) {
+            if has_room(peaks, f64::INFINITY) {
+                self.no_room_in_one_core.push(name.clone());
+            }
+            if has_room(&no_peaks, usable) {
                 self.has_history = true;
                 self.no_room_at_peak.push(name.clone());
-                return Ok(());
             }
+            return Ok(());
+        }
+        if let Some(week) = &week {
             self.note_history(name, week.gap);
         }
         if timing.assumes_small_change {
@@ -191,17 +198,10 @@ fn crowding(pods: &BTreeMap<Arc<str>, usize>) -> Option<f64> {
     Some(float(pods.values().sum()) / float(*fewest))
 }
 
-fn has_room(demand: &Demand, pods: &BTreeMap<Arc<str>, usize>, peaks: &Peaks) -> bool {
+fn has_room(fullness: &Fullness, pods: &BTreeMap<Arc<str>, usize>) -> bool {
     let Some(crowding) = crowding(pods) else {
         return false;
     };
-    let busiest = busiest_fullness(demand);
-    let mut fullness = mean_fullness(demand, peaks);
-    // Noise does not explain such a pod. It may be slower, and would get the same traffic.
-    if busiest > UNEVEN * fullness {
-        fullness = busiest;
-    }
-    fullness += unready_fullness(demand);
     // A pod that is beyond the mark without any hints has work or connections of its own.
-    fullness * crowding < FULL && busiest < MARK
+    (fullness.counted + fullness.unready) * crowding < FULL && fullness.busiest < MARK
 }

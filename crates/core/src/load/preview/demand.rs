@@ -29,6 +29,7 @@ use crate::settings::Settings;
 const EVEN: f64 = 1.05;
 pub(super) const UNEVEN: f64 = 1.25;
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Demand {
     /// Those whose CPU says something about the pods' room.
     pub containers: Vec<Container>,
@@ -40,6 +41,10 @@ pub(super) struct Demand {
     pub has_hot_pod: bool,
     pub is_capacity_assumed: bool,
     pub is_idle: bool,
+    /// What the busiest container of any pod uses.
+    pub largest_cores: f64,
+    /// Whether the capacity is `zonewise.dev/cpu-capacity`.
+    pub is_annotated: bool,
 }
 
 /// The same container in all pods.
@@ -56,7 +61,7 @@ pub(super) struct Container {
     pub capacity: f64,
     /// The same for the need, which gives a program with one thread at most one core.
     pub counted_capacity: f64,
-    /// Like `counted_capacity`, in the pod that has the least.
+    /// Like `capacity`, in the pod that has the least.
     pub least_capacity: f64,
     /// With all CPU taken for traffic.
     sampled: ZoneDemand,
@@ -175,7 +180,10 @@ impl Demand {
                 unready_cores: cores_of_unready_pods(&service, name) / float(usages.len()),
                 capacity,
                 counted_capacity: capacity.min(usable),
-                least_capacity: usages.values().map(Usage::capacity).fold(usable, f64::min),
+                least_capacity: usages
+                    .values()
+                    .map(Usage::capacity)
+                    .fold(f64::INFINITY, f64::min),
                 sampled,
                 typical,
                 is_steady: false,
@@ -188,6 +196,8 @@ impl Demand {
                 container.is_steady = container.most_cores < EVEN * container.mean_cores;
             }
         }
+        let largest = ready.iter().map(|cpu| largest_container(&service, cpu));
+        let state = service.snapshot.service();
         Ok(Self {
             containers,
             fullest,
@@ -195,6 +205,8 @@ impl Demand {
             has_hot_pod,
             is_capacity_assumed,
             is_idle: loads.is_none(),
+            largest_cores: largest.fold(0.0, f64::max),
+            is_annotated: state.is_some_and(|it| it.cpu_capacity().is_some()),
         })
     }
 
@@ -229,6 +241,12 @@ fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
     ready
         .filter_map(|(_, endpoint)| PodCpu::of(service, endpoint))
         .collect()
+}
+
+fn largest_container(service: &CachedService<'_>, cpu: &PodCpu<'_>) -> f64 {
+    let containers = service.samples().containers(PodId::of(&cpu.sample.pod));
+    let largest = containers.map(|(_, cores)| cores).reduce(f64::max);
+    largest.unwrap_or(cpu.sample.load)
 }
 
 /// What all pods that are not ready use in the `container`, or in the whole pod for `None`.

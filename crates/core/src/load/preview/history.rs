@@ -233,6 +233,12 @@ impl Peaks {
         *peak = peak.max(cores);
     }
 
+    /// The highest peak of any one container, or 0 if there is none.
+    pub(super) fn largest_cores(&self) -> f64 {
+        let containers = self.0.iter().filter(|(name, _)| name.is_some());
+        containers.map(|(_, cores)| *cores).fold(0.0, f64::max)
+    }
+
     /// The peak of a container, or 0 if it has none.
     pub(super) fn cores(&self, container: &Container) -> f64 {
         self.0.get(&container.name).copied().unwrap_or_default()

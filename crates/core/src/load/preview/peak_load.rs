@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::assumption::with_field;
 use super::caveats::{self, PodCaveat, THROTTLED};
-use super::demand::Demand;
+use super::demand::{Container, Demand, UNEVEN};
 use super::history::{Peaks, Week};
 use super::zoneless::require_zones;
 use super::{PreviewInput, Unknown};
@@ -13,6 +13,9 @@ use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
 use crate::planner::counts::ROUNDING;
+
+/// As in `judge/threads.rs`, a container with one thread stays below so many cores.
+const SEVERAL: f64 = 1.25;
 
 /// The figures are shares of the CPU capacity of the smallest pod.
 #[derive(Debug, Clone, Copy)]
@@ -22,12 +25,16 @@ pub(crate) struct PeakLoad {
     pub mean: f64,
     /// That of the busiest pod, unless hints explain its load.
     pub busiest: f64,
-    /// The part of both figures that comes from pods that are not ready.
+    /// The one of these two figures that stands for every pod under `PreferSameZone`.
+    pub counted: f64,
+    /// The part of all three figures that comes from pods that are not ready.
     pub unready: f64,
     /// Whether the capacity is the pods' CPU limit.
     pub is_of_limit: bool,
     /// Whether the capacity is a guess.
     pub is_capacity_assumed: bool,
+    /// Whether the figures are shares of one core, although the pods may use more.
+    pub assumes_one_thread: bool,
     /// Whether a whole history has raised or confirmed the figures.
     pub has_history: bool,
     /// Whether the sample counts only if a recent change was small.
@@ -74,25 +81,27 @@ impl PeakLoad {
         let demand = Demand::measure(&load, name, timing.moment)?;
         let week = Week::of(input, name, &demand);
         let has_history = week.as_ref().is_some_and(|it| it.gap.is_none());
-        let mean = mean_fullness(&demand, &week.unwrap_or_default().highest);
+        let peaks = week.unwrap_or_default().highest;
+        let fullness = Fullness::of(&demand, &peaks, usable_cores(&demand, &peaks));
+        let with_threads = Fullness::of(&demand, &peaks, f64::INFINITY);
+        let assumes_one_thread = fullness.mean > with_threads.mean;
 
         // Hints explain an uneven load. But a pod at its limit hides how much its clients need.
-        let sampled = busiest_fullness(&demand);
-        let mut busiest = mean;
-        if !has_real_hints || demand.has_hot_pod || sampled >= THROTTLED {
-            busiest = mean.max(sampled);
+        let mut busiest = fullness.mean;
+        let mut counted = fullness.mean;
+        if !has_real_hints || demand.has_hot_pod || fullness.busiest >= THROTTLED {
+            busiest = fullness.mean.max(fullness.busiest);
+            counted = fullness.counted;
         }
-        let state = service.snapshot.service();
-        let is_annotated = state.is_some_and(|it| it.cpu_capacity().is_some());
-        let mut containers = demand.containers.iter();
-        let counts_one_thread = containers.any(|it| it.counted_capacity < it.capacity);
-        let unready = unready_fullness(&demand);
+        let unready = fullness.unready;
         Ok(Self {
-            mean: mean + unready,
+            mean: fullness.mean + unready,
             busiest: busiest + unready,
+            counted: counted + unready,
             unready,
-            is_of_limit: !demand.is_capacity_assumed && !is_annotated && !counts_one_thread,
+            is_of_limit: !demand.is_capacity_assumed && !demand.is_annotated && !assumes_one_thread,
             is_capacity_assumed: demand.is_capacity_assumed,
+            assumes_one_thread,
             has_history,
             assumes_small_change: timing.assumes_small_change,
             caveat: caveats::hiding_load(&service).map(PodCaveat::message),
@@ -100,26 +109,52 @@ impl PeakLoad {
     }
 }
 
-/// The average pod's share of the smallest capacity, once the traffic has grown to the `peaks`.
-pub(super) fn mean_fullness(demand: &Demand, peaks: &Peaks) -> f64 {
-    demand.highest(|container| {
-        // Idle pods don't show how even the load is, so all count as the busiest one.
-        let mean = if demand.is_idle {
-            container.most_cores
-        } else {
-            container.mean_cores
+/// The most cores that advice gives a container. One thread is full at one core, so only the
+/// sample or the `peaks` can show that the rest of a limit is of use.
+pub(super) fn usable_cores(demand: &Demand, peaks: &Peaks) -> f64 {
+    if demand.is_annotated || demand.largest_cores.max(peaks.largest_cores()) > SEVERAL {
+        return f64::INFINITY;
+    }
+    1.0
+}
+
+/// Shares of the smallest capacity, for the container that limits the pods most.
+pub(super) struct Fullness {
+    /// That of the average pod, once the traffic has grown to the peaks.
+    pub mean: f64,
+    /// That of the busiest pod of the sample.
+    pub busiest: f64,
+    /// The one of these two figures that stands for every pod.
+    pub counted: f64,
+    /// What each ready pod gets on top once the clients of the unready pods have moved.
+    pub unready: f64,
+}
+
+impl Fullness {
+    /// No container has more than the `usable` cores.
+    pub(super) fn of(demand: &Demand, peaks: &Peaks, usable: f64) -> Self {
+        let share = |cores: &dyn Fn(&Container) -> f64| {
+            demand.highest(|it| cores(it) / it.least_capacity.min(usable))
         };
+        let busiest = share(&|it| it.most_cores);
+        let mut sampled_mean = share(&|it| it.mean_cores);
+        // Idle pods don't show how even the load is, so all count as the busiest one.
+        if demand.is_idle {
+            sampled_mean = busiest;
+        }
         // The history has only the busiest pod, so every pod may have been as busy.
-        mean.max(peaks.cores(container)) / container.least_capacity
-    })
-}
+        let mean = sampled_mean.max(share(&|it| peaks.cores(it)));
 
-/// The same for the busiest pod of the sample.
-pub(super) fn busiest_fullness(demand: &Demand) -> f64 {
-    demand.highest(|it| it.most_cores / it.least_capacity)
-}
-
-/// What each ready pod gets on top once the clients of the unready pods have moved.
-pub(super) fn unready_fullness(demand: &Demand) -> f64 {
-    demand.highest(|it| it.unready_cores / it.least_capacity)
+        let mut counted = mean;
+        // Noise does not explain such a pod. It may be slower, and would get the same traffic.
+        if busiest > UNEVEN * sampled_mean {
+            counted = mean.max(busiest);
+        }
+        Self {
+            mean,
+            busiest,
+            counted,
+            unready: share(&|it| it.unready_cores),
+        }
+    }
 }
