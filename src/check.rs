@@ -222,6 +222,9 @@ async fn add_remaining(
     checks.push(("nodes", cluster.nodes(!options.pre)));
     if options.pre {
         checks.push(("existing-opt-ins", cluster.already_opted_in()));
+        if let Some(net) = cluster.future_safety_net() {
+            checks.push(("safety-net", net));
+        }
         // The default mode or a Namespace can opt in many Services as soon as zonewise runs.
         let [rewrites, _] = cluster.rewrites_and_fallback();
         if rewrites.status == Status::Warning {

@@ -348,7 +348,10 @@ impl ClusterState {
         if let Some(unreadable) = self.unreadable() {
             return unreadable;
         }
-        let names = self.names(|row| is_managed(row) && row.ready_endpoints > 0);
+        // A Service under the safety net keeps Kubernetes' hints, and has a line of its own.
+        let keeps_hints = |row: &ServiceRow| self.covered.get(&row.key()).is_some() && !row.changes;
+        let names =
+            self.names(|row| is_managed(row) && row.ready_endpoints > 0 && !keeps_hints(row));
         if names.is_empty() {
             return ok(
                 "no Service with ready endpoints is opted in and in mode Active, so an installation changes no hints",
@@ -372,6 +375,26 @@ impl ClusterState {
                 "to prevent or limit that, apply a patch to each before you install, as from zonewise explain {first} -o patch"
             ),
         ))
+    }
+
+    /// Names the Services that the safety net covers once it is installed. `None` if it is off.
+    pub(super) fn future_safety_net(&self) -> Option<Finding> {
+        self.net.as_ref()?;
+        if let Some(unreadable) = self.unreadable() {
+            return Some(unreadable);
+        }
+        let names = self.names(|row| self.covered.get(&row.key()).is_some());
+        if names.is_empty() {
+            return Some(ok("the safety net would cover no Service yet"));
+        }
+        let message = format!(
+            "the safety net would cover {}; their hints change if a zone needs to borrow pods",
+            count_and_list(&names)
+        );
+        Some(Finding {
+            services: names,
+            ..ok(message)
+        })
     }
 
     /// Checks which opted-in Services get hints, and which slices have drifted.
@@ -512,7 +535,7 @@ mod tests {
     use crate::check::report::Status;
     use zonewise_client::webhook_configuration::scope::Scope;
     use zonewise_core::cluster::store::Cluster;
-    use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::cluster::store::{ClusterOptions, StoreRules, Writer};
     use zonewise_core::files::Objects;
     use zonewise_core::internal::DataPlane;
     use zonewise_core::settings::Settings;
@@ -696,6 +719,36 @@ mod tests {
         }
         let state = state_with(&objects, StoreRules::default(), Settings::default());
         assert_eq!(state.nodes(true).status, Status::Failure);
+    }
+
+    #[test]
+    fn before_an_installation_the_net_names_its_services_and_takes_none_over() {
+        let local = |name| builders::service(name).distribution("PreferSameZone");
+        let services = [
+            local("web"),
+            local("cart").annotated("zonewise.dev/safety-net", "false"),
+        ];
+        let hinted = |name| {
+            let mut slice = slice(name, "IPv4", 2).by_controller();
+            for (index, zone) in ZONES.iter().enumerate() {
+                slice["endpoints"][index]["hints"] = json!({"forZones": [{"name": zone}]});
+            }
+            slice
+        };
+        let objects = objects(&services, &[hinted("web"), hinted("cart")]);
+        let state = |safety_net| {
+            let mut options = ClusterOptions::default();
+            options.safety_net = safety_net;
+            let mut writer = Writer::with_options(options);
+            objects.apply(&mut writer, Timestamp::now());
+            decide(writer.cluster(), Settings::default(), everything())
+        };
+        assert!(state(false).future_safety_net().is_none());
+        assert_eq!(
+            state(true).future_safety_net().unwrap().services,
+            ["shop/web"]
+        );
+        assert_eq!(state(true).already_opted_in().status, Status::Ok);
     }
 
     #[test]
