@@ -26,7 +26,7 @@ use crate::survey::Surveyor;
 use crate::survey::metrics::Purpose;
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::files::Retention;
-use zonewise_core::internal::{RecommendInput, Recommendation, Survey};
+use zonewise_core::internal::{Hindrance, RecommendInput, Recommendation, ServiceAction, Survey};
 use zonewise_core::report::{Depth, Filter, SCHEMA_VERSION};
 use zonewise_core::words;
 
@@ -37,8 +37,8 @@ use zonewise_core::words;
 /// no pod, wherever the clients are. With --prometheus-url, that load is the week's peak. With a
 /// name, explains the choice.
 ///
-/// A Service that gets Overlap usually starts with a fixed spread. Run the command again after a
-/// few minutes: it verifies the changes, and removes that spread in a second step.
+/// Overlap usually takes one step, because zonewise starts the Service with an even load. A
+/// Service without that safe start gets a fixed spread, which a later run removes.
 ///
 /// Reads all namespaces of a cluster, or files, and changes nothing. It needs no installation. It
 /// leaves out the Services in kube-system and those that a controller owns, unless you name them.
@@ -46,13 +46,16 @@ use zonewise_core::words;
 #[command(after_help = "Examples:
   zonewise recommend
   zonewise recommend shop/web
+  zonewise recommend --fail-on actions
   zonewise recommend -o kubectl > recommended.sh
   zonewise recommend -n shop -o kustomize > hints.tmp && mv hints.tmp shop-hints.yaml
   zonewise recommend --prometheus-url monitoring/prometheus-operated:9090
 
 Exit status:
   0  success
-  2  the cluster or a file can't be read, there is no such Service, or the arguments are wrong")]
+  1  with --fail-on actions, a Service has an action
+  2  the cluster or a file can't be read, --fail-on lacks objects or metrics, there is no such
+     Service, or the arguments are wrong")]
 #[command(mut_arg("names", |it| it.help("Explain the action for these Services; NAMESPACE/NAME replaces -n")))]
 #[command(mut_arg("namespace", |it| it.help("Cover only this namespace")))]
 #[command(mut_arg("all_namespaces", |it| it.help("Cover all namespaces, which is the default")))]
@@ -69,6 +72,9 @@ pub(super) struct RecommendArgs {
     metrics_timeout: Duration,
     #[command(flatten)]
     replicas: ReplicaArgs,
+    /// Exit with status 1 if this condition holds
+    #[arg(long, value_enum, value_name = "CONDITION")]
+    fail_on: Option<FailOn>,
     /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     output: RecommendOutput,
@@ -97,6 +103,12 @@ impl RecommendOutput {
     }
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum FailOn {
+    /// A selected Service has an action
+    Actions,
+}
+
 /// The JSON output.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -116,6 +128,7 @@ struct Answer {
     input: Option<InputReport>,
     recommendation: Recommendation,
     caveats: Vec<String>,
+    has_samples: bool,
 }
 
 pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
@@ -133,7 +146,33 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
         }
     }
     let out = &mut anstream::stdout().lock();
-    print(out, &args, &answer, &invocation).or_else(ignore_closed_pipe)
+    print(out, &args, &answer, &invocation).or_else(ignore_closed_pipe)?;
+    if args.fail_on == Some(FailOn::Actions) {
+        check_no_actions(&answer)?;
+    }
+    Ok(())
+}
+
+/// A scheduled job must not pass only because it can't see the Services or their load.
+fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
+    let recommendation = &answer.recommendation;
+    let pending: Vec<_> = recommendation.changed().map(ServiceAction::key).collect();
+    if !pending.is_empty() {
+        let names = words::short_list(&pending);
+        return Err(Failure::failed(format!("an action is pending for {names}")));
+    }
+    if answer.input.as_ref().is_some_and(|it| !it.complete) {
+        return Err(Failure::usage(
+            "--fail-on could miss an action, because the input is incomplete; see the warnings above",
+        ));
+    }
+    let mut services = recommendation.services.iter();
+    if !answer.has_samples && services.any(|it| it.hindrance == Some(Hindrance::NoData)) {
+        return Err(Failure::usage(
+            "--fail-on could miss an action, because no pod has metrics",
+        ));
+    }
+    Ok(())
 }
 
 async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
@@ -183,6 +222,7 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     let timeout = args.metrics_timeout;
     let sampling = view.sample(&plain, &filter, Purpose::Advice, timeout).await;
     let sampling = sampling.as_ref();
+    let has_samples = sampling.is_some();
     let peaks = view.peaks(&filter, sampling).await;
     check_peaks(args.output, &peaks)?;
     let price = args.price.price();
@@ -211,6 +251,7 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
         input,
         recommendation,
         caveats,
+        has_samples,
     })
 }
 
@@ -252,14 +293,14 @@ fn print(
         }),
         RecommendOutput::Kubectl => kubectl::print(out, recommendation, &answer.view, invocation),
         RecommendOutput::Kustomize => {
-            kustomize::print(out, recommendation, &answer.view.cluster, &answer.filter)
+            kustomize::print(out, recommendation, &answer.view, &answer.filter)
         }
         RecommendOutput::Table => {
             let steps = NextSteps {
                 recommendation,
                 view: &answer.view,
                 invocation,
-                names: &answer.filter.names,
+                filter: &answer.filter,
             };
             let mut below = Vec::new();
             steps.print(&mut below)?;

@@ -8,8 +8,8 @@ use clap::{Arg, ArgMatches};
 use crate::cli::{plugin, shell_line};
 use zonewise_core::words::printable;
 
-/// A printed command has its own values for these.
-const REPLACED: [&str; 3] = ["output", "limit", "sort"];
+/// A printed command has its own values for these, or none.
+const REPLACED: [&str; 4] = ["output", "limit", "sort", "fail_on"];
 
 /// The flags that select a cluster, as kubectl and zonewise name them, and as Helm does.
 const CLUSTER_FLAGS: [(&str, Option<&str>); 8] = [

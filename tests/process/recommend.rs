@@ -2,6 +2,7 @@
 
 mod actions;
 mod installed;
+mod one_step;
 mod random;
 mod report;
 mod tools;
@@ -26,6 +27,11 @@ fn quiet(key: &str) -> Workload {
 /// All of its traffic in one zone would need 135 % of a pod.
 fn loaded(key: &str) -> Workload {
     Workload::new(key, TWO_EACH, 450)
+}
+
+/// With weights that do not follow the load, a Service gets no safe start.
+fn without_start(workload: Workload) -> Workload {
+    workload.annotated("zonewise.dev/weights-from", "capacity")
 }
 
 /// A folder with the cluster in the file `a`.

@@ -73,6 +73,12 @@ impl Workload {
         self.hints = own.collect();
     }
 
+    /// Every pod serves every zone. A Service that has hints gets no safe start.
+    pub fn with_even_hints(mut self) -> Self {
+        self.hints = vec![ZONES.map(str::to_owned).to_vec(); self.pods.len()];
+        self
+    }
+
     /// As after the first step, with this spread.
     pub fn started_with(self, spread: &str) -> Self {
         self.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap")

@@ -6,6 +6,15 @@ use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::internal::{Action, Hindrance, Recommendation, ServiceAction, Weighing};
 use zonewise_core::words;
 
+/// The sentence for the report and the headings, if no installation has confirmed the safe start
+/// that the changes assume.
+pub(super) fn of_version(view: &View) -> Option<&'static str> {
+    if view.platform.is_installed || !view.cluster.options().safe_start {
+        return None;
+    }
+    Some("These changes need zonewise 0.1.9 or newer, with the chart's defaults.")
+}
+
 /// Each caveat is one or more sentences.
 pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) -> Vec<String> {
     let names = |is_affected: fn(&ServiceAction) -> bool| {
@@ -27,6 +36,9 @@ pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) ->
         ));
     }
     caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
+    if names(|it| it.needs_safe_start).is_some() {
+        caveats.extend(of_version(view).map(str::to_owned));
+    }
     caveats.extend(of_unread_objects(recommendation, view));
     if let Some(obstacle) = view.cluster.capacity().capacity.obstacle() {
         caveats.push(obstacle.message());
@@ -42,6 +54,12 @@ pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) ->
         ));
     }
     caveats.extend(of_peaks(peaks, names(ServiceAction::lacks_history)));
+    if let Some(names) = names(|it| it.assumes_one_thread) {
+        caveats.push(format!(
+            "One core counts, in case the pods have one thread: {names}. If they can use more, \
+             set zonewise.dev/cpu-capacity."
+        ));
+    }
     if let Some(names) = names(ServiceAction::assumes_capacity) {
         caveats.push(format!(
             "No CPU limit, so the headroom is a guess: {names}."

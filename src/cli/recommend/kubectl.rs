@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use super::caveats;
 use crate::cli::render;
 use crate::cli::repeat::Invocation;
 use crate::cli::view::View;
@@ -42,6 +43,9 @@ pub(super) fn print(
     }
 
     out.write_all(HEADING.as_bytes())?;
+    if let Some(version) = caveats::of_version(view) {
+        render::comment(out, version)?;
+    }
     if flags.is_empty() {
         render::comment(
             out,

@@ -12,9 +12,10 @@ use std::io::{self, Write};
 
 use serde_json::{Value, json};
 
+use super::caveats;
+use crate::cli::view::View;
 use crate::cli::{render, warn};
 use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
 use zonewise_core::internal::{Recommendation, ServiceSettings};
 use zonewise_core::report::Filter;
 
@@ -61,9 +62,10 @@ struct Entry<'a> {
 pub(super) fn print(
     out: &mut impl Write,
     recommendation: &Recommendation,
-    cluster: &Cluster,
+    view: &View,
     filter: &Filter,
 ) -> io::Result<()> {
+    let cluster = &view.cluster;
     let changed: HashMap<_, _> = recommendation.changed().map(|it| (it.key(), it)).collect();
     // The file replaces an earlier one, which may have had other names or another selector.
     let selected = recommendation.services.iter().map(|it| &*it.namespace);
@@ -95,6 +97,9 @@ pub(super) fn print(
     }
 
     out.write_all(HEADING.as_bytes())?;
+    if let Some(version) = caveats::of_version(view) {
+        render::comment(out, version)?;
+    }
     let Some(first) = entries.first() else {
         return Ok(());
     };

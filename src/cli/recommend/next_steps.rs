@@ -7,15 +7,15 @@ use crate::cli::render;
 use crate::cli::repeat::{Invocation, unused_file};
 use crate::cli::shell_line;
 use crate::cli::view::View;
-use zonewise_core::internal::{Health, Hindrance, Recommendation, ServiceAction};
+use zonewise_core::internal::{Action, Health, Hindrance, Recommendation, ServiceAction};
+use zonewise_core::report::Filter;
 use zonewise_core::settings::Mode;
 
 pub(super) struct NextSteps<'a> {
     pub recommendation: &'a Recommendation,
     pub view: &'a View,
     pub invocation: &'a Invocation,
-    /// The Services that the user has named.
-    pub names: &'a [String],
+    pub filter: &'a Filter,
 }
 
 impl NextSteps<'_> {
@@ -30,7 +30,7 @@ impl NextSteps<'_> {
         let has_changes = self.recommendation.has_changes();
         if !has_changes && !waits {
             let mut text = "No Service gets an action.".to_owned();
-            if self.names.is_empty() {
+            if self.filter.names.is_empty() {
                 text.push_str(" To see why for one Service, name it.");
             }
             return render::wrapped(out, render::PLAIN, &text);
@@ -48,13 +48,15 @@ impl NextSteps<'_> {
         if has_changes {
             self.apply(out)?;
         }
-        let text = match self.view.files() {
-            Some(_) => {
-                "After five minutes, verify with new files. That also gives any second step:"
-            }
-            None => "After five minutes, verify. That also gives any second step:",
-        };
-        step(out, text, &[self.recommend(&[])])
+        let mut text = "After five minutes, verify".to_owned();
+        if self.view.files().is_some() {
+            text.push_str(" with new files");
+        }
+        let mut changed = self.recommendation.changed();
+        if changed.any(|it| it.action == Action::Overlap && !it.needs_safe_start) {
+            text.push_str(". That also gives any second step");
+        }
+        step(out, &format!("{text}:"), &[self.recommend(&[])])
     }
 
     /// Prints what zonewise needs before it can act, if anything.
@@ -93,6 +95,14 @@ impl NextSteps<'_> {
         };
 
         let image = "image.registry=registry.example.com,image.repository=zonewise";
+        let mut values = format!("--set {image}");
+        let mut pre = vec!["--pre"];
+        // One value then replaces an annotation on each Service, which tools such as Terraform
+        // would delete. Whoever selects some Services wants the others left alone.
+        if self.covers_cluster() {
+            values.push_str(" --set safetyNet.enabled=true");
+            pre.push("--safety-net");
+        }
         let mut helm = vec!["helm", "install", "zonewise", "charts/zonewise"];
         helm.extend(["-n", namespace, "--create-namespace", "--wait"]);
         let flags = self.invocation.helm_flags();
@@ -101,12 +111,17 @@ impl NextSteps<'_> {
             None => helm.extend(["--kube-context", "CONTEXT_OF_THIS_CLUSTER"]),
         }
         let commands = [
-            check(&["--pre"]),
+            check(&pre),
             "make image IMAGE=registry.example.com/zonewise IMAGE_ARGS=--push".to_owned(),
-            format!("{} --set {image}", shell_line(&helm)),
+            format!("{} {values}", shell_line(&helm)),
         ];
         let text = format!("{condition} from its checkout, with your own registry:");
         step(out, &text, &commands)
+    }
+
+    fn covers_cluster(&self) -> bool {
+        let filter = self.filter;
+        filter.namespace.is_none() && filter.names.is_empty() && filter.selector.is_none()
     }
 
     fn apply(&self, out: &mut impl Write) -> io::Result<()> {
@@ -122,7 +137,7 @@ impl NextSteps<'_> {
         let namespaces: BTreeSet<&str> = changed.iter().map(|it| &*it.namespace).collect();
         let namespace = &*changed[0].namespace;
         let mut arguments = vec!["-n", namespace];
-        if !self.names.is_empty() {
+        if !self.filter.names.is_empty() {
             let is_inside = |it: &&&ServiceAction| *it.namespace == *namespace;
             arguments.extend(changed.iter().filter(is_inside).map(|it| &*it.name));
         }
@@ -144,7 +159,7 @@ impl NextSteps<'_> {
     /// This command again, with the same Services.
     fn recommend(&self, flags: &[&str]) -> String {
         let mut arguments = flags.to_vec();
-        arguments.extend(self.names.iter().map(String::as_str));
+        arguments.extend(self.filter.names.iter().map(String::as_str));
         self.invocation.command("recommend", &[], &arguments)
     }
 }

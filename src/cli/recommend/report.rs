@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{Action, Recommendation, ServiceAction, StepTotals, Steps, Weighing};
+use zonewise_core::internal::{Action, Recommendation, ServiceAction, Steps, Weighing};
 use zonewise_core::words;
 
 /// The table gives up rows, down to the fewest, while the report has more lines.
@@ -24,7 +24,7 @@ pub(in crate::cli) fn print(
     let mut shown_caveats = caveats.len();
     loop {
         let mut text = Vec::new();
-        totals(&mut text, &recommendation.totals)?;
+        totals(&mut text, recommendation)?;
         table(&mut text, &recommendation.services, rows)?;
         print_caveats(&mut text, caveats, shown_caveats)?;
         text.extend(below);
@@ -48,7 +48,7 @@ pub(super) fn print_named(
     caveats: &[String],
     below: &[u8],
 ) -> io::Result<()> {
-    totals(out, &recommendation.totals)?;
+    totals(out, recommendation)?;
     for service in &recommendation.services {
         writeln!(out)?;
         let title = format!("{}: {} ({})", service.key(), service.action, service.reason);
@@ -59,15 +59,21 @@ pub(super) fn print_named(
     out.write_all(below)
 }
 
-fn totals(out: &mut impl Write, totals: &StepTotals) -> io::Result<()> {
+fn totals(out: &mut impl Write, recommendation: &Recommendation) -> io::Result<()> {
+    let totals = &recommendation.totals;
     let Some(in_zone) = totals.in_zone else {
         let text = "Hints apply to none of the selected Services.";
         return render::wrapped(out, render::BOLD, text);
     };
-    let in_zone = by_step(in_zone, |it| words::share(Some(it)));
+    let when = if recommendation.has_changes() {
+        "with these changes"
+    } else {
+        "in the end"
+    };
+    let in_zone = now_and_later(in_zone, |it| words::share(Some(it)), "up to", when);
     render::wrapped(out, render::BOLD, &format!("Traffic in zone: {in_zone}."))?;
     if let Some(cost) = totals.monthly_cost {
-        let cost = by_step(cost, words::dollars);
+        let cost = now_and_later(cost, words::dollars, "as little as", when);
         render::wrapped(out, render::BOLD, &format!("Cost a month: {cost}."))?;
     }
     let measure = match totals.weighed_by {
@@ -84,9 +90,13 @@ fn totals(out: &mut impl Write, totals: &StepTotals) -> io::Result<()> {
     render::wrapped(out, render::DIM, &text)
 }
 
-fn by_step(steps: Steps, format: fn(f64) -> String) -> String {
-    let [now, first_step, end] = [steps.now, steps.first_step, steps.end].map(format);
-    format!("{now} now, {first_step} after the first step, {end} in the end")
+/// The later figure is only a `bound`, because uneven clients keep less traffic in zone.
+fn now_and_later(steps: Steps, format: fn(f64) -> String, bound: &str, when: &str) -> String {
+    let [now, end] = [steps.now, steps.end].map(format);
+    if now == end {
+        return format!("{now} now");
+    }
+    format!("{now} now, {bound} {end} {when}")
 }
 
 /// Prints the first `rows` of the Services, and counts the rest by action.

@@ -93,11 +93,7 @@ fn the_file_applies_after_the_namespace_and_skips_what_the_kustomization_lacks()
     ];
     assert_eq!(
         settings(&build(&manifests, &in_shop(), &file)),
-        [
-            "api=66% zonewise.dev/Overlap 66%",
-            "web-admin=",
-            "web=true +"
-        ]
+        ["api=zonewise.dev/Overlap", "web-admin=", "web=true +"]
     );
     // The heading says that a Service without a namespace needs `-n`.
     assert_eq!(
@@ -223,7 +219,7 @@ pub async fn the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files() 
     };
 
     let workloads = [
-        loaded("advised/api"),
+        loaded("advised/api").with_even_hints(),
         loaded("advised/local").in_same_zone(),
         quiet("advised/web"),
     ];

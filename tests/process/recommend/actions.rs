@@ -23,9 +23,9 @@ fn a_candidate_gets_the_field_and_the_net_unless_that_is_on() {
 }
 
 #[test]
-fn overlap_starts_with_the_spread_that_explain_suggests() {
+fn without_a_safe_start_overlap_gets_the_spread_that_explain_suggests() {
     for (pods, millicores) in [(TWO_EACH, 450), ([40; 3], 450), ([4, 3, 3], 600)] {
-        let web = Workload::new("shop/web", pods, millicores);
+        let web = without_start(Workload::new("shop/web", pods, millicores));
         let annotations = &advice_for(web.clone())["change"]["annotations"];
         assert_eq!(annotations[TOPOLOGY_MODE], "zonewise.dev/Overlap");
         assert_eq!(annotations[STARTING_SPREAD], annotations[SPREAD]);
@@ -40,7 +40,7 @@ fn overlap_starts_with_the_spread_that_explain_suggests() {
 #[test]
 fn overlap_needs_no_spread_if_its_own_plan_is_safe() {
     // One pod could not carry all traffic, but Overlap gives its zone more.
-    let advice = advice_for(Workload::new("shop/web", [5, 5, 1], 150));
+    let advice = advice_for(without_start(Workload::new("shop/web", [5, 5, 1], 150)));
     let annotations = json!({TOPOLOGY_MODE: "zonewise.dev/Overlap"});
     assert_eq!(advice["change"]["annotations"], annotations);
 }
@@ -87,9 +87,15 @@ fn a_service_without_an_action_has_its_reason() {
             Workload::new("shop/web", [3, 0, 0], 100),
             "too few pods in a zone",
         ),
-        (Workload::new("shop/web", [1; 3], 600), "too busy"),
-        (Workload::new("shop/web", [40; 3], 900), "too busy"),
-        (one_hot_pod, "too busy"),
+        (
+            without_start(Workload::new("shop/web", [1; 3], 600)),
+            "too busy",
+        ),
+        (
+            without_start(Workload::new("shop/web", [40; 3], 900)),
+            "too busy",
+        ),
+        (without_start(one_hot_pod), "too busy"),
         (
             with_spec(json!({"ports": [{"name": "grpc"}]})),
             "open connections",
@@ -215,6 +221,15 @@ fn the_starting_spread_goes_only_once_the_loop_has_stored_it() {
 }
 
 #[test]
+fn the_second_step_needs_samples() {
+    let web = loaded("shop/web").started_with("66%");
+    let mut objects = web.storing(EVEN_WEIGHTS, "spread=66").objects();
+    objects.retain(|it| it["kind"] != "PodMetrics");
+    let report = recommend(&cluster(&objects, &[]), "");
+    assert_eq!(outcomes(&report), "web=not enough data");
+}
+
+#[test]
 fn full_pods_stop_the_second_step_and_show_after_it() {
     let mut full = Workload::new("shop/web", TWO_EACH, 990).storing(EVEN_WEIGHTS, "spread=66");
     full.hint_own_zones();
@@ -236,10 +251,10 @@ fn a_users_own_spread_is_never_removed_or_lowered() {
     // The earlier file has set the annotation, so a file without it would remove it.
     assert!(output(&cluster(&[], &[changed]), "-o kustomize").contains("83%"));
 
-    let wide = advice_for(loaded("shop/web").annotated(SPREAD, "66%"));
+    let wide = advice_for(without_start(loaded("shop/web")).annotated(SPREAD, "66%"));
     let opt_in = json!({TOPOLOGY_MODE: "zonewise.dev/Overlap"});
     assert_eq!(wide["change"]["annotations"], opt_in);
-    let narrow = advice_for(loaded("shop/web").annotated(SPREAD, "20%"));
+    let narrow = advice_for(without_start(loaded("shop/web")).annotated(SPREAD, "20%"));
     assert_eq!(outcome(&narrow), "its spread is too narrow");
 }
 
@@ -286,17 +301,18 @@ fn a_pod_at_its_limit_hides_the_demand_so_its_service_is_too_busy() {
 }
 
 #[test]
-fn a_candidate_with_slower_pods_starts_with_a_spread() {
+fn the_starting_spread_suits_the_slowest_pods() {
     let mut web = Workload::new("shop/web", TWO_EACH, 150);
     web.pods[0].1 = 600;
     web.pods[1].1 = 600;
-    assert_eq!(advice_for(web)["change"]["annotations"][SPREAD], "66%");
+    let advice = advice_for(without_start(web));
+    assert_eq!(advice["change"]["annotations"][SPREAD], "66%");
 }
 
 #[test]
 fn an_opt_in_before_the_installation_gets_a_caveat_if_it_could_fill_a_pod() {
     for (mode, spread) in [("zonewise.dev/Overlap", "=66%"), ("Auto", "=100%")] {
-        let web = loaded("shop/web").annotated(TOPOLOGY_MODE, mode);
+        let web = without_start(loaded("shop/web")).annotated(TOPOLOGY_MODE, mode);
         for other_hindrance in [
             json!({"metadata": {"annotations": {SAFETY_NET: "false"}}}),
             json!({"metadata": {"ownerReferences": [{"controller": true}]}}),
@@ -408,7 +424,7 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
     };
     let workloads = [
         quiet("shop/peaky"),
-        Workload::new("shop/busy", TWO_EACH, 900),
+        without_start(Workload::new("shop/busy", TWO_EACH, 900)),
     ];
     let folder = cluster(&[], &workloads);
     let by_cpu = recommend(&folder, "");
@@ -417,13 +433,11 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
 
     let by_bytes = recommend(&folder, &format!("--prometheus-url {}", prometheus.url()));
     assert_eq!(outcomes(&by_bytes), "peaky=Overlap, busy=too busy");
-    // At the peak of 60 %, five of the six pods must serve each zone.
-    assert_eq!(
-        by_bytes["services"][0]["change"]["annotations"][SPREAD],
-        "83%"
-    );
+    // At the peak of 60 %, the two pods of a zone could not carry all traffic.
+    let message = by_bytes["services"][0]["message"].as_str().unwrap();
+    assert!(message.contains("180%"), "{message}");
     let totals = &by_bytes["totals"];
-    assert_eq!(steps(&totals["inZone"]), ["33", "38", "83"]);
+    assert_eq!(steps(&totals["inZone"]), ["33", "83", "83"]);
     let explained = folder.report(&format!("-f a --prometheus-url {}", prometheus.url()));
     let costs = explained["services"].as_array().unwrap().iter();
     let cost: f64 = costs

@@ -133,6 +133,35 @@ async fn the_actions_follow_the_settings_of_the_installation() {
 }
 
 #[tokio::test]
+async fn the_safe_start_is_assumed_only_before_the_installation() {
+    let server = || serving(&[loaded("shop/web")]);
+    let with = |flags| installed_with(server(), flags, 1);
+    for (server, has_spread, names_version) in [
+        (server().with_list(DEPLOYMENTS, &[]), false, true),
+        (with(&["--weights-from=load", "--safe-start"]), false, false),
+        (with(&["--weights-from=load"]), true, false),
+        (with(&["--weights-from=later", "--safe-start"]), true, false),
+    ] {
+        let report = ask_json(server).await;
+        let annotations = &report["services"][0]["change"]["annotations"];
+        assert_eq!(annotations[SPREAD].is_string(), has_spread, "{report}");
+        let caveats = report["caveats"].to_string();
+        assert_eq!(caveats.contains("0.1.9"), names_version, "{report}");
+    }
+}
+
+#[tokio::test]
+async fn both_headings_name_the_version_that_an_assumed_safe_start_needs() {
+    for format in ["kubectl", "kustomize"] {
+        let server = || serving(&[loaded("shop/web")]);
+        let missing = ask(server().with_list(DEPLOYMENTS, &[]), format).await;
+        assert!(missing.contains("0.1.9"), "{missing}");
+        let older = ask(installed_with(server(), &[], 1), format).await;
+        assert!(!older.contains("0.1.9"), "{older}");
+    }
+}
+
+#[tokio::test]
 async fn an_unknown_data_plane_is_a_caveat_and_stops_no_action() {
     let failure = json!({"kind": "Status", "status": "Failure", "code": 400}).to_string();
     let server = serving(&[loaded("shop/large"), quiet("shop/web")]);

@@ -1,7 +1,13 @@
 //! Follows the recommendation in random clusters, and judges it by a model of kube-proxy.
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use zonewise_core::cluster::store::{ClusterOptions, Writer};
+use zonewise_core::files::Objects;
+use zonewise_core::settings::{Settings, WeightsFrom};
+use zonewise_core::webhook::mutate::mutate;
+
 use super::*;
-use crate::cluster::ZONES;
+use crate::cluster::{ZONES, review};
 use crate::dice::Dice;
 use zonewise_test_support::for_all::cases;
 
@@ -64,6 +70,7 @@ impl World {
                 workload.hint_own_zones();
             }
         }
+        self.store_starts();
         let decided = self
             .folder()
             .run("explain -o slices --weights-from load -f a");
@@ -72,6 +79,36 @@ impl World {
             workload.take_hints(&slices);
         }
         file
+    }
+
+    /// Sends a slice of each Service through the webhook, and keeps the spread that a safe start
+    /// stores on it. `explain` then plans all slices under that spread.
+    fn store_starts(&mut self) {
+        let mut options = ClusterOptions::default();
+        options.safe_start = true;
+        let settings = Settings {
+            weights_from: WeightsFrom::Load,
+            ..Settings::default()
+        };
+        let mut writer = Writer::with_options(options);
+        let objects = Objects::read(&[self.folder().0.path().join("a")]).unwrap();
+        objects.apply(&mut writer, jiff::Timestamp::now());
+
+        for workload in &mut self.workloads {
+            let mut slice = workload.objects().pop().unwrap();
+            let request = review("UPDATE", &slice, Some(&slice)).to_string();
+            let answer = mutate(request.as_bytes(), &writer.cluster(), &settings).unwrap();
+            let answer: Value = serde_json::from_slice(&answer.body).unwrap();
+            if let Some(patch) = answer["response"]["patch"].as_str() {
+                let patch = BASE64_STANDARD.decode(patch).unwrap();
+                let patch: json_patch::Patch = serde_json::from_slice(&patch).unwrap();
+                json_patch::patch(&mut slice, &patch).unwrap();
+                let stored = slice["metadata"]["annotations"].take();
+                if stored.is_object() {
+                    workload.annotations = stored;
+                }
+            }
+        }
     }
 
     /// The leader stores each fixed spread as its own.
@@ -108,6 +145,7 @@ fn random_workload(dice: &mut Dice, number: usize) -> Workload {
         0 => workload.annotated(SPREAD, dice.pick(&["30%", "70%"])),
         1 => workload.annotated("zonewise.dev/zone-weights", "zone-a=6,zone-b=1"),
         2 => workload.annotated("zonewise.dev/overload-threshold", "1.5"),
+        3 | 4 => workload.with_even_hints(),
         _ => workload,
     }
 }

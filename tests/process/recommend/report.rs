@@ -41,8 +41,11 @@ fn the_totals_weigh_each_service_by_the_cpu_of_its_pods() {
         .map(|it| format!("{:.2}", it["share"].as_f64().unwrap()))
         .collect();
     assert_eq!(shares, ["0.60", "0.30", "0.10", "0.00"]);
-    // busy stays at a third. Under its spread, loaded uses four pods, of which two are in the zone.
-    assert_eq!(steps(&report["totals"]["inZone"]), ["33", "45", "60"]);
+    // busy stays at a third, because no step is safe.
+    assert_eq!(steps(&report["totals"]["inZone"]), ["33", "60", "60"]);
+    let text = output(&cluster(&[], &workloads), "");
+    let head = "Traffic in zone: 33% now, up to 60% with these changes.\n";
+    assert!(text.starts_with(head), "{text}");
 }
 
 #[test]
@@ -79,7 +82,10 @@ fn the_report_fits_a_screen_for_any_cluster() {
 
 #[test]
 fn a_name_gets_the_figures_behind_its_action() {
-    let folder = cluster(&[], &[loaded("shop/web"), quiet("shop/other")]);
+    let folder = cluster(
+        &[],
+        &[without_start(loaded("shop/web")), quiet("shop/other")],
+    );
     let report = output(&folder, "web");
     for figure in ["135%", "66%", "68%"] {
         assert!(report.contains(figure), "{figure} in {report}");
@@ -183,6 +189,51 @@ fn helm_does_not_fall_back_to_the_current_context() {
         let helm = commands.iter().find(|it| it.starts_with("helm")).unwrap();
         assert!(helm.contains("--kube-context"), "{helm}");
     }
+}
+
+#[test]
+fn the_installation_turns_the_net_on_unless_services_are_selected() {
+    let web = quiet("shop/web").merged(&json!({"metadata": {"labels": {"team": "a"}}}));
+    let folder = cluster(&[], &[web]);
+    for (selection, is_on) in [
+        ("", true),
+        ("-n shop", false),
+        ("web", false),
+        ("-l team=a", false),
+    ] {
+        let commands = commands(&output(&folder, selection));
+        assert_eq!(
+            commands[0].contains("--pre --safety-net"),
+            is_on,
+            "{commands:?}"
+        );
+        assert_eq!(
+            commands[2].contains("safetyNet.enabled=true"),
+            is_on,
+            "{commands:?}"
+        );
+    }
+}
+
+#[test]
+fn fail_on_actions_passes_only_if_nothing_is_known_to_be_pending() {
+    let gate = "recommend -f a --fail-on actions";
+    let done = quiet("shop/done")
+        .in_same_zone()
+        .annotated(SAFETY_NET, "true");
+    let folder = cluster(&[], &[done, quiet("shop/new")]);
+    assert_eq!(folder.status(&format!("{gate} done")), 0);
+    let pending = folder.run(gate);
+    assert_eq!(pending.status.code(), Some(1));
+    assert!(stderr(&pending).contains("shop/new"));
+    // The printed commands would fail before they apply anything.
+    assert!(!stdout(&pending).contains("--fail-on"));
+
+    folder.add("b", "kind: Namespace\nmetadata: {name: [\n");
+    assert_eq!(folder.status("recommend -f . --fail-on actions done"), 2);
+    let mut objects = quiet("shop/new").objects();
+    objects.retain(|it| it["kind"] != "PodMetrics");
+    assert_eq!(cluster(&objects, &[]).status(gate), 2);
 }
 
 #[test]

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `choice.rs` | the rules that choose the action for one Service |
 //! | `verdict.rs` | their result |
-//! | `overlap.rs` | the plan under Overlap, and the spread that it starts with |
+//! | `overlap.rs` | the plan under Overlap, and its safe start or starting spread |
 //! | `change.rs` | the field and the annotations of an action, and its undo |
 //! | `totals.rs` | each Service's share, and the traffic in zone of all |
 
@@ -85,6 +85,12 @@ pub struct ServiceAction {
     /// Why it has no action, if the report needs that.
     #[serde(skip)]
     pub hindrance: Option<Hindrance>,
+    /// Whether a guess that its pods have one thread has held it back.
+    #[serde(skip)]
+    pub assumes_one_thread: bool,
+    /// Whether only the webhook's safe start keeps its first hints from filling a pod.
+    #[serde(skip)]
+    pub needs_safe_start: bool,
     /// The load that the action rests on. A Service without an action has none.
     #[serde(skip)]
     load: Option<PeakLoad>,
@@ -187,6 +193,8 @@ impl Choice {
             message: self.verdict.message,
             change: self.verdict.change,
             hindrance: self.verdict.hindrance,
+            assumes_one_thread: self.verdict.assumes_one_thread,
+            needs_safe_start: self.verdict.needs_safe_start,
             load: self.verdict.load,
         }
     }

@@ -3,14 +3,17 @@
 //! 1. An exclusion or an opt-out allows no action. An opted-in Service also gets no action if its
 //!    first hints could fill a pod, because zonewise writes those as soon as it is installed.
 //! 2. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
-//!    stored that spread, and while no pod is nearly full. The loop then narrows it in steps.
+//!    stored that spread, and if a sample shows no nearly full pod. The loop then narrows it.
 //! 3. A Service under the safety net gets `Overlap` if it borrows, and Overlap does clearly better.
 //! 4. A Service with `PreferSameZone` alone gets `SafetyNet`.
 //! 5. A candidate gets `PreferSameZone`.
-//! 6. Any other Service that would gain gets `Overlap`, with a spread under which no pod fills.
+//! 6. Any other Service that would gain gets `Overlap`. Unless the webhook gives it a safe start,
+//!    it also gets a spread under which no pod fills.
 //!
-//! No action takes a Service back, so whoever follows the actions twice has nothing left to do.
+//! With over eight zones in a region, only rule 5 gives an action. No action takes a Service back,
+//! so whoever follows the actions twice has nothing left to do.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::change::{ServiceChange, other_owner};
@@ -21,10 +24,12 @@ use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::ServiceState;
 use crate::decide::Snapshot;
 use crate::decide::policy::{NetSwitch, PlanParams, Policy};
-use crate::load::preview::{FULL, PeakLoad, PreviewInput, Protection};
+use crate::decide::start::would_start;
+use crate::load::preview::{FULL, PeakLoad, PreviewInput, Protection, Unknown};
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::ReasonName;
+use crate::planner::zone_set::ZoneSet;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
 use crate::report::full_row::{FullRow, has_unseen_opt_in};
@@ -43,6 +48,7 @@ const FINE: &str = "fine as it is";
 const OPTED_OUT: &str = "opted out";
 const FEW_PODS: &str = "too few pods";
 const TOO_BUSY: &str = "too busy";
+const NO_STEP: &str = "no step is safe";
 const IGNORED: &str = "hints are ignored";
 const NO_DATA: &str = "not enough data";
 const UNPROTECTED: &str = "the net can't protect it";
@@ -66,6 +72,28 @@ impl Chooser<'_> {
             installation.health,
             Health::Assumed | Health::Running | Health::Unknown
         ) && installation.mode.is_none_or(|it| it == Mode::Active)
+    }
+
+    /// The verdict in a region with more zones than a hint can name. Zones can't share pods there,
+    /// so neither the load loop nor a spread changes much.
+    fn too_many_zones(&self) -> Option<Verdict> {
+        let capacity = self.survey.cluster.capacity();
+        let mut by_region: BTreeMap<Option<u16>, usize> = BTreeMap::new();
+        for (zone, weight) in capacity.weights.iter().enumerate() {
+            if *weight > 0 {
+                let region = capacity.regions().map(|it| it.by_zone[zone]);
+                *by_region.entry(region).or_default() += 1;
+            }
+        }
+        let zones = by_region.into_values().max()?;
+        if zones <= ZoneSet::MAX {
+            return None;
+        }
+        let message = format!(
+            "A region has {zones} zones, and a hint can name only eight. So only Services with \
+             enough headroom for PreferSameZone get an action."
+        );
+        Some(Verdict::none("over eight zones", message))
     }
 
     /// `None` if only slices of the Service `namespace/name` exist.
@@ -170,7 +198,20 @@ impl Subject<'_> {
         OverlapTrial::new(self.chooser.survey, self.name)
     }
 
+    fn measure(&self) -> Result<PeakLoad, Unknown> {
+        PeakLoad::measure(self.chooser.preview, self.name)
+    }
+
+    fn lacks_data(&self, unknown: &Unknown) -> Verdict {
+        let cause = unknown.cause(self.chooser.is_from_files);
+        let message = format!("Its headroom is unknown, because {cause}.");
+        Verdict::hindered(Hindrance::NoData, NO_DATA, message)
+    }
+
     fn second_step(&self, spread: u8) -> Verdict {
+        if let Some(verdict) = self.chooser.too_many_zones() {
+            return verdict;
+        }
         let params = Policy::of(self.snapshot, self.name, self.chooser.survey.settings).params();
         let Some(params) = params.filter(PlanParams::learns) else {
             let message = format!(
@@ -184,6 +225,10 @@ impl Subject<'_> {
         let stored = stored.filter(|it| params.has_learned(it));
         let is_taken_over = stored.is_some_and(|it| it.tuning().spread >= spread);
         let mut verdict = if is_taken_over && self.chooser.may_be_running() {
+            // Only a sample shows that no pod is nearly full. Pods need no limit for this step.
+            if let Err(unknown @ Unknown::Load(_)) = self.measure() {
+                return self.lacks_data(&unknown);
+            }
             let message = format!(
                 "The load loop has taken over the starting spread of {spread}%. Once that is \
                  removed, the loop narrows the spread in steps, and stops before pods get busy."
@@ -203,9 +248,33 @@ impl Subject<'_> {
 
     /// The traffic in zone once the load loop has narrowed its spread to the fixed `spread`.
     fn in_zone_once_narrowed(&self, spread: u8) -> Option<f64> {
+        self.trial().plan(spread)?.in_zone_at(self.mean_for_loop())
+    }
+
+    /// The average pod's share of the capacity that the load loop gives it, or else 0.
+    fn mean_for_loop(&self) -> f64 {
         let pods = self.chooser.survey.loads.cpu(self.name).pods;
-        let mean = pods.and_then(|it| it.mean_fullness()).unwrap_or(0.0);
-        self.trial().plan(spread)?.in_zone_at(mean)
+        pods.and_then(|it| it.mean_fullness()).unwrap_or(0.0)
+    }
+
+    /// Adds to the `verdict` how far the load loop would narrow the hints of an `even` load.
+    /// Returns false if no step is safe.
+    fn forecast_steps(&self, verdict: &mut Verdict, even: &OverlapPlan, load: &PeakLoad) -> bool {
+        // For pods without a limit, the loop guesses a smaller capacity than the safety net does.
+        let mean = load.mean.max(self.mean_for_loop());
+        let in_zone = self.trial().in_zone_after(even, self.own_spread(), mean);
+        // The loop needs no further action, so the first step leads all the way.
+        verdict.first_step = in_zone.or(Some(even.quality.in_zone));
+        verdict.end = verdict.first_step;
+        if in_zone.is_none() {
+            verdict.message = format!(
+                "{} With the average pod at {}, no step away from an even load is safe. So expect \
+                 no gain until the load falls, or you add pods or CPU.",
+                verdict.message,
+                share(Some(mean))
+            );
+        }
+        in_zone.is_some()
     }
 
     /// The spread that the Service has by its own annotation, or 0.
@@ -307,6 +376,9 @@ impl Subject<'_> {
     }
 
     fn add_net(&self) -> Verdict {
+        if let Some(verdict) = self.chooser.too_many_zones() {
+            return verdict;
+        }
         let cluster = self.chooser.survey.cluster;
         let outlook = || (self.chooser.preview.outlook)(self.name);
         let outlook = cluster.assuming(self.name, ServiceState::with_safety_net, outlook);
@@ -331,17 +403,27 @@ impl Subject<'_> {
     }
 
     fn under_overlap(&self) -> Verdict {
-        let has_loops_spread =
-            self.snapshot.tuning().spread > self.snapshot.fixed_spread(self.name);
-        if has_loops_spread && !self.row.changes {
+        let spread = self.snapshot.tuning().spread;
+        let mut verdict = self.as_it_is();
+        if spread > self.snapshot.fixed_spread(self.name) && !self.row.changes {
             let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
                            the pods keep their headroom.";
-            return Verdict {
-                end: self.in_zone_once_narrowed(self.own_spread()),
-                ..Verdict::none("the loop narrows its spread", message)
-            };
+            verdict = Verdict::none("the loop narrows its spread", message);
+            verdict.end = self.in_zone_once_narrowed(self.own_spread());
         }
-        self.as_it_is()
+
+        // An even load does not show where the clients are, so the loop may find no safe step.
+        let starts = would_start(self.snapshot, self.name, self.chooser.survey.settings);
+        verdict.needs_safe_start = starts;
+        if (starts || spread == EVEN)
+            && let Ok(load) = self.measure()
+            && let Some(even) = self.trial().plan(EVEN)
+            && !self.forecast_steps(&mut verdict, &even, &load)
+        {
+            verdict.reason = NO_STEP.into();
+            return verdict.noting_guess(&load);
+        }
+        verdict
     }
 
     /// The verdict on a Service that its owner has opted in before zonewise runs, if its first
@@ -355,7 +437,10 @@ impl Subject<'_> {
         if self.row.facts.safety_net.is_some() || has_unseen_opt_in(self.row) {
             return None;
         }
-        let load = PeakLoad::measure(self.chooser.preview, self.name).ok()?;
+        let load = self.measure().ok()?;
+        if self.uses_overlap() && self.trial().safe_start(&load).is_some() {
+            return None;
+        }
         let fullest = load.mean * self.trial().decided_crowding();
         if fullest < FULL {
             return None;
@@ -375,11 +460,12 @@ impl Subject<'_> {
              zonewise writes them, {remedy}.",
             share(Some(fullest)),
         );
-        Some(Verdict {
+        let verdict = Verdict {
             // The totals must not count a gain that is unsafe.
             first_step: self.row.now.in_zone_share,
             ..Verdict::hindered(Hindrance::UnsafeSettings, "set a spread first", message)
-        })
+        };
+        Some(verdict.noting_guess(&load))
     }
 
     fn candidate(&self) -> Option<Verdict> {
@@ -387,10 +473,9 @@ impl Subject<'_> {
         if self.state.starting_spread().is_some() {
             return None;
         }
-        let preview = self.chooser.preview;
         let field = self.chooser.field?;
-        let candidate = preview.candidate(self.name)?;
-        let load = PeakLoad::measure(preview, self.name).ok()?;
+        let candidate = self.chooser.preview.candidate(self.name)?;
+        let load = self.measure().ok()?;
         let message = format!(
             "{} So it has headroom wherever its clients are.",
             self.in_one_zone(&load)
@@ -442,6 +527,9 @@ impl Subject<'_> {
 
     /// The verdict on a Service whose traffic new hints may not move, or whose plan is unsure.
     fn caveat(&self) -> Option<Verdict> {
+        if let Some(verdict) = self.chooser.too_many_zones() {
+            return Some(verdict);
+        }
         for doubt in &self.row.doubts {
             // The opt-in is what makes the data plane see the hints that the owner has asked for.
             if doubt.is_about_unseen_opt_in() && has_unseen_opt_in(self.row) {
@@ -473,42 +561,72 @@ impl Subject<'_> {
         None
     }
 
-    /// Overlap with a starting spread, unless no spread is safe. `plan` is the result without it.
+    /// Overlap, unless its first hints could fill a pod. `plan` is the result without any start.
     fn start_overlap(&self, plan: &OverlapPlan, reason: &'static str) -> Verdict {
-        let load = match PeakLoad::measure(self.chooser.preview, self.name) {
+        let load = match self.measure() {
             Ok(load) => load,
-            Err(unknown) => {
-                let cause = unknown.cause(self.chooser.is_from_files);
-                let message = format!("Its headroom is unknown, because {cause}.");
-                return Verdict::hindered(Hindrance::NoData, NO_DATA, message);
-            }
+            Err(unknown) => return self.lacks_data(&unknown),
         };
         if let Some(caveat) = load.caveat {
             return Verdict::hindered(Hindrance::NoData, NO_DATA, caveat);
         }
-        let in_one_zone = self.in_one_zone(&load);
+        let verdict = match self.trial().safe_start(&load) {
+            Some(even) => self.in_one_step(plan, &even, &load, reason),
+            None => self.with_starting_spread(plan, &load, reason),
+        };
+        verdict.noting_guess(&load)
+    }
+
+    /// Overlap with the webhook's safe start, whose hints are `even`. Those need no headroom.
+    fn in_one_step(
+        &self,
+        plan: &OverlapPlan,
+        even: &OverlapPlan,
+        load: &PeakLoad,
+        reason: &'static str,
+    ) -> Verdict {
+        let message = format!(
+            "{} Overlap starts with an even load, and keeps more traffic in zone in steps that \
+             fill no pod.",
+            self.in_one_zone(load)
+        );
+        let change = ServiceChange::overlap(&plan.opt_in, None);
+        let mut verdict = Verdict {
+            added_rewrites: plan.added_rewrites.max(even.added_rewrites),
+            load: Some(*load),
+            needs_safe_start: true,
+            ..Verdict::act(Action::Overlap, change, reason, message)
+        };
+        if !self.forecast_steps(&mut verdict, even, load) {
+            verdict.reason = "it would gain at a lower load".into();
+        }
+        verdict
+    }
+
+    /// The first of two steps, unless no spread is safe.
+    fn with_starting_spread(
+        &self,
+        plan: &OverlapPlan,
+        load: &PeakLoad,
+        reason: &'static str,
+    ) -> Verdict {
+        let in_one_zone = self.in_one_zone(load);
         let too_busy = || {
             let mut pods = format!("the average pod at {}", share(Some(load.mean)));
             if load.busiest > load.mean {
                 pods = format!("{pods} and the busiest at {}", share(Some(load.busiest)));
             }
-            let mut message = format!(
+            let message = format!(
                 "{in_one_zone} With {pods}, no hints both gain and leave headroom wherever the \
                  clients are. Add pods or CPU."
             );
-            if load.is_capacity_assumed {
-                message.push_str(
-                    " The pods have no CPU limit, so their capacity is a guess. If they can use \
-                     more, set zonewise.dev/cpu-capacity.",
-                );
-            }
             Verdict::none(TOO_BUSY, message)
         };
 
         let mut spread = None;
         let mut first = plan.clone();
-        if !plan.is_safe(&load) {
-            let Some((least, spread_plan)) = self.trial().least_safe_spread(&load) else {
+        if !plan.is_safe(load) {
+            let Some((least, spread_plan)) = self.trial().least_safe_spread(load) else {
                 return too_busy();
             };
             // A starting spread would replace the owner's, and the second step would remove it.
@@ -539,7 +657,7 @@ impl Subject<'_> {
         let change = ServiceChange::overlap(&plan.opt_in, spread);
         Verdict {
             added_rewrites: plan.added_rewrites.max(first.added_rewrites),
-            load: Some(load),
+            load: Some(*load),
             first_step: Some(first_step),
             end: Some(end),
             ..Verdict::act(Action::Overlap, change, reason, message)
@@ -553,20 +671,28 @@ impl Subject<'_> {
         } else {
             "All"
         };
-        let capacity = if load.is_of_limit {
-            "limit"
+        let capacity = if load.assumes_one_thread {
+            "one core"
+        } else if load.is_of_limit {
+            "a pod's limit"
         } else {
-            "CPU capacity"
+            "a pod's CPU capacity"
         };
         let crowding = self.chooser.preview.crowding(self.name);
-        let needed = share(crowding.map(|it| it * load.mean));
-        let unready = if load.unready > 0.0 {
-            ", if the ready pods take over the CPU of the unready ones"
-        } else {
-            ""
-        };
-        format!(
-            "{subject} its traffic in one zone would need {needed} of a pod's {capacity}{unready}."
-        )
+        let needed = share(crowding.map(|it| it * load.counted));
+
+        let mut conditions = Vec::new();
+        if load.counted > load.mean {
+            conditions.push("every pod is as slow as the busiest one");
+        }
+        if load.unready > 0.0 {
+            conditions.push("the ready pods take over the CPU of the unready ones");
+        }
+        let mut text =
+            format!("{subject} its traffic in one zone would need {needed} of {capacity}");
+        if !conditions.is_empty() {
+            text = format!("{text}, if {}", conditions.join(" and "));
+        }
+        text + "."
     }
 }

@@ -1,7 +1,8 @@
-//! What Overlap would give a Service, and the spread that makes its first step safe.
+//! What Overlap would give a Service, and what makes its first hints safe.
 //!
 //! Without hints, the load does not show where the clients are. So the first hints must hold if all
-//! of them are in the zone that the fewest pods serve.
+//! of them are in the zone that the fewest pods serve. The webhook's safe start (`decide/start.rs`)
+//! sees to that. A Service that does not get it needs a starting spread.
 //!
 //! Example: 2/2/2 pods are at 45 %. Overlap would give each zone two pods, which all clients would
 //! take to 135 %. A spread of 66 % gives each zone four, which stay at 68 %.
@@ -13,9 +14,11 @@ use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::slices::Slices;
 use crate::decide::opt_in::AnnotationChange;
+use crate::decide::start::would_start;
 use crate::decide::traffic::{PortTraffic, by_port};
-use crate::load::judge::fullness::would_be_busy_from;
+use crate::load::judge::fullness::{fills_pods, would_be_busy_from};
 use crate::load::preview::{FULL, PeakLoad};
+use crate::planner::counts::ROUNDING;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
@@ -23,6 +26,9 @@ use crate::report::Survey;
 use crate::report::dry_run::DryRun;
 use crate::report::spread::{least_spread, with_fixed_spread};
 use crate::report::trial::Stripping;
+
+/// The spreads that the load loop tries as its first step after a safe start.
+const FIRST_STEPS: [u8; 7] = [65, 70, 75, 80, 85, 90, 95];
 
 /// The hints of Overlap under one fixed spread.
 #[derive(Clone)]
@@ -37,6 +43,8 @@ pub(super) struct OverlapPlan {
     pub added_rewrites: i64,
     /// Whether the load loop would follow the clients.
     pub learns: bool,
+    /// Whether the webhook would give the opted-in Service a safe start.
+    starts: bool,
     /// The annotations that select Overlap.
     pub opt_in: Vec<AnnotationChange>,
 }
@@ -75,12 +83,14 @@ impl OverlapPlan {
         let opt_in = run.opt_in(Heuristic::Overlap);
         let mut opted_in = service.clone();
         opt_in.apply(&mut opted_in);
+        let first_write = run.snapshot.with_service(opted_in.clone());
         Some(Self {
             quality: settled.quality,
             crowding: crowding(&ports),
             pods: ports.iter().map(|it| it.endpoints.len() as u64).max()?,
             added_rewrites: rewrites(&opted_in, &settled.slices) - rewrites(service, &run.after),
             learns: params.learns(),
+            starts: would_start(&first_write, run.service, run.settings),
             opt_in: opt_in.values(service),
         })
     }
@@ -93,6 +103,7 @@ impl OverlapPlan {
             .worst_overload
             .max(self.quality.worst_overload);
         self.crowding = self.crowding.max(other.crowding);
+        self.starts &= other.starts;
         self.added_rewrites += other.added_rewrites;
         self
     }
@@ -127,6 +138,31 @@ impl<'a> OverlapTrial<'a> {
         let plans = self.survey.by_address_type(self.service, plan);
         let plans = plans.into_iter().flatten();
         plans.reduce(|all, next| all.with_other_type(&next))
+    }
+
+    /// The hints of the webhook's safe start. `None` if the Service would get none, or if they
+    /// could fill a pod.
+    pub(super) fn safe_start(&self, load: &PeakLoad) -> Option<OverlapPlan> {
+        // Even these hints keep traffic in its region, and all clients may be in the smallest one.
+        let plan = self.plan(EVEN)?;
+        if plan.starts && (plan.crowding <= 1.0 || plan.is_safe(load)) {
+            return Some(plan);
+        }
+        None
+    }
+
+    /// The traffic in zone once the load loop has narrowed an `even` load to the `fixed` spread,
+    /// for pods that are at `mean` on average. `None` if no step is safe.
+    pub(super) fn in_zone_after(&self, even: &OverlapPlan, fixed: u8, mean: f64) -> Option<f64> {
+        // With two pods, only the last step changes any hint.
+        let steps = FIRST_STEPS.into_iter().filter(|it| *it > fixed);
+        let mut plans = steps.chain([fixed]).filter_map(|it| self.plan(it));
+        let first = plans.find(|step| {
+            let gains = step.quality.in_zone > even.quality.in_zone + ROUNDING;
+            gains && !fills_pods(mean, step.crowding / even.crowding - 1.0)
+        })?;
+        let end = self.plan(fixed)?.in_zone_at(mean);
+        Some(end.unwrap_or(first.quality.in_zone))
     }
 
     /// Like [`OverlapPlan::crowding`], for the hints that zonewise decides without any change.

@@ -14,7 +14,7 @@ use crate::report::full_row::{FullRow, ignored_hints_doubt};
 pub enum Action {
     /// Set `trafficDistribution`, and turn the safety net on.
     PreferSameZone,
-    /// Opt in, usually with a starting spread.
+    /// Opt in, with a starting spread if the Service gets no safe start.
     Overlap,
     /// Remove the starting spread.
     RemoveSpread,
@@ -48,6 +48,8 @@ pub(super) struct Verdict {
     pub added_rewrites: i64,
     pub hindrance: Option<Hindrance>,
     pub load: Option<PeakLoad>,
+    pub assumes_one_thread: bool,
+    pub needs_safe_start: bool,
     /// The traffic in zone after the first step and in the end. `None` stands for the decided
     /// hints.
     pub first_step: Option<f64>,
@@ -64,6 +66,8 @@ impl Verdict {
             added_rewrites: 0,
             hindrance: None,
             load: None,
+            assumes_one_thread: false,
+            needs_safe_start: false,
             first_step: None,
             end: None,
         }
@@ -91,6 +95,23 @@ impl Verdict {
             change,
             ..Self::none(reason, message)
         }
+    }
+
+    /// Says so if the `load` that has held the Service back rests on a guess of its capacity.
+    pub(super) fn noting_guess(mut self, load: &PeakLoad) -> Self {
+        self.assumes_one_thread = load.assumes_one_thread;
+        if load.assumes_one_thread {
+            self.message.push_str(
+                " This assumes that the pods have one thread. If they can use several cores, set \
+                 zonewise.dev/cpu-capacity.",
+            );
+        } else if load.is_capacity_assumed {
+            self.message.push_str(
+                " The pods have no CPU limit, so their capacity is a guess. If they can use more, \
+                 set zonewise.dev/cpu-capacity.",
+            );
+        }
+        self
     }
 }
 
@@ -131,7 +152,7 @@ pub struct Steps {
     pub now: f64,
     /// Once zonewise runs, and the actions are applied.
     pub first_step: f64,
-    /// Once the starting spreads are gone too.
+    /// Once any starting spreads are gone too.
     pub end: f64,
 }
 

@@ -1,0 +1,146 @@
+//! Overlap with the webhook's safe start, and the guess that a pod has one thread.
+
+use super::actions::EVEN_WEIGHTS;
+use super::*;
+use crate::builders::{endpoint, node};
+
+const OVERLAP: &str = "zonewise.dev/Overlap";
+const CPU_CAPACITY: &str = "zonewise.dev/cpu-capacity";
+
+fn message(advice: &Value) -> &str {
+    advice["message"].as_str().unwrap()
+}
+
+/// A cluster with one Service, whose pods have a request and a limit of four cores.
+fn with_four_cores(workload: &Workload) -> Folder {
+    let mut objects = workload.objects();
+    for pod in objects.iter_mut().filter(|it| it["kind"] == "Pod") {
+        let resources = json!({"requests": {"cpu": "4"}, "limits": {"cpu": "4"}});
+        pod["spec"]["containers"][0]["resources"] = resources;
+    }
+    cluster(&objects, &[])
+}
+
+#[test]
+fn overlap_is_one_annotation_and_gains_only_if_a_step_is_safe() {
+    for (pods, millicores, end) in [
+        (TWO_EACH, 450, "100"),
+        // Five of six pods would be at 89 % and at 91 %.
+        (TWO_EACH, 740, "100"),
+        (TWO_EACH, 760, "33"),
+        (TWO_EACH, 1000, "33"),
+        ([1; 3], 550, "100"),
+        ([1; 3], 650, "33"),
+        ([40; 3], 800, "100"),
+        ([40; 3], 900, "33"),
+    ] {
+        let advice = advice_for(Workload::new("shop/web", pods, millicores));
+        let change = json!({"annotations": {TOPOLOGY_MODE: OVERLAP}});
+        assert_eq!(advice["change"], change, "{advice}");
+        assert_eq!(steps(&advice["inZone"]), ["33", end, end], "{advice}");
+        assert_eq!(message(&advice).contains("no gain"), end == "33");
+    }
+}
+
+#[test]
+fn a_service_that_is_opted_in_needs_no_spread_and_gets_the_same_forecast() {
+    for (millicores, reason, end) in [
+        (450, "waits for its hints", "100"),
+        (800, "no step is safe", "33"),
+    ] {
+        let web = Workload::new("shop/web", TWO_EACH, millicores);
+        let web = web.annotated(TOPOLOGY_MODE, OVERLAP);
+        let advice = advice_for(web.clone());
+        assert_eq!(outcome(&advice), reason);
+        assert_eq!(steps(&advice["inZone"]), ["33", end, end]);
+
+        let advice = advice_for(web.with_even_hints().storing(EVEN_WEIGHTS, "spread=100"));
+        assert_eq!(steps(&advice["inZone"]), ["33", end, end], "{advice}");
+    }
+}
+
+#[test]
+fn a_service_with_its_own_weights_or_callers_keeps_the_starting_spread() {
+    for (key, value) in [
+        ("zonewise.dev/zone-weights", "zone-a=1,zone-b=1,zone-c=1"),
+        ("zonewise.dev/callers", "shop/front"),
+    ] {
+        let workloads = [
+            loaded("shop/web").annotated(key, value),
+            quiet("shop/front"),
+        ];
+        let report = recommend(&cluster(&[], &workloads), "web");
+        let annotations = &report["services"][0]["change"]["annotations"];
+        assert_eq!(annotations[SPREAD], "66%", "{report}");
+        assert!(!report["caveats"].to_string().contains("0.1.9"), "{report}");
+    }
+}
+
+#[test]
+fn a_start_that_keeps_all_clients_in_a_small_region_is_not_safe() {
+    let nodes = nodes(EQUAL_ZONES).into_iter().zip(["east", "east", "west"]);
+    let nodes = nodes.map(|(node, region)| node.labelled("topology.kubernetes.io/region", region));
+    let folder = Folder::with("a", dump(&Vec::from_iter(nodes), &[loaded("shop/web")]));
+    assert_eq!(outcomes(&recommend(&folder, "")), "web=too busy");
+}
+
+#[test]
+fn with_over_eight_zones_only_a_candidate_gets_an_action() {
+    let outcome_in = |zones: usize, millicores| {
+        let zone = |number: usize| format!("rack-{}", number % zones);
+        let mut objects = Workload::new("shop/web", [zones, zones, 0], millicores).objects();
+        let endpoints = (0..2 * zones).map(|number| {
+            let endpoint = endpoint(format!("10.1.0.{}", number + 1));
+            endpoint
+                .in_zone(zone(number))
+                .of_pod(format!("web-p{number}"))
+        });
+        objects.last_mut().unwrap()["endpoints"] = endpoints.collect();
+        objects.extend((0..zones).map(|it| node(format!("node-{it}"), zone(it), 8)));
+        outcomes(&recommend(&Folder::with("a", dump(&objects, &[])), ""))
+    };
+    assert_eq!(outcome_in(8, 300), "web=Overlap");
+    assert_eq!(outcome_in(9, 300), "web=over eight zones");
+    assert_eq!(outcome_in(9, 100), "web=PreferSameZone");
+}
+
+#[test]
+fn a_container_has_one_core_until_a_sample_shows_more() {
+    let web = |millicores| Workload::new("shop/web", TWO_EACH, millicores);
+    for (workload, action, figure, is_guess) in [
+        (web(300), "PreferSameZone", "90% of one core", false),
+        (web(600), "Overlap", "180% of one core", true),
+        (web(1000), "Overlap", "300% of one core", true),
+        (web(1300), "PreferSameZone", "98% of a pod's limit", false),
+        (
+            web(600).annotated(CPU_CAPACITY, "4"),
+            "PreferSameZone",
+            "45%",
+            false,
+        ),
+    ] {
+        let folder = with_four_cores(&workload);
+        let report = recommend(&folder, "");
+        let advice = &report["services"][0];
+        assert_eq!(outcome(advice), action, "{advice}");
+        assert!(message(advice).contains(figure), "{advice}");
+
+        let preview = folder.run("explain -A --safety-net -f a");
+        for text in [
+            message(advice),
+            &report["caveats"].to_string(),
+            stdout(&preview),
+        ] {
+            assert_eq!(text.contains(CPU_CAPACITY), is_guess, "{text}");
+        }
+    }
+}
+
+#[test]
+fn the_message_quotes_the_busy_pod_that_rules_a_candidate_out() {
+    let mut web = Workload::new("shop/web", TWO_EACH, 150);
+    web.pods[0].1 = 400;
+    let advice = advice_for(web);
+    assert_eq!(outcome(&advice), "Overlap");
+    assert!(message(&advice).contains("120%"), "{advice}");
+}
