@@ -53,8 +53,8 @@ func theQuickstartWorksAsPrinted(t *testing.T) {
 	// The cluster must meet each condition after the command that has its key.
 	conditions := map[string]func(*testing.T) error{
 		"kubectl apply -k examples/shop": nothingIsSet,
-		"sh -e first.sh":                 bothServicesHaveHints,
-		"second.sh first.sh | sh -e":     nothingIsSet,
+		"sh -e recommended.sh":           bothServicesHaveHints,
+		"recommended.sh | sh -e":         nothingIsSet,
 		"helm -n zonewise uninstall":     noRequestHasFailed,
 	}
 	terminal := newTerminal(t)
@@ -121,8 +121,8 @@ func bothServicesHaveHints(t *testing.T) error {
 		return err
 	}
 	for _, zone := range zones {
-		if pods := serving(endpointsOf(t, "web"), zone); pods < 4 {
-			return fmt.Errorf("%d pods of web serve %s, but the page says at least four", pods, zone)
+		if pods := serving(endpointsOf(t, "web"), zone); pods < 6 {
+			return fmt.Errorf("%d pods of web serve %s, but the page says all six", pods, zone)
 		}
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +18,7 @@ import (
 const (
 	recommend = "zonewise recommend"
 	preview   = "zonewise explain -A --safety-net"
-	// promisedWait is how long recommend tells its reader to wait for the second step.
+	// promisedWait is how long recommend tells its reader to wait for the result.
 	promisedWait = 5 * time.Minute
 	// narrowingTime is how long the load loop may take to narrow a spread, with the default window of a minute.
 	narrowingTime = 10 * time.Minute
@@ -35,9 +37,8 @@ var shopRates = map[string]rates{
 type actions map[string]string
 
 var (
-	firstStep  = actions{"quiet": "PreferSameZone", "loaded": "Overlap"}
-	secondStep = actions{"quiet": "None", "loaded": "RemoveSpread"}
-	noStep     = actions{"quiet": "None", "loaded": "None"}
+	firstStep = actions{"quiet": "PreferSameZone", "loaded": "Overlap"}
+	noStep    = actions{"quiet": "None", "loaded": "None"}
 )
 
 // shares maps Services to the least share of their requests that their hints must keep in zone.
@@ -45,8 +46,6 @@ type shares map[string]float64
 
 var (
 	withoutHints = shares{"quiet": 0.33, "loaded": 0.33}
-	// The starting spread gives each zone at least four pods, so the first step only has to gain something.
-	afterFirstStep = shares{"quiet": 1, "loaded": 0.35}
 	// zone-c has two of the four or five pods that its traffic needs, and the other zones need fewer.
 	inTheEnd = shares{"quiet": 1, "loaded": 0.4}
 )
@@ -64,35 +63,76 @@ func thePrintedCommandsTakeTwoServicesThereAndBack(t *testing.T) {
 	expectAdviceUnderTheSmallestRole(t, terminal)
 	expectAdviceInTheDump(t, terminal)
 
-	first := followReport(t, terminal)
-	awaitHints(t, "quiet", inZone)
-	eventually(t, func() error { return servesAllZones(t, "loaded") })
-	expectRequests(t, "the installation and the first step")
-	awaitActions(t, terminal, secondStep, promisedWait)
-	expectRequests(t, "the wait for the second step")
-	expectShares(t, "after the first step", afterFirstStep)
-
-	second := followReport(t, terminal)
-	if second == first {
-		t.Fatalf("the second step has overwritten %s, which had the undo of the first", first)
+	script := followReport(t, terminal)
+	if settings := settingsOfServices(t); strings.Contains(settings, "spread") || strings.Contains(settings, "safety-net") {
+		t.Fatalf("a Service has more than one setting:\n%s", settings)
 	}
-	if settings := settingsOfServices(t); strings.Contains(settings, "spread") {
-		t.Fatalf("a spread is left after the second step:\n%s", settings)
-	}
-	awaitNarrowedSpread(t, terminal)
-	expectRequests(t, "the second step and the narrowing")
-	expectShares(t, "in the end", inTheEnd)
+	awaitStart(t)
+	expectRequests(t, "the installation and the changes")
+	expectNarrowing(t, terminal, "after the script")
 	expectNetWatches(t, "quiet")
-	expectThirdRunChangesNothing(t, terminal)
+	expectSecondRunChangesNothing(t, terminal)
+	writeGitState(t, terminal)
 
-	undo(t, terminal, second)
-	undo(t, terminal, first)
+	undo(t, terminal, script)
 	awaitHints(t, "quiet", unhinted)
 	awaitHints(t, "loaded", unhinted)
 	time.Sleep(proxyDelay)
-	expectRequests(t, "the third run and the undo")
+	expectRequests(t, "the second run and the undo")
 	expectShares(t, "after the undo", withoutHints)
 	expectSettings(t, original)
+
+	applyAfresh(t, terminal)
+	expectNarrowing(t, terminal, "applied afresh")
+}
+
+// awaitStart waits for the first hints, under which every pod of loaded serves every zone.
+func awaitStart(t *testing.T) {
+	t.Helper()
+	awaitHints(t, "quiet", inZone)
+	awaitHints(t, "loaded", "a:abc,abc b:abc,abc c:abc,abc")
+}
+
+// expectNarrowing waits for as long as the report says, and then checks the result.
+func expectNarrowing(t *testing.T, terminal terminal, period string) {
+	t.Helper()
+	time.Sleep(promisedWait)
+	check(t, kube.Eventually(narrowingTime-promisedWait, func() error {
+		if share := shareByHints(t, "loaded"); share < inTheEnd["loaded"] {
+			return fmt.Errorf("the hints keep %.2f in zone, and the tuning is %q", share, storedTuning(t, "loaded"))
+		}
+		return nil
+	}))
+	show(t, terminal, recommend+" shop/loaded")
+	expectRequests(t, period+", the narrowing")
+	expectShares(t, period+", in the end", inTheEnd)
+}
+
+// writeGitState writes an overlay with both Services, and with the file of recommend.
+func writeGitState(t *testing.T, terminal terminal) {
+	t.Helper()
+	folder := filepath.Join(terminal.folder, "git")
+	check(t, os.Mkdir(folder, 0o755))
+	for name, text := range map[string]string{
+		"kustomization.yaml": "{namespace: shop, resources: [services.yaml], transformers: [hints.yaml]}",
+		"services.yaml":      serviceManifest("quiet", "quiet", "") + serviceManifest("loaded", "loaded", ""),
+	} {
+		check(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644))
+	}
+	show(t, terminal, recommend+" -n shop -o kustomize > git/hints.yaml && kubectl kustomize git")
+}
+
+// applyAfresh creates both Services anew from the overlay, so that no measurement is left.
+func applyAfresh(t *testing.T, terminal terminal) {
+	t.Helper()
+	// The Services get new addresses, so the clients pause.
+	none := rates{"zone-a": 0, "zone-b": 0, "zone-c": 0}
+	callAll(t, map[string]rates{"quiet": none, "loaded": none})
+	run(t, "kubectl", "-n", shop, "delete", "services", "--all", "--cascade=foreground")
+	show(t, terminal, "kubectl apply -k git")
+	awaitStart(t)
+	time.Sleep(proxyDelay)
+	callAll(t, shopRates)
 }
 
 func createQuietAndLoaded(t *testing.T) {
@@ -211,20 +251,6 @@ func awaitActions(t *testing.T, terminal terminal, wanted actions, limit time.Du
 	show(t, terminal, recommend+" shop/loaded")
 }
 
-func awaitNarrowedSpread(t *testing.T, terminal terminal) {
-	t.Helper()
-	err := kube.Eventually(narrowingTime, func() error {
-		services, err := recommendation(terminal, recommend)
-		if err == nil && services["loaded"].Reason != "fine as it is" {
-			return fmt.Errorf("recommend has %+v, and the tuning is %q", services["loaded"], storedTuning(t, "loaded"))
-		}
-		return err
-	})
-	if err != nil {
-		t.Error(err)
-	}
-}
-
 func expectNetWatches(t *testing.T, service string) {
 	t.Helper()
 	eventually(t, func() error {
@@ -273,15 +299,15 @@ func printedCommands(output string) []string {
 	return commands
 }
 
-func expectThirdRunChangesNothing(t *testing.T, terminal terminal) {
+func expectSecondRunChangesNothing(t *testing.T, terminal terminal) {
 	t.Helper()
 	before := settingsOfServices(t)
-	check(t, hasActions(terminal, recommend, noStep))
+	check(t, hasActions(terminal, recommend+" --fail-on actions", noStep))
 	if commands := printedCommands(show(t, terminal, recommend)); len(commands) > 0 {
-		t.Errorf("the third run prints the commands %q", commands)
+		t.Errorf("the second run prints the commands %q", commands)
 	}
-	if output := show(t, terminal, recommend+" -o kubectl > third.sh && sh -e third.sh"); output != "" {
-		t.Error("the third script runs commands")
+	if output := show(t, terminal, recommend+" -o kubectl > second.sh && sh -e second.sh"); output != "" {
+		t.Error("the second script runs commands")
 	}
 	expectSettings(t, before)
 }
