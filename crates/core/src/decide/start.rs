@@ -8,7 +8,7 @@
 use jiff::Timestamp;
 
 use super::decision::Decision;
-use super::policy::Policy;
+use super::policy::{Policy, uses_confirmed};
 use super::removal::lends;
 use super::siblings::is_ignored;
 use super::slice::{decide, decide_all};
@@ -62,11 +62,13 @@ fn starts(
     decision: &Decision,
     settings: &Settings,
 ) -> bool {
-    // 1. Callers, annotated weights and stored weights all say where the clients are.
+    // 1. Callers, annotated weights and learned weights all say where the clients are. A confirmed
+    // capacity never expires, so it may be far older than the pods.
     let Some(params) = &decision.params else {
         return false;
     };
-    let is_guess = params.zone_weights.is_none() && params.callers.is_none();
+    let is_by_nodes = params.zone_weights.is_none() || uses_confirmed(params, snapshot);
+    let is_guess = is_by_nodes && params.callers.is_none();
     let is_planned = decision.mode == Mode::Active && decision.verdict() == Verdict::Hints;
     if !snapshot.cluster.options().safe_start || !params.learns() || !is_guess || !is_planned {
         return false;
@@ -102,7 +104,8 @@ fn cached<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a SliceRecor
     state.flat_map(|state| state.slices.iter().map(|slice| &**slice))
 }
 
-/// Whether one of `slices` has hints that Kubernetes has not written for a `trafficDistribution`.
+/// Whether one of `slices` has hints that must be zonewise's. Hints that lend no pod may be
+/// Kubernetes' own, also if the opt-in has just replaced the setting that asked for them.
 fn has_own_hints<'a>(
     snapshot: &Snapshot<'_>,
     slices: impl Iterator<Item = &'a SliceRecord>,
@@ -110,7 +113,8 @@ fn has_own_hints<'a>(
 ) -> bool {
     let service = snapshot.service().and_then(|it| it.service.as_deref());
     let mut slices = slices.filter(|it| !is_ignored(it, settings));
-    if service.is_some_and(|it| it.traffic_distribution.is_some()) {
+    let has_distribution = service.is_some_and(|it| it.traffic_distribution.is_some());
+    if has_distribution || snapshot.weights.is_none() {
         return slices.any(lends);
     }
     slices.any(SliceRecord::has_zone_hints)

@@ -2,7 +2,8 @@
 //!
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks their result, and can also
 //! happen between two windows (`help`). If nothing else changes, the Service may keep more traffic in its zone again
-//! (`tuning`, `target`, `loss`), if that is safe (`safe_step`). The safety net has rules and an order of its own (`net`).
+//! (`tuning`, `target`, `loss`), if that is safe (`safe_step`). The safety net has rules and an
+//! order of its own (`net`).
 //!
 //! A new leader keeps the stored weights and spreads, but forgets pauses and relapses.
 
@@ -230,7 +231,7 @@ impl Learner {
             match self.narrow(service, reading) {
                 Ok(Some(step)) => review = Ok(Some(step)),
                 Ok(None) if service.mark().is_none() => {
-                    review = Ok(self.relax_need(service, reading));
+                    review = Ok(self.lower_need_for_loss(service, reading));
                 }
                 Ok(None) => review = Ok(self.lower_need(service, reading)),
                 Err(reason) => wait = Some(reason),

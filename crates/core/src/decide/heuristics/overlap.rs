@@ -87,8 +87,8 @@ impl Strategy for Overlap {
         }
     }
 
-    /// In a region, each endpoint serves all zones. That keeps the traffic in the region. A spread, a lowered
-    /// threshold and the safety net get the same hints, so that they never remove them.
+    /// In a region, each endpoint serves all zones. That keeps the traffic in the region. A spread,
+    /// a lowered threshold and the safety net get the same hints, so that they never remove them.
     fn last_resort(&self, area: &Area<'_>, reason: Reason) -> Result<ZoneSet, Reason> {
         if !area.is_region {
             let rules = area.rules;

@@ -50,7 +50,8 @@ pub(in crate::load) struct ReadyPod<'a> {
     cpu: Option<PodCpu<'a>>,
 }
 
-/// Empty unless the Service has a mark or learns its weights. The pods of an isolated zone can't help others, so they are left out.
+/// Empty unless the Service has a mark or learns its weights. The pods of an isolated zone can't
+/// help others, so they are left out.
 pub(in crate::load) fn ready_pods<'a>(
     service: &'a CachedService<'_>,
     history: &PodHistory,

@@ -14,8 +14,8 @@
 //! The loop remembers such a request for an hour, so that a load near it does not move the hints
 //! back and forth.
 //!
-//! Under the safety net, no capacity exceeds the allocatable CPU of the pod's node. For the need and
-//! for Overlap's steps, a container that may have one thread (`threads.rs`) has at most one core.
+//! Under the safety net, no capacity exceeds the allocatable CPU of the pod's node. For the need
+//! and for Overlap's steps, a container that may have one thread (`threads.rs`) has at most one core.
 
 use super::threads::Threads;
 use crate::cluster::pod_resources::{LEAST_REQUEST, Usage};

@@ -37,7 +37,8 @@ impl Learner {
         reading: ServiceReading<'_>,
         demand: &[f64],
     ) -> Option<WeightsUpdate> {
-        // The pods of a zone whose load or samples have just ended may be dead, and a higher need would lend them.
+        // The pods of a zone whose load or samples have just ended may be dead, and a higher need
+        // would lend them.
         let is_silent = reading.busy.newly_silent_zone(reading.window).is_some();
         if is_silent || self.idle_hold(service, reading).is_some() {
             return None;
@@ -45,7 +46,7 @@ impl Learner {
         if service.is_raised_by(service.tuning()) {
             return self.raise_need(service, reading, demand);
         }
-        loss::raise_need(service, reading, demand)
+        loss::raise_need_for_loss(service, reading, demand)
     }
 
     /// The `estimate`, unless the cluster holds the weights.
@@ -126,6 +127,7 @@ impl Learner {
         if fixed > present.spread && is_measured && !self.is_paused() {
             let tuning = Tuning {
                 spread: fixed,
+                is_start: false,
                 ..present
             };
             return Some((tuning, ChangeCause::FixedSpread));

@@ -54,7 +54,7 @@ pub(super) fn current_need(
 }
 
 /// The update to a higher need, which can't wait. `demand` has each zone's share.
-pub(super) fn raise_need(
+pub(super) fn raise_need_for_loss(
     service: &CachedService<'_>,
     reading: ServiceReading<'_>,
     demand: &[f64],
@@ -88,7 +88,7 @@ impl Learner {
     }
 
     /// The update to a lower need or to none, once it is due.
-    pub(super) fn relax_need(
+    pub(super) fn lower_need_for_loss(
         &self,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,

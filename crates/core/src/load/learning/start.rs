@@ -2,7 +2,7 @@
 //!
 //! | the pods | the start |
 //! |---|---|
-//! | have traffic | takes its first step after two samples of mature pods, and then one after each |
+//! | have traffic | takes a step after two samples of mature pods, and then after each |
 //! | are idle, or none is ready | lasts, because all traffic may arrive at once |
 //! | have never had a sample | ends after five windows |
 //!

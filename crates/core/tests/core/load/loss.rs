@@ -1,4 +1,5 @@
-//! Tests the need of a Service without a CPU target, and changes of mode. A pod's limit is one core.
+//! Tests the need of a Service without a CPU target, and changes of mode.
+//! A pod's limit is one core.
 
 use zonewise_core::cluster::tuning::TUNING;
 

@@ -110,6 +110,31 @@ fn kubernetes_hints_count_as_a_start_only_if_overlap_would_keep_them() {
 }
 
 #[test]
+fn an_opt_in_that_removes_the_traffic_distribution_starts_too() {
+    let mut world = World::new("a a a a b c");
+    world.use_safe_start();
+    assert!(world.has_kubernetes_hints());
+    world.publish();
+    assert!(is_starting(&world));
+}
+
+#[test]
+fn a_scale_from_zero_starts_although_the_load_once_confirmed_the_weights() {
+    let mut world = starting(SIX);
+    world.play(15, HALF_EVEN);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Confirmed));
+    world.scale_to(0);
+    world.play(3, IDLE);
+
+    world.set_pods(SIX);
+    world.write_kubernetes_hints();
+    world.publish();
+    assert!(is_starting(&world));
+    assert!(fullest(&mut world, 12, HALF_IN_A) < 0.9);
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
 fn the_leader_stores_nothing_that_would_replace_a_start_which_is_due() {
     let mut world = with_same_zone("a a a a b c");
     annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "50%".into();

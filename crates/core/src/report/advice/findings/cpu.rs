@@ -41,8 +41,7 @@ pub(super) fn start(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     Some(format!(
-        "The Service is starting, so each zone is served by {}. The start waits for two samples of \
-         pods that have traffic. {}",
+        "The Service is starting, so each zone is served by {}. {}",
         at_least_of_pods(tuning.spread),
         next_step(advice, tuning)
     ))
@@ -62,9 +61,13 @@ fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
             share(Some(mean))
         );
     }
+    let mut wait = "";
+    if tuning.is_start && tuning.spread == EVEN {
+        wait = "The first step waits for two samples of pods that have traffic. ";
+    }
     format!(
-        "The load loop narrows the spread in steps, and stops if the pods lack headroom for the next. \
-         It counts at most one core for a container, unless a sample shows more or you set \
+        "{wait}The load loop narrows the spread in steps, and stops if the pods lack headroom for the \
+         next. It counts at most one core for a container, unless a sample shows more or you set \
          {CPU_CAPACITY}. zonewise explain --live says what it waits for."
     )
 }

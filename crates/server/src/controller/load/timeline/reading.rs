@@ -46,14 +46,14 @@ impl Reading {
             mean_cpu: utilization.map(|it| it.mean),
             busiest_cpu: utilization.map(|it| it.busiest),
             stays_busy: tracker.lasting_pressure().is_some(),
-            spread: spread(&snapshot, tracker),
+            spread: spread(&snapshot, name, tracker),
             ..Self::default()
         }
     }
 }
 
 /// The spread that the slices store. The tracker may be a change ahead of them, and then only their time is known.
-fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<PresentSpread> {
+fn spread(snapshot: &Snapshot<'_>, name: &str, tracker: &Tracker) -> Option<PresentSpread> {
     // Only weights that follow the load have a spread.
     tracker.stance()?;
     let stored = snapshot.service()?.stored_weights()?;
@@ -74,7 +74,8 @@ fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<PresentSpread> {
         share: f64::from(percent) / 100.0,
         since: time(since.as_second()),
         why,
-        starting: stored.tuning().is_start,
+        // A fixed spread of 100 % postpones the start for as long as the user likes.
+        starting: stored.tuning().is_start && percent > snapshot.fixed_spread(name),
     })
 }
 

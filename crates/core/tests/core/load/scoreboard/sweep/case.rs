@@ -219,7 +219,7 @@ impl fmt::Display for Case {
     }
 }
 
-/// All numbers of pods. The clients are even, except that one zone may have any of these `multiples`.
+/// All numbers of pods. The clients are even, except that one zone may have one of `multiples`.
 fn shapes(zones: usize, multiples: &[usize]) -> Vec<Vec<Zone>> {
     if zones == 0 {
         return vec![Vec::new()];
