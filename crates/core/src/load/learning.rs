@@ -220,6 +220,7 @@ impl Learner {
         self.note_need(service, reading);
         let mut review = self.review(service, reading, Self::observe_load);
         let mut wait = None;
+        let is_start = service.tuning().is_start;
         let has_update = matches!(review, Ok(Some(_)));
         if let Some(urgent) = self.react(service, reading, &self.demand.shares())
             && !(has_update && urgent.cause.is_bookkeeping())
@@ -234,6 +235,15 @@ impl Learner {
                     review = Ok(self.lower_need_for_loss(service, reading));
                 }
                 Ok(None) => review = Ok(self.lower_need(service, reading)),
+                // A leader without samples would end the start, unless a need shows it the load.
+                Err(SpreadWait::NoRoom) if is_start && service.tuning().need.is_none() => {
+                    review = Ok(loss::raise_need_for_loss(
+                        service,
+                        reading,
+                        &service.present,
+                    ));
+                    wait = Some(SpreadWait::NoRoom);
+                }
                 Err(reason) => wait = Some(reason),
             }
         }

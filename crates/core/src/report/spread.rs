@@ -95,6 +95,10 @@ impl SpreadReport {
 impl SafeSpread {
     fn of(run: &DryRun<'_>, record: &ServiceReport) -> Option<Self> {
         let utilization = run.cpu.pods?;
+        // The start's own spread would override any that the user sets.
+        if run.snapshot.tuning().is_start {
+            return None;
+        }
         // A full pod uses less CPU than its traffic needs, so the mean is too low to promise anything.
         if utilization.pressure.is_some() {
             return None;

@@ -46,6 +46,10 @@ impl Learner {
         if service.is_raised_by(service.tuning()) {
             return self.raise_need(service, reading, demand);
         }
+        // No threshold changes the hints of the widest spread, and its next step stores the need.
+        if service.tuning().spread == spread::WIDEST {
+            return None;
+        }
         loss::raise_need_for_loss(service, reading, demand)
     }
 

@@ -60,8 +60,7 @@ pub(super) fn raise_need_for_loss(
     demand: &[f64],
 ) -> Option<WeightsUpdate> {
     let need = current_need(service, reading);
-    // No threshold changes the hints of the widest spread, and its next step stores the need.
-    if need == service.tuning().need || service.tuning().spread == WIDEST {
+    if need == service.tuning().need {
         return None;
     }
     // While the hints stay, the weights have rules of their own, which wait for more evidence.

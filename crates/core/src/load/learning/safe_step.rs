@@ -7,10 +7,12 @@
 use super::ServiceReading;
 use super::change::WeightsUpdate;
 use super::prediction::Prediction;
+use crate::cluster::need::RESERVE;
+use crate::decide::headroom::MARK;
 use crate::load::judge::fullness::fills_pods;
 use crate::load::sample::fitting::FittingDemands;
 use crate::load::sample::namespace::CachedService;
-use crate::load::sample::routing::mean;
+use crate::load::sample::routing::{float, mean};
 use crate::load::sample::zone_means::mean_load;
 
 /// Whether the `update` is safe. `estimate` has each zone's share.
@@ -20,7 +22,8 @@ pub(super) fn is_safe(
     update: &WeightsUpdate,
     reading: ServiceReading<'_>,
 ) -> bool {
-    is_bearable(worst_overload(service, estimate, update, reading), reading)
+    let overload = worst_overload(service, estimate, update, reading);
+    is_bearable(service, overload, reading)
 }
 
 /// How far the `update` can take a pod above the average, under any demand that the load can't
@@ -54,9 +57,22 @@ fn cost_in_slowest_zone(service: &CachedService<'_>, reading: ServiceReading<'_>
     zones.map(|load| load / average).fold(1.0, f64::max)
 }
 
-/// Whether the pods have the headroom for this `overload`. Without samples of their CPU, nothing
-/// speaks against it.
-pub(super) fn is_bearable(overload: f64, reading: ServiceReading<'_>) -> bool {
-    let fullness = reading.busy.fullness;
+/// Whether the pods have the headroom for this `overload`. Without samples of their CPU, only a
+/// stored need can speak against it.
+pub(super) fn is_bearable(
+    service: &CachedService<'_>,
+    overload: f64,
+    reading: ServiceReading<'_>,
+) -> bool {
+    let fullness = reading.busy.fullness.or_else(|| stored_fullness(service));
     !fullness.is_some_and(|mean| fills_pods(mean, overload))
+}
+
+/// The average pod's share of its capacity, by the need that `loss.rs` has stored.
+fn stored_fullness(service: &CachedService<'_>) -> Option<f64> {
+    if service.mark().is_some() {
+        return None;
+    }
+    let pods = service.tuning().need?.pods() / RESERVE;
+    Some(MARK * pods / float(service.ready_pods().max(1)))
 }

@@ -11,6 +11,7 @@ use crate::load::judge::lag::{NO_WORK, Response};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
 use crate::load::state::cause::ChangeCause;
+use crate::planner::counts::ROUNDING;
 
 impl Learner {
     /// The next step toward the usual plan; `None` if the loop has no spread to narrow.
@@ -153,6 +154,10 @@ impl Steps<'_> {
         let service = self.service;
         let present = service.tuning().spread;
         let is_revealed = self.reading.revealing_loads().is_some();
+        // Steps that change nothing, as for one pod, would end a start with weights that no sample
+        // has shown. Only a fixed spread may take over then.
+        let is_blind_start =
+            service.tuning().is_start && !is_revealed && service.fixed_spread() == 0;
         // The plan of a step can be less even than that of a later one, so all are tried.
         let usual = spread::steps_below(present).map(|step| (step, true));
         let smaller = spread::smaller_steps(present).map(|step| (step, false));
@@ -171,25 +176,30 @@ impl Steps<'_> {
                 let Some(update) = review.map_err(SpreadWait::Hold)? else {
                     continue;
                 };
-                // A smaller step is worth its write only if it moves a pod. And a step that costs
-                // traffic in zone shares more pods, which hides the demand from the next.
-                let planned = comparison.predict(update.stored.clone());
-                let is_futile = !is_usual && comparison.has_same_hints(&planned);
-                if is_futile || (step > 0 && comparison.keeps_less_in_zone(&planned)) {
+                // A step that costs traffic in zone shares more pods, which hides the demand from the
+                // next. And a smaller step is worth its write only if it gains some.
+                let gain = comparison.gain_of(&update);
+                let must_gain = !is_usual || is_blind_start;
+                if (step > 0 && gain < -ROUNDING) || (must_gain && gain < ROUNDING) {
                     continue;
                 }
                 let overload = worst_overload(service, self.demand, &update, self.reading);
-                if is_bearable(overload, self.reading) {
+                if is_bearable(service, overload, self.reading) {
                     return Ok(update);
                 }
                 least_overload = least_overload.min(overload);
             }
         }
 
+        if least_overload.is_infinite() {
+            return Err(SpreadWait::NoGain);
+        }
         // A step that the capacity alone allows has failed only for the guess of one thread.
         let utilization = self.reading.busy.utilization;
         let of_capacity = utilization.and_then(|it| it.mean_fullness());
-        if least_overload.is_finite() && !fills_pods(of_capacity.unwrap_or(0.0), least_overload) {
+        if self.reading.busy.fullness.is_some()
+            && !fills_pods(of_capacity.unwrap_or(0.0), least_overload)
+        {
             return Err(SpreadWait::OneCore);
         }
         Err(SpreadWait::NoRoom)

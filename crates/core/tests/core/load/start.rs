@@ -223,6 +223,24 @@ fn without_any_samples_the_usual_plan_applies_after_five_windows() {
 }
 
 #[test]
+fn a_new_leader_without_samples_keeps_the_start_of_pods_that_lack_headroom() {
+    let mut world = starting(SIX);
+    let hot = [1.92, 0.24, 0.24];
+    world.play(8, &hot);
+    world.is_sampled = false;
+    world.change_leader();
+    assert!(fullest(&mut world, 90, &hot) < 0.9);
+}
+
+#[test]
+fn the_samples_of_one_pod_end_no_start() {
+    let mut world = starting(SIX);
+    world.scale_to(1);
+    assert_eq!(world.play(20, &[0.3; 3]), 0);
+    assert!(is_starting(&world));
+}
+
+#[test]
 fn busy_pods_soon_after_the_start_are_no_relapse() {
     let mut world = starting(SIX);
     world.play(7, HALF_EVEN);
@@ -258,7 +276,7 @@ fn only_the_guess_of_one_thread_holds_a_spread_until_the_capacity_is_set() {
 #[test]
 fn with_over_eight_zones_no_step_reveals_the_clients_so_loaded_pods_stay_shared() {
     let mut world = unhinted("a a b b c c d d e e f f g g h h i i j j");
-    world.scene.nodes = ('a'..='j').map(|it| node(&it.to_string(), it, 4)).collect();
+    world.scene.nodes = ('a'..='j').map(|it| node(it, it, 4)).collect();
     world.publish();
     let mut demand = [0.25; 10];
     demand[0] = 2.4;

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::DriftController;
 use crate::controller::evaluation::{ServiceEvaluation, is_breach_under};
 use crate::controller::events::EventState;
-use crate::controller::load::proposals::Proposal;
+use crate::controller::load::proposals::{Proposal, ProposalEvent};
 use crate::log;
 use zonewise_core::decide::policy::PlanParams;
 use zonewise_core::internal::Priority;
@@ -87,13 +87,17 @@ impl DriftController {
             self.deps.state.loads.add_change(name, change.clone());
             self.deps.metrics.learned.inc();
         }
-        if proposal.ends_start {
-            let note = format!("The safe start has ended. {message}");
-            let state = EventState::StartEnded;
-            self.deps.events.announce(name, uid, state, note);
-        } else if proposal.needs_event {
-            let state = EventState::WeightsChanged(proposal.weights.as_str().into());
-            self.deps.events.announce(name, uid, state, message);
+        match proposal.event {
+            Some(ProposalEvent::StartEnded) => {
+                let note = format!("The safe start has ended. {message}");
+                let state = EventState::StartEnded;
+                self.deps.events.announce(name, uid, state, note);
+            }
+            Some(ProposalEvent::WeightsChanged) => {
+                let state = EventState::WeightsChanged(proposal.weights.as_str().into());
+                self.deps.events.announce(name, uid, state, message);
+            }
+            None => {}
         }
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::gaps::Gaps;
-use super::proposals::Proposal;
+use super::proposals::{Proposal, ProposalEvent};
 use super::state::{HoldReason, LoopStatus};
 use super::store::{Entry, LoadStore};
 use super::timeline::{LoopChange, Reading};
@@ -355,14 +355,19 @@ impl ServiceHistory {
         let needs_event = (starts_or_ends_learning && record.is_noticeable())
             || cause.is_help()
             || cause == ChangeCause::IdlePods;
+        let mut event = None;
+        if was_starting && !is_starting {
+            event = Some(ProposalEvent::StartEnded);
+        } else if needs_event && is_reported {
+            event = Some(ProposalEvent::WeightsChanged);
+        }
         Some(Proposal {
             message: record.describe(change),
             change: is_reported.then_some(record),
             cluster_hold: Hold::of_cluster(snapshot.capacity()),
             weights,
             is_learned,
-            needs_event: needs_event && is_reported,
-            ends_start: was_starting && !is_starting,
+            event,
             is_withdrawn: false,
         })
     }

@@ -24,11 +24,16 @@ pub(crate) struct Proposal {
     pub message: String,
     /// What the timeline gets then.
     pub change: Option<LoopChange>,
-    pub needs_event: bool,
-    /// Whether the change ends a safe start, which has an Event of its own.
-    pub ends_start: bool,
+    pub event: Option<ProposalEvent>,
     /// No further write may begin. An earlier one may still store the weights, even after its timeout, and is then reported.
     pub is_withdrawn: bool,
+}
+
+/// The Event that a stored proposal gets.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum ProposalEvent {
+    WeightsChanged,
+    StartEnded,
 }
 
 impl Proposal {

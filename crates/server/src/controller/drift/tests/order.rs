@@ -72,8 +72,7 @@ impl Fixture {
             cluster_hold: None,
             is_learned: true,
             message: weights,
-            needs_event: false,
-            ends_start: false,
+            event: None,
             is_withdrawn: false,
         };
         self.proposals.add("shop/web".into(), proposal);
@@ -273,8 +272,7 @@ async fn a_confirmation_joins_only_a_short_queue() {
             cluster_hold: None,
             is_learned: false,
             message: weights.to_owned(),
-            needs_event: false,
-            ends_start: false,
+            event: None,
             is_withdrawn: false,
         };
         leader.proposals.add("shop/web".into(), proposal);

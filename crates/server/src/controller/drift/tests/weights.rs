@@ -1,7 +1,7 @@
 //! Tests what becomes of a proposal of the load loop while its write is under way.
 
 use super::*;
-use crate::controller::load::proposals::Proposal;
+use crate::controller::load::proposals::{Proposal, ProposalEvent};
 use crate::controller::load::timeline::LoopChange;
 use jiff::Timestamp;
 use zonewise_core::cluster::annotations::{HEURISTIC, WEIGHTS_FROM};
@@ -48,8 +48,7 @@ impl Fixture {
             cluster_hold: None,
             is_learned: true,
             message: weights.to_owned(),
-            needs_event: true,
-            ends_start: false,
+            event: Some(ProposalEvent::WeightsChanged),
             is_withdrawn: false,
         };
         self.proposals.add("shop/web".into(), proposal);
