@@ -15,7 +15,8 @@ const HEADING: &str = "\
 # Each Service below must be in the kustomization, or its build fails. Narrow the selection with -n, -l or names.
 # Kustomize finds no match for a Service whose own manifest has no namespace: delete that line from its patch.
 # To opt a Service out, delete its patch and any topology-aware-hints, and set service.kubernetes.io/topology-mode: Disabled in its manifest.
-# Kustomize can delete one of two ports that have the same number, as for DNS. Review the build, or use zonewise recommend -o kustomize.
+# Kustomize can delete one of two ports that have the same number, as for DNS.
+# Review the build, or use zonewise recommend -o kustomize.
 ";
 
 /// Whether the file has a step for this row, even if its Service is not named.

@@ -23,7 +23,8 @@ const HEADING: &str = "\
 # Written by zonewise recommend. List this file under transformers: in the overlay of its namespace.
 # A target also matches the namespace of a base, so write one file for each overlay, with -n. The
 # names are those in the cluster: with namePrefix or nameSuffix, use the outermost overlay that adds
-# one.
+# one. A target also matches a name from before a prefix or suffix. So if your build makes several
+# Services from one base, check in its output that only the Services below have changed.
 #
 # A newer file keeps what this one has set in the cluster, so let this one sync first.
 # This file overrides the manifests. To change its settings for a Service, delete the documents of
@@ -40,6 +41,12 @@ const WITH_NAMESAKES: &str = "\
 #
 # A chart's Service often has no namespace in the build, and Kustomize counts it as one in default.
 # So the targets match default too, and would also change a namesake there.
+";
+
+const IN_DEFAULT: &str = "\
+#
+# The file skips a Service whose own manifest has another namespace, even if your overlay moves it
+# to default. Kustomize can't tell it from a namesake in another overlay.
 ";
 
 const WITHOUT_NAMESAKES: &str = "\
@@ -112,14 +119,17 @@ pub(super) fn print(
     // Only the user's selection shows to which namespace a Service without one belongs.
     if is_everywhere || selected.len() > 1 {
         out.write_all(WITHOUT_NAMESAKES.as_bytes())?;
-    } else if first.namespace != "default" {
-        out.write_all(WITH_NAMESAKES.as_bytes())?;
-        return print_with_namesakes(out, first.namespace, &entries);
+        for entry in &entries {
+            entry.print(out, entry.namespace, None)?;
+        }
+        return Ok(());
     }
-    for entry in &entries {
-        entry.print(out, entry.namespace, None)?;
-    }
-    Ok(())
+    let heading = match first.namespace {
+        "default" => IN_DEFAULT,
+        _ => WITH_NAMESAKES,
+    };
+    out.write_all(heading.as_bytes())?;
+    print_with_namesakes(out, first.namespace, &entries)
 }
 
 /// Also changes the Services that have no namespace, as in the output of most charts.
@@ -150,12 +160,17 @@ fn print_with_namesakes(
     let others = target(&other_than([namespace, "default"]), &names.join("|"));
     let comment = "Keep this document. It marks the namesakes in other namespaces, to skip them.";
     document(out, comment, &first, &others, &mark)?;
-    let comment = "Keep this document. It unmarks a Service whose base has another namespace.";
-    document(out, comment, &second, &marked_in(namespace), &unmark)?;
+    let mut namespaces = namespace.to_owned();
+    // A target in default would also unmark each namesake whose base has no namespace.
+    if namespace != "default" {
+        let comment = "Keep this document. It unmarks a Service whose base has another namespace.";
+        document(out, comment, &second, &marked_in(namespace), &unmark)?;
+        namespaces.push_str("|default");
+    }
 
     let is_unmarked = format!("!{ELSEWHERE}");
     for entry in entries {
-        entry.print(out, &format!("{namespace}|default"), Some(&is_unmarked))?;
+        entry.print(out, &namespaces, Some(&is_unmarked))?;
     }
     let comment = "Keep this document. It removes the marks.";
     document(out, comment, &last, &marked_in(".*"), &unmark)

@@ -155,6 +155,26 @@ fn a_root_over_several_overlays_changes_only_the_namespace_of_the_file() {
 }
 
 #[test]
+fn the_file_for_default_changes_no_namesake_in_another_overlay() {
+    let folder = Folder::with("base/all.yaml", documents(&[manifest("web")]));
+    folder.add("base/kustomization.yaml", "resources: [all.yaml]");
+    let root = json!({"resources": ["default", "blog"], "transformers": ["hints.yaml"]});
+    folder.add("kustomization.yaml", root.to_string());
+    for namespace in ["default", "blog"] {
+        let overlay = json!({"namespace": namespace, "resources": ["../base"]});
+        let path = format!("{namespace}/kustomization.yaml");
+        folder.add(&path, overlay.to_string());
+    }
+    let file = zonewise(&[quiet("default/web")], "recommend -n default -o kustomize");
+    folder.add("hints.yaml", file);
+    for mut built in kustomize(&folder, ".", &[]) {
+        built.retain(|it| !it["metadata"]["annotations"].is_null());
+        assert_eq!(settings(&built), ["web=true +"]);
+        assert_eq!(built[0]["metadata"]["namespace"], "default");
+    }
+}
+
+#[test]
 #[ignore = "needs helm 3: make ci"]
 fn the_services_of_a_chart_get_their_changes_in_the_overlay_and_in_a_root() {
     // Kustomize 5.7 can't run Helm 4.

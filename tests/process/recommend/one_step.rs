@@ -80,7 +80,8 @@ fn a_service_with_its_own_weights_or_callers_keeps_the_starting_spread() {
 fn a_start_that_keeps_all_clients_in_a_small_region_is_not_safe() {
     let nodes = nodes(EQUAL_ZONES).into_iter().zip(["east", "east", "west"]);
     let nodes = nodes.map(|(node, region)| node.labelled("topology.kubernetes.io/region", region));
-    let folder = Folder::with("a", dump(&Vec::from_iter(nodes), &[loaded("shop/web")]));
+    let nodes: Vec<_> = nodes.collect();
+    let folder = Folder::with("a", dump(&nodes, &[loaded("shop/web")]));
     assert_eq!(outcomes(&recommend(&folder, "")), "web=too busy");
 }
 
@@ -134,6 +135,44 @@ fn a_container_has_one_core_until_a_sample_shows_more() {
             assert_eq!(text.contains(CPU_CAPACITY), is_guess, "{text}");
         }
     }
+}
+
+#[test]
+fn the_threads_of_one_container_prove_none_in_another() {
+    let mut objects = Workload::new("shop/web", TWO_EACH, 550).objects();
+    for object in &mut objects {
+        if object["kind"] == "Pod" {
+            object["spec"]["containers"] = json!([
+                {"name": "app", "resources": {"limits": {"cpu": "4"}}},
+                {"name": "proxy", "resources": {"limits": {"cpu": "8"}}},
+            ]);
+        } else if object["kind"] == "PodMetrics" {
+            let proxy = json!({"name": "proxy", "usage": {"cpu": "1300m"}});
+            object["containers"].as_array_mut().unwrap().push(proxy);
+        }
+    }
+    let report = recommend(&cluster(&objects, &[]), "");
+    let advice = &report["services"][0];
+    assert_eq!(outcome(advice), "Overlap", "{advice}");
+    assert!(message(advice).contains("165% of one core"), "{advice}");
+}
+
+#[test]
+fn the_guess_of_one_thread_is_named_also_if_overlap_is_no_choice() {
+    let mut objects = Workload::new("shop/web", [3, 3, 3], 200).objects();
+    let zone = |number: usize| format!("zone-{number}");
+    let endpoints = objects.last_mut().unwrap()["endpoints"].as_array_mut();
+    for (number, endpoint) in endpoints.unwrap().iter_mut().enumerate() {
+        endpoint["zone"] = zone(number).into();
+    }
+    for pod in objects.iter_mut().filter(|it| it["kind"] == "Pod") {
+        pod["spec"]["containers"][0]["resources"] = json!({"limits": {"cpu": "4"}});
+    }
+    objects.extend((0..9).map(|it| node(format!("node-{it}"), zone(it), 8)));
+    let report = recommend(&Folder::with("a", dump(&objects, &[])), "");
+    let advice = &report["services"][0];
+    assert_eq!(advice["action"], "None", "{advice}");
+    assert!(message(advice).contains(CPU_CAPACITY), "{advice}");
 }
 
 #[test]

@@ -13,4 +13,4 @@ pub(crate) mod overload_limit;
 mod pod_shares;
 pub(super) mod response;
 pub(super) mod size;
-mod threads;
+pub(super) mod threads;

@@ -230,8 +230,10 @@ fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
                 "Overlap would keep more in zone. But with it and the larger Services, Kubernetes \
                  would rewrite over {MAX_REWRITES} slices after a restart, which delays all Services."
             );
-            choice.verdict =
-                Verdict::hindered(Hindrance::RewriteLimit, "limit on rewrites", message);
+            choice.verdict = Verdict {
+                assumes_one_thread: choice.verdict.assumes_one_thread,
+                ..Verdict::hindered(Hindrance::RewriteLimit, "limit on rewrites", message)
+            };
         } else {
             total += added;
         }

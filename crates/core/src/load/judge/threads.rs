@@ -13,7 +13,7 @@
 use std::ops::{Range, RangeInclusive};
 
 /// One thread, its runtime's helpers and the error of a sample stay below so many cores.
-const SEVERAL: f64 = 1.25;
+pub(in crate::load) const SEVERAL: f64 = 1.25;
 
 /// The cores of a thread that is full.
 const ONE: Range<f64> = 0.9..1.1;

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use super::assumption::with_field;
-use super::demand::Demand;
+use super::demand::{Container, Demand};
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
 use super::peak_load::{Fullness, usable_cores};
@@ -90,6 +90,13 @@ impl PreviewInput<'_> {
         preview.candidates.pop()
     }
 
+    /// Whether only the guess of one thread keeps the Service from being a candidate.
+    pub(crate) fn lacks_room_in_one_core(&self, name: &Arc<str>) -> bool {
+        let mut preview = NetPreview::default();
+        preview.try_candidate(self, name);
+        !preview.no_room_in_one_core.is_empty()
+    }
+
     /// Whether the data plane may refuse the clients of a zone in which the Service has no pod,
     /// because no hint names that zone.
     pub(crate) fn may_refuse_clients(&self, name: &str) -> bool {
@@ -164,13 +171,15 @@ impl NetPreview {
         let week = Week::of(input, name, &demand);
         let no_peaks = Peaks::default();
         let peaks = week.as_ref().map_or(&no_peaks, |it| &it.highest);
-        let usable = usable_cores(&demand, peaks);
-        let has_room = |peaks, usable| has_room(&Fullness::of(&demand, peaks, usable), &pods);
-        if !has_room(peaks, usable) {
-            if has_room(peaks, f64::INFINITY) {
+        let usable = |it: &Container| usable_cores(&demand, peaks, it);
+        let has_room = |peaks, usable: &dyn Fn(&Container) -> f64| {
+            has_room(&Fullness::of(&demand, peaks, usable), &pods)
+        };
+        if !has_room(peaks, &usable) {
+            if has_room(peaks, &|_| f64::INFINITY) {
                 self.no_room_in_one_core.push(name.clone());
             }
-            if has_room(&no_peaks, usable) {
+            if has_room(&no_peaks, &usable) {
                 self.has_history = true;
                 self.no_room_at_peak.push(name.clone());
             }

@@ -12,10 +12,8 @@ use super::{PreviewInput, Unknown};
 use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
+use crate::load::judge::threads::SEVERAL;
 use crate::planner::counts::ROUNDING;
-
-/// As in `judge/threads.rs`, a container with one thread stays below so many cores.
-const SEVERAL: f64 = 1.25;
 
 /// The figures are shares of the CPU capacity of the smallest pod.
 #[derive(Debug, Clone, Copy)]
@@ -82,8 +80,8 @@ impl PeakLoad {
         let week = Week::of(input, name, &demand);
         let has_history = week.as_ref().is_some_and(|it| it.gap.is_none());
         let peaks = week.unwrap_or_default().highest;
-        let fullness = Fullness::of(&demand, &peaks, usable_cores(&demand, &peaks));
-        let with_threads = Fullness::of(&demand, &peaks, f64::INFINITY);
+        let fullness = Fullness::of(&demand, &peaks, &|it| usable_cores(&demand, &peaks, it));
+        let with_threads = Fullness::of(&demand, &peaks, &|_| f64::INFINITY);
         let assumes_one_thread = fullness.mean > with_threads.mean;
 
         // Hints explain an uneven load. But a pod at its limit hides how much its clients need.
@@ -111,8 +109,13 @@ impl PeakLoad {
 
 /// The most cores that advice gives a container. One thread is full at one core, so only the
 /// sample or the `peaks` can show that the rest of a limit is of use.
-pub(super) fn usable_cores(demand: &Demand, peaks: &Peaks) -> f64 {
-    if demand.is_annotated || demand.largest_cores.max(peaks.largest_cores()) > SEVERAL {
+pub(super) fn usable_cores(demand: &Demand, peaks: &Peaks, container: &Container) -> f64 {
+    let shown = match container.name {
+        Some(_) => container.most_cores.max(peaks.cores(container)),
+        // The pod counts as a whole, and the sum of its containers would show no threads.
+        None => demand.largest_cores.max(peaks.largest_cores()),
+    };
+    if demand.is_annotated || shown > SEVERAL {
         return f64::INFINITY;
     }
     1.0
@@ -131,10 +134,10 @@ pub(super) struct Fullness {
 }
 
 impl Fullness {
-    /// No container has more than the `usable` cores.
-    pub(super) fn of(demand: &Demand, peaks: &Peaks, usable: f64) -> Self {
+    /// No container has more than its `usable` cores.
+    pub(super) fn of(demand: &Demand, peaks: &Peaks, usable: &dyn Fn(&Container) -> f64) -> Self {
         let share = |cores: &dyn Fn(&Container) -> f64| {
-            demand.highest(|it| cores(it) / it.least_capacity.min(usable))
+            demand.highest(|it| cores(it) / it.least_capacity.min(usable(it)))
         };
         let busiest = share(&|it| it.most_cores);
         let mut sampled_mean = share(&|it| it.mean_cores);

@@ -181,7 +181,14 @@ impl Subject<'_> {
         if let Some(verdict) = self.candidate() {
             return verdict;
         }
-        self.gain()
+        let verdict = self.gain();
+        if !verdict.assumes_one_thread
+            && self.chooser.preview.lacks_room_in_one_core(self.name)
+            && let Ok(load) = self.measure()
+        {
+            return verdict.noting_guess(&load);
+        }
+        verdict
     }
 
     fn uses_overlap(&self) -> bool {

@@ -16,6 +16,7 @@ use crate::cluster::slices::Slices;
 use crate::decide::opt_in::AnnotationChange;
 use crate::decide::start::would_start;
 use crate::decide::traffic::{PortTraffic, by_port};
+use crate::load::first_steps;
 use crate::load::judge::fullness::{fills_pods, would_be_busy_from};
 use crate::load::preview::{FULL, PeakLoad};
 use crate::planner::counts::ROUNDING;
@@ -26,9 +27,6 @@ use crate::report::Survey;
 use crate::report::dry_run::DryRun;
 use crate::report::spread::{least_spread, with_fixed_spread};
 use crate::report::trial::Stripping;
-
-/// The spreads that the load loop tries as its first step after a safe start.
-const FIRST_STEPS: [u8; 7] = [65, 70, 75, 80, 85, 90, 95];
 
 /// The hints of Overlap under one fixed spread.
 #[derive(Clone)]
@@ -43,7 +41,7 @@ pub(super) struct OverlapPlan {
     pub added_rewrites: i64,
     /// Whether the load loop would follow the clients.
     pub learns: bool,
-    /// Whether the webhook would give the opted-in Service a safe start.
+    /// Whether the webhook would give the opted-in Service these hints as a safe start.
     starts: bool,
     /// The annotations that select Overlap.
     pub opt_in: Vec<AnnotationChange>,
@@ -90,7 +88,7 @@ impl OverlapPlan {
             pods: ports.iter().map(|it| it.endpoints.len() as u64).max()?,
             added_rewrites: rewrites(&opted_in, &settled.slices) - rewrites(service, &run.after),
             learns: params.learns(),
-            starts: would_start(&first_write, run.service, run.settings),
+            starts: spread == EVEN && would_start(&first_write, run.service, run.settings),
             opt_in: opt_in.values(service),
         })
     }
@@ -155,7 +153,7 @@ impl<'a> OverlapTrial<'a> {
     /// for pods that are at `mean` on average. `None` if no step is safe.
     pub(super) fn in_zone_after(&self, even: &OverlapPlan, fixed: u8, mean: f64) -> Option<f64> {
         // With two pods, only the last step changes any hint.
-        let steps = FIRST_STEPS.into_iter().filter(|it| *it > fixed);
+        let steps = first_steps().filter(|it| *it > fixed);
         let mut plans = steps.chain([fixed]).filter_map(|it| self.plan(it));
         let first = plans.find(|step| {
             let gains = step.quality.in_zone > even.quality.in_zone + ROUNDING;
