@@ -104,7 +104,8 @@ fn the_file_applies_after_the_namespace_and_skips_what_the_kustomization_lacks()
 
 #[test]
 fn a_file_for_one_namespace_does_not_match_the_namespace_of_a_base() {
-    let workloads = [quiet("dev/web"), Workload::new("shop/web", [2; 3], 900)];
+    // One pod gets no action.
+    let workloads = [quiet("dev/web"), Workload::new("shop/web", [1, 0, 0], 100)];
     let base = [service("web").in_namespace("dev")];
     for (selection, expected) in [("-A", "web=true +"), ("-n shop", "web=")] {
         let file = zonewise(&workloads, &format!("recommend -o kustomize {selection}"));
