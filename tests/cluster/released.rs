@@ -11,6 +11,7 @@ use zonewise_test_support::released::{
 };
 
 use crate::certificates::env::{CertEnv, number};
+use crate::support::builders::Build as _;
 use crate::support::endpoint::spread;
 use crate::support::objects::{self, from_json};
 use crate::support::plane::Plane;
@@ -40,9 +41,12 @@ fn released_metrics_and_checks_are_reported() {
         facts.extend(checks.iter().map(|it| format!("check {}", it["name"])));
         assert_kept("check.txt", &["check -o json"], |_, _| facts.clone());
 
+        create_borrower(&env).await;
         let metrics = eventually("the metrics cover the Services", async || {
             let text = replica.metrics()?;
-            let is_complete = text.contains("zonewise_services{") && !is_indexing(&text);
+            let is_complete = text.contains("zonewise_services{")
+                && text.contains("zonewise_service_borrowed_pods{")
+                && !is_indexing(&text);
             is_complete.then(|| series(&text)).ok_or(text)
         });
         let metrics = metrics.await;
@@ -54,6 +58,19 @@ fn released_metrics_and_checks_are_reported() {
 fn is_indexing(metrics: &str) -> bool {
     metrics.contains("zonewise_service_metrics_omitted")
         && !metrics.contains("service_name=\"web\"")
+}
+
+/// Some metrics exist only while a zone borrows pods under the safety net. A fixed spread makes the
+/// zones borrow without any samples.
+async fn create_borrower(env: &CertEnv) {
+    let under_the_net = objects::traffic("PreferClose")
+        .annotated("zonewise.dev/safety-net", "true")
+        .annotated("zonewise.dev/spread", "100%");
+    env.create(&objects::service("borrower", &[under_the_net]))
+        .await;
+    for node in ["node-a", "node-b", "node-c"] {
+        env.create(&objects::pod("borrower", node, 8080)).await;
+    }
 }
 
 async fn check(env: &CertEnv) -> Value {
