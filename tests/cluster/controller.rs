@@ -3,6 +3,7 @@
 
 mod breach;
 mod callers;
+mod deleted_nodes;
 pub mod env;
 pub mod isolation;
 mod ledger;
@@ -15,6 +16,7 @@ mod replicas;
 mod rollout;
 mod scale;
 mod spread;
+mod start;
 pub mod timeline;
 mod two_leaders;
 mod webhook_gone;
@@ -26,6 +28,7 @@ tests![
     isolation::the_preview_uses_the_flags_of_the_pods(),
     scale::nodes_join_one_zone(),
     nodes::a_node_loses_its_zone(),
+    deleted_nodes::no_zone_uses_the_pods_of_a_deleted_node(),
     nodes::new_nodes_and_a_freeze(),
     replicas::leaders_come_and_go(),
     two_leaders::two_leaders_do_no_harm(),
@@ -39,5 +42,6 @@ tests![
     opt_out::an_opt_out_strips_all(),
     left_to_kubernetes::hints_do_not_outlive_the_opt_in(),
     spread::the_leader_applies_and_ends_a_spread(),
+    start::a_service_starts_once_and_the_controller_keeps_the_start(),
     rollout::a_rollout_is_left_alone(),
 ];

@@ -65,7 +65,9 @@ async fn run_lifecycle() {
     installation::installs(&mut env).await;
     done("installed, and hints appear");
     let checker = helm_test::passes(&env).await;
-    done("helm test passes");
+    done("helm test passes during a start");
+    lifecycle::ends_the_start(&mut env).await;
+    done("the start ends");
     hangs::processes_hang(&env).await;
     done("processes that were stopped dead cost no write, and all is repaired");
     hangs::the_port_is_a_black_hole(&env).await;

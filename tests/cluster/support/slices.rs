@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
+use kube::ResourceExt as _;
 
 use super::objects::ZONES;
 
@@ -98,6 +99,37 @@ pub fn guaranteed(slices: &[EndpointSlice], cpus: [u32; 3]) -> Result<[usize; 3]
         return Ok(counts);
     }
     Err(format!("hinted {counts:?}, which is below {minimum:?}"))
+}
+
+/// Counts the ready endpoints whose hints name each zone.
+#[must_use]
+pub fn serving(slices: &[EndpointSlice]) -> [usize; 3] {
+    ZONES.map(|zone| {
+        let ready = endpoints(slices).filter(|it| is_ready(it));
+        ready.filter(|it| zone_hints(it).contains(&zone)).count()
+    })
+}
+
+/// Checks that the slices store the safe start, and that each ready endpoint serves all zones.
+pub fn starting(slices: &[EndpointSlice]) -> Result<(), String> {
+    let has_start = |slice: &EndpointSlice| {
+        let tuning = slice.annotations().get("zonewise.dev/tuning");
+        tuning.is_some_and(|it| it == "1970-01-01T00:00:00Z spread=100,cause=start")
+    };
+    let ready = ready_count(slices);
+    if ready == 0 || serving(slices) != [ready; 3] || !slices.iter().all(has_start) {
+        return Err(describe(slices));
+    }
+    Ok(())
+}
+
+/// Checks that no slice stores weights or a tuning.
+pub fn lack_stored_values(slices: &[EndpointSlice]) -> Result<(), String> {
+    let mut keys = slices.iter().flat_map(|slice| slice.annotations().keys());
+    if keys.any(|key| key == "zonewise.dev/weights" || key == "zonewise.dev/tuning") {
+        return Err(describe(slices));
+    }
+    Ok(())
 }
 
 /// Checks that no endpoint has hints.

@@ -10,7 +10,7 @@ use kube::api::{Api, ListParams, PostParams};
 use serde_json::{Value, json};
 
 use super::env::{InstallEnv, NAMESPACE, json_of};
-use super::hints::{add_pods, are_hinted, create_services, write};
+use super::hints::{add_pods, are_hinted, create_services, is_starting, write};
 use super::lifecycle::chart_with;
 use super::pods::roll_out;
 use crate::chart::helm::{output_of, text};
@@ -229,6 +229,7 @@ pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
         are_hinted(env, "by-hand", [3, 3, 3]).await;
     };
     are_all_hinted(&env).await;
+    is_starting(&env, "near", 9).await;
     explain_agrees_with_the_replicas(&env).await;
     // This test leaves Kubernetes' settings in place, to see that it takes over.
     let [preview, stop, start] = commands("upgrading.md", "Stop in an emergency");
@@ -251,6 +252,7 @@ pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
     );
     // These are Kubernetes' own hints for `PreferSameZone`. It may also hint `web`, which says Auto.
     are_hinted(&env, "near", [4, 4, 1]).await;
+    slices::lack_stored_values(&env.slices("near").await).expect("the start is gone");
     are_hinted(&env, "left", [2, 0, 1]).await;
     let not_by_kubernetes = async |env: &InstallEnv| {
         let mut names = hinted(env).await;

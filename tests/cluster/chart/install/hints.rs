@@ -59,10 +59,27 @@ pub async fn are_hinted(env: &InstallEnv, service: &str, counts: [usize; 3]) {
     .await;
 }
 
+/// Waits until a Service with `pods` ready pods has the spread of the safe start.
+pub async fn is_starting(env: &InstallEnv, service: &str, pods: usize) {
+    eventually(&format!("{service} has a start"), async || {
+        let stored = env.slices(service).await;
+        if slices::ready_count(&stored) != pods {
+            return Err(slices::describe(&stored));
+        }
+        slices::starting(&stored)
+    })
+    .await;
+}
+
 /// Waits until all Services have their expected hints.
 pub async fn all_are_hinted(env: &InstallEnv, near: [usize; 3]) {
-    are_hinted(env, "web", [3, 3, 3]).await;
     are_hinted(env, "near", near).await;
+    all_but_near_are_hinted(env).await;
+}
+
+/// Only `near` has weights that follow the load, so the others have no start.
+pub async fn all_but_near_are_hinted(env: &InstallEnv) {
+    are_hinted(env, "web", [3, 3, 3]).await;
     are_hinted(env, "left", [2, 0, 1]).await;
     are_hinted(env, "by-hand", [3, 3, 3]).await;
 }

@@ -42,7 +42,8 @@ pub async fn installs(env: &mut InstallEnv) {
     }
     pods::are_running(env, begun, container);
     hints::create_services(env).await;
-    hints::all_are_hinted(env, [3, 3, 3]).await;
+    hints::is_starting(env, "near", 9).await;
+    hints::all_but_near_are_hinted(env).await;
     owns_the_bundle(env).await;
     has_event_for(env, "few").await;
 }

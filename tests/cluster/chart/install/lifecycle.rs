@@ -126,6 +126,16 @@ async fn serving(env: &InstallEnv) -> Vec<u8> {
     held(&env.secret().await.expect("there is a Secret"), "tls.crt")
 }
 
+/// This cluster has no metrics API, so a start ends after some windows. Short ones save minutes.
+pub async fn ends_the_start(env: &mut InstallEnv) {
+    hints::is_starting(env, "near", 9).await;
+    let chart = chart_with(env, "0.0.1", &env.url());
+    upgrade(env, &chart, &json!({"loadWindowSeconds": 2}));
+    roll_out(env).await;
+    env.pods.ended().await;
+    hints::all_are_hinted(env, [3, 3, 3]).await;
+}
+
 /// No write bypasses the webhook, and the certificates stay the same.
 pub async fn upgrades_and_rolls_back(env: &mut InstallEnv) {
     // On a busy machine, a healthy replica can overrun the chart's timeout of 1 s.
@@ -159,7 +169,7 @@ pub async fn upgrades_and_rolls_back(env: &mut InstallEnv) {
     assert_eq!(env.webhook().await.timeout_seconds, Some(11));
     assert_eq!(ca(env).await, first_ca);
 
-    env.helm(&["-n", "zonewise", "rollback", "zonewise", "3"]);
+    env.helm(&["-n", "zonewise", "rollback", "zonewise", "4"]);
     roll_out(env).await;
     assert_eq!(env.webhook().await.timeout_seconds, Some(10));
     env.pods.ended().await;

@@ -14,7 +14,7 @@ use zonewise_core::cluster::weights::WEIGHTS;
 
 use super::emergency::{commands, install, run};
 use super::env::InstallEnv;
-use super::hints::add_pods;
+use super::hints::{add_pods, is_starting};
 use super::pods::roll_out;
 use crate::support::builders::Build as _;
 use crate::support::kube_proxy::KubeProxy;
@@ -68,10 +68,13 @@ async fn opt_in(env: &InstallEnv, proxy: &mut KubeProxy) -> String {
     }
     let api = env.api::<EndpointSlice>();
     eventually("zonewise hints every Service by the demand", async || {
-        let weights =
-            json!({}).annotated(WEIGHTS, format!("{:.0} {SHARES}", jiff::Timestamp::now()));
+        // These weights replace those of the safe start, and end its spread.
+        let weights = json!({})
+            .annotated(WEIGHTS, format!("{:.0} {SHARES}", jiff::Timestamp::now()))
+            .annotated("zonewise.dev/tuning", Value::Null);
         for slice in env.slices(LEARNED).await {
-            if !slice.annotations().contains_key(WEIGHTS) {
+            let stored = slice.annotations().get(WEIGHTS);
+            if !stored.is_some_and(|it| it.ends_with(SHARES)) {
                 let parameters = PatchParams::default();
                 let patched = api
                     .patch(&slice.name_any(), &parameters, &Patch::Merge(&weights))
@@ -223,21 +226,19 @@ pub async fn strip_removes_the_hints_that_a_default_mode_has_left() {
     let same_pods = json!({"spec": {"selector": {"app": "web"}}});
     env.create(&service("own", &[same_pods, mode("zonewise.dev/Overlap")]))
         .await;
-    let is_hinted = slices::exactly([2, 2, 2]);
-    eventually("both have hints", async || {
-        is_hinted(&env.slices("own").await)?;
-        is_hinted(&env.slices("web").await)
-    })
-    .await;
+    is_starting(&env, "own", 6).await;
+    is_starting(&env, "web", 6).await;
 
     let undo =
         "helm -n zonewise upgrade zonewise charts/zonewise --reuse-values --set defaultMode=None";
     run(&env, &[undo]).await;
     roll_out(&mut env).await;
-    is_hinted(&env.slices("web").await).expect("the new leader leaves the hints");
+    let left = slices::serving(&env.slices("web").await);
+    assert_eq!(left, [6; 3], "the new leader leaves the hints");
 
     let [_, strip] = commands("opt-in.md", "Opt out");
     run(&env, &[format!("{} --yes", strip[0])]).await;
     slices::unhinted(&env.slices("web").await).expect("the hints are gone");
-    is_hinted(&env.slices("own").await).expect("an opted-in Service keeps its hints");
+    slices::lack_stored_values(&env.slices("web").await).expect("the start is gone");
+    slices::starting(&env.slices("own").await).expect("an opted-in Service keeps its hints");
 }
