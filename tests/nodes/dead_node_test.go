@@ -17,7 +17,8 @@ func anotherReplicaLeadsWhenTheLeadersNodeDies(t *testing.T) {
 	if len(kill) == 0 {
 		t.Skip("NODES_KILL names no command that ends a node, such as `docker kill` for kind")
 	}
-	install(t, chart, currentImage())
+	// These pods are nearly idle, so a start would last.
+	install(t, chart, currentImage(), "safeStart=false")
 	writer := newWriter(t)
 	createWeb(t, 0)
 	createService(t, "web", kube.Overlap)

@@ -76,7 +76,8 @@ func warningsAbout(t *testing.T, pods []string) []string {
 }
 
 func theEmergencyStopTakesTheHintsOutOfEffect(t *testing.T) {
-	install(t, chart, currentImage())
+	// Clients can't tell the spread of a start from no hints, and these nearly idle pods would keep it.
+	install(t, chart, currentImage(), "safeStart=false")
 	createWeb(t, 0)
 	createService(t, "web", kube.Overlap)
 	awaitCrossing(t, "web", evenRates, 0, 0)
@@ -125,9 +126,14 @@ func anUninstallLeavesNoHintsAndNoObjects(t *testing.T) {
 		return nil
 	})
 
+	createService(t, "starting", kube.Overlap)
+	eventually(t, func() error { return hasStartingSpread(t, "starting") })
+
 	run(t, "helm", "-n", "zonewise", "uninstall", "zonewise")
-	if hints := kube.Hints(endpointsOf(t, "web")); hints != unhinted {
-		t.Errorf("web has the hints %q right after the uninstall", hints)
+	check(t, hasHints(t, "web", unhinted))
+	check(t, hasHints(t, "starting", unhinted))
+	if stored := slicesOf(t, "starting")[0].Weights() + storedTuning(t, "starting"); stored != "" {
+		t.Errorf("the uninstall has left %q of the start", stored)
 	}
 	awaitCrossing(t, "web", evenRates, 0.5, 0.8)
 	// topology-mode stays, so Kubernetes hints this Service.

@@ -6,6 +6,7 @@
 //	NODES_RELEASED_CHART  the chart of the latest release
 //	NODES_KILL            optional: a command that ends the node that its argument names
 //	NODES_PROXY_ZONE      optional: a command like cluster/proxy-zone
+//	NODES_LOAD            optional: the pods' load in the test of the safe start, in percent
 //	NODES_IMAGE, NODES_RELEASED_IMAGE, NODES_WORKLOAD_IMAGE  optional: other images than those of `make node-images`
 package nodes
 
@@ -30,6 +31,7 @@ func TestOnRealNodes(t *testing.T) {
 		{"quickstart", theQuickstartWorksAsPrinted},
 		// TESTS is a pattern, so either word selects this test.
 		{"recommend-candidate", thePrintedCommandsTakeTwoServicesThereAndBack},
+		{"safe-start", aBareOptInLosesNoRequest},
 		{"helm-test", helmTestSeesThatHintsAreFollowed},
 		{"helm-test-ignored", helmTestWarnsIfKubeProxyLacksItsZone},
 		{"helm-test-refused", helmTestSaysWhyItCannotTell},

@@ -32,6 +32,12 @@ func createWeb(t *testing.T, cost time.Duration) {
 		manifests += kube.Client(zone)
 	}
 	create(t, manifests)
+	awaitWeb(t)
+}
+
+// awaitWeb waits until the servers and the clients are ready.
+func awaitWeb(t *testing.T) {
+	t.Helper()
 	run(t, "kubectl", "-n", shop, "rollout", "status", "deployment/web", "--timeout", patience.String())
 	run(t, "kubectl", "-n", shop, "wait", "--for", "condition=Ready", "pod", "-l", "role=client", "--timeout", patience.String())
 }

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,7 +62,11 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	learn(t, movedRates, "zone-c")
 	call(t, "web", noRates)
 	storeOtherForms(t)
+	// The pods are idle, so this version leaves the start to the release.
+	createService(t, "starting", kube.Overlap)
+	eventually(t, func() error { return hasStartingSpread(t, "starting") })
 	helm("rollback", "zonewise", "1")
+	check(t, hasStartingSpread(t, "starting"))
 	if image := runningImage(t); image != oldImage {
 		t.Fatalf("the replicas run %s instead of %s", image, oldImage)
 	}
@@ -71,6 +76,19 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	awaitStoredWeights(t, "zone-c")
 	expectOtherFormsToWork(t)
 	expectEvenLoad(t, movedRates)
+	awaitNarrowedStart(t)
+}
+
+// awaitNarrowedStart waits until the release has narrowed the spread of a start that it did not store.
+func awaitNarrowedStart(t *testing.T) {
+	check(t, kube.Eventually(5*time.Minute, func() error {
+		endpoints := endpointsOf(t, "starting")
+		if tuning := storedTuning(t, "starting"); strings.Contains(tuning, "spread=100") || lacksAHint(endpoints) {
+			return fmt.Errorf("starting has the tuning %q and the hints %q", tuning, kube.Hints(endpoints))
+		}
+		return nil
+	}))
+	t.Logf("%s has narrowed the start to the hints %s", runningImage(t), kube.Hints(endpointsOf(t, "starting")))
 }
 
 // otherForms names a Service for each stored form that the clients of this test do not bring about.
@@ -84,12 +102,14 @@ var otherForms = map[string]struct{ weights, tuning, hints string }{
 func storeOtherForms(t *testing.T) {
 	for name, form := range otherForms {
 		createService(t, name, kube.Overlap)
-		awaitHints(t, name, inZone)
+		eventually(t, func() error { return hasStartingSpread(t, name) })
 		now := time.Now().UTC().Format(time.RFC3339) + " "
 		command := []string{"kubectl", "-n", shop, "annotate", "--overwrite", "endpointslices", "-l", "kubernetes.io/service-name=" + name}
 		command = append(command, "zonewise.dev/weights="+now+form.weights)
 		if form.tuning != "" {
 			command = append(command, "zonewise.dev/tuning="+now+form.tuning)
+		} else {
+			command = append(command, "zonewise.dev/tuning-")
 		}
 		run(t, command...)
 		awaitHints(t, name, form.hints)
