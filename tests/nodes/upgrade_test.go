@@ -17,7 +17,6 @@ import (
 // With the hints by CPU, the pods of the zone that sends most get 80 % more than the average.
 var (
 	unevenRates = rates{"zone-a": 60, "zone-b": 20, "zone-c": 20}
-	movedRates  = rates{"zone-a": 20, "zone-b": 20, "zone-c": 60}
 	noRates     = rates{"zone-a": 0, "zone-b": 0, "zone-c": 0}
 )
 
@@ -59,7 +58,10 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 
 	// Now the new version learns other weights. Without traffic, the release can't learn them again.
 	helm("upgrade", "zonewise", chart, "--reuse-values", "--set", "loadWindowSeconds=15")
-	learn(t, movedRates, "zone-c")
+	movedTo := zoneWithFewestPods(t, "zone-b", "zone-c")
+	movedRates := rates{"zone-a": 20, "zone-b": 20, "zone-c": 20}
+	movedRates[movedTo] = 60
+	learn(t, movedRates, movedTo)
 	call(t, "web", noRates)
 	storeOtherForms(t)
 	// The pods are idle, so this version leaves the start to the release.
@@ -73,10 +75,19 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	// New pods get their hints from the release alone.
 	run(t, "kubectl", "-n", shop, "rollout", "restart", "deployment/web")
 	run(t, "kubectl", "-n", shop, "rollout", "status", "deployment/web", "--timeout", patience.String())
-	awaitStoredWeights(t, "zone-c")
+	awaitStoredWeights(t, movedTo)
 	expectOtherFormsToWork(t)
 	expectEvenLoad(t, movedRates)
 	awaitNarrowedStart(t)
+}
+
+// zoneWithFewestPods returns the zone that uses fewer pods of web. If the clients moved to a zone that
+// uses all pods, the load would stay even, and the loop would have nothing to learn from.
+func zoneWithFewestPods(t *testing.T, one, other string) string {
+	if endpoints := endpointsOf(t, "web"); usedBy(endpoints, one) < usedBy(endpoints, other) {
+		return one
+	}
+	return other
 }
 
 // awaitNarrowedStart waits until the release has narrowed the spread of a start that it did not store.
