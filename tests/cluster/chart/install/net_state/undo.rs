@@ -72,7 +72,15 @@ async fn the_notes_of_the_undo_find_the_full_pod(env: &mut InstallEnv) {
 
     let (_, advice) = notes.split_once("FULLEST NOW").expect("the notes warn");
     let command = advice.lines().nth(1).expect("a command follows");
-    let report = run(env, &[command]).await;
+    // The command refuses a sample that it takes right after a write of the slice.
+    let report = eventually("a sample follows the last write", async || {
+        let report = run(env, &[command]).await;
+        if report.contains("a recent write") {
+            return Err(report);
+        }
+        Ok(report)
+    })
+    .await;
     assert!(report.contains("FULLEST NOW"), "{report}");
     let mut rows = report.lines().map(|it| it.split_whitespace().take(3));
     assert!(
