@@ -101,11 +101,17 @@ fn check(load: &LoadSummary) -> Option<Finding> {
             format!("the weights can change again once the cause ends, or after {NOT_READY_WINDOWS} windows for a NotReady zone"),
         ));
     }
-    if let Some(problem) = overloads(load) {
+    let (uneven, overloaded): (Vec<_>, Vec<_>) = load.overloaded.iter().partition(|it| it.uneven);
+    if let Some(problem) = overloads(load, &overloaded) {
         finding = finding.and(problem);
     }
     if let Some(problem) = slow_cpu_targets(load) {
         finding = finding.and(problem);
+    }
+    if !uneven.is_empty() {
+        let services = list_loads(load, &uneven);
+        let remark = format!("the load is uneven, but every pod has headroom: {services}");
+        finding = finding.noting(&remark);
     }
     // A pause is the loop's normal answer to pods that differ, so it is no warning by itself.
     if let Some(remark) = describe(&paused, "paused") {
@@ -258,11 +264,24 @@ fn describe(holds: &[&Held], state: &str) -> Option<String> {
     ))
 }
 
-/// The warning about lasting overloads. It says for each why the weights have not ended it.
-fn overloads(load: &LoadSummary) -> Option<Finding> {
-    if load.overloaded.is_empty() {
+/// The warning about the `lasting` overloads.
+fn overloads(load: &LoadSummary, lasting: &[&Overloaded]) -> Option<Finding> {
+    if lasting.is_empty() {
         return None;
     }
+    let mut advice = "see zonewise explain --live for each Service".to_owned();
+    if lasting.iter().any(|overloaded| !overloaded.follows_load) {
+        advice = format!(
+            "{advice}; the weights follow the load with Overlap and the chart value weightsFrom=auto, unless the Service has \
+             zone-weights or {WEIGHTS_FROM}=capacity"
+        );
+    }
+    let message = format!("a measured overload lasts: {}", list_loads(load, lasting));
+    Some(warning(message, advice))
+}
+
+/// Says for each Service why the weights have not evened its load.
+fn list_loads(load: &LoadSummary, services: &[&Overloaded]) -> String {
     let describe = |overloaded: &Overloaded| {
         let state = match &overloaded.hold {
             // The reason is a code of the status API. The warning about the failing zone names the zone.
@@ -279,20 +298,8 @@ fn overloads(load: &LoadSummary) -> Option<Finding> {
             words::busiest(Some(overloaded.overload))
         )
     };
-    let all: Vec<_> = load.overloaded.iter().map(describe).collect();
-    let mut advice = "see zonewise explain --live for each Service".to_owned();
-    if load
-        .overloaded
-        .iter()
-        .any(|overloaded| !overloaded.follows_load)
-    {
-        advice = format!(
-            "{advice}; the weights follow the load with Overlap and the chart value weightsFrom=auto, unless the Service has \
-             zone-weights or {WEIGHTS_FROM}=capacity"
-        );
-    }
-    let message = format!("a measured overload lasts: {}", words::short_list(&all));
-    Some(warning(message, advice))
+    let all: Vec<_> = services.iter().copied().map(describe).collect();
+    words::short_list(&all)
 }
 
 #[cfg(test)]
@@ -338,6 +345,21 @@ mod tests {
         let (message, advises) =
             of(json!({"followsLoad": true, "hold": {"reason": "Paused", "message": "cause"}}));
         assert!(message.contains("cause") && !advises, "{message}");
+    }
+
+    #[test]
+    fn an_uneven_load_is_named_but_only_an_overload_is_a_warning() {
+        let uneven = json!({"service": "shop/web", "overload": 0.8, "uneven": true});
+        let alone = finding(&json!({"overloaded": [uneven]})).unwrap();
+        assert_eq!(alone.status, Status::Ok);
+        assert!(alone.message.contains("headroom: shop/web"), "{alone:?}");
+        assert!(!alone.message.contains("overload"), "{alone:?}");
+
+        let overloaded = json!({"service": "shop/cart", "overload": 0.5});
+        let both = finding(&json!({"overloaded": [uneven, overloaded]})).unwrap();
+        assert_eq!(both.status, Status::Warning);
+        assert!(both.message.contains("lasts: shop/cart"), "{both:?}");
+        assert!(both.message.contains("headroom: shop/web"), "{both:?}");
     }
 
     #[test]

@@ -307,6 +307,7 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         mistakes: find_mistakes(args, &view, &filter),
         preview,
         nets: NetReports::default(),
+        uneven: std::collections::BTreeSet::new(),
         lacks_settings: view.lacks_settings,
         has_zones: !cluster.capacity().capacity.zones.is_empty(),
         rewrites: count_rewrites(args, &filter, &survey, &view.origin),
@@ -328,7 +329,7 @@ fn answer(
             depth: Depth::Decisions,
             ..*survey
         };
-        basis.nets = NetReports::of(&decider.full_list(filter, args.sort()).services);
+        basis.set_facts(decider.full_list(filter, args.sort()).services.iter());
     }
     let Some(preview) = &basis.preview else {
         return args.show(survey, filter, if_empty, basis);

@@ -232,6 +232,23 @@ async fn mode_observe_measures_and_writes_nothing() {
 }
 
 #[tokio::test]
+async fn the_summary_and_the_row_agree_on_whether_a_lasting_load_is_only_uneven() {
+    let api = cluster();
+    add(&api, "shop/web", "Auto", "");
+    busy::set_limit(&api, "1");
+    busy::report(&api, SKEWED, "one");
+    let serve = start(&api, &[("--measure-load", "true")]).await;
+    shows(&serve, "summary", "/load/overloaded/0/uneven", json!(true)).await;
+    shows(&serve, "services", "/services/0/uneven", json!(true)).await;
+    // The metric has no exception for headroom.
+    assert_eq!(serve.count("zonewise_load_overloaded_services", &[]), 1);
+
+    busy::report(&api, [950, 400, 250], "one");
+    shows(&serve, "summary", "/load/overloaded/0/uneven", json!(false)).await;
+    shows(&serve, "services", "/services/0/uneven", Value::Null).await;
+}
+
+#[tokio::test]
 async fn a_zone_that_collapses_in_three_services_holds_the_weights_with_one_event() {
     let api = cluster();
     for service in ["shop/web", "shop/cart", "blog/pay"] {

@@ -9,7 +9,7 @@ use crate::cli::view::input::InputReport;
 use crate::cli::{Failure, warn};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{NetPreview, NetReports, Unknown};
+use zonewise_core::internal::{FullRow, NetPreview, NetReports, Unknown, uneven_services};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{Category, Savings, ServiceRow, Totals};
 use zonewise_core::words;
@@ -30,7 +30,7 @@ pub(super) enum FailOn {
 
 impl FailOn {
     /// Names the condition and its cause, if the row meets it.
-    fn cause(self, row: &ServiceRow, nets: &NetReports) -> Option<String> {
+    fn cause(self, row: &ServiceRow, basis: &Basis) -> Option<String> {
         let reason = row.reason.as_deref().unwrap_or_default();
         match self {
             Self::Strip if row.ready_endpoints == 0 => None,
@@ -46,8 +46,13 @@ impl FailOn {
             Self::Drift if row.drifted => {
                 Some("drift: its slices differ from the decision".to_owned())
             }
+            Self::Overload if basis.uneven.contains(&row.key()) => Some(format!(
+                "uneven: its busiest pod is at {}, but every pod has headroom; --fail-on overload \
+                 includes an uneven load",
+                words::busiest(row.measured_overload())
+            )),
             Self::Overload if row.is_overloaded() => {
-                let load = match nets.get(&row.key()).and_then(|net| net.fullest) {
+                let load = match basis.nets.get(&row.key()).and_then(|net| net.fullest) {
                     None => words::busiest(row.measured_overload()),
                     fullest => format!("{} of its CPU capacity", words::share(fullest)),
                 };
@@ -80,9 +85,17 @@ pub(super) struct Basis {
     pub preview: Option<NetPreview>,
     /// How full the pods of the covered Services are, if the output or a condition needs that.
     pub nets: NetReports,
+    /// The Services whose load is only uneven, on the same terms.
+    pub uneven: BTreeSet<String>,
 }
 
 impl Basis {
+    /// Keeps those facts of the `rows` that a [`ServiceRow`] lacks.
+    pub(super) fn set_facts<'a>(&mut self, rows: impl Iterator<Item = &'a FullRow> + Clone) {
+        self.nets = NetReports::of(rows.clone());
+        self.uneven = uneven_services(rows);
+    }
+
     /// Completes the reports on the input and the bytes with the selected `rows`, whose totals are `totals`.
     pub(super) fn add_rows<'a>(
         &mut self,
@@ -137,7 +150,7 @@ pub(super) fn check<'a>(
     let mut unchecked = BTreeSet::new();
     for row in rows.clone() {
         for condition in conditions {
-            let Some(cause) = condition.cause(row, &basis.nets) else {
+            let Some(cause) = condition.cause(row, basis) else {
                 continue;
             };
             if *condition == FailOn::Overload && unread.contains(&*row.key()) {

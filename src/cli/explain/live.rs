@@ -1,6 +1,6 @@
 //! `explain --live`: builds the report from a replica's answers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::fail_on::{Basis, FailOn};
@@ -63,6 +63,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         input: None,
         preview: None,
         nets: NetReports::default(),
+        uneven: BTreeSet::new(),
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
         mistakes: Vec::new(),
@@ -114,6 +115,10 @@ async fn show(
     if_empty: &str,
     mut basis: Basis,
 ) -> Result<(), Failure> {
+    if args.fail_on.contains(&FailOn::Overload) {
+        let rows: Vec<FullRow> = replica.services(filter, Detail::Rows).await?;
+        basis.set_facts(rows.iter());
+    }
     let all = with_all_gains(filter);
     let announce = |mut rows: Vec<&ServiceRow>| {
         rows.retain(|row| all.keeps(row));

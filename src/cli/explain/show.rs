@@ -13,7 +13,7 @@ use crate::cli::view::bytes::ByteStatus;
 use crate::cli::view::input::InputReport;
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::{FullRow, NetPreview, NetReports, Survey, uneven_services};
+use zonewise_core::internal::{FullRow, NetPreview, NetReports, Survey};
 use zonewise_core::report::{
     CapacityReport, Filter, FullRecord, Report, Savings, ServicePatch, ServiceReport, ServiceRow,
     Sort, Totals,
@@ -110,8 +110,7 @@ impl ExplainArgs {
     ) -> Result<(), Failure> {
         let selected = report.services;
         let kept = selected.iter().filter(|row| filter.keeps(row));
-        basis.nets = NetReports::of(kept.clone());
-        let uneven = uneven_services(kept.clone()).len();
+        basis.set_facts(kept.clone());
         let kept: Vec<ServiceRow> = kept.map(|full| full.row.clone()).collect();
         let mut report = Report {
             schema_version: report.schema_version,
@@ -131,7 +130,7 @@ impl ExplainArgs {
         print_list(
             &report,
             &basis.nets,
-            uneven,
+            basis.uneven.len(),
             basis.savings(),
             if_empty,
             mode,

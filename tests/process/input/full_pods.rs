@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::net_state::{LENT, UNEVEN, objects, with_need};
-use crate::binary::stdout;
+use crate::binary::{stderr, stdout};
 use crate::builders::Build as _;
 use crate::dumps::{Folder, documents};
 
@@ -60,6 +60,22 @@ fn a_load_is_uneven_only_if_the_pods_are_known_to_have_headroom() {
         );
         let (_, json) = run(&objects, "explain -ojson");
         assert!(json.contains(r#""overloaded": true"#), "{json}");
+    }
+}
+
+#[test]
+fn the_gate_calls_a_load_what_the_totals_call_it() {
+    for (capacity, cause) in [("1", "shop/web: uneven"), ("105m", "shop/web: overload")] {
+        let objects = annotated(objects(UNEVEN), SWITCH, None);
+        let folder = Folder::with(
+            "a",
+            documents(&annotated(objects, CAPACITY, Some(capacity))),
+        );
+        for form in ["-A", "web", "-owide", "-ojson", "web -opatch"] {
+            let output = folder.run(&format!("explain {form} --fail-on overload -f a"));
+            assert_eq!(output.status.code(), Some(1), "{form}");
+            assert!(stderr(&output).contains(cause), "{}", stderr(&output));
+        }
     }
 }
 

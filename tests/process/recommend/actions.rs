@@ -301,6 +301,31 @@ fn a_pod_at_its_limit_hides_the_demand_so_its_service_is_too_busy() {
 }
 
 #[test]
+fn an_uneven_load_is_fine_while_every_pod_has_headroom() {
+    let with_busiest = |millicores| {
+        let mut web = quiet("shop/web").annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
+        web.hint_own_zones();
+        web.pods[0].1 = millicores;
+        web.pods[1].1 = millicores;
+        web
+    };
+    // The first two lie on either side of the threshold.
+    for (millicores, is_uneven, reason) in [
+        (140, false, "fine as it is"),
+        (150, true, "fine as it is"),
+        (950, false, "too busy"),
+    ] {
+        let folder = cluster(&[], &[with_busiest(millicores)]);
+        let record = &folder.report("-f a")["services"][0];
+        assert_eq!(record["uneven"] == true, is_uneven, "{record}");
+        let advice = &recommend(&folder, "")["services"][0];
+        assert_eq!(outcome(advice), reason, "{advice}");
+        let message = advice["message"].as_str().unwrap();
+        assert_eq!(message.contains("uneven"), is_uneven, "{message}");
+    }
+}
+
+#[test]
 fn the_starting_spread_suits_the_slowest_pods() {
     let mut web = Workload::new("shop/web", TWO_EACH, 150);
     web.pods[0].1 = 600;

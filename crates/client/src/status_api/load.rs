@@ -98,6 +98,9 @@ pub struct Overloaded {
     pub service: Arc<str>,
     /// In the last window.
     pub overload: f64,
+    /// Whether every pod is known to have headroom.
+    #[serde(default)]
+    pub uneven: bool,
     #[serde(default)]
     pub follows_load: bool,
     /// Why weights that follow the load stay. Without it, they are changing.

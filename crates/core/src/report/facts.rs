@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::Category;
 use super::advice::Advice;
 use super::dry_run::DryRun;
 use super::gaps;
@@ -15,8 +16,8 @@ use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::slices::Slices;
-use crate::cluster::utilization::{BUSY, Pressure, Utilization};
-use crate::load::judge::overload_limit::fullest;
+use crate::cluster::utilization::Pressure;
+use crate::load::judge::overload_limit::has_headroom;
 
 /// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -40,17 +41,24 @@ pub struct RowFacts {
     /// Whether the pods were short of CPU when the row was built.
     #[serde(skip)]
     pub(super) pressure: Option<Pressure>,
+    /// Whether the decided hints are a problem at any load.
+    #[serde(skip)]
+    pub(super) has_hint_problem: bool,
 }
 
 impl RowFacts {
-    /// `hides_flaws` if the row's reason would not name a fault in the objects.
     pub(super) fn of(
         run: &DryRun<'_>,
         advice: &Advice<'_>,
         net: Option<NetReport>,
         measured: Option<&MeasuredReport>,
-        hides_flaws: bool,
+        category: Category,
     ) -> Self {
+        // In these categories, the row's reason would not name a fault in the objects.
+        let hides_flaws = matches!(
+            category,
+            Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
+        );
         let is_above_threshold = measured.is_some_and(|it| it.overloaded);
         Self {
             flaw: if hides_flaws { Flaw::of(run) } else { None },
@@ -59,12 +67,18 @@ impl RowFacts {
             uneven: is_above_threshold && run.cpu.pods.is_some_and(has_headroom),
             labels: Labels::default(),
             pressure: run.cpu.pods.and_then(|it| it.pressure),
+            has_hint_problem: has_hint_problem(run, advice, category),
         }
     }
 }
 
-fn has_headroom(pods: Utilization) -> bool {
-    pods.pressure.is_none() && fullest(pods).is_some_and(|share| share <= BUSY)
+fn has_hint_problem(run: &DryRun<'_>, advice: &Advice<'_>, category: Category) -> bool {
+    let is_harmless = category == Category::Stripped && advice.is_futile();
+    // The categories are ordered by urgency, so these are `Stripped`, `Kept` and `Excluded`.
+    let lacks_hints = category < Category::Hinted && !is_harmless;
+    let drops_traffic = run.data_plane.drops_lent_pods && advice.lends_a_pod();
+    let fails_on_data_plane = category == Category::Hinted && (run.is_unseen() || drops_traffic);
+    fails_on_data_plane || !run.is_settled || lacks_hints
 }
 
 /// The results of a row's rules, so that the page need not repeat them.

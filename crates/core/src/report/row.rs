@@ -224,18 +224,7 @@ impl ServiceRow {
         let category = Category::of(run, after.ready);
         let drifted = run.needs_write && *mode == Mode::Active;
         let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
-        let is_harmless = category == Category::Stripped && advice.is_futile();
-        // The categories are ordered by urgency, so these are `Stripped`, `Kept` and `Excluded`.
-        let lacks_hints = category < Category::Hinted && !is_harmless;
-        let drops_traffic = run.data_plane.drops_lent_pods && advice.lends_a_pod();
-        let fails_on_data_plane =
-            category == Category::Hinted && (run.is_unseen() || drops_traffic);
-        let problem = drifted
-            || fails_on_data_plane
-            || is_overloaded
-            || advice.needs_ceiling()
-            || !run.is_settled
-            || lacks_hints;
+        let problem = drifted || facts.has_hint_problem || is_overloaded || advice.needs_ceiling();
         let gain = if depth >= Depth::Remedies {
             Some(advice.gain())
         } else {

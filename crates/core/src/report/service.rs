@@ -138,12 +138,9 @@ impl<'a> ServiceAnalysis<'a> {
             Some(load) => (Some(load.report), load.fit),
             None => (None, None),
         };
-        let hides_flaws = matches!(
-            Category::of(run, after.ready),
-            Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
-        );
+        let category = Category::of(run, after.ready);
         let net = NetReport::of(run, now.ready, evidence, || advice.is_in_mesh());
-        let mut facts = RowFacts::of(run, &advice, net, measured.as_ref(), hides_flaws);
+        let mut facts = RowFacts::of(run, &advice, net, measured.as_ref(), category);
         let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
         facts.labels = Labels {
             preview: row.is_preview(),

@@ -80,6 +80,12 @@ impl OverloadLimit {
     }
 }
 
+/// Whether every pod is known to have headroom. All reports then call a load above the threshold
+/// uneven, and not an overload.
+pub fn has_headroom(pods: Utilization) -> bool {
+    pods.pressure.is_none() && fullest(pods).is_some_and(|share| share <= BUSY)
+}
+
 /// The fullest pod's share of its CPU capacity. `None` if the pods have disproved a guessed one.
 pub(crate) fn fullest(utilization: Utilization) -> Option<f64> {
     utilization.mean_fullness()?;

@@ -292,11 +292,15 @@ impl Subject<'_> {
     /// The verdict on a Service that has a heuristic, and that no action would help.
     fn as_it_is(&self) -> Verdict {
         let more = format!("zonewise explain {} says more.", self.name);
+        let is_only_uneven = self.row.facts.uneven && !self.row.facts.has_hint_problem;
         if self.row.changes || self.row.category == Category::Excluded {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
             Verdict::hindered(Hindrance::Waits, "waits for its hints", message)
         } else if self.row.category == Category::Hinted && !self.row.problem {
             Verdict::none(FINE, format!("Its slices have the planned hints. {more}"))
+        } else if self.row.category == Category::Hinted && is_only_uneven {
+            let message = format!("Its load is uneven, but every pod has headroom. {more}");
+            Verdict::none(FINE, message)
         } else if self.row.category == Category::Hinted {
             let message = format!("It has hints, but they do not solve its problem. {more}");
             Verdict::none("see zonewise explain", message)

@@ -19,7 +19,9 @@ use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::policy::{PlanParams, Policy};
 use zonewise_core::decide::{Snapshot, params_for};
-use zonewise_core::internal::{Cover, Driven, Driver, Due, Glance, OverloadLimit, SlowSamples};
+use zonewise_core::internal::{
+    Cover, Driven, Driver, Due, Glance, OverloadLimit, SlowSamples, has_headroom,
+};
 use zonewise_core::load::{
     Change, ChangeCause, Hold, NamespaceLoad, Observation, Silence, Stance, TOLERANCE, Tracker,
     ZoneWatch,
@@ -294,6 +296,7 @@ impl ServiceHistory {
                 is_one_sample: false,
             },
             is_lasting,
+            has_headroom: utilization.is_some_and(has_headroom),
             state,
             busiest_share: utilization.map(|it| it.busiest),
             mean_share: utilization.map(|it| it.mean),

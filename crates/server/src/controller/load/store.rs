@@ -78,6 +78,7 @@ pub(super) struct Entry {
     pub state: Option<LoopStatus>,
     /// Whether the window shows an overload that lasts.
     pub is_lasting: bool,
+    pub has_headroom: bool,
     /// The share of its CPU capacity that the busiest pod uses.
     pub busiest_share: Option<f64>,
     /// The mean share, as of the last time that it moved far enough to change the advice.
@@ -348,6 +349,7 @@ impl LoadStore {
             load,
             state: None,
             is_lasting: false,
+            has_headroom: false,
             busiest_share: None,
             mean_share: None,
             lacks_capacity: false,

@@ -43,6 +43,7 @@ impl LoadStore {
             let overloaded = overloaded.map(|(service, overload)| Overloaded {
                 service: service.clone(),
                 overload,
+                uneven: loads.services[service].has_headroom,
                 follows_load: loads.services[service].state.is_some(),
                 hold: loads.services[service]
                     .hold_reason()
