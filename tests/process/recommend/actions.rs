@@ -285,6 +285,55 @@ fn a_service_that_borrows_gets_overlap_only_for_ten_points_more() {
     assert_eq!(outcome(&advice), "fine as it is", "{advice}");
 }
 
+/// The outcome and the net's state, if pods changed so many `seconds` before the samples, and the
+/// pods in zone-c have none.
+fn after_new_pods(mut web: Workload, seconds: i64) -> (String, Value) {
+    let sampled_at: jiff::Timestamp = "2026-01-01T01:00:00Z".parse().unwrap();
+    let changed_at = sampled_at - jiff::SignedDuration::from_secs(seconds);
+    web.annotations["endpoints.kubernetes.io/last-change-trigger-time"] =
+        json!(changed_at.to_string());
+    let old_pods = web
+        .pods
+        .iter()
+        .filter(|(zone, _)| *zone != "zone-c")
+        .count();
+    let (mut samples, others): (Vec<_>, Vec<_>) = web
+        .objects()
+        .into_iter()
+        .partition(|it| it["kind"] == "PodMetrics");
+    samples.truncate(old_pods);
+
+    let folder = cluster(&[samples, others].concat(), &[]);
+    let state = folder.report("-f a")["services"][0]["safetyNet"]["state"].take();
+    let advice = &recommend(&folder, "")["services"][0];
+    (outcome(advice).to_owned(), state)
+}
+
+#[test]
+fn pods_without_samples_are_an_obstacle_to_the_net_only_once_they_are_not_new() {
+    let covered = quiet("shop/web")
+        .in_same_zone()
+        .annotated(SAFETY_NET, "true");
+    let rescued = borrowing("zone-a=50.0,zone-b=25.0,zone-c=25.0");
+    for (web, expected) in [(covered, "waits for samples"), (rescued, "it borrows pods")] {
+        for seconds in [0, 140] {
+            let (outcome, state) = after_new_pods(web.clone(), seconds);
+            assert_eq!(outcome, expected);
+            assert_ne!(state, "Unprotected");
+        }
+        assert_eq!(after_new_pods(web, 160).0, "the net can't protect it");
+    }
+}
+
+#[test]
+fn new_pods_hide_no_lasting_obstacle_to_the_net() {
+    let web = quiet("shop/web")
+        .in_same_zone()
+        .annotated(SAFETY_NET, "true");
+    let (outcome, _) = after_new_pods(without_start(web), 0);
+    assert_eq!(outcome, "the net can't protect it");
+}
+
 #[test]
 fn a_pod_at_its_limit_hides_the_demand_so_its_service_is_too_busy() {
     let mut web = borrowing("zone-a=50.0,zone-b=25.0,zone-c=25.0");

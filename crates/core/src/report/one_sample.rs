@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use jiff::SignedDuration;
+
 use super::measured::ServiceLoad;
 use super::{Filter, split};
 use crate::cluster::samples::Samples;
@@ -11,8 +13,11 @@ use crate::cluster::store::Cluster;
 use crate::cluster::utilization::Utilizations;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
-use crate::load::NamespaceLoad;
+use crate::load::{NamespaceLoad, Silence};
 use crate::settings::Settings;
+
+/// How long a new pod may lack a sample: two scrapes at metrics-server's default resolution.
+const FIRST_SAMPLE: SignedDuration = SignedDuration::from_mins(2);
 
 /// The load of each Service, by `namespace/name`.
 pub type ServiceLoads = BTreeMap<Arc<str>, ServiceLoad>;
@@ -71,18 +76,26 @@ fn measure(
         let namespace = NamespaceLoad::new(cluster, settings, services, samples);
         for service in services.iter().filter(|it| filter.selects(cluster, it)) {
             let moment = namespace.timing(service, sampling).moment;
-            let load = ServiceLoad {
-                measurement: namespace.measure(service, moment),
-                hold: None,
-                is_one_sample: true,
-            };
+            let mut measurement = namespace.measure(service, moment);
             let utilization = namespace.utilization(service, sampling.now);
             cpu.set(service, utilization);
             let mut reading = None;
             if Cover::of(&Snapshot::take(cluster, Some(service)), service, settings).is_some() {
                 reading = namespace.net_reading(service, moment.steady_since, moment.now);
+                // New pods lack samples even if the source works, so that is no obstacle.
+                if let Err(Silence::MissingSamples { .. }) = measurement
+                    && let Some(since) = moment.steady_since
+                    && moment.now.duration_since(since) < FIRST_SAMPLE
+                {
+                    measurement = Err(Silence::RecentChange);
+                }
             }
             cpu.set_net_reading(service, reading);
+            let load = ServiceLoad {
+                measurement,
+                hold: None,
+                is_one_sample: true,
+            };
             loads.insert(service.clone(), load);
         }
     }

@@ -27,6 +27,7 @@ pub enum Silence {
     /// Over one endpoint in 20 is terminating. Only a single sample has this reason.
     Rollout,
     /// Pods or hints changed after the samples began, or over a fifth of the pods are young.
+    /// Under the safety net, a single sample also has this reason while new pods lack samples.
     RecentChange,
     /// Over a fifth of the pods have no sample. A sample of only a pod's sidecar counts as none.
     MissingSamples {

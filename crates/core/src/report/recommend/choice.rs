@@ -25,6 +25,7 @@ use crate::cluster::store::ServiceState;
 use crate::decide::Snapshot;
 use crate::decide::policy::{NetSwitch, PlanParams, Policy};
 use crate::decide::start::would_start;
+use crate::load::Silence;
 use crate::load::preview::{FULL, PeakLoad, PreviewInput, Protection, Unknown};
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
@@ -52,6 +53,7 @@ const NO_STEP: &str = "no step is safe";
 const IGNORED: &str = "hints are ignored";
 const NO_DATA: &str = "not enough data";
 const UNPROTECTED: &str = "the net can't protect it";
+const BORROWS: &str = "it borrows pods";
 
 /// What all choices have in common.
 pub(super) struct Chooser<'a> {
@@ -360,6 +362,20 @@ impl Subject<'_> {
                 format!("{} Fix: {remedy}.", net.message),
             );
         }
+        let silence = self
+            .row
+            .measured
+            .as_ref()
+            .and_then(|it| it.reason.as_deref());
+        let passing = [Silence::RecentChange, Silence::Rollout];
+        if passing.iter().any(|it| silence == Some(it.as_str())) {
+            let wait = "Its pods or hints have just changed. Take another sample in two minutes.";
+            let Some(borrowing) = &net.borrowing else {
+                return Verdict::hindered(Hindrance::Waits, "waits for samples", wait);
+            };
+            let message = format!("{} {wait}", borrowing.message);
+            return Verdict::hindered(Hindrance::Waits, BORROWS, message);
+        }
         let stays = |message: String| {
             if self.row.is_overloaded() {
                 let message = format!("{message} A pod is nearly full, so add pods or CPU.");
@@ -383,7 +399,7 @@ impl Subject<'_> {
         if let Some(verdict) = self.caveat() {
             return verdict;
         }
-        self.start_overlap(&plan, "it borrows pods")
+        self.start_overlap(&plan, BORROWS)
     }
 
     fn add_net(&self) -> Verdict {
