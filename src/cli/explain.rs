@@ -294,7 +294,7 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     };
     // 3. Decide and print.
     let survey = Survey {
-        traffic: traffic.as_ref(),
+        traffic: traffic.as_deref(),
         source: Some(&source),
         ..surveyor.survey(depth)
     };

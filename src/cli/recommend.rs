@@ -233,7 +233,7 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     let source = view.source(sampling);
     let survey = Survey {
         source: Some(&source),
-        traffic: traffic.as_ref(),
+        traffic: traffic.as_deref(),
         ..surveyor.survey(Depth::Remedies)
     };
     let facts = RecommendInput {

@@ -24,8 +24,10 @@ pub(super) use self::no_gain::{no_gains, withheld};
 pub(super) use self::service::service;
 pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
 pub(super) use self::timeline::timeline;
-pub(super) use self::totals::totals;
-pub(super) use self::traffic::{how_to_get_bytes, method as traffic_method, without_bytes};
+pub(super) use self::totals::{if_followed, totals};
+pub(super) use self::traffic::{
+    how_to_get_bytes, method as traffic_method, upper_estimate, without_bytes,
+};
 use zonewise_core::decide::Verdict;
 use zonewise_core::planner::capacity::{Exclusion, Measure};
 use zonewise_core::planner::heuristic::Heuristic;

@@ -51,6 +51,7 @@ tests![one_namespace::explain_reads_one_namespace_and_names_what_it_lacks()];
 tests![recommend::the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files()];
 tests![tools::the_undo_skips_a_service_that_is_gone_and_restores_the_rest()];
 tests![tools::the_recipes_for_helm_work_and_can_be_undone()];
+tests![tools::the_dump_of_the_manual_adds_the_routes_that_the_cluster_has()];
 tests![dashboard::dashboard_follows_the_leader()];
 tests![versions::version_queries_the_ready_replicas()];
 tests![isolate::a_replica_that_cannot_isolate_is_named()];

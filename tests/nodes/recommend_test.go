@@ -350,8 +350,9 @@ func expectAdviceUnderTheSmallestRole(t *testing.T, terminal terminal) {
 }
 
 func expectAdviceInTheDump(t *testing.T, terminal terminal) {
-	dump := blocksOf(t, "docs/cli.md", "## Files")[0].lines[0]
-	show(t, terminal, dump)
+	for _, command := range blocksOf(t, "docs/cli.md", "## Files")[0].lines[:2] {
+		show(t, terminal, command)
+	}
 	check(t, namesQuietAsCandidate(terminal, preview+" -f cluster.json"))
 	check(t, hasActions(terminal, recommend+" -f cluster.json", firstStep))
 }

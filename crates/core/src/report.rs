@@ -5,6 +5,7 @@
 
 #[doc(hidden)]
 pub mod advice;
+pub(crate) mod bypassed;
 mod capacity;
 mod command;
 mod cost;
@@ -37,6 +38,7 @@ mod routing;
 mod row;
 pub(crate) mod safety_net;
 mod service;
+mod signs;
 mod slices;
 pub(crate) mod slow_samples;
 mod source;
@@ -279,7 +281,7 @@ impl Survey<'_> {
         let mut services: Vec<S> = entries
             .filter(|service| filter.keeps(row(service)))
             .collect();
-        services.sort_by(|a, b| sort.compare(row(a), row(b)));
+        services.sort_by(|a, b| sort.compare_with(self.traffic, row(a), row(b)));
 
         let mut capacity = CapacityReport::of(self.cluster);
         if let Some(source) = self.source {
@@ -293,7 +295,7 @@ impl Survey<'_> {
             schema_version: SCHEMA_VERSION,
             capacity,
             opted_in_services: names.iter().filter(|name| self.is_opted_in(name)).count(),
-            totals: Totals::of(services.iter().map(row)),
+            totals: bypassed::command_totals(services.iter().map(row)),
             services,
         }
     }

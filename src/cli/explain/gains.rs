@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use super::ExplainArgs;
 use super::fail_on::Basis;
-use super::rewrites::Forecast;
+use super::rewrites::{Budget, Forecast};
 use super::services::cut;
 use super::show::{explain_absent, print_mode};
 use crate::cli::repeat::unused_file;
@@ -36,6 +36,8 @@ impl ExplainArgs {
         let mut summary = Vec::new();
         let uneven = uneven_services(selected.iter().filter(|row| filter.keeps(row)));
         render::gain_totals(&mut summary, &report, uneven.len(), basis.savings())?;
+        let gaining = selected.iter().map(|full| &full.row);
+        render::if_followed(&mut summary, gaining.filter(|row| filter.keeps(row)))?;
         print_mode(&mut summary, mode)?;
         render::losses(&mut summary, selected.iter().map(|full| &full.row))?;
         let warn = |report: &Report<ServiceRow>| {
@@ -61,7 +63,7 @@ impl ExplainArgs {
         others.retain(|row| !filter.keeps(row));
         explain_absent(&others, &report.capacity, false)?;
         self.point_to_recommend(out).or_else(ignore_closed_pipe)?;
-        self.print_patch_command(&forecast, selected)
+        self.print_patch_command(&forecast.budget(selected, basis.bytes.as_ref()), selected)
             .or_else(ignore_closed_pipe)
     }
 
@@ -79,8 +81,7 @@ impl ExplainArgs {
         Ok(())
     }
 
-    fn print_patch_command(&self, forecast: &Forecast, selected: &[FullRow]) -> io::Result<()> {
-        let budget = forecast.budget(selected);
+    fn print_patch_command(&self, budget: &Budget, selected: &[FullRow]) -> io::Result<()> {
         if budget.steps == 0 {
             return Ok(());
         }

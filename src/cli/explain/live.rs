@@ -16,7 +16,7 @@ use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
-use zonewise_core::internal::{FullRow, NetReports};
+use zonewise_core::internal::{FullRow, NetReports, command_totals};
 use zonewise_core::report::{
     Category, Filter, FullRecord, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow,
     Sort, Totals,
@@ -260,7 +260,7 @@ fn report<S>(
         schema_version: SCHEMA_VERSION,
         capacity: summary.capacity,
         opted_in_services: summary.opted_in_services,
-        totals: Totals::of(services.iter().map(row)),
+        totals: command_totals(services.iter().map(row)),
         services,
     }
 }

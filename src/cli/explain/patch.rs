@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use serde_json::json;
 
 use crate::cli::render::{self, Figures};
-use zonewise_core::internal::{has_busy_gain, has_doubted_gain};
+use zonewise_core::internal::{has_busy_gain, has_device, has_doubted_gain};
 use zonewise_core::report::{AnnotationValues, PatchStep, ServicePatch, ServiceRow};
 use zonewise_core::words::{self, printable};
 
@@ -45,6 +45,8 @@ impl Entry<'_> {
 #[derive(Default)]
 pub(super) struct PatchFile<'a> {
     entries: Vec<Entry<'a>>,
+    /// Left out because a device may limit their pods.
+    with_device: BTreeSet<String>,
     /// Left out because their traffic may bypass hints.
     doubted: BTreeSet<String>,
     /// Left out because their connections may stay open.
@@ -85,6 +87,8 @@ impl<'a> PatchFile<'a> {
                 file.costly.insert(row.key());
             } else if has_busy_gain(row) {
                 file.busy.insert(row.key());
+            } else if has_device(row) {
+                file.with_device.insert(row.key());
             } else if row.may_bypass_hints() {
                 file.doubted.insert(row.key());
             } else {
@@ -140,6 +144,10 @@ impl<'a> PatchFile<'a> {
             (
                 &self.lasting,
                 "Connections may stay open, and hints can't move them; to get a patch, name the Service",
+            ),
+            (
+                &self.with_device,
+                "CPU may not be what limits the pods; to get a patch, name the Service",
             ),
             (
                 &self.busy,

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use serde::Serialize;
 
 use super::patch::is_safe_step;
+use crate::cli::view::bytes::ByteStatus;
 use crate::cli::warn;
 use zonewise_client::docs::doc_link;
 use zonewise_core::decide::policy::OptInSource;
@@ -102,11 +103,12 @@ impl Forecast {
     }
 
     /// How many steps of `--gains -o patch` fit under the limit. `rows` are those of all selected Services.
-    pub(super) fn budget(&self, rows: &[FullRow]) -> Budget {
+    pub(super) fn budget(&self, rows: &[FullRow], bytes: Option<&ByteStatus>) -> Budget {
         // These are the steps of the patch in its order, so its `--limit` selects the Services that are counted here.
         let mut steps: Vec<&ServiceRow> = rows.iter().map(|full| &full.row).collect();
         steps.retain(|row| is_safe_step(row));
-        steps.sort_by(|a, b| Sort::Gain.compare(a, b));
+        let table = bytes.and_then(ByteStatus::table);
+        steps.sort_by(|a, b| Sort::Gain.compare_with(table, a, b));
         let mut seen = HashSet::new();
         steps.retain(|row| seen.insert(row.key()));
 

@@ -13,7 +13,7 @@ use crate::cli::view::bytes::ByteStatus;
 use crate::cli::view::input::InputReport;
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::{FullRow, NetPreview, NetReports, Survey};
+use zonewise_core::internal::{FullRow, NetPreview, NetReports, Survey, command_totals};
 use zonewise_core::report::{
     CapacityReport, Filter, FullRecord, Report, Savings, ServicePatch, ServiceReport, ServiceRow,
     Sort, Totals,
@@ -117,7 +117,7 @@ impl ExplainArgs {
             capacity: report.capacity,
             opted_in_services: report.opted_in_services,
             // The totals cover the Services that pass the filter, including those that --limit cuts.
-            totals: Totals::of(kept.iter()),
+            totals: command_totals(kept.iter()),
             services: kept,
         };
         basis.add_rows(report.services.iter(), &report.totals);
@@ -136,6 +136,8 @@ impl ExplainArgs {
             mode,
         )
         .or_else(ignore_closed_pipe)?;
+        let listed = report.services.iter().chain(&rest);
+        render::if_followed(&mut anstream::stdout(), listed).or_else(ignore_closed_pipe)?;
         let rows = selected.iter().map(|full| &full.row);
         render::losses(&mut anstream::stdout(), rows.clone()).or_else(ignore_closed_pipe)?;
         self.show_bytes(&report.totals, basis.bytes.as_ref())?;
@@ -220,10 +222,14 @@ impl ExplainArgs {
         let forecast = Forecast::new(selected, basis.rewrites);
         let mut budget = None;
         if self.services.has_gains() {
-            budget = Some(forecast.budget(selected));
+            budget = Some(forecast.budget(selected, basis.bytes.as_ref()));
         }
         print_data(&report, self.output, &basis, budget).or_else(ignore_closed_pipe)?;
         print_text(&report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
+        if matches!(self.output, ExplainOutput::Wide) {
+            render::if_followed(&mut anstream::stdout(), rows.iter())
+                .or_else(ignore_closed_pipe)?;
+        }
         let report = Report::from(report);
         let is_text = self.is_text();
         if is_text {

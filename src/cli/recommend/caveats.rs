@@ -18,8 +18,7 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
 /// Each caveat is one or more sentences.
 pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) -> Vec<String> {
     let names = |is_affected: fn(&ServiceAction) -> bool| {
-        let affected = recommendation.services.iter().filter(|it| is_affected(it));
-        let names: Vec<_> = affected.map(ServiceAction::key).collect();
+        let names = recommendation.names(is_affected);
         if names.is_empty() {
             return None;
         }
@@ -33,6 +32,12 @@ pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) ->
         caveats.push(format!(
             "Set a spread before zonewise runs, or its first hints could fill a pod of {names}. \
              To see the spread, name the Service."
+        ));
+    }
+    if let Some(names) = names(|it| it.overrules_guess) {
+        caveats.push(format!(
+            "Naming {names} has overruled a guess that hints can't help. Read the Service's \
+             message before you apply its change."
         ));
     }
     caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
@@ -51,6 +56,12 @@ pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) ->
     if let Some(names) = names(|it| it.hindrance == Some(Hindrance::RewriteLimit)) {
         caveats.push(format!(
             "Overlap would exceed the limit on rewrites: {names}."
+        ));
+    }
+    if let Some(names) = names(ServiceAction::lacks_unready_sample) {
+        caveats.push(format!(
+            "Unready pods have no sample, so the load may be higher: {names}. Run this again once \
+             they are ready."
         ));
     }
     caveats.extend(of_peaks(peaks, names(ServiceAction::lacks_history)));
@@ -80,6 +91,11 @@ pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) ->
     {
         caveats.push(format!(
             "Prometheus shows no bytes, so the totals leave out {names}."
+        ));
+    }
+    if let Some(names) = names(|it| it.is_large_and_left_out) {
+        caveats.push(format!(
+            "The totals leave out large Services that are headless or can't use hints: {names}."
         ));
     }
     if recommendation.has_changes() {

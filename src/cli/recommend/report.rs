@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{Action, Recommendation, ServiceAction, Steps, Weighing};
+use zonewise_core::internal::{Action, Recommendation, ServiceAction, StepTotals, Steps, Weighing};
 use zonewise_core::words;
 
 /// The table gives up rows, down to the fewest, while the report has more lines.
@@ -87,7 +87,29 @@ fn totals(out: &mut impl Write, recommendation: &Recommendation) -> io::Result<(
         text.push_str(", except where zonewise has measured them");
     }
     text.push('.');
-    render::wrapped(out, render::DIM, &text)
+    render::wrapped(out, render::DIM, &text)?;
+
+    if let Some((usual, upper)) = totals.monthly_cost.zip(totals.upper_monthly_cost) {
+        let names = recommendation.names(|it| it.has_upper_estimate);
+        render::upper_estimate(out, usual.now, upper.now, &names)?;
+    }
+    if_followed(out, totals)
+}
+
+/// Prints the other end of the traffic in zone, unless it reads like the first.
+fn if_followed(out: &mut impl Write, totals: &StepTotals) -> io::Result<()> {
+    let figures = |steps| now_and_later(steps, |it| words::share(Some(it)), "up to", "in the end");
+    let followed = totals.in_zone_if_followed.map(figures);
+    if let Some(text) = &followed
+        && followed != totals.in_zone.map(figures)
+    {
+        let text = format!(
+            "If traffic that may bypass hints follows them: {text}. Name such a Service to get \
+             its action."
+        );
+        render::wrapped(out, render::YELLOW, &text)?;
+    }
+    Ok(())
 }
 
 /// The later figure is only a `bound`, because uneven clients keep less traffic in zone.
@@ -109,10 +131,7 @@ fn table(out: &mut impl Write, services: &[ServiceAction], rows: usize) -> io::R
         .with(names, ServiceAction::key)
         .with(Column::right("SHARE"), |it| words::share(Some(it.share)))
         .with(Column::left("IN ZONE"), in_zone)
-        .with(actions, |it| match it.action {
-            Action::None => Cell::styled(render::DIM, &it.reason),
-            action => Cell::styled(render::CYAN, action.to_string()),
-        })
+        .with(actions, action_or_reason)
         .print(out, render::width())?;
     if rest.is_empty() {
         return Ok(());
@@ -131,6 +150,21 @@ fn table(out: &mut impl Write, services: &[ServiceAction], rows: usize) -> io::R
         render::PLAIN,
         &format!("{} more: {counts}.", rest.len()),
     )
+}
+
+fn action_or_reason(service: &ServiceAction) -> Cell {
+    let (style, mut text) = match service.action {
+        Action::None => (render::DIM, service.reason.to_string()),
+        action => (render::CYAN, action.to_string()),
+    };
+    if service
+        .bypass
+        .as_ref()
+        .is_some_and(|it| *it != service.reason)
+    {
+        text.push_str("; may bypass hints");
+    }
+    Cell::styled(style, text)
 }
 
 /// From now to the end.

@@ -13,7 +13,7 @@ use super::{
     service_name, totals, traffic, wrapped,
 };
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{NetReports, is_about_data_plane};
+use zonewise_core::internal::{NetReports, bypass_doubt, is_about_data_plane};
 use zonewise_core::report::{Category, Report, Savings, ServiceRow};
 use zonewise_core::words;
 
@@ -240,6 +240,12 @@ fn why(row: &ServiceRow, money: Option<String>) -> Cell {
     let mut parts = Vec::from_iter(money);
     if !row.why.is_empty() {
         parts.push(row.why.clone());
+    }
+    // A row names only one of its doubts, and this one changes the totals.
+    if let Some(doubt) = bypass_doubt(row)
+        && !row.why.contains(&*doubt.summary)
+    {
+        parts.push(doubt.summary.to_string());
     }
     if let Some(report) = &row.traffic {
         parts.extend(traffic::caveats(report));

@@ -1,11 +1,13 @@
 //! Prints the totals of a list. They lead with the traffic in zone, the measured overloads and the dollars.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use super::stages::stages;
-use super::{BOLD, PLAIN, RED, lines, measured, traffic};
+use super::{BOLD, PLAIN, RED, YELLOW, lines, measured, traffic, wrapped};
+use zonewise_core::internal::{bypass_doubt, command_totals, totals_if_followed};
 use zonewise_core::load::MARGIN;
-use zonewise_core::report::{Category, MeasuredTotals, Savings, Stages, Totals};
+use zonewise_core::report::{Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals};
 use zonewise_core::words::{self, share};
 
 /// Prints an empty line, the [`headline`], and what the figures cover.
@@ -32,8 +34,8 @@ pub(super) fn headline(
     savings: Savings,
     width: usize,
 ) -> io::Result<()> {
-    if let Some(text) = in_zone(totals) {
-        lines(out, BOLD, &text, width)?;
+    if let Some((label, figures)) = in_zone(totals) {
+        lines(out, BOLD, &format!("{label}: {figures}"), width)?;
     }
     if let Some(measured) = totals.measured {
         let style = if measured.overloaded > uneven {
@@ -51,13 +53,35 @@ pub(super) fn headline(
     Ok(())
 }
 
-/// The line about the traffic in zone. It is weighted by bytes if they are known, and otherwise by ready endpoints.
-fn in_zone(totals: &Totals) -> Option<String> {
+/// Prints the other end of the traffic in zone, if some traffic of the `rows` may bypass hints.
+pub(in crate::cli) fn if_followed<'a>(
+    out: &mut impl Write,
+    rows: impl Iterator<Item = &'a ServiceRow> + Clone,
+) -> io::Result<()> {
+    let followed = in_zone(&totals_if_followed(rows.clone()));
+    if followed == in_zone(&command_totals(rows.clone())) {
+        return Ok(());
+    }
+    let Some((_, figures)) = followed else {
+        return Ok(());
+    };
+    let bypassed = rows.filter(|row| bypass_doubt(row).is_some());
+    let names: BTreeSet<String> = bypassed.map(ServiceRow::key).collect();
+    let names = words::printable(&words::short_list(&Vec::from_iter(names)));
+    let text = format!(
+        "The traffic of {names} may bypass hints, so the totals count it as without them. In zone \
+         if it follows them: {figures}. To get an action, name a Service to zonewise recommend."
+    );
+    wrapped(out, YELLOW, &text)
+}
+
+/// The label and the figures of the traffic in zone. It is weighted by bytes if they are known, and otherwise by ready endpoints.
+fn in_zone(totals: &Totals) -> Option<(&'static str, String)> {
     let format = |fraction| share(Some(fraction));
     if let Some(traffic) = totals.traffic
         && let Some(shares) = stages(traffic.in_zone_share, "possible", format)
     {
-        return Some(format!("Traffic in zone, by bytes: {shares}"));
+        return Some(("Traffic in zone, by bytes", shares));
     }
     let by_endpoints = Stages {
         without_hints: totals.without_hints.in_zone_share,
@@ -67,7 +91,7 @@ fn in_zone(totals: &Totals) -> Option<String> {
         possible: totals.possible.in_zone_share,
     };
     let shares = stages(by_endpoints, "possible", format)?;
-    Some(format!("Traffic in zone: {shares}"))
+    Some(("Traffic in zone", shares))
 }
 
 /// The totals count the `uneven` Services as overloaded, although their pods have headroom.

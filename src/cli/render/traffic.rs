@@ -242,6 +242,26 @@ fn possible_saving(totals: &TrafficTotals, savings: Savings) -> Option<String> {
     }
 }
 
+/// Prints the `upper` estimate of the monthly cost beside the usual one, if they differ. It is
+/// higher for the Services `names`.
+pub(in crate::cli) fn upper_estimate(
+    out: &mut impl Write,
+    usual: f64,
+    upper: f64,
+    names: &[impl AsRef<str>],
+) -> io::Result<()> {
+    let [usual, upper] = [usual, upper].map(dollars);
+    if usual == upper {
+        return Ok(());
+    }
+    let text = format!(
+        "The cost now is {usual} to {upper} a month. Counters don't show whether the large answers \
+         of {} stay in the cluster; --traffic-query does. The higher figure sets the order.",
+        words::printable(&words::short_list(names))
+    );
+    wrapped(out, YELLOW, &text)
+}
+
 /// Says how the figures come about, and which bytes they lack.
 pub(in crate::cli) fn method(
     out: &mut impl Write,

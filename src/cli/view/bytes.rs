@@ -1,6 +1,6 @@
 //! Reads bytes from Prometheus. If that fails, the command says why and works without them.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Write};
 use std::sync::Arc;
 
@@ -15,7 +15,9 @@ use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::internal::ignored_hints_doubt;
-use zonewise_core::report::{Price, Savings, ServiceRow, Totals, TrafficTable, kubernetes_in_zone};
+use zonewise_core::report::{
+    Price, Savings, ServiceRow, Stages, Totals, TrafficTable, kubernetes_in_zone,
+};
 use zonewise_core::settings::Settings;
 
 pub(in crate::cli) fn sources(
@@ -61,8 +63,17 @@ pub(in crate::cli) struct ByteStatus {
     /// The savings of the listed Services.
     #[serde(flatten)]
     savings: Option<Savings>,
+    /// The listed Services whose cost may be far above its estimate, by `namespace/name`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    upper_monthly_cost: BTreeMap<String, Stages>,
+    /// How much those add to the cost now.
+    #[serde(skip)]
+    upper_excess: f64,
     #[serde(skip)]
     baseline: Baseline,
+    /// A replica sends none.
+    #[serde(skip)]
+    table: Option<Arc<TrafficTable>>,
 }
 
 /// The data from which the saving against Kubernetes' own hints is computed.
@@ -96,8 +107,8 @@ impl ByteStatus {
             problem: summary.problem.clone(),
             warnings,
             price_source: summary.price_source.clone(),
-            savings: None,
             baseline,
+            ..Self::default()
         }
     }
 
@@ -110,6 +121,7 @@ impl ByteStatus {
         let Some(listed) = totals.traffic else {
             return;
         };
+        rows.clone().for_each(|row| self.add_upper_estimate(row));
         let kubernetes_share = |row: &ServiceRow| match &self.baseline {
             Baseline::Shares(shares) => shares.get(&*row.key()).copied(),
             _ => None,
@@ -128,11 +140,36 @@ impl ByteStatus {
         self.savings = Some(savings);
     }
 
+    fn add_upper_estimate(&mut self, row: &ServiceRow) {
+        let cost_of = |row: &ServiceRow| Some(row.traffic.as_ref()?.monthly_cost);
+        let upper = self.table().and_then(|it| it.at_upper_estimate(row));
+        let Some((upper, usual)) = upper.as_ref().and_then(cost_of).zip(cost_of(row)) else {
+            return;
+        };
+        let excess = upper.now.unwrap_or(0.0) - usual.now.unwrap_or(0.0);
+        // Each row of a dual-stack Service has its whole cost.
+        if excess > 0.0 && self.upper_monthly_cost.insert(row.key(), upper).is_none() {
+            self.upper_excess += excess;
+        }
+    }
+
+    pub(in crate::cli) fn table(&self) -> Option<&TrafficTable> {
+        self.table.as_deref()
+    }
+
     /// Says how the bytes and dollars come about.
     pub(in crate::cli) fn print(&self, out: &mut impl Write, totals: &Totals) -> io::Result<()> {
         let Some(traffic) = &totals.traffic else {
             return Ok(());
         };
+        if let Some(now) = traffic.monthly_cost.now {
+            let mut all = Vec::from_iter(&self.upper_monthly_cost);
+            all.sort_by(|(_, one), (_, other)| {
+                other.now.unwrap_or(0.0).total_cmp(&one.now.unwrap_or(0.0))
+            });
+            let names: Vec<&String> = all.into_iter().map(|(name, _)| name).collect();
+            render::upper_estimate(out, now, now + self.upper_excess, &names)?;
+        }
         render::traffic_method(
             out,
             traffic,
@@ -167,7 +204,7 @@ pub(in crate::cli) async fn read(
     cluster: &Cluster,
     settings: &Settings,
     price: Option<Price>,
-) -> (Option<TrafficTable>, Option<ByteStatus>) {
+) -> (Option<Arc<TrafficTable>>, Option<ByteStatus>) {
     let failing = |problem, warnings| (None, Some(ByteStatus::failing(problem, warnings)));
     let source = match sources {
         Ok(Some(sources)) => &sources.traffic,
@@ -183,7 +220,7 @@ pub(in crate::cli) async fn read(
     }
     let (price, price_source) = price_for(price, cluster);
     let table = match pricing::table(source, cluster, &rates, price) {
-        Ok(table) => table,
+        Ok(table) => Arc::new(table),
         Err(problem) => return failing(problem, warnings),
     };
     let problem = warnings.first().cloned();
@@ -202,8 +239,9 @@ pub(in crate::cli) async fn read(
         problem,
         warnings,
         price_source: Some(price_source),
-        savings: None,
         baseline: Baseline::Shares(shares),
+        table: Some(table.clone()),
+        ..ByteStatus::default()
     };
     (Some(table), Some(status))
 }

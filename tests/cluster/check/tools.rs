@@ -18,6 +18,7 @@ use super::recommend::{build, in_shop, loaded, manifest, quiet, settings, zonewi
 use crate::chart::helm::{Helm, output_of, text};
 use crate::chart::tools::{text_of, tool};
 use crate::support::plane::{self, Plane};
+use crate::support::wait::eventually;
 
 /// Builds a kustomization with Kustomize 5.7, and with the 5.8 of the control plane's kubectl.
 pub(super) fn kustomize(folder: &Folder, path: &str, flags: &[&str]) -> [Vec<Value>; 2] {
@@ -353,4 +354,52 @@ pub async fn the_recipes_for_helm_work_and_can_be_undone() {
     terminal.run(&force).unwrap();
     let field = &terminal.services()[0]["spec"]["trafficDistribution"];
     assert_eq!(field, "PreferSameZone");
+}
+
+pub async fn the_dump_of_the_manual_adds_the_routes_that_the_cluster_has() {
+    let terminal = Terminal::open("routed", &[quiet("routed/web")]).await;
+    let page = text_of("docs/cli.md");
+    let mut lines = page
+        .lines()
+        .skip_while(|it| !it.starts_with("kubectl api-resources"));
+    let command = [lines.next().unwrap(), lines.next().unwrap()].join("\n");
+    let command = command.replace("cluster.json", "dump.json");
+    for (_, group, plural) in zonewise_core::internal::route_kinds() {
+        let (_, filter) = command.split_once('|').unwrap();
+        let (filter, _) = filter.split_once("| xargs").unwrap();
+        let found = terminal.run(&format!("echo {plural}.{group} | {filter}"));
+        // The first command of the dump has the Ingresses.
+        assert_eq!(found.is_ok(), plural != "ingresses", "{plural}.{group}");
+    }
+    let action = || {
+        let report = terminal.run("zonewise recommend -o json").unwrap();
+        serde_json::from_str::<Value>(&report).unwrap()["services"][0]["action"].take()
+    };
+    terminal.run(&command).unwrap();
+    assert_eq!(action(), "PreferSameZone");
+
+    let schema = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
+    let definition = json!({
+        "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+        "metadata": {"name": "targetgroupbindings.eks.amazonaws.com"},
+        "spec": {
+            "group": "eks.amazonaws.com", "scope": "Namespaced",
+            "names": {"plural": "targetgroupbindings", "kind": "TargetGroupBinding"},
+            "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}],
+        },
+    });
+    let binding = json!({
+        "apiVersion": "eks.amazonaws.com/v1", "kind": "TargetGroupBinding",
+        "metadata": {"name": "web", "namespace": "routed"}, "spec": {"serviceRef": {"name": "web"}},
+    });
+    terminal.folder.add("kind.json", definition.to_string());
+    terminal.folder.add("binding.json", binding.to_string());
+    terminal.run("kubectl create -f kind.json").unwrap();
+    eventually("the kind is served", async || {
+        terminal.run("kubectl create -f binding.json")
+    })
+    .await;
+    terminal.run(&command).unwrap();
+    terminal.run("kubectl delete -f kind.json").unwrap();
+    assert_eq!(action(), "None");
 }

@@ -241,6 +241,62 @@ fn a_reader_moves_no_service_of_a_cluster_that_mostly_sends() {
     }
 }
 
+/// Pods behind no Service fetch large answers from `api0`. They look like readers of a bucket.
+#[test]
+fn large_answers_get_an_upper_estimate_and_keep_their_rank() {
+    let zones = [ZONES, ZONES].concat();
+    let mut company = Company::empty();
+    let [large, small, caller] = [Kind::Api; 3].map(|kind| company.add(kind, &zones));
+    let client = company.add(Kind::Batch, &ZONES);
+    company.outside(large, [3e6, 100e6]);
+    company.outside(client, [100e6, 3e6]);
+    company.call(caller, small, 20e6);
+    let Some(server) = Prometheus::with(&company.series("a")).start() else {
+        return;
+    };
+    let shop = shop(&company.objects("aws"));
+    // Two thirds of 103 MB/s cross zones. A Service that only answers shows half of that.
+    let half_of_truth = 103.0 * 35.04 / 2.0;
+
+    let report = report(&shop, &server, "a", &["--gains", "--sort=gain"]);
+    assert_eq!(report.rows()[0]["name"], "api0");
+    let usual = report.service("api0")["traffic"]["monthlyCost"]["now"].as_f64();
+    assert!(usual.unwrap() < half_of_truth / 10.0, "{usual:?}");
+    let upper = report.json["traffic"]["upperMonthlyCost"]
+        .as_object()
+        .unwrap();
+    assert_eq!(Vec::from_iter(upper.keys()), ["shop/api0"]);
+    let upper = upper["shop/api0"]["now"].as_f64().unwrap();
+    assert!((upper - half_of_truth).abs() < 5.0, "{upper}");
+
+    let file = shop.path("cluster.json");
+    let flags = [
+        "-A",
+        "-f",
+        &file,
+        "--prometheus-window=30m",
+        "--prometheus-url",
+        server.url(),
+    ];
+    for command in ["explain", "recommend"] {
+        let output = crate::binary::run(&[&[command], &flags[..]].concat());
+        let text = stdout(&output).replace('\n', " ");
+        assert!(
+            text.contains("answers of shop/api0 stay in the cluster; --traffic-query"),
+            "{text}"
+        );
+    }
+    let output = crate::binary::run(&[&["recommend", "-ojson"], &flags[..]].concat());
+    let advice: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(advice["services"][0]["name"], "api0");
+    let [low, high] = ["monthlyCost", "upperMonthlyCost"]
+        .map(|key| advice["totals"][key]["now"].as_f64().unwrap());
+    assert!(
+        (high - low - (upper - usual.unwrap())).abs() < 1.0,
+        "{advice}"
+    );
+}
+
 #[test]
 fn the_list_marks_doubted_savings_and_warns_of_a_loss() {
     let company = chain(Some(Kind::Worker));

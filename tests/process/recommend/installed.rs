@@ -10,7 +10,12 @@ use crate::dumps::raw;
 const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/zonewise/deployments";
 
 pub(super) fn serving(workloads: &[Workload]) -> FixedServer {
-    let objects: Vec<Value> = workloads.iter().flat_map(Workload::objects).collect();
+    serving_objects(&Vec::from_iter(
+        workloads.iter().flat_map(Workload::objects),
+    ))
+}
+
+pub(super) fn serving_objects(objects: &[Value]) -> FixedServer {
     let of_kind = |kind: &str| {
         objects
             .iter()
@@ -65,7 +70,7 @@ async fn ask(server: FixedServer, format: &str) -> String {
     stdout(&output).to_owned()
 }
 
-async fn ask_json(server: FixedServer) -> Value {
+pub(super) async fn ask_json(server: FixedServer) -> Value {
     serde_json::from_str(&ask(server, "json").await).unwrap()
 }
 

@@ -25,7 +25,7 @@ pub(super) struct Workloads<'a> {
     serving: BTreeMap<(&'a str, Workload<'a>), Members<'a>>,
     /// The bytes of the pods that no serving pod stands for, such as those of Jobs. It is the largest sum of any window, so
     /// that neither a Job that has ended nor a new client is missing.
-    rest: Flow,
+    rest: Rest,
     /// The workloads on the host network. Their counters are those of their nodes, so they count nowhere.
     on_host: BTreeSet<(&'a str, Workload<'a>)>,
 }
@@ -83,7 +83,7 @@ impl<'a> Workloads<'a> {
         }
 
         let mut all = BTreeMap::<_, Members<'_>>::new();
-        let mut rest = Flow::default();
+        let mut rest = Rest::default();
         let mut add_running = |namespace, pod, recent: Option<Flow>| {
             let workload = Workload::of(pod);
             if on_host.contains(&(namespace, workload)) {
@@ -97,7 +97,7 @@ impl<'a> Workloads<'a> {
                 return;
             }
             if let Some(recent) = recent {
-                rest += share_of_rest(recent);
+                rest.add(recent);
             }
             if !workload.has_equal_pods() {
                 members.others.insert(pod);
@@ -155,7 +155,7 @@ impl<'a> Workloads<'a> {
             }
         }
 
-        let mut rest = Flow::default();
+        let mut rest = Rest::default();
         for Entry {
             namespace,
             pod,
@@ -165,27 +165,26 @@ impl<'a> Workloads<'a> {
             if self.on_host.contains(&(namespace, Workload::of(pod))) {
                 continue;
             }
-            let as_rest = share_of_rest(rate);
             match self.serving.get_mut(&(namespace, Workload::of(pod))) {
-                Some(members) if members.others.contains(pod) => rest += as_rest,
+                Some(members) if members.others.contains(pod) => rest.add(rate),
                 // This workload gets its rates from the query for its own window.
                 Some(members) if members.window != window => {}
                 Some(members) => match members.serving.get_mut(pod) {
                     Some(own) => own.average = Some(rate),
                     None => members.inherited += rate,
                 },
-                None => rest += as_rest,
+                None => rest.add(rate),
             }
         }
-        self.rest = Flow::new(
-            self.rest.received.max(rest.received),
-            self.rest.sent.max(rest.sent),
-        );
+        let larger = |a: Flow, b: Flow| Flow::new(a.received.max(b.received), a.sent.max(b.sent));
+        self.rest.readers = larger(self.rest.readers, rest.readers);
+        self.rest.others = larger(self.rest.others, rest.others);
     }
 
     pub(super) fn into_flows(self) -> PodFlows {
         let mut flows = PodFlows::default();
-        flows.rest = self.rest;
+        flows.rest = self.rest.others;
+        flows.rest_readers = self.rest.readers;
         for ((namespace, _), members) in self.serving {
             let pods = flows.serving.entry(namespace.into()).or_default();
             pods.extend(members.flows());
@@ -194,12 +193,20 @@ impl<'a> Workloads<'a> {
     }
 }
 
-/// What a pod that serves nothing adds to [`Workloads::rest`]. A pod that only reads, as from a bucket, adds nothing.
-fn share_of_rest(rate: Flow) -> Flow {
-    if rate.only_reads() {
-        Flow::default()
-    } else {
-        rate
+/// The bytes of pods that serve nothing. Those that only read, as from a bucket, count apart.
+#[derive(Default)]
+struct Rest {
+    readers: Flow,
+    others: Flow,
+}
+
+impl Rest {
+    fn add(&mut self, pod: Flow) {
+        if pod.only_reads() {
+            self.readers += pod;
+        } else {
+            self.others += pod;
+        }
     }
 }
 

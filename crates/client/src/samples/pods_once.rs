@@ -64,6 +64,11 @@ pub async fn add_resources<'a>(
             }
         }
     }
+    unread.retain(|name, _| {
+        cluster
+            .service(name)
+            .is_none_or(|it| it.cpu_capacity().is_none())
+    });
     unread
 }
 
@@ -89,7 +94,12 @@ fn templates_of<'a>(
             continue;
         };
         let mut wanted = WantedPods::default();
-        wanted.add(cluster, service, samples, false);
+        // Even if an annotation gives the capacity, only the pod shows an accelerator.
+        wanted.add_pods(
+            &cluster.service(service).unwrap_or_default(),
+            samples,
+            false,
+        );
         for (revision, pod) in wanted.by_template {
             let pods = wanted.by_service.iter().flatten();
             let mut with_sample = pods.filter_map(|pod| samples.of(*pod));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::samples::{Revision, Samples};
-use zonewise_core::cluster::store::Cluster;
+use zonewise_core::cluster::store::{Cluster, ServiceState};
 use zonewise_core::internal::routed_endpoints;
 
 /// The pods whose figures are wanted.
@@ -28,13 +28,21 @@ impl WantedPods {
         samples: &Samples,
         must_be_recent: bool,
     ) {
-        let Some(state) = cluster.service(service) else {
-            return;
-        };
-        if state.cpu_capacity().is_some() {
-            return;
+        if let Some(state) = cluster.service(service)
+            && state.cpu_capacity().is_none()
+        {
+            self.add_pods(&state, samples, must_be_recent);
         }
-        let staying = routed_endpoints(&state).filter(|endpoint| !endpoint.terminating);
+    }
+
+    /// Like [`Self::add`], whatever the annotations say.
+    pub(super) fn add_pods(
+        &mut self,
+        state: &ServiceState,
+        samples: &Samples,
+        must_be_recent: bool,
+    ) {
+        let staying = routed_endpoints(state).filter(|endpoint| !endpoint.terminating);
         let pods: Vec<PodId> = staying.filter_map(|endpoint| endpoint.pod).collect();
         for sample in pods.iter().filter_map(|pod| samples.of(*pod)) {
             let template = sample.template();

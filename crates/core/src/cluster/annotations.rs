@@ -35,6 +35,9 @@ pub const SPREAD: &str = "zonewise.dev/spread";
 /// A copy of the [`SPREAD`] that `zonewise recommend` has set, and may remove again. The key lacks
 /// [`OWN_PREFIX`], so that the validation of earlier releases accepts it.
 pub(crate) const STARTING_SPREAD: &str = "recommend.zonewise.dev/starting-spread";
+/// `true` if the owner of a Service has overruled the guesses that speak against its hints. It
+/// affects only reports, and lacks [`OWN_PREFIX`] as [`STARTING_SPREAD`] does.
+pub(crate) const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
 /// `true` or `false`: whether the safety net covers a Service with `PreferSameZone`.
 pub(crate) const SAFETY_NET: &str = "zonewise.dev/safety-net";
 /// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.

@@ -77,4 +77,6 @@ pub struct PodFlows {
     pub serving: BTreeMap<Box<str>, BTreeMap<PodId, Flow>>,
     /// The sum of all other pods, except those that [only read](Flow::only_reads).
     pub rest: Flow,
+    /// The sum of those that only read.
+    pub rest_readers: Flow,
 }

@@ -6,6 +6,7 @@
 use serde_json::Value;
 
 use super::name_hash::NameHash;
+use super::signs::PodSign;
 use super::utilization::Basis;
 use crate::planner::quantity::parse_cores;
 
@@ -15,7 +16,7 @@ pub(crate) const LEAST_REQUEST: f64 = 0.05;
 /// Even a container with a small request can usually get so many cores.
 const LEAST_GUESS: f64 = 1.0;
 
-/// The CPU figures of a pod, in cores. Nothing else of the pod is kept.
+/// The CPU figures of a pod, in cores, and its signs. Nothing else of the pod is kept.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct PodResources {
     /// As for Kubernetes' autoscaler, `None` if a container has no request.
@@ -28,6 +29,7 @@ pub struct PodResources {
     /// Whether a container, or the pod level, has a request and a limit above one core.
     pub(crate) asks_for_several_cores: bool,
     containers: Box<[(NameHash, f64, Basis)]>,
+    pub(super) signs: Box<[PodSign]>,
 }
 
 /// What a container or a whole pod uses, and what it has.
@@ -182,6 +184,7 @@ impl PodResources {
             asks_for_several_cores: pod_level.exceed_one_core()
                 || all.iter().any(|(_, it)| it.exceed_one_core()),
             containers: containers.into(),
+            signs: PodSign::of_pod(pod),
         }
     }
 

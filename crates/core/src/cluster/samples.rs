@@ -212,8 +212,13 @@ impl Samples {
         lengths.get(lengths.len() / 2).copied()
     }
 
-    pub(crate) fn has_sign(&self, pod: PodId, sign: PodSign) -> bool {
-        self.signs.binary_search(&(pod, sign)).is_ok()
+    /// Those in the pod's metrics, and in the Pod that stands for its template.
+    pub(crate) fn signs(&self, pod: PodId) -> impl Iterator<Item = PodSign> {
+        let first = self.signs.partition_point(|(other, _)| *other < pod);
+        let own = self.signs[first..].iter().take_while(move |it| it.0 == pod);
+        let resources = self.of(pod).and_then(|sample| self.resources(sample));
+        let of_template = resources.into_iter().flat_map(|it| &it.signs);
+        own.map(|(_, sign)| sign).chain(of_template).copied()
     }
 
     /// The sample of a pod.

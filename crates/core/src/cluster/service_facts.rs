@@ -8,7 +8,8 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::annotations::{
-    HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS,
+    TOPOLOGY_MODE,
 };
 use super::cpu_annotations::read_spread;
 use super::loose::{Field, Loose, Shape};
@@ -18,7 +19,8 @@ use super::slice::SliceRecord;
 use super::wire::{Metadata, Service, ServicePort, ServiceSpec, ServiceStatus, Wire};
 
 /// The annotations that an action of `recommend` can set or remove.
-const CHANGEABLE: [&str; 6] = [
+const CHANGEABLE: [&str; 7] = [
+    FOLLOWS_HINTS,
     HEURISTIC,
     SAFETY_NET,
     SPREAD,
@@ -46,6 +48,8 @@ pub(crate) struct ServiceFacts {
     pub has_owner: bool,
     /// [`STARTING_SPREAD`] in percent, if it is valid.
     pub starting_spread: Option<u8>,
+    /// Whether [`FOLLOWS_HINTS`] is `true`.
+    pub follows_hints: bool,
     /// The [`CHANGEABLE`] annotations that the Service has, as they are spelled.
     annotations: Vec<(&'static str, Box<str>)>,
     /// The first port whose connections stay open.
@@ -62,7 +66,9 @@ impl ServiceFacts {
         let starting_spread = wire
             .metadata()
             .and_then(|it| it.annotation(STARTING_SPREAD));
+        let follows_hints = wire.metadata().and_then(|it| it.annotation(FOLLOWS_HINTS));
         Self {
+            follows_hints: follows_hints.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
             starting_spread: starting_spread.and_then(|it| read_spread(it).ok()),
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
             has_node_port: spec.is_some_and(has_node_port),
@@ -95,6 +101,9 @@ impl ServiceFacts {
 
     /// The first port whose connections stay open: of the Service, or else of this slice, which has the pods' numbers.
     pub fn open_port(&self, slice: &SliceRecord) -> Option<String> {
+        if self.follows_hints {
+            return None;
+        }
         if self.open_port.is_some() {
             return self.open_port.clone();
         }

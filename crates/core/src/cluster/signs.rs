@@ -1,5 +1,6 @@
 //! Signs that hints can't reach a Service's traffic, from objects that only commands read. They affect only advice.
 
+mod pods;
 pub(crate) mod routes;
 
 use std::collections::HashMap;
@@ -8,7 +9,8 @@ use std::sync::Arc;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::pod_id::PodId;
+pub(crate) use self::pods::DATA_PLANE_MODE;
+pub use self::pods::PodSign;
 use super::service_facts::{FullService, ServiceFacts};
 use super::store::Bypass;
 use super::wire::Wire as _;
@@ -34,13 +36,11 @@ pub struct ProxiedServices {
 impl ProxiedServices {
     /// Adds the backends of a route of this `kind`.
     pub fn add_route(&mut self, kind: &'static str, route: &Value) {
-        let metadata = &route["metadata"];
-        for backend in routes::backends(route) {
-            if let Some(name) = backend["name"].as_str() {
-                let namespace = backend.get("namespace").unwrap_or(&metadata["namespace"]);
-                let key = (text(namespace).to_owned(), name.to_owned());
-                self.bypasses.entry(key).or_insert(Bypass::Route(kind));
-            }
+        let own_namespace = text(&route["metadata"]["namespace"]);
+        for (namespace, name) in routes::backends(route) {
+            let namespace = namespace.unwrap_or(own_namespace);
+            let key = (namespace.to_owned(), name.to_owned());
+            self.bypasses.entry(key).or_insert(Bypass::Route(kind));
         }
     }
 
@@ -89,33 +89,6 @@ impl ProxiedServices {
     pub(crate) fn bypass(&self, namespace: &str, name: &str) -> Option<Bypass> {
         let key = (namespace.to_owned(), name.to_owned());
         self.bypasses.get(&key).cloned()
-    }
-}
-
-/// What the PodMetrics of a pod show about it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum PodSign {
-    /// Istio's proxy runs beside other containers. Alone, it is a gateway.
-    IstioSidecar,
-    /// A DaemonSet runs the pod.
-    DaemonSet,
-}
-
-impl PodSign {
-    /// The signs in a PodMetrics object, each with its pod.
-    pub fn read(metrics: &Value) -> Vec<(PodId, Self)> {
-        let pod = PodId::of(text(&metrics["metadata"]["name"]));
-        let mut signs = Vec::new();
-        let mut containers = items(&metrics["containers"]);
-        if containers.len() > 1 && containers.any(|container| container["name"] == "istio-proxy") {
-            signs.push((pod, Self::IstioSidecar));
-        }
-        // Only the DaemonSet controller sets this label.
-        if !metrics["metadata"]["labels"]["pod-template-generation"].is_null() {
-            signs.push((pod, Self::DaemonSet));
-        }
-        signs
     }
 }
 
@@ -183,10 +156,31 @@ mod tests {
     }
 
     #[test]
-    fn a_gateway_of_istio_has_no_sidecar() {
-        let proxy = json!({"name": "istio-proxy"});
-        assert!(PodSign::read(&json!({"containers": [proxy]})).is_empty());
-        let pod = json!({"containers": [{"name": "app"}, proxy]});
-        assert_eq!(PodSign::read(&pod)[0].1, PodSign::IstioSidecar);
+    fn a_load_balancer_with_node_ports_as_targets_is_no_route() {
+        for (target_type, count) in [("ip", 1), ("instance", 0)] {
+            let annotations = json!({"alb.ingress.kubernetes.io/target-type": target_type});
+            let spec = json!({"defaultBackend": {"service": {"name": "a"}}});
+            let ingress = json!({"metadata": {"annotations": annotations}, "spec": spec});
+            assert_eq!(backends(&ingress).len(), count, "{target_type}");
+        }
+    }
+
+    #[test]
+    fn a_virtual_service_counts_if_a_gateway_uses_it() {
+        let to = |host: &str| json!([{"route": [{"destination": {"host": host}}]}]);
+        let mut route = json!({"spec": {
+            "hosts": ["example.com"],
+            "http": to("a"),
+            "tcp": to("b.blog.svc.cluster.local"),
+            "tls": to("c.example.com"),
+        }});
+        assert!(backends(&route).is_empty());
+        route["spec"]["gateways"] = json!(["mesh"]);
+        assert!(backends(&route).is_empty());
+        route["spec"]["gateways"] = json!(["mesh", "edge/public"]);
+        assert_eq!(backends(&route), ["blog/b", "shop/a"]);
+
+        let delegate = json!({"spec": {"http": to("a.blog.svc")}});
+        assert_eq!(backends(&delegate), ["blog/a"]);
     }
 }

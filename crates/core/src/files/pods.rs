@@ -1,4 +1,5 @@
-//! Reads the CPU requests and limits of Pods. A Pod can hold secrets, so nothing else of it is kept.
+//! Reads the CPU requests and limits of Pods, and their signs. A Pod can hold secrets, so nothing
+//! else of it is kept.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -47,8 +47,9 @@ use super::Depth;
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::measured::Measured;
+use super::signs::ServiceSigns;
 use crate::cluster::byte_rates::ServiceRate;
-use crate::cluster::service_facts::ServiceFacts;
+use crate::cluster::signs::PodSign;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Bypass;
 use crate::cluster::utilization::Utilization;
@@ -58,16 +59,6 @@ use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
-
-/// What routes and PodMetrics show about a Service. The cache has none of these.
-#[derive(Debug, Clone, Default)]
-pub(super) struct ServiceSigns {
-    pub bypass: Option<Bypass>,
-    /// Only a user of the library passes these beside the cache.
-    pub facts: Option<Arc<ServiceFacts>>,
-    pub has_sidecars: bool,
-    pub is_daemon_set: bool,
-}
 
 /// What is known about a Service beyond the cache.
 #[derive(Default)]
@@ -154,8 +145,7 @@ impl<'a> Advice<'a> {
         advice.overloaded_region = overloaded_region(run, after);
         // Bytes that are measured for the Service itself did pass through it.
         if !measurements.has_own_bytes {
-            let cached = run.cluster.bypass(run.service);
-            advice.bypass = cached.or_else(|| advice.signs.bypass.clone());
+            advice.bypass = findings::bypass::first_sign(&advice);
         }
 
         let tries_changes = depth >= Depth::Remedies;
@@ -245,7 +235,11 @@ impl<'a> Advice<'a> {
             .record()
             .is_some_and(|it| it.policies.external_local);
         // A route can show pod targets too.
-        let targets_pods = state.facts.has_pod_targets || self.signs.bypass.is_some();
+        let has_route = matches!(
+            self.signs.bypass,
+            Some(Bypass::PodTargets | Bypass::Route(_))
+        );
+        let targets_pods = state.facts.has_pod_targets || has_route;
         state.facts.has_node_port && !stays_on_node && !targets_pods
     }
 
@@ -577,8 +571,25 @@ impl<'a> Advice<'a> {
         Some((overlap.change.opt_in?, &overlap.hints.slices))
     }
 
-    pub fn is_in_mesh(&self) -> bool {
-        findings::bypass::is_in_istio_mesh(self)
+    /// The code of the finding about the mesh that ignores the hints, if the pods are in one.
+    pub fn mesh(&self) -> Option<&'static str> {
+        if findings::bypass::is_in_istio_mesh(self) {
+            Some(findings::ISTIO_MESH)
+        } else if self.has_sign(PodSign::KumaSidecar) {
+            Some(findings::KUMA_MESH)
+        } else {
+            None
+        }
+    }
+
+    fn has_sign(&self, sign: PodSign) -> bool {
+        self.signs.pods.contains(&sign)
+    }
+
+    /// Whether the owner has overruled the guesses that speak against hints.
+    fn follows_hints(&self) -> bool {
+        let state = self.run.snapshot.service();
+        state.is_some_and(|it| it.facts.follows_hints)
     }
 
     pub fn lends_a_pod(&self) -> bool {

@@ -98,6 +98,22 @@ impl ServiceBytes {
     }
 }
 
+impl TrafficTable {
+    /// The `row` with the costs of the upper estimate. `None` unless that is much higher.
+    #[doc(hidden)]
+    pub fn at_upper_estimate(&self, row: &ServiceRow) -> Option<ServiceRow> {
+        let bytes = self.bytes(&row.key())?;
+        let upper = ServiceBytes {
+            served: bytes.upper?,
+            ..bytes.clone()
+        };
+        Some(ServiceRow {
+            traffic: Some(Arc::new(upper.priced(row))),
+            ..row.clone()
+        })
+    }
+}
+
 impl ServiceRow {
     /// The same row with the bytes in `table`. It plans nothing and does not read the cache. The gain depends on the
     /// zones of clients, so a row that has them, before or after, also needs [`Reporter::rows`](super::Reporter::rows).

@@ -52,13 +52,21 @@ pub fn has_doubted_gain(row: &ServiceRow) -> bool {
         if doubt.kind == UNSEEN_OPT_IN && has_unseen_opt_in(row) {
             return false;
         }
-        doubt.is_about_bypass() || doubt.is_about_open_connections() || doubt.is_about_busy_gain()
+        doubt.is_about_bypass()
+            || doubt.is_about_open_connections()
+            || doubt.is_about_busy_gain()
+            || doubt.is_about_device()
     })
 }
 
 /// Whether the row's gain would make a pod busy.
 pub fn has_busy_gain(row: &ServiceRow) -> bool {
     row.doubts.iter().any(DoubtReport::is_about_busy_gain)
+}
+
+/// Whether something other than CPU may limit the row's pods.
+pub fn has_device(row: &ServiceRow) -> bool {
+    row.doubts.iter().any(DoubtReport::is_about_device)
 }
 
 /// Whether the Service asks for hints in a way that the data plane does not see.

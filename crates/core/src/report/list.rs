@@ -11,6 +11,7 @@ use super::figures::QualityReport;
 use super::full_row::has_doubted_gain;
 use super::row::{Category, ServiceRow};
 use super::split;
+use super::traffic::TrafficTable;
 use crate::cluster::selector::Selector;
 use crate::cluster::store::Cluster;
 use crate::planner::counts::ratio;
@@ -80,6 +81,22 @@ pub enum Sort {
 }
 
 impl Sort {
+    /// Like [`Self::compare`]. A gain ranks by the upper estimate of its `bytes`, so that a low
+    /// estimate hides no Service.
+    #[doc(hidden)]
+    pub fn compare_with(
+        self,
+        bytes: Option<&TrafficTable>,
+        a: &ServiceRow,
+        b: &ServiceRow,
+    ) -> Ordering {
+        let (Self::Gain, Some(bytes)) = (self, bytes) else {
+            return self.compare(a, b);
+        };
+        let [upper_a, upper_b] = [a, b].map(|row| bytes.at_upper_estimate(row));
+        self.compare(upper_a.as_ref().unwrap_or(a), upper_b.as_ref().unwrap_or(b))
+    }
+
     /// A total order.
     pub fn compare(self, a: &ServiceRow, b: &ServiceRow) -> Ordering {
         let ascending = |figure: fn(&ServiceRow) -> Option<f64>| {

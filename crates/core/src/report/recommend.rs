@@ -7,15 +7,19 @@
 //! |---|---|
 //! | `choice.rs` | the rules that choose the action for one Service |
 //! | `verdict.rs` | their result |
+//! | `guess.rs` | what a name overrules |
 //! | `overlap.rs` | the plan under Overlap, and its safe start or starting spread |
 //! | `change.rs` | the field and the annotations of an action, and its undo |
-//! | `totals.rs` | each Service's share, and the traffic in zone of all |
+//! | `weights.rs` | each Service's share |
+//! | `totals.rs` | the traffic in zone and the cost of all |
 
 mod change;
 mod choice;
+mod guess;
 mod overlap;
 mod totals;
 mod verdict;
+mod weights;
 
 use std::sync::Arc;
 
@@ -23,10 +27,12 @@ use serde::Serialize;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
 use self::choice::Chooser;
-use self::totals::Weights;
-pub use self::totals::{StepTotals, Weighing};
+pub use self::totals::StepTotals;
 pub use self::verdict::{Action, Hindrance, Steps};
 use self::verdict::{Choice, Verdict};
+pub use self::weights::Weighing;
+use self::weights::Weights;
+use super::bypassed::bypass_doubt;
 use super::full_row::FullRow;
 use super::net_outlook::net_outlook;
 use super::safety_net::installation::NetInstallation;
@@ -37,6 +43,9 @@ use crate::cluster::rewrite_limit::{MAX_REWRITES, fits_rewrite_limit};
 use crate::cluster::rewrites::Rewrites;
 use crate::cluster::sampling::Sampling;
 use crate::load::preview::{History, PeakLoad, PreviewInput};
+
+/// A caveat names a Service that the totals leave out if its pods use this part of all CPU.
+const LARGE: f64 = 0.05;
 
 /// What a recommendation needs beyond the survey.
 #[derive(Clone, Copy)]
@@ -65,6 +74,7 @@ pub struct Recommendation {
 /// What to do with one Service.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ServiceAction {
     /// The Service's namespace.
     pub namespace: Arc<str>,
@@ -91,6 +101,18 @@ pub struct ServiceAction {
     /// Whether only the webhook's safe start keeps its first hints from filling a pod.
     #[serde(skip)]
     pub needs_safe_start: bool,
+    /// Whether it has its action only because it was named in spite of a guess.
+    #[serde(skip)]
+    pub overrules_guess: bool,
+    /// Why its traffic counts as without hints, in a few words.
+    #[serde(skip)]
+    pub bypass: Option<Keyword>,
+    /// Whether the totals lack much traffic, because hints don't apply to it.
+    #[serde(skip)]
+    pub is_large_and_left_out: bool,
+    /// Whether its bytes may be far above their estimate.
+    #[serde(skip)]
+    pub has_upper_estimate: bool,
     /// The load that the action rests on. A Service without an action has none.
     #[serde(skip)]
     load: Option<PeakLoad>,
@@ -112,6 +134,11 @@ impl ServiceAction {
         self.load.is_some_and(|it| !it.has_history)
     }
 
+    /// Whether the action takes unready pods for idle, because they have no sample.
+    pub fn lacks_unready_sample(&self) -> bool {
+        self.load.is_some_and(|it| it.lacks_unready_sample)
+    }
+
     /// Whether the action assumes that a recent change of the pods was small.
     pub fn assumes_small_change(&self) -> bool {
         self.load.is_some_and(|it| it.assumes_small_change)
@@ -122,6 +149,12 @@ impl Recommendation {
     /// The Services that have an action.
     pub fn changed(&self) -> impl Iterator<Item = &ServiceAction> {
         self.services.iter().filter(|it| it.action != Action::None)
+    }
+
+    /// The `namespace/name` of the Services that pass the `test`, the largest first.
+    pub fn names(&self, test: fn(&ServiceAction) -> bool) -> Vec<String> {
+        let services = self.services.iter().filter(|it| test(it));
+        services.map(ServiceAction::key).collect()
     }
 
     /// Whether any Service has an action.
@@ -170,27 +203,43 @@ impl Recommendation {
 
         // 2. Put the largest first, because those get the rewrites that the limit allows.
         let weights = Weights::of(&survey, input.sampling, &choices);
-        choices.sort_by(|one, other| weights.share(other).total_cmp(&weights.share(one)));
+        weights.rank(&survey, input.sampling, &mut choices);
         limit_rewrites(&mut choices, present_rewrites(&survey));
 
         Self {
             totals: StepTotals::of(&survey, &weights, &choices),
-            services: choices.into_iter().map(|it| it.finish(&weights)).collect(),
+            services: choices
+                .into_iter()
+                .map(|it| it.finish(&survey, &weights))
+                .collect(),
         }
     }
 }
 
 impl Choice {
-    fn finish(self, weights: &Weights) -> ServiceAction {
+    fn finish(self, survey: &Survey<'_>, weights: &Weights) -> ServiceAction {
         let (namespace, name) = split(&self.service);
+        let bypass = bypass_doubt(&self.row).map(|it| it.summary.clone());
+        let mut message = self.verdict.message.clone();
+        if let Some(bypass) = &bypass {
+            message += " The totals count its traffic as without hints";
+            if !message.to_lowercase().contains(&bypass.to_lowercase()) {
+                message = format!("{message}, because {bypass}");
+            }
+            message += ".";
+        }
         ServiceAction {
+            bypass,
+            overrules_guess: self.verdict.overrules_guess,
+            is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
+            has_upper_estimate: self.upper_bytes(survey).is_some(),
             namespace: namespace.into(),
             name: name.into(),
             share: weights.share(&self),
             in_zone: self.in_zone(),
             action: self.verdict.action,
             reason: self.verdict.reason,
-            message: self.verdict.message,
+            message,
             change: self.verdict.change,
             hindrance: self.verdict.hindrance,
             assumes_one_thread: self.verdict.assumes_one_thread,

@@ -208,7 +208,7 @@ impl NetReport {
         run: &DryRun<'_>,
         ready: usize,
         evidence: Evidence,
-        is_in_mesh: impl FnOnce() -> bool,
+        mesh: impl FnOnce() -> Option<&'static str>,
     ) -> Option<Self> {
         let cover = Cover::of(run.snapshot, run.service, run.settings)?;
         let mut report = Self {
@@ -229,7 +229,7 @@ impl NetReport {
         } else {
             report.borrowing =
                 evidence.borrowing(run.snapshot, run.service, run.settings, &run.cpu);
-            NetObstacle::of(run, cover, is_in_mesh(), evidence.facts)
+            NetObstacle::of(run, cover, mesh(), evidence.facts)
         };
 
         if run.gap.is_some() {

@@ -139,7 +139,7 @@ impl<'a> ServiceAnalysis<'a> {
             None => (None, None),
         };
         let category = Category::of(run, after.ready);
-        let net = NetReport::of(run, now.ready, evidence, || advice.is_in_mesh());
+        let net = NetReport::of(run, now.ready, evidence, || advice.mesh());
         let mut facts = RowFacts::of(run, &advice, net, measured.as_ref(), category);
         let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
         facts.labels = Labels {

@@ -6,17 +6,17 @@ use std::sync::Arc;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::advice::ServiceSigns;
 use super::dry_run::DryRun;
 use super::gaps::Gaps;
 use super::service::ServiceReport;
+use super::signs::{ServiceSigns, SignSources};
 use super::slices::{SliceReport, slice_name};
 use super::{notes, split};
 use crate::cluster::annotations::{
     ISOLATE, misplaced_on_namespace, misplaced_on_service, own_keys,
 };
 use crate::cluster::sampling::Sampling;
-use crate::cluster::signs::{PodSign, ProxiedServices};
+use crate::cluster::signs::ProxiedServices;
 use crate::cluster::slice::{SliceRecord, service_of};
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Service, Wire};
@@ -36,8 +36,7 @@ pub struct SourceObjects<'a> {
     /// Notes on annotations, by a Service's `namespace/name` or a Namespace's name.
     misspelt: HashMap<String, Vec<String>>,
     pub(super) gaps: Gaps<'a>,
-    proxied: Option<&'a ProxiedServices>,
-    sampling: Option<&'a Sampling>,
+    signs: SignSources<'a>,
 }
 
 impl<'a> SourceObjects<'a> {
@@ -65,8 +64,7 @@ impl<'a> SourceObjects<'a> {
             misspelt: services.chain(namespaces).collect(),
             packed: None,
             gaps: Gaps::default(),
-            proxied: None,
-            sampling: None,
+            signs: SignSources::default(),
         }
     }
 
@@ -93,27 +91,14 @@ impl<'a> SourceObjects<'a> {
     #[must_use]
     pub fn with_signs(self, proxied: &'a ProxiedServices, sampling: Option<&'a Sampling>) -> Self {
         Self {
-            proxied: Some(proxied),
-            sampling,
+            signs: SignSources::new(proxied, sampling),
             ..self
         }
     }
 
-    /// What the routes and the PodMetrics show about the Service. One pod with a sign is enough.
+    /// What the routes and the pods show about the Service.
     pub(super) fn signs(&self, run: &DryRun<'_>) -> ServiceSigns {
-        let (namespace, name) = split(run.service);
-        let samples = self.sampling.and_then(|it| it.samples.get(namespace));
-        let has = |sign| {
-            let endpoints = run.before.iter().flat_map(|slice| &slice.endpoints);
-            let mut pods = endpoints.filter_map(|it| it.pod);
-            samples.is_some_and(|samples| pods.any(|pod| samples.has_sign(pod, sign)))
-        };
-        ServiceSigns {
-            bypass: self.proxied.and_then(|it| it.bypass(namespace, name)),
-            facts: self.proxied.and_then(|it| it.facts(run.service)),
-            has_sidecars: has(PodSign::IstioSidecar),
-            is_daemon_set: has(PodSign::DaemonSet),
-        }
+        self.signs.of(run)
     }
 
     /// The slices without a Service. Each is renamed to `namespace/name`, because their namespaces can differ.

@@ -105,6 +105,12 @@ const KEYS: &[[&str; 4]] = &[
         "Marks the spread that `zonewise recommend` has set. Its [second step](recommend.md#two-steps) removes the spread only while both values are equal",
     ],
     [
+        "recommend.zonewise.dev/follows-hints",
+        "Service",
+        "`true`",
+        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service. It affects only reports. `zonewise recommend` sets it for a Service that you name",
+    ],
+    [
         "recommend.zonewise.dev/elsewhere",
         "Service, within a build",
         "`true`",

@@ -5,13 +5,14 @@ use serde_json::Value;
 use super::{ROUTES, items, text};
 
 /// The kinds that the released [`ROUTES`] lacks.
-const MORE_ROUTES: [(&str, &str, &str); 9] = [
+const MORE_ROUTES: [(&str, &str, &str); 10] = [
     ("TargetGroupBinding", "elbv2.k8s.aws", "targetgroupbindings"),
     (
         "TargetGroupBinding",
         "eks.amazonaws.com",
         "targetgroupbindings",
     ),
+    ("VirtualService", "networking.istio.io", "virtualservices"),
     ("HTTPProxy", "projectcontour.io", "httpproxies"),
     ("IngressRoute", "traefik.io", "ingressroutes"),
     ("IngressRouteTCP", "traefik.io", "ingressroutetcps"),
@@ -27,11 +28,21 @@ pub fn route_kinds() -> impl Iterator<Item = (&'static str, &'static str, &'stat
     ROUTES.into_iter().chain(MORE_ROUTES)
 }
 
-/// The references to the Services whose pods get the traffic of `route` directly.
-pub(super) fn backends(route: &Value) -> Vec<&Value> {
-    // With this annotation, ingress-nginx sends to the cluster IP.
-    if route["metadata"]["annotations"]["nginx.ingress.kubernetes.io/service-upstream"] == "true" {
-        return Vec::new();
+/// With these annotations, ingress-nginx sends to the cluster IP, and an ALB to a node port.
+const THROUGH_DATA_PLANE: [(&str, &str); 2] = [
+    ("nginx.ingress.kubernetes.io/service-upstream", "true"),
+    ("alb.ingress.kubernetes.io/target-type", "instance"),
+];
+
+/// A Service's namespace, unless it is that of the route, and its name.
+type Backend<'a> = (Option<&'a str>, &'a str);
+
+/// The Services whose pods get the traffic of `route` directly.
+pub(super) fn backends(route: &Value) -> Vec<Backend<'_>> {
+    for (key, value) in THROUGH_DATA_PLANE {
+        if route["metadata"]["annotations"][key] == value {
+            return Vec::new();
+        }
     }
 
     // No two kinds use a field for different things. A field that the route lacks is null, and so names nothing.
@@ -52,8 +63,39 @@ pub(super) fn backends(route: &Value) -> Vec<&Value> {
         backends.push(&spec["serviceRef"]);
     }
 
-    backends.retain(|backend| is_service(backend) && !passes_data_plane(backend));
-    backends
+    let mut services = behind_istio_gateway(spec);
+    for backend in backends {
+        if is_service(backend)
+            && !passes_data_plane(backend)
+            && let Some(name) = backend["name"].as_str()
+        {
+            services.push((backend["namespace"].as_str(), name));
+        }
+    }
+    services
+}
+
+/// The destinations of a VirtualService, unless only the proxies in the mesh use it.
+fn behind_istio_gateway(spec: &Value) -> Vec<Backend<'_>> {
+    // One without hosts is a delegate, and gets its gateways from another one.
+    let is_delegate = items(&spec["hosts"]).len() == 0;
+    if !is_delegate && items(&spec["gateways"]).all(|it| it == "mesh") {
+        return Vec::new();
+    }
+    let mut services = Vec::new();
+    for protocol in ["http", "tcp", "tls"] {
+        for route in items(&spec[protocol]).flat_map(|rule| items(&rule["route"])) {
+            let labels: Vec<&str> = text(&route["destination"]["host"]).split('.').collect();
+            match labels[..] {
+                [name] => services.push((None, name)),
+                [name, namespace] | [name, namespace, "svc", ..] => {
+                    services.push((Some(namespace), name));
+                }
+                _ => {}
+            }
+        }
+    }
+    services
 }
 
 /// A backend without a kind and a group is a Service. A custom resource may have that kind too, but it has a group.

@@ -26,10 +26,12 @@ pub(crate) enum Bypass {
     MetricsPorts,
     /// This headless Service, a `namespace/name`, has some of the same pods.
     HeadlessTwin(Arc<str>),
+    /// This other Service, a `namespace/name`, has some of the same pods, and one of the first five signs.
+    Twin(Arc<str>),
 }
 
 impl Cluster {
-    /// The first sign that applies to the Service `namespace/name`, in the order of the variants.
+    /// The first sign in the cache that applies to the Service `namespace/name`, in the order of the variants.
     pub(crate) fn bypass(&self, key: &str) -> Option<Bypass> {
         let state = self.service(key)?;
         let service = state.service.as_ref()?;
@@ -41,6 +43,9 @@ impl Cluster {
             Some(Bypass::ExternalLocal)
         } else if service.policies.internal_local {
             Some(Bypass::InternalLocal)
+        } else if state.facts.follows_hints {
+            // The remaining signs are guesses.
+            None
         } else if state.has_only_metrics() {
             Some(Bypass::MetricsPorts)
         } else {

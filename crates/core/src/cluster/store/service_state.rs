@@ -95,6 +95,13 @@ impl ServiceState {
         }
     }
 
+    /// The same Service with the annotation that overrules the guesses about its traffic.
+    pub(crate) fn following_hints(&self) -> Self {
+        let mut state = self.clone();
+        Arc::make_mut(&mut state.facts).follows_hints = true;
+        state
+    }
+
     pub(crate) fn callers(&self) -> Option<&ParseResult<Callers>> {
         self.service.as_ref()?.annotations.callers.as_ref()
     }

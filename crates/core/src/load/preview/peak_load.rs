@@ -13,6 +13,7 @@ use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
 use crate::load::judge::threads::SEVERAL;
+use crate::load::sample::pods::pods;
 use crate::planner::counts::ROUNDING;
 
 /// The figures are shares of the CPU capacity of the smallest pod.
@@ -27,6 +28,8 @@ pub(crate) struct PeakLoad {
     pub counted: f64,
     /// The part of all three figures that comes from pods that are not ready.
     pub unready: f64,
+    /// Whether such a pod has no sample, so that the figures lack its part.
+    pub lacks_unready_sample: bool,
     /// Whether the capacity is the pods' CPU limit.
     pub is_of_limit: bool,
     /// Whether the capacity is a guess.
@@ -92,11 +95,15 @@ impl PeakLoad {
             counted = fullness.counted;
         }
         let unready = fullness.unready;
+        let lacks_unready_sample = pods(&service.snapshot).iter().any(|(pod, endpoint)| {
+            !endpoint.ready && !endpoint.terminating && service.current_sample(*pod).is_none()
+        });
         Ok(Self {
             mean: fullness.mean + unready,
             busiest: busiest + unready,
             counted: counted + unready,
             unready,
+            lacks_unready_sample,
             is_of_limit: !demand.is_capacity_assumed && !demand.is_annotated && !assumes_one_thread,
             is_capacity_assumed: demand.is_capacity_assumed,
             assumes_one_thread,

@@ -5,10 +5,12 @@
 //!
 //! | doubt | fact | effect on the advice |
 //! |---|---|---|
-//! | `NoZones`, `Excluded`, `InvalidAnnotation`, `IstioMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `PodsOnNotReadyNodes`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
+//! | `NoZones`, `Excluded`, `InvalidAnnotation`, `IstioMesh`, `KumaMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `PodsOnNotReadyNodes`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
 //! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | no opt-in is advised, and missing hints are not listed as a problem. `--fail-on strip` still fails for them |
 //! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `LoadBalancerNodes`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
 //! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
+//! | `Twin` | another Service on the same pods has one of those doubts, other than the last two | none, but the totals of commands count no gain |
+//! | `Accelerator`, `ResourceClaim` | a device may limit the pods, so their CPU shows no headroom | the gain is listed last |
 //! | `MostlyWindows` | half of the capacity or more is on Windows nodes, which ignore hints | the same, whatever the bytes |
 //! | `DataPlane` | nodes ignore all hints, or the data plane could not be read | the same |
 //! | `UnseenOptIn` | the data plane needs a `topology-mode` that the Service lacks | every step sets it, and its dollars are a separate total. A first opt-in that needs `Auto` is listed last |
@@ -31,8 +33,8 @@
 //!
 //! `PodTargets` comes from the Service's annotations for AWS and GKE load balancers, or from the load balancer class of EKS
 //! Auto Mode. `RouteBackend` comes from the routes that the user may list; `cluster/signs/routes.rs` has their kinds.
-//! `IstioMesh` comes from the Namespace's labels, or from a sidecar in the pods' metrics. Pods whose names end in an
-//! ordinal count as a StatefulSet's.
+//! `cluster/signs/pods.rs` has the signs in the pods, and `IstioMesh` also comes from the Namespace's labels. Pods whose
+//! names end in an ordinal count as a StatefulSet's.
 //!
 //! The `Severity` of a new entry decides what it withholds. The entry also needs a function that writes its sentence, a
 //! test in `tests/core/advice/doubts.rs`, and a row above unless it is a `Note`.
@@ -52,6 +54,7 @@ use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::{CALLERS, HEURISTIC, TOPOLOGY_MODE, TopologyMode};
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::service::TrafficDistribution;
+use crate::cluster::signs::PodSign;
 use crate::decide::policy::OptInSource;
 use crate::load::is_overload;
 use crate::planner::heuristic::Heuristic;
@@ -129,6 +132,13 @@ pub(in crate::report) const DATA_PLANE: &str = "DataPlane";
 pub(in crate::report) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
 pub(in crate::report) const LENT_POD: &str = "LentPod";
 pub(super) const BOTH_POLICIES_LOCAL: &str = "BothPoliciesLocal";
+pub(super) const ISTIO_MESH: &str = "IstioMesh";
+pub(super) const KUMA_MESH: &str = "KumaMesh";
+pub(super) const ROUTE_BACKEND: &str = "RouteBackend";
+pub(super) const HEADLESS_TWIN: &str = "HeadlessTwin";
+pub(super) const TWIN: &str = "Twin";
+pub(super) const ACCELERATOR: &str = "Accelerator";
+pub(super) const RESOURCE_CLAIM: &str = "ResourceClaim";
 pub(super) const ONE_MORE_POD: &str = "OneMorePod";
 pub(super) const OPEN_CONNECTIONS: &str = "OpenConnections";
 pub(super) const BUSY_GAIN: &str = "BusyGain";
@@ -158,7 +168,8 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "NoZones", "the nodes are not in two zones", nodes::no_zones),
     rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
     rule(Blocker, "InvalidAnnotation", "an annotation is invalid", invalid_annotation),
-    rule(Blocker, "IstioMesh", "Istio ignores hints", bypass::istio_mesh),
+    rule(Blocker, ISTIO_MESH, "Istio ignores hints", bypass::istio_mesh),
+    rule(Blocker, KUMA_MESH, "Kuma ignores hints", bypass::kuma_mesh),
     rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
     rule(Blocker, "PodsOnNotReadyNodes", "dead pods are still marked ready", nodes::pods_on_not_ready_nodes),
@@ -202,13 +213,16 @@ pub(super) static RULES: &[Rule] = {
     rule(Doubt, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
     rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::would_need_auto),
     rule(Bypass, "PodTargets", "the load balancer targets pods", bypass::pod_targets),
-    rule(Bypass, "RouteBackend", "a proxy or a load balancer may pick pods itself", bypass::route_backend),
+    rule(Bypass, ROUTE_BACKEND, "a proxy or a load balancer may pick pods itself", bypass::route_backend),
     rule(Bypass, "KnativeRevision", "Knative picks pods itself", bypass::knative_revision),
     rule(Bypass, "ExternalPolicyLocal", "external traffic stays on its node", bypass::external_policy_local),
     rule(Bypass, "InternalPolicyLocal", "internal traffic stays on its node", bypass::internal_policy_local),
     rule(Bypass, METRICS_PORTS, "only metrics ports", bypass::metrics_ports),
-    rule(Bypass, "HeadlessTwin", "clients of a headless Service ignore hints", bypass::headless_twin),
+    rule(Bypass, HEADLESS_TWIN, "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
+    rule(Doubt, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),
+    rule(Doubt, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
+    rule(Doubt, RESOURCE_CLAIM, "a claimed device may limit the pods, not their CPU", cpu::resource_claim),
     rule(Doubt, OPEN_CONNECTIONS, STAY_OPEN, open_connections),
     rule(Doubt, BUSY_GAIN, "Overlap would make a pod busy", cpu::busy_gain),
     rule(Doubt, ONE_MORE_POD, "Overlap needs one more pod", one_more_pod),
@@ -415,7 +429,7 @@ fn excluded(advice: &Advice<'_>) -> Option<String> {
 }
 
 pub(super) fn is_daemon_set(advice: &Advice<'_>) -> bool {
-    advice.signs.is_daemon_set || is_on_every_node(advice.run)
+    advice.has_sign(PodSign::DaemonSet) || is_on_every_node(advice.run)
 }
 
 /// Warns that Overlap is advised while nothing would correct its weights.

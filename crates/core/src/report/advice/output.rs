@@ -295,9 +295,32 @@ impl DoubtReport {
         findings::severity(&self.kind) == Some(Severity::Blocker)
     }
 
-    /// Whether some or all of the traffic may not follow the hints of the safety net.
+    /// Whether the traffic may not follow the hints of the safety net, or the net can't see its load.
     pub(in crate::report) fn limits_help(&self) -> bool {
-        self.is_about_bypass() || self.kind == findings::BOTH_POLICIES_LOCAL
+        self.is_about_bypass() || self.leaves_no_client() || self.is_about_device()
+    }
+
+    /// Whether a sign on the Service or its pods shows traffic that ignores hints.
+    pub(in crate::report) fn is_sign_of_bypass(&self) -> bool {
+        let is_of_service = self.is_about_bypass() && !self.is_about_ignored_hints();
+        is_of_service || self.leaves_no_client() || self.kind == findings::TWIN
+    }
+
+    /// Whether no usual client follows hints.
+    fn leaves_no_client(&self) -> bool {
+        use findings::{BOTH_POLICIES_LOCAL, ISTIO_MESH, KUMA_MESH};
+        [BOTH_POLICIES_LOCAL, ISTIO_MESH, KUMA_MESH].contains(&&*self.kind)
+    }
+
+    /// Whether something other than CPU may limit the pods.
+    pub(in crate::report) fn is_about_device(&self) -> bool {
+        self.kind == findings::ACCELERATOR || self.kind == findings::RESOURCE_CLAIM
+    }
+
+    /// Whether the owner of the Service can overrule it.
+    pub(in crate::report) fn is_guess(&self) -> bool {
+        use findings::{HEADLESS_TWIN, METRICS_PORTS, RESOURCE_CLAIM, ROUTE_BACKEND};
+        [HEADLESS_TWIN, METRICS_PORTS, RESOURCE_CLAIM, ROUTE_BACKEND].contains(&&*self.kind)
     }
 
     /// Whether it only explains why the remedy with a higher threshold is not advised.

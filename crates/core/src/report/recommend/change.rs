@@ -6,8 +6,8 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::cluster::annotations::{
-    HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
-    TopologyMode,
+    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS,
+    TOPOLOGY_MODE, TopologyMode,
 };
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::store::{Cluster, ServiceState};
@@ -72,6 +72,11 @@ impl ServiceChange {
             traffic_distribution: None,
             annotations: [(SPREAD, None), (STARTING_SPREAD, None)].into(),
         }
+    }
+
+    pub(super) fn follow_hints(&mut self) {
+        self.annotations
+            .insert(FOLLOWS_HINTS, Some("true".to_owned()));
     }
 
     /// The commands for the Service `namespace/name`.
@@ -162,6 +167,9 @@ fn kept_annotations(state: &ServiceState) -> Annotations {
     let cpu = state.cpu.as_deref().cloned().unwrap_or_default();
     if cpu.safety_net == Some(Ok(true)) {
         kept.insert(SAFETY_NET, Some("true".to_owned()));
+    }
+    if state.facts.follows_hints {
+        kept.insert(FOLLOWS_HINTS, Some("true".to_owned()));
     }
 
     let own = &service.annotations;

@@ -1,7 +1,7 @@
 //! Chooses the action for one Service. The first rule that applies wins:
 //!
-//! 1. An exclusion or an opt-out allows no action. An opted-in Service also gets no action if its
-//!    first hints could fill a pod, because zonewise writes those as soon as it is installed.
+//! 1. An exclusion, an opt-out or an accelerator allows no action. An opted-in Service also gets
+//!    none if its first hints could fill a pod, because zonewise writes those once it is installed.
 //! 2. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
 //!    stored that spread, and if a sample shows no nearly full pod. The loop then narrows it.
 //! 3. A Service under the safety net gets `Overlap` if it borrows, and Overlap does clearly better.
@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::change::{ServiceChange, other_owner};
+use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
 use super::verdict::{Action, Choice, Hindrance, Verdict};
 use crate::cluster::annotations::{SPREAD, TopologyMode};
@@ -100,6 +101,27 @@ impl Chooser<'_> {
 
     /// `None` if only slices of the Service `namespace/name` exist.
     pub(super) fn choose(&self, name: &Arc<str>) -> Option<Choice> {
+        let cluster = self.survey.cluster;
+        let state = cluster.service(name)?;
+        let mut choice = self.judge(name)?;
+        let guesses = guesses(&choice.row, &state);
+        if choice.verdict.action == Action::None && !guesses.is_empty() {
+            let overruled =
+                cluster.assuming(name, ServiceState::following_hints, || self.judge(name));
+            choice = choice.or_overruled(overruled??, &guesses, self.are_named);
+        }
+
+        if !self.are_named
+            && choice.verdict.action != Action::None
+            && let Some(reason) = other_owner(name, &state)
+        {
+            let message = "Its owner would revert a change. To get an action anyway, name it.";
+            choice.verdict = Verdict::hindered(Hindrance::OtherOwner, reason, message);
+        }
+        Some(choice)
+    }
+
+    fn judge(&self, name: &Arc<str>) -> Option<Choice> {
         let snapshot = Snapshot::take(self.survey.cluster, Some(name));
         let state = snapshot.service()?;
         let rows = self.survey.full_rows(name).into_iter();
@@ -112,19 +134,12 @@ impl Chooser<'_> {
             record: state.service.as_deref()?,
             row: &row,
         };
-
-        let mut verdict = service.verdict();
-        if !self.are_named
-            && verdict.action != Action::None
-            && let Some(reason) = other_owner(name, state)
-        {
-            let message = "Its owner would revert a change. To get an action anyway, name it.";
-            verdict = Verdict::hindered(Hindrance::OtherOwner, reason, message);
-        }
         Some(Choice {
             service: name.clone(),
+            verdict: service.verdict(),
             row,
-            verdict,
+            if_overruled: None,
+            left_out: 0.0,
         })
     }
 }
@@ -158,6 +173,11 @@ impl Subject<'_> {
         }
         if let Some(verdict) = self.exclusion() {
             return verdict;
+        }
+        if let Some(doubt) = self.row.doubts.iter().find(|it| it.is_about_device()) {
+            let summary = sentence(&doubt.summary);
+            let message = format!("{summary} So their CPU does not show that hints are safe.");
+            return Verdict::none("CPU may not be its limit", message);
         }
         if self.uses_overlap() && self.has_busy_pod() {
             let message = format!(

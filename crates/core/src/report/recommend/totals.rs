@@ -1,28 +1,13 @@
-//! Weighs the Services against each other, and adds up their traffic in zone.
+//! Adds up the traffic in zone and the cost of all Services.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Arc;
+use std::collections::BTreeMap;
 
 use serde::Serialize;
 
 use super::verdict::{Action, Choice, Steps};
-use crate::cluster::pod_id::PodId;
-use crate::cluster::routed::routed_endpoints;
-use crate::cluster::sampling::Sampling;
-use crate::planner::counts::ratio;
+use super::weights::{Weighing, Weights};
+use crate::report::Survey;
 use crate::report::traffic::Price;
-use crate::report::{Survey, split};
-
-/// What stands for the traffic of a Service.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub enum Weighing {
-    /// The bytes from Prometheus.
-    Bytes,
-    /// The CPU of its pods.
-    Cpu,
-    /// Its ready pods, because nothing is measured.
-    Pods,
-}
 
 /// The result for all selected Services.
 #[derive(Debug, Serialize)]
@@ -32,8 +17,12 @@ pub struct StepTotals {
     pub weighed_by: Weighing,
     /// The part of the traffic that stays in zone. `None` if hints apply to no Service.
     pub in_zone: Option<Steps>,
+    /// The same if the traffic that may bypass hints follows them.
+    pub in_zone_if_followed: Option<Steps>,
     /// The dollars a month for the traffic that crosses zones. `None` without bytes.
     pub monthly_cost: Option<Steps>,
+    /// The same by the upper estimate of the bytes.
+    pub upper_monthly_cost: Option<Steps>,
     /// Whether the figures of some Services rest on where zonewise has found their clients.
     #[serde(skip)]
     pub knows_some_clients: bool,
@@ -46,100 +35,45 @@ impl StepTotals {
         let mut totals = Self {
             weighed_by: weights.weighing,
             in_zone: None,
+            in_zone_if_followed: None,
             monthly_cost: None,
+            upper_monthly_cost: None,
             knows_some_clients: false,
             actions: BTreeMap::new(),
         };
         for choice in choices {
             *totals.actions.entry(choice.verdict.action).or_default() += 1;
+            let Some((in_zone, followed)) = choice.in_zone().zip(choice.in_zone_if_followed())
+            else {
+                continue;
+            };
+            if let Some(bytes) = survey.traffic.and_then(|it| it.bytes(&choice.service)) {
+                let add = |sum: &mut Option<Steps>, served| {
+                    let all = Price(bytes.report.price_per_gb).monthly(served);
+                    sum.get_or_insert_default()
+                        .add(in_zone, |it| all * (1.0 - it).max(0.0));
+                };
+                add(&mut totals.monthly_cost, bytes.served);
+                add(
+                    &mut totals.upper_monthly_cost,
+                    bytes.upper.unwrap_or(bytes.served),
+                );
+            }
             let share = weights.share(choice);
             if share <= 0.0 {
                 continue;
             }
-            let Some(in_zone) = choice.in_zone() else {
-                continue;
-            };
             let state = survey.cluster.service(&choice.service);
             totals.knows_some_clients |= state.is_some_and(|it| it.stored_weights().is_some());
-            let sum = totals.in_zone.get_or_insert_default();
-            sum.add(in_zone, |it| share * it);
-            if let Some(bytes) = survey.traffic.and_then(|it| it.bytes(&choice.service)) {
-                let all = Price(bytes.report.price_per_gb).monthly(bytes.served);
-                let sum = totals.monthly_cost.get_or_insert_default();
-                sum.add(in_zone, |it| all * (1.0 - it).max(0.0));
-            }
+            totals
+                .in_zone
+                .get_or_insert_default()
+                .add(in_zone, |it| share * it);
+            totals
+                .in_zone_if_followed
+                .get_or_insert_default()
+                .add(followed, |it| share * it);
         }
         totals
     }
-}
-
-/// The traffic of each Service that has a share in zone.
-pub(super) struct Weights {
-    weighing: Weighing,
-    by_service: HashMap<Arc<str>, f64>,
-    total: f64,
-}
-
-impl Weights {
-    /// Takes the best measure that any of the Services has.
-    pub(super) fn of(survey: &Survey<'_>, sampling: Option<&Sampling>, choices: &[Choice]) -> Self {
-        let counted: Vec<&Choice> = choices.iter().filter(|it| it.in_zone().is_some()).collect();
-        let bytes = counted.iter().map(|choice| {
-            let bytes = survey.traffic.and_then(|it| it.bytes(&choice.service));
-            bytes.map_or(0.0, |it| it.served)
-        });
-        let by_bytes = Self::new(Weighing::Bytes, &counted, bytes);
-        if by_bytes.total > 0.0 {
-            return by_bytes;
-        }
-        let by_cpu = Self::new(Weighing::Cpu, &counted, cores(survey, sampling, &counted));
-        if by_cpu.total > 0.0 {
-            return by_cpu;
-        }
-        let pods = counted.iter().map(|it| it.row.ready_endpoints as u64);
-        Self::new(Weighing::Pods, &counted, pods.map(|it| ratio(it, 1)))
-    }
-
-    fn new(weighing: Weighing, choices: &[&Choice], values: impl IntoIterator<Item = f64>) -> Self {
-        let values = Vec::from_iter(values);
-        let names = choices.iter().map(|it| it.service.clone());
-        Self {
-            weighing,
-            total: values.iter().sum(),
-            by_service: names.zip(values).collect(),
-        }
-    }
-
-    /// The Service's part of all traffic.
-    pub(super) fn share(&self, choice: &Choice) -> f64 {
-        match self.by_service.get(&choice.service) {
-            Some(weight) if *weight > 0.0 => weight / self.total,
-            _ => 0.0,
-        }
-    }
-}
-
-/// The cores of each Service's ready pods. Services that have the same pod divide its CPU evenly.
-fn cores(survey: &Survey<'_>, sampling: Option<&Sampling>, choices: &[&Choice]) -> Vec<f64> {
-    let mut pods_of = Vec::new();
-    let mut services_of: HashMap<(&str, PodId), u64> = HashMap::new();
-    for choice in choices {
-        let namespace = split(&choice.service).0;
-        let state = survey.cluster.service(&choice.service).unwrap_or_default();
-        let ready = routed_endpoints(&state).filter(|it| it.ready);
-        let pods: BTreeSet<PodId> = ready.filter_map(|it| it.pod).collect();
-        for pod in &pods {
-            *services_of.entry((namespace, *pod)).or_default() += 1;
-        }
-        pods_of.push((namespace, pods));
-    }
-
-    let part = |namespace: &str, pod: PodId| {
-        let samples = sampling?.samples.get(namespace).filter(|it| it.is_cpu())?;
-        Some(samples.possible(pod)?.load * ratio(1, services_of[&(namespace, pod)]))
-    };
-    let sum = |(namespace, pods): &(&str, BTreeSet<PodId>)| {
-        pods.iter().filter_map(|pod| part(namespace, *pod)).sum()
-    };
-    pods_of.iter().map(sum).collect()
 }

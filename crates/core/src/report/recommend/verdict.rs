@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::change::ServiceChange;
 use crate::load::preview::PeakLoad;
 use crate::report::Keyword;
+use crate::report::bypassed::bypass_doubt;
 use crate::report::full_row::{FullRow, ignored_hints_doubt};
 
 /// What to change on a Service.
@@ -50,6 +51,7 @@ pub(super) struct Verdict {
     pub load: Option<PeakLoad>,
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
+    pub overrules_guess: bool,
     /// The traffic in zone after the first step and in the end. `None` stands for the decided
     /// hints.
     pub first_step: Option<f64>,
@@ -68,6 +70,7 @@ impl Verdict {
             load: None,
             assumes_one_thread: false,
             needs_safe_start: false,
+            overrules_guess: false,
             first_step: None,
             end: None,
         }
@@ -121,11 +124,36 @@ pub(super) struct Choice {
     /// That of the address type with the most ready endpoints.
     pub row: FullRow,
     pub verdict: Verdict,
+    /// The traffic in zone with the action that only a guess has ruled out.
+    pub if_overruled: Option<Steps>,
+    /// The part of all CPU that its pods use, as far as they count in no share.
+    pub left_out: f64,
 }
 
 impl Choice {
     /// `None` if the Service has no share in zone, for example because it is headless.
     pub(super) fn in_zone(&self) -> Option<Steps> {
+        let planned = self.planned()?;
+        if bypass_doubt(&self.row).is_none() {
+            return Some(planned);
+        }
+        let unhinted = self.row.without_hints.in_zone_share?;
+        Some(Steps {
+            now: unhinted,
+            first_step: unhinted,
+            end: unhinted,
+        })
+    }
+
+    /// The other end, for traffic that may bypass hints.
+    pub(super) fn in_zone_if_followed(&self) -> Option<Steps> {
+        match self.if_overruled {
+            Some(steps) if bypass_doubt(&self.row).is_some() => Some(steps),
+            _ => self.planned(),
+        }
+    }
+
+    fn planned(&self) -> Option<Steps> {
         if !self.row.can_have_cost() {
             return None;
         }

@@ -32,7 +32,7 @@ impl NetObstacle {
     pub fn of(
         run: &DryRun<'_>,
         cover: Cover,
-        is_in_mesh: bool,
+        mesh: Option<&'static str>,
         facts: ReplicaFacts,
     ) -> Option<Self> {
         if let Cover::Unprotected(gap) = cover {
@@ -44,7 +44,7 @@ impl NetObstacle {
             });
         }
         Self::in_installation(run)
-            .or_else(|| Self::in_data_plane(run, is_in_mesh))
+            .or_else(|| Self::in_data_plane(run, mesh))
             .or_else(|| Self::in_mode(run, facts.installation))
             .or_else(|| Self::in_health(facts.installation.health))
             .or_else(|| facts.lack.map(Self::in_samples))
@@ -175,12 +175,12 @@ impl NetObstacle {
         None
     }
 
-    fn in_data_plane(run: &DryRun<'_>, is_in_mesh: bool) -> Option<Self> {
-        if is_in_mesh {
+    fn in_data_plane(run: &DryRun<'_>, mesh: Option<&'static str>) -> Option<Self> {
+        if let Some(name) = mesh {
             return Some(Self {
-                name: "IstioMesh",
-                cause: "the pods are in an Istio mesh, whose proxies ignore hints",
-                remedy: "use Istio's locality load balancing, and exclude the Service with \
+                name,
+                cause: "the pods are in a mesh whose proxies ignore hints",
+                remedy: "use the mesh's locality load balancing, and exclude the Service with \
                          zonewise.dev/safety-net=false",
                 effect: Effect::IgnoredHints,
             });

@@ -15,6 +15,9 @@ use crate::cluster::store::{Bypass, Cluster, ServiceState};
 use crate::planner::counts::ratio;
 use crate::words::MAX_LISTED;
 
+/// An upper estimate is worth showing from this multiple of the estimate.
+const MUCH_MORE: f64 = 1.5;
+
 /// The bytes of each Service at the time of one measurement.
 #[derive(Debug, Clone, Default)]
 pub struct TrafficTable {
@@ -30,6 +33,8 @@ pub(in crate::report) struct ServiceBytes {
     pub report: TrafficReport,
     /// The bytes a second that have a cost. No other Service has them.
     pub served: f64,
+    /// The upper estimate of `served`, if that is much higher.
+    pub upper: Option<f64>,
     /// Whether they are taken to ignore hints.
     pub bypasses: bool,
 }
@@ -83,10 +88,17 @@ impl TrafficTable {
         }
         let own: Vec<Pods> = measured.iter().map(|(.., own)| *own).collect();
         let estimates = served::estimate(&own, all, flows.rest);
+        let mut rest = flows.rest;
+        rest += flows.rest_readers;
+        let upper_estimates = served::upper_estimate(&own, all, rest);
 
         let mut table = Self::default();
-        for ((key, bytes, _), served) in measured.into_iter().zip(estimates) {
-            table.services.insert(key, ServiceBytes { served, ..bytes });
+        for (index, (key, mut bytes, _)) in measured.into_iter().enumerate() {
+            bytes.served = estimates[index];
+            if upper_estimates[index] > MUCH_MORE * bytes.served {
+                bytes.upper = Some(upper_estimates[index]);
+            }
+            table.services.insert(key, bytes);
         }
         table
     }
@@ -135,6 +147,7 @@ impl TrafficTable {
         // These bytes did pass through the Service, so all of them count, and none bypasses it.
         let bytes = ServiceBytes {
             served: report.bytes_per_second,
+            upper: None,
             bypasses: false,
             report,
         };
@@ -165,6 +178,7 @@ fn of_namespace(
             report: service.report(&owners, price),
             // It depends on all namespaces, so the caller estimates it.
             served: 0.0,
+            upper: None,
             bypasses: service.bypass.is_some(),
         };
         (service.key.clone(), bytes, service.own_part(&owners))

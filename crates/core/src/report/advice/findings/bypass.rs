@@ -1,8 +1,29 @@
 //! The findings about traffic that does not follow hints.
 
+use crate::cluster::annotations::FOLLOWS_HINTS;
+use crate::cluster::signs::{DATA_PLANE_MODE, PodSign};
 use crate::cluster::split;
 use crate::cluster::store::Bypass;
 use crate::report::advice::Advice;
+
+/// A sign in the cache comes before one that only a command sees.
+pub(in crate::report::advice) fn first_sign(advice: &Advice<'_>) -> Option<Bypass> {
+    let cached = advice.run.cluster.bypass(advice.run.service);
+    let sign = cached.or_else(|| advice.signs.bypass.clone())?;
+    if advice.follows_hints() && matches!(sign, Bypass::Route(_) | Bypass::Twin(_)) {
+        return None;
+    }
+    Some(sign)
+}
+
+pub(super) fn kuma_mesh(advice: &Advice<'_>) -> Option<String> {
+    if !advice.has_sign(PodSign::KumaSidecar) {
+        return None;
+    }
+    let sentence = "The pods are in a Kuma mesh, whose proxies ignore hints, so the figures hold \
+                    only for clients outside the mesh.";
+    Some(sentence.into())
+}
 
 pub(super) fn istio_mesh(advice: &Advice<'_>) -> Option<String> {
     if !is_in_istio_mesh(advice) {
@@ -16,7 +37,7 @@ pub(super) fn istio_mesh(advice: &Advice<'_>) -> Option<String> {
 /// By the pods' sidecars, or by the labels that enable injection or ambient mode. `istio-injection` overrides `istio.io/rev`.
 pub(in crate::report::advice) fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
     const INJECTION: &str = "istio-injection";
-    if advice.signs.has_sidecars {
+    if advice.has_sign(PodSign::IstioSidecar) || advice.has_sign(PodSign::Ambient) {
         return true;
     }
     let run = advice.run;
@@ -26,7 +47,7 @@ pub(in crate::report::advice) fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
     };
     let has_value = |key, value: &str| labels.has(key, Some(&[value.to_owned()]));
     has_value(INJECTION, "enabled")
-        || has_value("istio.io/dataplane-mode", "ambient")
+        || (has_value(DATA_PLANE_MODE, "ambient") && !advice.has_sign(PodSign::NotAmbient))
         || (labels.has("istio.io/rev", None) && !labels.has(INJECTION, None))
 }
 
@@ -105,6 +126,16 @@ pub(super) fn headless_twin(advice: &Advice<'_>) -> Option<String> {
     Some(format!(
         "The headless Service {twin} has the same pods, and its clients ignore hints. The figures hold only for clients of \
          this Service's cluster IP."
+    ))
+}
+
+pub(super) fn twin(advice: &Advice<'_>) -> Option<String> {
+    let Some(Bypass::Twin(twin)) = &advice.bypass else {
+        return None;
+    };
+    Some(format!(
+        "The Service {twin} has the same pods, and its traffic may bypass hints. If most of their \
+         traffic uses this Service's cluster IP, set {FOLLOWS_HINTS}=true on it."
     ))
 }
 

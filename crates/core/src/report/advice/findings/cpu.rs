@@ -2,6 +2,7 @@
 
 use super::super::Advice;
 use crate::cluster::annotations::{CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU};
+use crate::cluster::signs::PodSign;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{BUSY, Pressure};
 use crate::decide::headroom::bearable_threshold;
@@ -296,4 +297,22 @@ pub(super) fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
         "{} {:?} is invalid: {}.",
         invalid.key, invalid.value, invalid.problem
     ))
+}
+
+pub(super) fn accelerator(advice: &Advice<'_>) -> Option<String> {
+    if !advice.has_sign(PodSign::Accelerator) {
+        return None;
+    }
+    let sentence = "The pods have a GPU or another accelerator. zonewise measures only their CPU, \
+                    so hints could overload the accelerators unnoticed.";
+    Some(sentence.into())
+}
+
+pub(super) fn resource_claim(advice: &Advice<'_>) -> Option<String> {
+    if !advice.has_sign(PodSign::ResourceClaim) || advice.follows_hints() {
+        return None;
+    }
+    let sentence = "The pods claim a device, which may be a GPU. zonewise measures only their \
+                    CPU, so hints could overload that device unnoticed.";
+    Some(sentence.into())
 }

@@ -1,0 +1,150 @@
+//! What a pod shows about its traffic, and about what limits it.
+
+use serde_json::Value;
+
+use super::{items, text};
+use crate::cluster::pod_id::PodId;
+
+/// What a Pod or its PodMetrics show about it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum PodSign {
+    /// Istio's proxy runs beside other containers. Alone, it is a gateway.
+    IstioSidecar,
+    /// A DaemonSet runs the pod.
+    DaemonSet,
+    /// Its own label puts the pod into Istio's ambient mode.
+    Ambient,
+    /// Its own label keeps the pod out of the ambient mode of its Namespace.
+    NotAmbient,
+    /// Kuma's proxy runs beside other containers.
+    KumaSidecar,
+    /// The pod waits for a load balancer of AWS, which sends to its address.
+    TargetGate,
+    /// It has a GPU or a similar device.
+    Accelerator,
+    /// It claims a device of any kind.
+    ResourceClaim,
+}
+
+const SIDECARS: [(&str, PodSign); 2] = [
+    ("istio-proxy", PodSign::IstioSidecar),
+    ("kuma-sidecar", PodSign::KumaSidecar),
+];
+
+pub(crate) const DATA_PLANE_MODE: &str = "istio.io/dataplane-mode";
+
+/// `None` stands for any value.
+const LABELS: [(&str, Option<&str>, PodSign); 3] = [
+    // Only the DaemonSet controller sets this label.
+    ("pod-template-generation", None, PodSign::DaemonSet),
+    (DATA_PLANE_MODE, Some("ambient"), PodSign::Ambient),
+    (DATA_PLANE_MODE, Some("none"), PodSign::NotAmbient),
+];
+
+/// Parts of the names of accelerators. Other extended resources don't count, because ordinary pods
+/// have some, such as `vpc.amazonaws.com/pod-eni`.
+const ACCELERATORS: [&str; 10] = [
+    "/gpu",
+    "/vgpu",
+    "nvidia.com/",
+    "google.com/tpu",
+    "aws.amazon.com/neuron",
+    "gpu.intel.com/",
+    "fpga.intel.com/",
+    "habana.ai/",
+    "huawei.com/Ascend",
+    "xilinx.com/",
+];
+
+impl PodSign {
+    /// The signs in a PodMetrics object, each with its pod.
+    pub fn read(metrics: &Value) -> Vec<(PodId, Self)> {
+        let pod = PodId::of(text(&metrics["metadata"]["name"]));
+        let mut signs = Self::in_labels(metrics);
+        let containers = items(&metrics["containers"]);
+        for (name, sign) in SIDECARS {
+            if containers.len() > 1 && containers.clone().any(|it| it["name"] == name) {
+                signs.push(sign);
+            }
+        }
+        signs.into_iter().map(|sign| (pod, sign)).collect()
+    }
+
+    /// The signs in a `v1` Pod.
+    pub(crate) fn of_pod(pod: &Value) -> Box<[Self]> {
+        let spec = &pod["spec"];
+        let mut signs = Self::in_labels(pod);
+        let mut gates = items(&spec["readinessGates"]).map(|it| text(&it["conditionType"]));
+        if gates.any(|it| it.starts_with("target-health.elbv2.k8s.aws")) {
+            signs.push(Self::TargetGate);
+        }
+        let mut containers = items(&spec["containers"]).chain(items(&spec["initContainers"]));
+        if containers.any(has_accelerator) {
+            signs.push(Self::Accelerator);
+        }
+        if items(&spec["resourceClaims"]).len() > 0 {
+            signs.push(Self::ResourceClaim);
+        }
+        signs.into()
+    }
+
+    fn in_labels(object: &Value) -> Vec<Self> {
+        let mut signs = Vec::new();
+        for (key, wanted, sign) in LABELS {
+            let value = &object["metadata"]["labels"][key];
+            if !value.is_null() && wanted.is_none_or(|wanted| value == wanted) {
+                signs.push(sign);
+            }
+        }
+        signs
+    }
+}
+
+fn has_accelerator(container: &Value) -> bool {
+    let lists = ["limits", "requests"].map(|list| container["resources"][list].as_object());
+    let mut resources = lists.into_iter().flatten().flatten();
+    resources.any(|(name, amount)| {
+        // A chart can ask for zero devices to turn them off.
+        let is_zero = *amount == "0" || *amount == 0;
+        !is_zero && ACCELERATORS.iter().any(|part| name.contains(part))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_gateway_of_istio_has_no_sidecar() {
+        let proxy = json!({"name": "istio-proxy"});
+        assert!(PodSign::read(&json!({"containers": [proxy]})).is_empty());
+        let pod = json!({"containers": [{"name": "app"}, proxy]});
+        assert_eq!(PodSign::read(&pod)[0].1, PodSign::IstioSidecar);
+    }
+
+    #[test]
+    fn only_known_resources_are_accelerators() {
+        for (name, amount, is_accelerator) in [
+            ("nvidia.com/gpu", json!("1"), true),
+            ("nvidia.com/mig-1g.5gb", json!(1), true),
+            ("amd.com/gpu", json!("2"), true),
+            ("google.com/tpu", json!("4"), true),
+            ("aws.amazon.com/neuroncore", json!("1"), true),
+            ("nvidia.com/gpu", json!("0"), false),
+            ("nvidia.com/gpu", json!(0), false),
+            ("vpc.amazonaws.com/pod-eni", json!("1"), false),
+            ("hugepages-2Mi", json!("1Gi"), false),
+        ] {
+            let container = json!({"resources": {"limits": {name: amount}}});
+            let signs = PodSign::of_pod(&json!({"spec": {"containers": [container]}}));
+            assert_eq!(
+                signs.contains(&PodSign::Accelerator),
+                is_accelerator,
+                "{name}"
+            );
+        }
+    }
+}

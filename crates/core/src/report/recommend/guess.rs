@@ -1,0 +1,54 @@
+//! A name overrules a guess, but no fact.
+//!
+//! A route, a headless twin, a port or a resource claim only suggests that hints can't help. The
+//! owner knows better, so a named Service gets the action that it would have without those signs.
+//! That action records the decision in an annotation, and later reports drop the guesses.
+
+use super::verdict::{Action, Choice};
+use crate::cluster::store::ServiceState;
+use crate::report::advice::findings::STAY_OPEN;
+use crate::report::net_outlook::stays_open;
+use crate::report::{Keyword, ServiceRow};
+
+/// The guesses that speak against hints, as lowercase clauses.
+pub(super) fn guesses(row: &ServiceRow, state: &ServiceState) -> Vec<Keyword> {
+    let doubts = row.doubts.iter().filter(|it| it.is_guess());
+    let mut guesses: Vec<Keyword> = doubts.map(|it| it.summary.clone()).collect();
+    if stays_open(state) {
+        guesses.push(STAY_OPEN.into());
+    }
+    guesses
+}
+
+impl Choice {
+    /// This choice has no action, and `overruled` is the choice without the `guesses`.
+    pub(super) fn or_overruled(
+        mut self,
+        mut overruled: Self,
+        guesses: &[Keyword],
+        is_named: bool,
+    ) -> Self {
+        if overruled.verdict.action == Action::None {
+            // Whoever names the Service needs the reason that a name can't overrule.
+            if is_named {
+                self.verdict = overruled.verdict;
+            }
+            return self;
+        }
+        if !is_named {
+            self.if_overruled = overruled.in_zone();
+            self.verdict.message += " That is a guess. To get an action anyway, name the Service.";
+            return self;
+        }
+        let verdict = &mut overruled.verdict;
+        verdict.change.follow_hints();
+        verdict.message = format!(
+            "{} Caveat: {}. Naming the Service has overruled that, so apply the change only if \
+             you know better.",
+            verdict.message,
+            guesses.join("; ")
+        );
+        verdict.overrules_guess = true;
+        overruled
+    }
+}
