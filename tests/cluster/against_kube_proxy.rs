@@ -49,6 +49,7 @@ fn the_model_of_kube_proxy_uses_the_endpoints_that_kube_proxy_itself_uses() {
         "one of several mergings",
         "reported",
         "reported with node hints",
+        "reported with dead pods",
         "reported of one of several ports",
     ];
     tally.assert_often(&tried, 200);
@@ -134,35 +135,25 @@ fn check_report<'a>(
     tally: &Tally,
 ) -> TestCaseResult {
     let is_clear = |behind: &PortEndpoints| behind.merged.len() == 1 && !behind.seen.is_empty();
+    let has_dead_pods = report.notes.iter().any(|it| it.starts_with("Dead pods"));
     for (port, behind) in ports.filter(|(_, behind)| is_clear(behind)) {
         let (ready, zones) = figures(report, port);
-        // A report can leave out the dead endpoints that only their own zone uses, and no others.
-        let mut alive = behind.seen.clone();
-        alive.retain(|endpoint| !endpoint.is_confined);
-        let views = [&behind.seen, &alive];
-        prop_assert!(
-            views.map(Vec::len).contains(&ready),
-            "{} behind {:?}",
-            ready,
-            port
-        );
+        prop_assert_eq!(ready, behind.seen.len(), "behind {:?}", port);
         count(
             tally,
             "reported of one of several ports",
             report.ports_differ,
         );
         for (node, zone) in nodes_with_zones(case, zones) {
-            let agrees = |seen: &Vec<PortEndpoint>| {
-                let is_named = seen.iter().any(|endpoint| endpoint.names(node));
-                let reported = if is_named {
-                    zone.mode
-                } else {
-                    zone.mode_elsewhere
-                };
-                reported == ours::mode(seen, node)
+            let is_named = behind.seen.iter().any(|endpoint| endpoint.names(node));
+            let reported = if is_named {
+                zone.mode
+            } else {
+                zone.mode_elsewhere
             };
-            prop_assert!(views.into_iter().any(agrees), "{:?} of {}", zone, node.name);
             let mode = ours::mode(&behind.seen, node);
+            prop_assert_eq!(reported, mode, "reported of {}", node.name);
+            count(tally, "reported with dead pods", has_dead_pods);
             count(tally, "reported", true);
             count(
                 tally,

@@ -11,6 +11,7 @@ mod command;
 mod cost;
 mod dependence;
 mod dry_run;
+mod endpoint_loads;
 mod exposure;
 pub(crate) mod facts;
 mod figures;
@@ -92,6 +93,7 @@ pub use self::{
     capacity::{IgnoredNodeReport, InsufficientNodeReport},
     cost::{Savings, TrafficTotals, kubernetes_in_zone},
     dependence::{Borrower, Dependence},
+    endpoint_loads::EndpointLoad,
     exposure::{Exposure, Obstacle, Reservation},
     figures::{PortsReport, ZoneReport},
     full_record::FullRecord,
@@ -102,7 +104,7 @@ pub use self::{
     outage::{OutageReport, ServiceFallback, fallback_removal},
     patch::ServicePatch,
     regions::{RegionReport, RegionalReport},
-    routing::{EndpointLoad, PortGroupReport, RoutingReport, ZoneFlow},
+    routing::{PortGroupReport, RoutingReport, ZoneFlow},
     row::RowDetails,
     slices::{EndpointReport, SliceReport, slice_name},
     source::SourceObjects,

@@ -25,14 +25,11 @@ pub struct Model {
 }
 
 /// A ready endpoint behind a port.
-#[derive(Clone)]
 pub struct PortEndpoint {
     /// Address and port number.
     pub endpoint: (String, i64),
     zones: Vec<NameHash>,
     nodes: Vec<String>,
-    /// Whether it counts as dead, and is hinted only for its own zone or the reserved name.
-    pub is_confined: bool,
 }
 
 impl PortEndpoint {
@@ -148,7 +145,6 @@ impl Model {
         let nodes = self.objects.slices[number]["endpoints"][e]["hints"]["forNodes"].as_array();
         PortEndpoint {
             endpoint: (record.address.to_string(), self.number_in(number, port)),
-            is_confined: self.is_confined(record, &self.objects.slices[number]["endpoints"][e]),
             zones: record.hints.zones().to_vec(),
             nodes: nodes
                 .into_iter()
@@ -157,29 +153,6 @@ impl Model {
                 .map(str::to_owned)
                 .collect(),
         }
-    }
-
-    /// All nodes of a case are Ready, so an endpoint is dead only if it does not serve, or if neither
-    /// its Node nor any other of its zone exists.
-    fn is_confined(&self, record: &EndpointRecord, json: &Value) -> bool {
-        if record.hints.zones() == [NameHash::of("zonewise-nowhere")] {
-            return json["conditions"]["serving"] == false;
-        }
-        let Some(zone) = record
-            .zone
-            .or_else(|| self.cluster.zone_of_node(record.node?))
-        else {
-            return false;
-        };
-        let has_nodes = self.cluster.capacity().zone_number(zone).is_some();
-        let mut all = self.records.iter().flat_map(|slice| &slice.endpoints);
-        let is_known = has_nodes || all.any(|it| it.zone == Some(zone) && it.node.is_some());
-
-        let mut nodes = self.objects.nodes.iter();
-        let has_own_node = nodes.any(|node| node["metadata"]["name"] == json["nodeName"]);
-        let is_gone = record.node.is_some() && !has_own_node && !has_nodes;
-        let is_dead = is_gone || json["conditions"]["serving"] == false;
-        is_known && is_dead && record.hints.zones() == [zone]
     }
 
     /// The `explain` report for the stored slices.

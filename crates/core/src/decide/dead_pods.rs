@@ -65,7 +65,7 @@ impl<'a> DeadPods<'a> {
     }
 
     #[inline]
-    pub(super) fn contains(&self, endpoint: &EndpointRecord) -> bool {
+    pub(crate) fn contains(&self, endpoint: &EndpointRecord) -> bool {
         self.zone_if_dead(endpoint).is_some()
     }
 

@@ -8,7 +8,7 @@ use super::ports;
 use super::snapshot::Snapshot;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
-use crate::cluster::slice::{PortKey, SliceRecord};
+use crate::cluster::slice::{EndpointRecord, PortKey, SliceRecord};
 use crate::planner::allocation::Threshold;
 use crate::planner::counts::{ROUNDING, ratio};
 use crate::planner::keep::Quality;
@@ -64,12 +64,12 @@ impl PortTraffic {
     }
 
     /// The endpoints that the clients in a zone use.
-    fn used_by(&self, zone: usize) -> impl Iterator<Item = &RoutedEndpoint> + Clone {
+    pub(crate) fn used_by(&self, zone: usize) -> impl Iterator<Item = &RoutedEndpoint> + Clone {
         let endpoints = self.endpoints.iter();
         endpoints.filter(move |endpoint| self.is_used(endpoint, zone))
     }
 
-    fn is_used(&self, endpoint: &RoutedEndpoint, zone: usize) -> bool {
+    pub(crate) fn is_used(&self, endpoint: &RoutedEndpoint, zone: usize) -> bool {
         let uses_all = self.traffic.modes[zone] != TrafficMode::PreferSameZone;
         uses_all || endpoint.hints.contains(&zone)
     }
@@ -77,10 +77,27 @@ impl PortTraffic {
 
 /// Computes the traffic of each port group (ports with the same endpoints). All `slices` belong to one Service and have
 /// the same address type.
+///
+/// Like a plan, it omits the dead pods that only their own zone uses. kube-proxy still uses them,
+/// so its modes can differ. A report has those of kube-proxy.
 pub fn by_port(
     snapshot: &Snapshot<'_>,
     slices: &[&SliceRecord],
     weights: &[u64],
+) -> Vec<PortTraffic> {
+    let Some(dead) = DeadPods::among(snapshot, slices).filter(|it| !it.strands_a_zone()) else {
+        return by_port_of(snapshot, slices, weights, None);
+    };
+    // These endpoints do no work, so they would make all others look overloaded.
+    by_port_of(snapshot, slices, weights, Some(&|it| !dead.is_confined(it)))
+}
+
+/// Like [`by_port`], for the ready endpoints that `keeps` accepts, or else for all of them.
+pub(crate) fn by_port_of(
+    snapshot: &Snapshot<'_>,
+    slices: &[&SliceRecord],
+    weights: &[u64],
+    keeps: Option<&dyn Fn(&EndpointRecord) -> bool>,
 ) -> Vec<PortTraffic> {
     let capacity = snapshot.capacity();
     let number = |zone: &NameHash| capacity.zone_number(*zone).map(usize::from);
@@ -102,11 +119,9 @@ pub fn by_port(
             node_hints: nodes.iter().flatten().filter_map(number).collect(),
         }
     };
-    let unused = DeadPods::among(snapshot, slices).filter(|it| !it.strands_a_zone());
     let traffic = |ports: Vec<&PortKey>, mut backends: Vec<Backend<'_>>| {
-        // These endpoints do no work, so they would make all others look overloaded.
-        if let Some(dead_pods) = &unused {
-            backends.retain(|backend| !dead_pods.is_confined(set.used_entry(*backend).record));
+        if let Some(keeps) = keeps {
+            backends.retain(|backend| keeps(set.used_entry(*backend).record));
         }
         let pods = backends
             .iter()

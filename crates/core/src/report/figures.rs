@@ -8,13 +8,14 @@ use serde::{Deserialize, Serialize};
 use super::Keyword;
 use super::dry_run::DryRun;
 use super::regions::RegionalReport;
-use super::summary;
+use super::{endpoint_loads, summary};
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::MeasuredCapacity;
+use crate::decide::dead_pods::DeadPods;
 use crate::decide::endpoint_set::{EndpointSet, EndpointZone};
 use crate::decide::is_ignored;
 use crate::decide::policy::Net;
-use crate::decide::traffic::{self, PortTraffic, by_port};
+use crate::decide::traffic::{self, PortTraffic, by_port, by_port_of};
 use crate::planner::allocation::{self, Threshold};
 use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
@@ -109,7 +110,12 @@ pub(super) struct ServiceFigures {
     pub weights: Vec<u64>,
     /// Ready endpoints behind any port. Duplicates count once.
     pub ready: usize,
+    /// The endpoints that have a load, with the modes and shares of all ready ones.
     pub ports: Vec<PortTraffic>,
+    /// Like `ports`, with all ready endpoints. Empty if none is dead.
+    with_dead: Vec<PortTraffic>,
+    /// Like `with_dead`, with only the dead ones.
+    pub dead: Vec<PortTraffic>,
     threshold: Threshold,
     /// Whether kube-proxy would use hints for the Service.
     pub proxied: bool,
@@ -141,7 +147,20 @@ impl ServiceFigures {
         let records: Vec<&SliceRecord> = slices.map(|slice| &**slice).collect();
         let weights = run.weights();
         let set = EndpointSet::gather_stored(&records, run.snapshot);
-        let ports = by_port(run.snapshot, &records, &weights);
+        let mut ports = by_port(run.snapshot, &records, &weights);
+        let (mut with_dead, mut dead) = (Vec::new(), Vec::new());
+        if let Some(pods) = DeadPods::among(run.snapshot, &records) {
+            with_dead = by_port_of(run.snapshot, &records, &weights, None);
+            dead = by_port_of(
+                run.snapshot,
+                &records,
+                &weights,
+                Some(&|it| pods.contains(it)),
+            );
+        }
+        for (port, all) in ports.iter_mut().zip(&with_dead) {
+            port.traffic = endpoint_loads::traffic(run.snapshot.capacity(), &weights, port, all);
+        }
         let follows_hints =
             |port: &PortTraffic| port.traffic.modes.contains(&TrafficMode::PreferSameZone);
         let is_by_kubernetes = run.overall.params.is_none() || run.net() == Some(Net::Unmeasured);
@@ -150,6 +169,8 @@ impl ServiceFigures {
             capacity: run.snapshot.capacity().clone(),
             ready: set.members().len(),
             ports,
+            with_dead,
+            dead,
             is_guess: is_unplanned && run.is_by_capacity(),
             weights,
             threshold: run.threshold(),
@@ -159,6 +180,14 @@ impl ServiceFigures {
                 .iter()
                 .any(|it| it.zone != EndpointZone::Unknown),
         }
+    }
+
+    /// The port groups as kube-proxy sees them, in the order of `ports`.
+    pub fn all_ready(&self) -> &[PortTraffic] {
+        if self.with_dead.is_empty() {
+            return &self.ports;
+        }
+        &self.with_dead
     }
 
     pub fn ports_differ(&self) -> bool {
@@ -226,7 +255,10 @@ impl ServiceFigures {
             };
             self.weights.iter().zip(self.located(port)).map(local).sum()
         };
-        let used = self.ports.iter().filter(|port| !port.endpoints.is_empty());
+        let used = self
+            .all_ready()
+            .iter()
+            .filter(|port| !port.endpoints.is_empty());
         Some(Quality {
             worst_overload: 0.0,
             in_zone: used.map(in_zone).reduce(f64::min)?,
@@ -257,19 +289,20 @@ impl ServiceFigures {
 
     /// The figures of each port group. Loads are omitted if kube-proxy never uses hints for the Service.
     pub fn ports(&self) -> Vec<PortsReport> {
-        self.ports.iter().map(|port| self.port(port)).collect()
+        let ports = self.ports.iter().zip(self.all_ready());
+        ports.map(|(port, all)| self.port(port, all)).collect()
     }
 
     /// The figures of one port group. Loads need a kube-proxy that uses hints, and the in-zone share also needs known zones.
-    fn port(&self, port: &PortTraffic) -> PortsReport {
+    fn port(&self, port: &PortTraffic, all: &PortTraffic) -> PortsReport {
         let mut report = PortsReport {
             ports: port.ports.clone(),
-            ready_endpoints: port.endpoints.len(),
+            ready_endpoints: all.endpoints.len(),
             worst_overload: None,
             in_zone_share: None,
             least_threshold: self.least_threshold_for(port.endpoints.len()),
             regional: None,
-            zones: self.zones(port),
+            zones: self.zones(port, all),
         };
         if self.proxied {
             report.worst_overload = self.credible(port.traffic.worst_overload);
@@ -282,11 +315,11 @@ impl ServiceFigures {
     }
 
     /// The figures of each zone with capacity, for one port group.
-    fn zones(&self, port: &PortTraffic) -> Vec<ZoneReport> {
+    fn zones(&self, port: &PortTraffic, all: &PortTraffic) -> Vec<ZoneReport> {
         let total: u64 = self.weights.iter().sum();
-        let located = self.located(port);
+        let located = self.located(all);
         let mut hinted = vec![0; self.weights.len()];
-        for endpoint in &port.endpoints {
+        for endpoint in &all.endpoints {
             for zone in endpoint.distinct_hints() {
                 hinted[zone] += 1;
             }

@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, HashMap};
 use serde_json::Value;
 
 use super::dry_run::DryRun;
+use super::figures::ServiceFigures;
+use super::summary::port_list;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::{Cluster, MeasuredCapacity};
@@ -15,6 +17,7 @@ use crate::decide::{Verdict, is_ignored};
 use crate::files::{has_empty_zone, typed_slice};
 use crate::planner::allocation::Threshold;
 use crate::planner::capacity::{ZONE_LABEL, Zone};
+use crate::planner::counts::ratio;
 use crate::planner::reason::percent;
 use crate::settings::Settings;
 use crate::words;
@@ -89,6 +92,36 @@ pub(super) fn unsettled(run: &DryRun<'_>) -> Option<String> {
     Some(format!(
         "The figures show one of several states, because {Unsettled}. Report this as a bug."
     ))
+}
+
+/// Counts the dead endpoints of each port group, and the connections that they get.
+pub(super) fn dead_pods(run: &DryRun<'_>, figures: &ServiceFigures) -> Vec<String> {
+    let mut notes = Vec::new();
+    let ports = figures.all_ready().iter().zip(&figures.dead);
+    for (all, dead) in ports.filter(|(_, dead)| !dead.endpoints.is_empty()) {
+        let mut note = format!(
+            "Dead pods, which fail their probes or have no Ready node, are {} of {} behind {}.",
+            dead.endpoints.len(),
+            words::count(all.endpoints.len(), "ready endpoint"),
+            port_list(&all.ports)
+        );
+        let mut shares = Vec::new();
+        for (index, zone) in figures.capacity.capacity.zones.iter().enumerate() {
+            let used = dead.endpoints.iter().filter(|it| all.is_used(it, index));
+            let share = ratio(used.count() as u64, all.used_by(index).count() as u64);
+            if share > 0.0 {
+                shares.push(format!("{} ({})", zone.name, words::share(Some(share))));
+            }
+        }
+        // The shares hold only if the zone hints decide where connections go.
+        let is_known = figures.quality().is_some() && !run.has_ignored_hints();
+        if is_known && !shares.is_empty() {
+            let zones = words::short_list(&shares);
+            note = format!("{note} kube-proxy sends them connections from {zones}.");
+        }
+        notes.push(note);
+    }
+    notes
 }
 
 /// Reports a threshold that may be a percentage without its sign.

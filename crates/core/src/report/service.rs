@@ -24,7 +24,7 @@ use super::slices::SliceReport;
 use super::summary;
 use super::traffic::TrafficTable;
 use super::weights::WeightsReport;
-use super::{Depth, gaps, node_notes, unfit_nodes};
+use super::{Depth, gaps, node_notes, notes, unfit_nodes};
 use crate::decide::opt_in::OptInChange;
 use crate::load::Fit;
 use crate::planner::heuristic::Heuristic;
@@ -235,6 +235,7 @@ impl<'a> ServiceAnalysis<'a> {
             Vec::new()
         };
         let mut notes = advice.notes();
+        notes.extend(notes::dead_pods(run, after));
         if after.hides_load() && !run.has_ignored_hints() {
             notes.push(UNPLANNED.to_owned());
         }

@@ -6,7 +6,8 @@ use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::decide::breach::Breach;
 use zonewise_core::decide::rounds::MAX_ROUNDS;
 use zonewise_core::decide::{decide_all, decide_stored};
-use zonewise_core::report::{Filter, Report};
+use zonewise_core::planner::kube_proxy::TrafficMode;
+use zonewise_core::report::{Filter, Report, ServiceReport, ZoneReport};
 
 use super::*;
 use crate::dice::Dice;
@@ -394,4 +395,106 @@ fn an_isolation_leaves_a_pod_without_a_zone_unused() {
 fn a_pod_that_comes_back_loses_the_reserved_name() {
     let stored = hinted(pods("abc"), &format!("a b {NOWHERE}"));
     assert_eq!(rewritten(&cluster(OVERLAP, "abc"), &stored), "a b c");
+}
+
+/// Zones a, b and c, with a Service whose hints Kubernetes writes.
+fn left_to_kubernetes() -> Fixture {
+    let mut env = cluster(OVERLAP, "abc");
+    env.objects.services[0] = service("web").with("/spec/trafficDistribution", "PreferSameZone");
+    env
+}
+
+/// The slice, in which the pod with this index fails its probes.
+fn failing(slice: Value, index: usize) -> Value {
+    let pod = format!("/endpoints/{index}");
+    slice
+        .with(&format!("{pod}/targetRef/name"), format!("web-{index}"))
+        .with(&format!("{pod}/conditions/serving"), false)
+}
+
+fn report(env: &Fixture) -> ServiceReport {
+    let cluster = env.writer().cluster();
+    let mut report = Report::new(&cluster, &env.settings, &env.objects, &Filter::default());
+    report.services.remove(0)
+}
+
+/// The columns `ready` and `load` of each zone, such as `2 83%`.
+fn ready_and_load(zones: &[ZoneReport]) -> Vec<String> {
+    let columns = |zone: &ZoneReport| {
+        let load = zonewise_core::words::share(zone.overload.map(|it| 1.0 + it));
+        format!("{} {load}", zone.endpoints)
+    };
+    zones.iter().map(columns).collect()
+}
+
+fn about_dead_pods(report: &ServiceReport) -> String {
+    let notes = report.notes.iter().filter(|it| it.starts_with("Dead pods"));
+    notes.cloned().collect()
+}
+
+#[test]
+fn a_report_counts_dead_pods_and_the_connections_that_they_take() {
+    let report = report(left_to_kubernetes().add(failing(failing(pods("aabbccc"), 5), 6)));
+    assert_eq!(ready_and_load(&report.zones), ["2 83%", "2 83%", "3 56%"]);
+    let loads = &report.port_groups[0].after.loads;
+    assert_eq!((loads[2].count, loads.len()), (1, 3));
+    assert!((loads[2].load - 5.0 / 9.0).abs() < 1e-9);
+    assert!(!report.row.problem);
+    let note = about_dead_pods(&report);
+    assert!(
+        note.contains("2 of 7") && note.ends_with("from c (67%)."),
+        "{note}"
+    );
+}
+
+#[test]
+fn a_dead_pod_without_a_node_hint_turns_node_hints_off_in_a_report() {
+    let mut slice = failing(pods("abcc"), 3);
+    for (index, node) in ["a", "b", "c"].into_iter().enumerate() {
+        slice["endpoints"][index]["hints"]["forNodes"] = json!([{"name": node}]);
+    }
+    let mut env = left_to_kubernetes();
+    env.settings.mode = Mode::Off;
+    let report = report(env.add(slice));
+    for zone in &report.zones {
+        assert_eq!(zone.mode, TrafficMode::PreferSameZone);
+    }
+    assert_eq!(ready_and_load(&report.zones), ["1 100%", "1 100%", "2 50%"]);
+}
+
+#[test]
+fn a_zone_whose_only_pod_behind_a_port_is_dead_borrows_nothing_in_a_report() {
+    let http = json!({"name": "http", "port": 80});
+    let admin = json!({"name": "admin", "port": 90});
+    let mut env = left_to_kubernetes();
+    env.add(pods("abc").with("/ports", json!([http])));
+    env.add(failing(pods_from("web-2", "abc", 10), 2).with("/ports", json!([http, admin])));
+    let report = report(&env);
+
+    let index = report.ports.iter().position(|it| it.ports == ["admin"]);
+    let admin = &report.ports[index.unwrap()];
+    assert_eq!(admin.zones[2].mode, TrafficMode::PreferSameZone);
+    assert_eq!(ready_and_load(&admin.zones), ["1 67%", "1 67%", "1 -"]);
+    let from_c = &report.port_groups[index.unwrap()].after.matrix[2];
+    assert_eq!(from_c.to, [0.0, 0.0, 1.0]);
+    assert!(about_dead_pods(&report).contains("c (100%)"));
+}
+
+#[test]
+fn the_pods_of_a_dark_zone_make_no_other_look_overloaded() {
+    let report = report(cluster(OVERLAP, "abC").add(pods("aabbCC")));
+    assert_eq!(ready_and_load(&report.zones), ["2 100%", "2 100%"]);
+    assert_eq!(report.worst_overload, Some(0.0));
+    let note = about_dead_pods(&report);
+    assert!(note.contains("2 of 6") && !note.contains('%'), "{note}");
+}
+
+#[test]
+fn a_report_also_counts_the_dead_pod_of_a_zone_that_has_no_other() {
+    let report = report(left_to_kubernetes().add(failing(pods("abc"), 2)));
+    let note = about_dead_pods(&report);
+    assert!(
+        note.contains("1 of 3") && note.contains("c (100%)"),
+        "{note}"
+    );
 }
