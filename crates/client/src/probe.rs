@@ -33,12 +33,15 @@ pub async fn responder(
         Ok((head, body.collect().await?.to_bytes()))
     };
     let (head, body) = call_within(timeout, sent).await?;
-    if !head.status.is_success() {
+    // Other warnings may contain non-ASCII characters, which `to_str` rejects.
+    let mut warnings = head.headers.get_all(WARNING).iter();
+    let responder =
+        warnings.find_map(|it| probe::read(&String::from_utf8_lossy(it.as_bytes()), nonce));
+    // A denial that follows the webhook still has its warning.
+    if responder.is_none() && !head.status.is_success() {
         let status: Status = serde_json::from_slice(&body).unwrap_or_default();
         let code = head.status.as_u16();
         return Err(ApiError::of_status(code, &status.reason, &status.message));
     }
-    // Other warnings may contain non-ASCII characters, which `to_str` rejects.
-    let mut warnings = head.headers.get_all(WARNING).iter();
-    Ok(warnings.find_map(|it| probe::read(&String::from_utf8_lossy(it.as_bytes()), nonce)))
+    Ok(responder)
 }

@@ -37,6 +37,7 @@ tests![
     emergency::kubectl_does_not_own_the_annotations_of_an_incident(),
     net_state::the_states_stay_true_without_a_webhook_and_after_the_stop(),
     undo::the_protection_never_ends_unnoticed(),
+    undo::a_denied_probe_neither_hides_nor_feigns_a_firewall(),
     safety_net::a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled(),
     safety_net::the_commands_of_the_notes_work_in_their_order(),
     safety_net::the_chart_value_lends_until_it_is_undone_or_uninstalled(),

@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 use super::wait::eventually;
 
 /// What tests create outside their own namespaces, owners first. The selectors spare Kubernetes' own objects.
-const COLLECTIONS: [&str; 21] = [
+const COLLECTIONS: [&str; 23] = [
+    "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings",
+    "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies",
     "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations",
     "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations",
     "/apis/apiregistration.k8s.io/v1/apiservices?labelSelector=!kube-aggregator.kubernetes.io/automanaged",

@@ -102,17 +102,39 @@ async fn remove_hints(
 }
 
 /// Sets the probe's label on a slice, as a dry run. `None` if the webhook does not answer.
+///
+/// A denial without an answer may come before the webhook's turn, and its text does not tell. So a
+/// second dry run has an invalid label. The API server itself rejects that after all mutating
+/// webhooks, and before any validating policy or webhook.
 pub(super) async fn probe(
     client: &Client,
-    SliceName { service, slice }: &SliceName,
+    name: &SliceName,
 ) -> Result<Option<Responder>, ApiError> {
     let nonce = nonce();
-    let patch = Patch::Merge(json!({"metadata": {"labels": {LABEL: nonce}}}));
+    match dry_run(client, name, json!({LABEL: nonce}), &nonce).await {
+        Err(ApiError::Forbidden(_) | ApiError::Invalid(_) | ApiError::Status(..)) => {}
+        outcome => return outcome,
+    }
+    let invalid = json!({LABEL: nonce, "invalid-on-purpose": "!"});
+    match dry_run(client, name, invalid, &nonce).await {
+        // Only the API server's own validation begins its message with the kind.
+        Err(ApiError::Invalid(why)) if why.starts_with("EndpointSlice.") => Ok(None),
+        outcome => outcome,
+    }
+}
+
+async fn dry_run(
+    client: &Client,
+    SliceName { service, slice }: &SliceName,
+    labels: Value,
+    nonce: &str,
+) -> Result<Option<Responder>, ApiError> {
+    let patch = Patch::Merge(json!({"metadata": {"labels": labels}}));
     let dry_run = PatchParams::apply(FIELD_MANAGER).dry_run();
     let slices = EndpointSlice::url_path(&(), Some(split(service).0));
     let request = Request::new(slices).patch(slice, &dry_run, &patch);
     let request = request.map_err(kube::Error::BuildRequest)?;
-    responder(client, request, &nonce, PROBE_TIMEOUT).await
+    responder(client, request, nonce, PROBE_TIMEOUT).await
 }
 
 /// The rules and selectors of the webhook configuration. Empty if the configuration does not exist.

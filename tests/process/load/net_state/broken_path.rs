@@ -23,6 +23,11 @@ fn unanswered() -> Fault {
     Fault::Answer(200, "{}".to_owned())
 }
 
+fn invalid(message: &str) -> Fault {
+    let status = json!({"status": "Failure", "code": 422, "reason": "Invalid", "message": message});
+    Fault::Answer(422, status.to_string())
+}
+
 #[tokio::test]
 async fn a_refused_read_spares_other_namespaces_and_is_tried_again() {
     let api = covered();
@@ -41,11 +46,25 @@ async fn a_refused_read_spares_other_namespaces_and_is_tried_again() {
 async fn two_unanswered_probes_end_the_protection_until_one_is_answered() {
     let (api, serve) = watching("300m", EVEN).await;
     let failed = Fault::status(500, "InternalError");
-    let gate = probes_end(&api, &[unanswered(), unanswered(), failed]).await;
+    let gate = probes_end(&api, &[unanswered(), unanswered(), failed.clone(), failed]).await;
     has_state(&serve, "Unprotected").await;
     assert_eq!(status(&serve, "services", REASON), "WebhookUnreachable");
     gate.open();
     has_state(&serve, "Watching").await;
+}
+
+#[tokio::test]
+async fn a_denial_after_the_webhooks_turn_counts_as_unanswered() {
+    let (api, serve) = watching("300m", EVEN).await;
+    let denied = Fault::status(403, "Forbidden");
+    let validated = invalid("EndpointSlice.discovery.k8s.io \"web\" is invalid: metadata.labels");
+    let _gate = probes_end(
+        &api,
+        &[denied.clone(), validated.clone(), denied, validated],
+    )
+    .await;
+    has_state(&serve, "Unprotected").await;
+    assert_eq!(status(&serve, "services", REASON), "WebhookUnreachable");
 }
 
 #[tokio::test]
@@ -55,8 +74,13 @@ async fn failed_dry_runs_and_single_unanswered_ones_change_no_state() {
         unanswered(),
         Fault::Nothing,
         unanswered(),
+        // A denial is followed by a second dry run.
         Fault::status(403, "Forbidden"),
+        Fault::status(403, "Forbidden"),
+        invalid("admission webhook \"earlier.example.com\" denied the request"),
+        invalid("admission webhook \"earlier.example.com\" denied the request"),
         Fault::status(404, "NotFound"),
+        Fault::status(500, "InternalError"),
         Fault::status(500, "InternalError"),
     ];
     let _gate = probes_end(&api, &faults).await;

@@ -29,7 +29,7 @@ struct Probes {
     turn: usize,
     /// The Service of the last probe, if that was answered.
     answered: Option<Arc<str>>,
-    /// The dry runs that succeeded without an answer, since the last one with an answer.
+    /// The probes that passed the webhook's turn without an answer, since the last answer.
     misses: u32,
     log: ChangeLog,
 }
@@ -79,7 +79,7 @@ impl LoadLoop {
             }
             // The slice has just been deleted or changed.
             Err(ApiError::NotFound(_) | ApiError::Conflict(_)) => {}
-            // A dry run that fails says nothing about the webhook.
+            // A dry run that fails before the webhook's turn says nothing about the webhook.
             Err(error) => {
                 let why = error.with_remedy("patch endpointslices.discovery.k8s.io");
                 probes.log.report(SUBJECT, Some(format!("fails: {why}")));
