@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{Action, Recommendation, ServiceAction, StepTotals, Steps, Weighing};
+use zonewise_core::internal::{Action, Recommendation, ServiceAction, Steps, Weighing};
 use zonewise_core::words;
 
 /// The table gives up rows, down to the fewest, while the report has more lines.
@@ -93,19 +93,26 @@ fn totals(out: &mut impl Write, recommendation: &Recommendation) -> io::Result<(
         let names = recommendation.names(|it| it.has_upper_estimate);
         render::upper_estimate(out, usual.now, upper.now, &names)?;
     }
-    if_followed(out, totals)
+    if_followed(out, recommendation)
 }
 
 /// Prints the other end of the traffic in zone, unless it reads like the first.
-fn if_followed(out: &mut impl Write, totals: &StepTotals) -> io::Result<()> {
+fn if_followed(out: &mut impl Write, recommendation: &Recommendation) -> io::Result<()> {
+    let totals = &recommendation.totals;
     let figures = |steps| now_and_later(steps, |it| words::share(Some(it)), "up to", "in the end");
     let followed = totals.in_zone_if_followed.map(figures);
     if let Some(text) = &followed
         && followed != totals.in_zone.map(figures)
     {
+        let mut services = recommendation.services.iter();
+        let purpose = if services.any(|it| it.needs_name) {
+            "get its action"
+        } else {
+            "see why"
+        };
         let text = format!(
-            "If traffic that may bypass hints follows them: {text}. Name such a Service to get \
-             its action."
+            "If traffic that may bypass hints follows them: {text}. Name such a Service to \
+             {purpose}."
         );
         render::wrapped(out, render::YELLOW, &text)?;
     }

@@ -70,12 +70,13 @@ pub(in crate::cli) fn if_followed<'a>(
     let names = words::printable(&words::short_list(&Vec::from_iter(names)));
     let text = format!(
         "The traffic of {names} may bypass hints, so the totals count it as without them. In zone \
-         if it follows them: {figures}. To get an action, name a Service to zonewise recommend."
+         if it follows them: {figures}. For more, name such a Service to zonewise recommend."
     );
     wrapped(out, YELLOW, &text)
 }
 
-/// The label and the figures of the traffic in zone. It is weighted by bytes if they are known, and otherwise by ready endpoints.
+/// The label and the figures of the traffic in zone. It is weighted by bytes if they are known, and
+/// otherwise by ready endpoints.
 fn in_zone(totals: &Totals) -> Option<(&'static str, String)> {
     let format = |fraction| share(Some(fraction));
     if let Some(traffic) = totals.traffic

@@ -14,7 +14,7 @@ use zonewise_client::prometheus::traffic::Reading;
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::ignored_hints_doubt;
+use zonewise_core::internal::{bypass_doubt, command_totals, ignored_hints_doubt};
 use zonewise_core::report::{
     Price, Savings, ServiceRow, Stages, Totals, TrafficTable, kubernetes_in_zone,
 };
@@ -66,9 +66,9 @@ pub(in crate::cli) struct ByteStatus {
     /// The listed Services whose cost may be far above its estimate, by `namespace/name`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     upper_monthly_cost: BTreeMap<String, Stages>,
-    /// How much those add to the cost now.
+    /// The total cost now with those.
     #[serde(skip)]
-    upper_excess: f64,
+    upper_total: Option<f64>,
     #[serde(skip)]
     baseline: Baseline,
     /// A replica sends none.
@@ -121,13 +121,15 @@ impl ByteStatus {
         let Some(listed) = totals.traffic else {
             return;
         };
-        rows.clone().for_each(|row| self.add_upper_estimate(row));
+        self.add_upper_estimates(rows.clone());
         let kubernetes_share = |row: &ServiceRow| match &self.baseline {
             Baseline::Shares(shares) => shares.get(&*row.key()).copied(),
             _ => None,
         };
         // A replica does not know the data plane, so its sum also counts the hints that are ignored.
         let is_too_high = rows.clone().any(|row| ignored_hints_doubt(row).is_some());
+        // The row of a twin or of a mesh has the costs of its hints, but saves nothing.
+        let rows = rows.filter(|row| row.may_bypass_hints() || bypass_doubt(row).is_none());
         let mut savings = Savings::of(rows.map(|row| (row, kubernetes_share(row))));
         savings.monthly_saved_by_zonewise = match self.baseline {
             Baseline::Shares(_) => savings.monthly_saved_by_zonewise,
@@ -140,17 +142,18 @@ impl ByteStatus {
         self.savings = Some(savings);
     }
 
-    fn add_upper_estimate(&mut self, row: &ServiceRow) {
-        let cost_of = |row: &ServiceRow| Some(row.traffic.as_ref()?.monthly_cost);
-        let upper = self.table().and_then(|it| it.at_upper_estimate(row));
-        let Some((upper, usual)) = upper.as_ref().and_then(cost_of).zip(cost_of(row)) else {
-            return;
-        };
-        let excess = upper.now.unwrap_or(0.0) - usual.now.unwrap_or(0.0);
-        // Each row of a dual-stack Service has its whole cost.
-        if excess > 0.0 && self.upper_monthly_cost.insert(row.key(), upper).is_none() {
-            self.upper_excess += excess;
+    fn add_upper_estimates<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow>) {
+        let mut all = Vec::new();
+        for row in rows {
+            let upper = self.table().and_then(|it| it.at_upper_estimate(row));
+            if let Some(traffic) = upper.as_ref().and_then(|it| it.traffic.as_ref()) {
+                self.upper_monthly_cost
+                    .insert(row.key(), traffic.monthly_cost);
+            }
+            all.push(upper.unwrap_or_else(|| row.clone()));
         }
+        let totals = command_totals(all.iter()).traffic;
+        self.upper_total = totals.and_then(|it| it.monthly_cost.now);
     }
 
     pub(in crate::cli) fn table(&self) -> Option<&TrafficTable> {
@@ -162,13 +165,9 @@ impl ByteStatus {
         let Some(traffic) = &totals.traffic else {
             return Ok(());
         };
-        if let Some(now) = traffic.monthly_cost.now {
-            let mut all = Vec::from_iter(&self.upper_monthly_cost);
-            all.sort_by(|(_, one), (_, other)| {
-                other.now.unwrap_or(0.0).total_cmp(&one.now.unwrap_or(0.0))
-            });
-            let names: Vec<&String> = all.into_iter().map(|(name, _)| name).collect();
-            render::upper_estimate(out, now, now + self.upper_excess, &names)?;
+        if let Some((now, upper)) = traffic.monthly_cost.now.zip(self.upper_total) {
+            let names = Vec::from_iter(self.upper_monthly_cost.keys());
+            render::upper_estimate(out, now, upper, &names)?;
         }
         render::traffic_method(
             out,

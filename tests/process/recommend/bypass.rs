@@ -207,16 +207,21 @@ fn neither_a_name_nor_the_annotation_overrules_a_fact() {
 }
 
 #[test]
-fn a_twin_keeps_its_action_but_adds_no_gain() {
+fn a_twin_keeps_its_action_but_adds_no_gain_until_the_route_is_overruled() {
     let site = quiet("shop/site");
+    let overruled = site.clone().in_same_zone().annotated(FOLLOWS_HINTS, "true");
+    let gate = json!([{"conditionType": "target-health.elbv2.k8s.aws/site"}]);
     let others = [twin(&site, "preview", &json!({})), vec![ingress("site")]].concat();
-    let report = recommend(&cluster(&others, std::slice::from_ref(&site)), "");
-    assert_eq!(entry(&report, "preview")["action"], "PreferSameZone");
-    assert_eq!(steps(&report["totals"]["inZone"]), ["33"; 3]);
+    for (site, end) in [(site, "33"), (overruled, "100")] {
+        let site = patched(&site, "Pod", &json!({"spec": {"readinessGates": gate}}));
+        let folder = cluster(&[site, others.clone()].concat(), &[]);
+        let report = recommend(&folder, "");
+        assert_eq!(entry(&report, "preview")["action"], "PreferSameZone");
+        assert_eq!(steps(&report["totals"]["inZone"])[2], end);
 
-    let overruled = site.in_same_zone().annotated(FOLLOWS_HINTS, "true");
-    let report = recommend(&cluster(&others, &[overruled]), "");
-    assert_eq!(steps(&report["totals"]["inZone"])[2], "100");
+        let possible = folder.report("-f a")["totals"]["possible"]["inZoneShare"].as_f64();
+        assert_eq!(format!("{:.0}", 100.0 * possible.unwrap()), end);
+    }
 }
 
 #[test]

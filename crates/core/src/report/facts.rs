@@ -78,7 +78,7 @@ fn has_hint_problem(run: &DryRun<'_>, advice: &Advice<'_>, category: Category) -
     let lacks_hints = category < Category::Hinted && !is_harmless;
     let drops_traffic = run.data_plane.drops_lent_pods && advice.lends_a_pod();
     let fails_on_data_plane = category == Category::Hinted && (run.is_unseen() || drops_traffic);
-    fails_on_data_plane || !run.is_settled || lacks_hints
+    fails_on_data_plane || !run.is_settled || lacks_hints || advice.needs_ceiling()
 }
 
 /// The results of a row's rules, so that the page need not repeat them.

@@ -38,6 +38,7 @@ use super::net_outlook::net_outlook;
 use super::safety_net::installation::NetInstallation;
 use super::survey::{Loads, Observer};
 use super::{Depth, Filter, Keyword, Survey, split};
+use crate::cluster::annotations::FOLLOWS_HINTS;
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::rewrite_limit::{MAX_REWRITES, fits_rewrite_limit};
 use crate::cluster::rewrites::Rewrites;
@@ -104,6 +105,9 @@ pub struct ServiceAction {
     /// Whether it has its action only because it was named in spite of a guess.
     #[serde(skip)]
     pub overrules_guess: bool,
+    /// Whether it would have such an action if it were named.
+    #[serde(skip)]
+    pub needs_name: bool,
     /// Why its traffic counts as without hints, in a few words.
     #[serde(skip)]
     pub bypass: Option<Keyword>,
@@ -219,17 +223,22 @@ impl Recommendation {
 impl Choice {
     fn finish(self, survey: &Survey<'_>, weights: &Weights) -> ServiceAction {
         let (namespace, name) = split(&self.service);
-        let bypass = bypass_doubt(&self.row).map(|it| it.summary.clone());
+        let bypass = bypass_doubt(&self.row);
         let mut message = self.verdict.message.clone();
-        if let Some(bypass) = &bypass {
-            message += " The totals count its traffic as without hints";
-            if !message.to_lowercase().contains(&bypass.to_lowercase()) {
-                message = format!("{message}, because {bypass}");
+        if let Some(bypass) = bypass {
+            message = format!(
+                "{message} The totals count no gain, because {}.",
+                bypass.summary
+            );
+            // A name would not change the action, so it would write no annotation.
+            if bypass.is_guess() && self.if_overruled.is_none() {
+                message =
+                    format!("{message} If clients use its cluster IP, set {FOLLOWS_HINTS}=true.");
             }
-            message += ".";
         }
         ServiceAction {
-            bypass,
+            bypass: bypass.map(|it| it.summary.clone()),
+            needs_name: self.if_overruled.is_some(),
             overrules_guess: self.verdict.overrules_guess,
             is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
             has_upper_estimate: self.upper_bytes(survey).is_some(),

@@ -224,7 +224,7 @@ impl ServiceRow {
         let category = Category::of(run, after.ready);
         let drifted = run.needs_write && *mode == Mode::Active;
         let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
-        let problem = drifted || facts.has_hint_problem || is_overloaded || advice.needs_ceiling();
+        let problem = drifted || facts.has_hint_problem || is_overloaded;
         let gain = if depth >= Depth::Remedies {
             Some(advice.gain())
         } else {

@@ -22,8 +22,16 @@ pub(super) struct ServiceSigns {
     pub pods: Vec<PodSign>,
 }
 
-/// The Services through which traffic may reach a pod without hints. The key has the namespace.
-type BypassedPods = HashMap<(NameHash, PodId), Vec<Arc<str>>>;
+/// A Service through which traffic may reach its pods without hints.
+#[derive(Debug, Clone)]
+struct Entrance {
+    service: Arc<str>,
+    /// Whether its owner has overruled that guess.
+    is_overruled: bool,
+}
+
+/// The key has the pod's namespace.
+type BypassedPods = HashMap<(NameHash, PodId), Vec<Entrance>>;
 
 #[derive(Debug, Default)]
 pub(super) struct SignSources<'a> {
@@ -49,11 +57,14 @@ impl<'a> SignSources<'a> {
             facts: self.proxied.and_then(|it| it.facts(run.service)),
             pods: self.pod_signs(split(run.service).0, &pods),
         };
-        if signs.bypass.is_none() {
-            signs.bypass = self.twin(run, &pods).map(Bypass::Twin);
+        if signs.bypass.is_some() {
+            return signs;
         }
-        // A gate does not name its Service, so it counts only if no route or twin explains it.
-        if signs.bypass.is_none() && signs.pods.contains(&PodSign::TargetGate) {
+        let twins = self.twins(run, &pods);
+        if let Some(twin) = twins.iter().find(|it| !it.is_overruled) {
+            signs.bypass = Some(Bypass::Twin(twin.service.clone()));
+        } else if twins.is_empty() && signs.pods.contains(&PodSign::TargetGate) {
+            // A gate does not name its Service, so it counts only if no route explains it.
             signs.bypass = Some(Bypass::Route("TargetGroupBinding"));
         }
         signs
@@ -78,33 +89,34 @@ impl<'a> SignSources<'a> {
         signs
     }
 
-    /// Another Service through which traffic may reach some of the `pods` without hints.
-    fn twin(&self, run: &DryRun<'_>, pods: &[PodId]) -> Option<Arc<str>> {
+    /// The other Services through which traffic may reach some of the `pods` without hints.
+    fn twins(&self, run: &DryRun<'_>, pods: &[PodId]) -> Vec<&Entrance> {
         let all = self.bypassed_pods.get_or_init(|| self.index(run.cluster));
         let namespace = NameHash::of(split(run.service).0);
         let services = pods.iter().filter_map(|pod| all.get(&(namespace, *pod)));
-        let mut services = services.flatten();
-        services.find(|name| ***name != *run.service).cloned()
+        let others = services.flatten().filter(|it| *it.service != *run.service);
+        others.collect()
     }
 
     fn index(&self, cluster: &Cluster) -> BypassedPods {
         let mut all = BypassedPods::new();
         for name in cluster.service_names() {
             let state = cluster.service(&name).unwrap_or_default();
-            let is_bypassed = match cluster.bypass(&name) {
-                // Scrapes are little traffic, and each Service finds a headless twin by itself.
-                None | Some(Bypass::MetricsPorts | Bypass::HeadlessTwin(_)) => {
-                    self.route(&name).is_some() && !state.facts.follows_hints
-                }
-                Some(_) => true,
-            };
-            if !is_bypassed {
+            // Scrapes are little traffic, and each Service finds a headless twin by itself.
+            let has_fact = cluster.bypass(&name).is_some_and(|it| !it.is_guess());
+            if !has_fact && self.route(&name).is_none() {
                 continue;
             }
+            let entrance = Entrance {
+                service: name.clone(),
+                is_overruled: !has_fact && state.facts.follows_hints,
+            };
             let namespace = NameHash::of(split(&name).0);
             let endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
             for pod in endpoints.filter_map(|it| it.pod) {
-                all.entry((namespace, pod)).or_default().push(name.clone());
+                all.entry((namespace, pod))
+                    .or_default()
+                    .push(entrance.clone());
             }
         }
         all

@@ -12,7 +12,8 @@
 //! - Traffic inside the cluster can't exceed what all pods send, or what all pods receive. If the Services add up to more,
 //!   the excess must be traffic with the outside. It comes off the Services whose pods mostly send or mostly receive.
 //! - A pod that sends under 5 % of what it receives probably downloads from outside, such as from a bucket. What it
-//!   receives counts only as far as the other pods send more than they receive. An upper estimate lacks this rule.
+//!   receives counts only as far as the other pods send more than they receive.
+//!   An upper estimate lacks this rule.
 //! - If pods are behind several Services, each row shows all their bytes, and the Services share the cost evenly.
 //! - A Service that is headless, or otherwise not eligible, has bytes but no cost.
 //!

@@ -26,12 +26,23 @@ pub(crate) enum Bypass {
     MetricsPorts,
     /// This headless Service, a `namespace/name`, has some of the same pods.
     HeadlessTwin(Arc<str>),
-    /// This other Service, a `namespace/name`, has some of the same pods, and one of the first five signs.
+    /// Traffic may reach some of the same pods without hints through this other Service.
     Twin(Arc<str>),
 }
 
+impl Bypass {
+    /// Whether the Service's owner can overrule it.
+    pub(crate) fn is_guess(&self) -> bool {
+        matches!(
+            self,
+            Self::Route(_) | Self::MetricsPorts | Self::HeadlessTwin(_) | Self::Twin(_)
+        )
+    }
+}
+
 impl Cluster {
-    /// The first sign in the cache that applies to the Service `namespace/name`, in the order of the variants.
+    /// The first sign in the cache that applies to the Service `namespace/name`, in the order of
+    /// the variants. So a guess never hides a fact.
     pub(crate) fn bypass(&self, key: &str) -> Option<Bypass> {
         let state = self.service(key)?;
         let service = state.service.as_ref()?;

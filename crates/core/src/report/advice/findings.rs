@@ -9,7 +9,7 @@
 //! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | no opt-in is advised, and missing hints are not listed as a problem. `--fail-on strip` still fails for them |
 //! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `LoadBalancerNodes`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
 //! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
-//! | `Twin` | another Service on the same pods has one of those doubts, other than the last two | none, but the totals of commands count no gain |
+//! | `Twin` | a route, a load balancer or a `Local` policy sends to another Service on the same pods | none, but the totals of commands count no gain |
 //! | `Accelerator`, `ResourceClaim` | a device may limit the pods, so their CPU shows no headroom | the gain is listed last |
 //! | `MostlyWindows` | half of the capacity or more is on Windows nodes, which ignore hints | the same, whatever the bytes |
 //! | `DataPlane` | nodes ignore all hints, or the data plane could not be read | the same |
@@ -33,11 +33,11 @@
 //!
 //! `PodTargets` comes from the Service's annotations for AWS and GKE load balancers, or from the load balancer class of EKS
 //! Auto Mode. `RouteBackend` comes from the routes that the user may list; `cluster/signs/routes.rs` has their kinds.
-//! `cluster/signs/pods.rs` has the signs in the pods, and `IstioMesh` also comes from the Namespace's labels. Pods whose
-//! names end in an ordinal count as a StatefulSet's.
+//! `cluster/signs/pods.rs` has the signs in the pods, and `IstioMesh` also comes from the
+//! Namespace's labels. Pods whose names end in an ordinal count as a StatefulSet's.
 //!
 //! The `Severity` of a new entry decides what it withholds. The entry also needs a function that writes its sentence, a
-//! test in `tests/core/advice/doubts.rs`, and a row above unless it is a `Note`.
+//! test, and a row above unless it is a `Note`.
 
 pub(super) mod bypass;
 mod cpu;

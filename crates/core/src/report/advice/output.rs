@@ -295,7 +295,7 @@ impl DoubtReport {
         findings::severity(&self.kind) == Some(Severity::Blocker)
     }
 
-    /// Whether the traffic may not follow the hints of the safety net, or the net can't see its load.
+    /// Whether the traffic may not follow the safety net's hints, or the net can't see its load.
     pub(in crate::report) fn limits_help(&self) -> bool {
         self.is_about_bypass() || self.leaves_no_client() || self.is_about_device()
     }
@@ -319,8 +319,15 @@ impl DoubtReport {
 
     /// Whether the owner of the Service can overrule it.
     pub(in crate::report) fn is_guess(&self) -> bool {
-        use findings::{HEADLESS_TWIN, METRICS_PORTS, RESOURCE_CLAIM, ROUTE_BACKEND};
-        [HEADLESS_TWIN, METRICS_PORTS, RESOURCE_CLAIM, ROUTE_BACKEND].contains(&&*self.kind)
+        use findings::{HEADLESS_TWIN, METRICS_PORTS, RESOURCE_CLAIM, ROUTE_BACKEND, TWIN};
+        [
+            HEADLESS_TWIN,
+            METRICS_PORTS,
+            RESOURCE_CLAIM,
+            ROUTE_BACKEND,
+            TWIN,
+        ]
+        .contains(&&*self.kind)
     }
 
     /// Whether it only explains why the remedy with a higher threshold is not advised.

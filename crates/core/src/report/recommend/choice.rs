@@ -106,9 +106,9 @@ impl Chooser<'_> {
         let mut choice = self.judge(name)?;
         let guesses = guesses(&choice.row, &state);
         if choice.verdict.action == Action::None && !guesses.is_empty() {
-            let overruled =
-                cluster.assuming(name, ServiceState::following_hints, || self.judge(name));
-            choice = choice.or_overruled(overruled??, &guesses, self.are_named);
+            let judge = || self.judge(name);
+            let overruled = cluster.assuming(name, ServiceState::following_hints, judge);
+            choice = choice.or_overruled(overruled.flatten()?, &guesses, self.are_named);
         }
 
         if !self.are_named

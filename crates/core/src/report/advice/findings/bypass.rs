@@ -10,7 +10,7 @@ use crate::report::advice::Advice;
 pub(in crate::report::advice) fn first_sign(advice: &Advice<'_>) -> Option<Bypass> {
     let cached = advice.run.cluster.bypass(advice.run.service);
     let sign = cached.or_else(|| advice.signs.bypass.clone())?;
-    if advice.follows_hints() && matches!(sign, Bypass::Route(_) | Bypass::Twin(_)) {
+    if advice.follows_hints() && sign.is_guess() {
         return None;
     }
     Some(sign)
