@@ -89,9 +89,12 @@ fn totals(out: &mut impl Write, recommendation: &Recommendation) -> io::Result<(
     text.push('.');
     render::wrapped(out, render::DIM, &text)?;
 
-    if let Some((usual, upper)) = totals.monthly_cost.zip(totals.upper_monthly_cost) {
+    if let (Some(in_zone), Some(cost)) = (totals.upper_in_zone, totals.upper_monthly_cost) {
+        let in_zone = now_and_later(in_zone, |it| words::share(Some(it)), "up to", when);
+        let cost = now_and_later(cost, words::dollars, "as little as", when);
+        let figures = format!("The traffic in zone is then {in_zone}, and a month costs {cost}");
         let names = recommendation.names(|it| it.has_upper_estimate);
-        render::upper_estimate(out, usual.now, upper.now, &names)?;
+        render::upper_estimate(out, &figures, &names)?;
     }
     if_followed(out, recommendation)
 }

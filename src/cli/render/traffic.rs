@@ -9,6 +9,7 @@ use super::{
     BOLD, Column, DIM, Figures, Indent, PLAIN, Table, YELLOW, figures, lines, paragraph, width,
     wrapped,
 };
+use zonewise_core::internal::bypass_doubt;
 use zonewise_core::report::{
     DemandReport, QualityReport, Savings, ServiceReport, ServiceRow, Stages, TrafficReport,
     TrafficTotals,
@@ -81,6 +82,7 @@ fn saved(row: &ServiceRow, step: impl Fn(Stages) -> Option<f64>) -> Option<Strin
         Some(followed) => Some(format!("maybe {}", amount(step(followed))?)),
         // Such a Service has only metrics ports, or no estimate, so no amount can be named.
         None if row.may_bypass_hints() => None,
+        None if bypass_doubt(row).is_some() => Some(format!("maybe {}", amount(step(costs))?)),
         // A step that only prevents a loss saves nothing, and says so.
         None => Some(amount(step(costs)).unwrap_or_else(|| "$0".to_owned())),
     }
@@ -242,24 +244,30 @@ fn possible_saving(totals: &TrafficTotals, savings: Savings) -> Option<String> {
     }
 }
 
-/// Prints the `upper` estimate of the monthly cost beside the usual one, if they differ. It is
-/// higher for the Services `names`.
+/// Prints the `figures` by the upper estimate of the bytes, which is higher for the Services `names`.
 pub(in crate::cli) fn upper_estimate(
     out: &mut impl Write,
-    usual: f64,
-    upper: f64,
+    figures: &str,
     names: &[impl AsRef<str>],
 ) -> io::Result<()> {
-    let [usual, upper] = [usual, upper].map(dollars);
-    if usual == upper {
+    if names.is_empty() {
         return Ok(());
     }
     let text = format!(
-        "The cost now is {usual} to {upper} a month. Counters don't show whether the large answers \
-         of {} stay in the cluster; --traffic-query does. The higher figure sets the order.",
+        "Counters don't show whether the large answers of {} stay in the cluster; --traffic-query \
+         does. Gains rank as if they do. {figures}.",
         words::printable(&words::short_list(names))
     );
     wrapped(out, YELLOW, &text)
+}
+
+/// The costs of `explain` by the upper estimate. `None` without a price.
+pub(in crate::cli) fn upper_costs(totals: &TrafficTotals) -> Option<String> {
+    if totals.price_per_gb <= 0.0 {
+        return None;
+    }
+    let costs = stages(totals.monthly_cost, "with all advice", dollars)?;
+    Some(format!("The cost a month is then {costs}"))
 }
 
 /// Says how the figures come about, and which bytes they lack.

@@ -16,7 +16,7 @@ use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::internal::{bypass_doubt, command_totals, ignored_hints_doubt};
 use zonewise_core::report::{
-    Price, Savings, ServiceRow, Stages, Totals, TrafficTable, kubernetes_in_zone,
+    Price, Savings, ServiceRow, Stages, Totals, TrafficTable, TrafficTotals, kubernetes_in_zone,
 };
 use zonewise_core::settings::Settings;
 
@@ -66,9 +66,9 @@ pub(in crate::cli) struct ByteStatus {
     /// The listed Services whose cost may be far above its estimate, by `namespace/name`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     upper_monthly_cost: BTreeMap<String, Stages>,
-    /// The total cost now with those.
+    /// The totals with those.
     #[serde(skip)]
-    upper_total: Option<f64>,
+    upper_totals: Option<TrafficTotals>,
     #[serde(skip)]
     baseline: Baseline,
     /// A replica sends none.
@@ -152,8 +152,7 @@ impl ByteStatus {
             }
             all.push(upper.unwrap_or_else(|| row.clone()));
         }
-        let totals = command_totals(all.iter()).traffic;
-        self.upper_total = totals.and_then(|it| it.monthly_cost.now);
+        self.upper_totals = command_totals(all.iter()).traffic;
     }
 
     pub(in crate::cli) fn table(&self) -> Option<&TrafficTable> {
@@ -165,9 +164,9 @@ impl ByteStatus {
         let Some(traffic) = &totals.traffic else {
             return Ok(());
         };
-        if let Some((now, upper)) = traffic.monthly_cost.now.zip(self.upper_total) {
+        if let Some(figures) = self.upper_totals.as_ref().and_then(render::upper_costs) {
             let names = Vec::from_iter(self.upper_monthly_cost.keys());
-            render::upper_estimate(out, now, upper, &names)?;
+            render::upper_estimate(out, &figures, &names)?;
         }
         render::traffic_method(
             out,

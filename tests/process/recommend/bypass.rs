@@ -225,6 +225,32 @@ fn a_twin_keeps_its_action_but_adds_no_gain_until_the_route_is_overruled() {
 }
 
 #[test]
+fn the_signs_of_a_pod_count_without_its_metrics() {
+    let web = quiet("shop/web").in_same_zone();
+    let sidecar = json!({"name": "kuma-sidecar", "restartPolicy": "Always"});
+    for (patch, in_zone) in [
+        (with_label("istio.io/dataplane-mode", "ambient"), "33"),
+        (json!({"spec": {"initContainers": [sidecar]}}), "33"),
+        (with_resource("nvidia.com/gpu"), "100"),
+    ] {
+        let mut objects = patched(&web, "Pod", &patch);
+        objects.retain(|it| it["kind"] != "PodMetrics");
+        let report = recommend(&cluster(&objects, &[]), "");
+        assert_eq!(report["services"][0]["action"], "None", "{patch}");
+        assert_eq!(steps(&report["totals"]["inZone"])[0], in_zone, "{patch}");
+    }
+}
+
+#[test]
+fn a_service_for_metrics_takes_no_share_from_the_other_service_of_its_pods() {
+    let web = quiet("shop/web");
+    let mut metrics = twin(&web, "metrics", &json!({}));
+    metrics[1]["ports"] = json!([{"name": "metrics", "port": 9090}]);
+    let report = recommend(&cluster(&metrics, &[web]), "");
+    assert_eq!(steps(&report["totals"]["inZone"]), ["33", "100", "100"]);
+}
+
+#[test]
 fn a_pod_can_leave_the_ambient_mode_of_its_namespace() {
     let mode = "istio.io/dataplane-mode";
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
@@ -249,6 +275,11 @@ fn an_accelerator_rules_out_every_action_and_is_a_caveat_of_the_preview() {
         assert_eq!(
             outcomes(&recommend(&folder, "")),
             "web=CPU may not be its limit"
+        );
+        let patch = folder.run("explain -f a shop/web -o patch");
+        assert!(
+            !stdout(&patch).contains("zonewise.dev/Overlap"),
+            "{patch:?}"
         );
         let preview = &folder.report("--safety-net -f a")["safetyNetPreview"];
         assert_eq!(preview["candidates"], json!([]));

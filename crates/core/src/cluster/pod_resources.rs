@@ -29,7 +29,7 @@ pub struct PodResources {
     /// Whether a container, or the pod level, has a request and a limit above one core.
     pub(crate) asks_for_several_cores: bool,
     containers: Box<[(NameHash, f64, Basis)]>,
-    pub(super) signs: Box<[PodSign]>,
+    pub(crate) signs: Box<[PodSign]>,
 }
 
 /// What a container or a whole pod uses, and what it has.

@@ -11,6 +11,8 @@ use serde_json::Value;
 
 pub(crate) use self::pods::DATA_PLANE_MODE;
 pub use self::pods::PodSign;
+use super::name_hash::NameHash;
+use super::pod_id::PodId;
 use super::service_facts::{FullService, ServiceFacts};
 use super::store::Bypass;
 use super::wire::Wire as _;
@@ -31,6 +33,8 @@ pub struct ProxiedServices {
     bypasses: HashMap<(String, String), Bypass>,
     /// By `namespace/name`.
     facts: HashMap<String, Arc<ServiceFacts>>,
+    /// Those of the Pods in files, which may have no metrics. The key has the namespace.
+    pub(crate) pod_signs: HashMap<(NameHash, PodId), Box<[PodSign]>>,
 }
 
 impl ProxiedServices {
@@ -67,9 +71,9 @@ impl ProxiedServices {
     }
 
     /// Puts the backends of routes without a namespace into `default`.
-    pub(crate) fn in_namespace(self, default: &str) -> Self {
+    pub(crate) fn in_namespace(mut self, default: &str) -> Self {
         let mut all = HashMap::new();
-        for ((mut namespace, name), bypass) in self.bypasses {
+        for ((mut namespace, name), bypass) in std::mem::take(&mut self.bypasses) {
             if namespace.is_empty() {
                 default.clone_into(&mut namespace);
             }
@@ -77,7 +81,7 @@ impl ProxiedServices {
         }
         Self {
             bypasses: all,
-            facts: self.facts,
+            ..self
         }
     }
 
@@ -177,6 +181,8 @@ mod tests {
         assert!(backends(&route).is_empty());
         route["spec"]["gateways"] = json!(["mesh"]);
         assert!(backends(&route).is_empty());
+        route["spec"]["http"][0]["match"] = json!([{"gateways": ["edge"]}]);
+        assert_eq!(backends(&route), ["shop/a"]);
         route["spec"]["gateways"] = json!(["mesh", "edge/public"]);
         assert_eq!(backends(&route), ["blog/b", "shop/a"]);
 

@@ -175,6 +175,9 @@ impl Input {
             selecting: HashSet::new(),
             packed: PackedObjects::default(),
         };
+        for pod in &reading.pods {
+            pod.add_signs(&mut input.proxied, namespace);
+        }
         // The parser's warnings were made before the objects got their namespace.
         for warning in &mut input.warnings {
             if let Some(subject) = &mut warning.subject

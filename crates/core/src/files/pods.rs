@@ -8,9 +8,11 @@ use serde_json::Value;
 
 use super::error::excerpt;
 use super::warning::{Problem, Warning};
+use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::PodResources;
 use crate::cluster::samples::Samples;
+use crate::cluster::signs::ProxiedServices;
 use crate::planner::quantity::parse_cores;
 
 pub(super) const KIND: &str = "Pod";
@@ -34,6 +36,17 @@ impl PodCpu {
             id: PodId::of(metadata["name"].as_str()?),
             resources: resources(&mut pod),
         })
+    }
+
+    /// Keeps the Pod's signs, which count even if the files have no metrics.
+    pub fn add_signs(&self, all: &mut ProxiedServices, default_namespace: &str) {
+        if let Ok(resources) = &self.resources
+            && !resources.signs.is_empty()
+        {
+            let namespace = NameHash::of(self.namespace.as_deref().unwrap_or(default_namespace));
+            all.pod_signs
+                .insert((namespace, self.id), resources.signs.clone());
+        }
     }
 }
 

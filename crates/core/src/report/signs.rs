@@ -76,17 +76,25 @@ impl<'a> SignSources<'a> {
     }
 
     fn pod_signs(&self, namespace: &str, pods: &[PodId]) -> Vec<PodSign> {
-        let Some(samples) = self.sampling.and_then(|it| it.samples.get(namespace)) else {
-            return Vec::new();
-        };
-        let mut signs: Vec<PodSign> = pods.iter().flat_map(|pod| samples.signs(*pod)).collect();
-        signs.sort_unstable();
-        signs.dedup();
-        let mut sampled = pods.iter().filter(|pod| samples.of(**pod).is_some());
-        if sampled.any(|pod| samples.signs(*pod).all(|it| it != PodSign::NotAmbient)) {
-            signs.retain(|it| *it != PodSign::NotAmbient);
+        let samples = self.sampling.and_then(|it| it.samples.get(namespace));
+        let mut all = Vec::new();
+        let mut have_all_left_ambient = true;
+        for pod in pods {
+            let key = (NameHash::of(namespace), *pod);
+            let in_files = self.proxied.and_then(|it| it.pod_signs.get(&key));
+            let mut signs = in_files.map(|it| it.to_vec()).unwrap_or_default();
+            if let Some(samples) = samples
+                && samples.of(*pod).is_some()
+            {
+                signs.extend(samples.signs(*pod));
+                have_all_left_ambient &= signs.contains(&PodSign::NotAmbient);
+            }
+            all.extend(signs);
         }
-        signs
+        all.retain(|it| *it != PodSign::NotAmbient || have_all_left_ambient);
+        all.sort_unstable();
+        all.dedup();
+        all
     }
 
     /// The other Services through which traffic may reach some of the `pods` without hints.

@@ -44,11 +44,14 @@ const LABELS: [(&str, Option<&str>, PodSign); 3] = [
 
 /// Parts of the names of accelerators. Other extended resources don't count, because ordinary pods
 /// have some, such as `vpc.amazonaws.com/pod-eni`.
-const ACCELERATORS: [&str; 10] = [
+const ACCELERATORS: [&str; 13] = [
     "/gpu",
     "/vgpu",
     "nvidia.com/",
     "google.com/tpu",
+    "cloud-tpus.google.com/",
+    "/vcuda",
+    "cambricon.com/",
     "aws.amazon.com/neuron",
     "gpu.intel.com/",
     "fpga.intel.com/",
@@ -61,26 +64,22 @@ impl PodSign {
     /// The signs in a PodMetrics object, each with its pod.
     pub fn read(metrics: &Value) -> Vec<(PodId, Self)> {
         let pod = PodId::of(text(&metrics["metadata"]["name"]));
-        let mut signs = Self::in_labels(metrics);
-        let containers = items(&metrics["containers"]);
-        for (name, sign) in SIDECARS {
-            if containers.len() > 1 && containers.clone().any(|it| it["name"] == name) {
-                signs.push(sign);
-            }
-        }
+        let containers: Vec<&Value> = items(&metrics["containers"]).collect();
+        let signs = Self::in_labels_and_sidecars(metrics, &containers);
         signs.into_iter().map(|sign| (pod, sign)).collect()
     }
 
     /// The signs in a `v1` Pod.
     pub(crate) fn of_pod(pod: &Value) -> Box<[Self]> {
         let spec = &pod["spec"];
-        let mut signs = Self::in_labels(pod);
+        let sidecars = items(&spec["initContainers"]).filter(|it| it["restartPolicy"] == "Always");
+        let containers: Vec<&Value> = items(&spec["containers"]).chain(sidecars).collect();
+        let mut signs = Self::in_labels_and_sidecars(pod, &containers);
         let mut gates = items(&spec["readinessGates"]).map(|it| text(&it["conditionType"]));
         if gates.any(|it| it.starts_with("target-health.elbv2.k8s.aws")) {
             signs.push(Self::TargetGate);
         }
-        let mut containers = items(&spec["containers"]).chain(items(&spec["initContainers"]));
-        if containers.any(has_accelerator) {
+        if containers.into_iter().any(has_accelerator) {
             signs.push(Self::Accelerator);
         }
         if items(&spec["resourceClaims"]).len() > 0 {
@@ -89,8 +88,13 @@ impl PodSign {
         signs.into()
     }
 
-    fn in_labels(object: &Value) -> Vec<Self> {
+    fn in_labels_and_sidecars(object: &Value, containers: &[&Value]) -> Vec<Self> {
         let mut signs = Vec::new();
+        for (name, sign) in SIDECARS {
+            if containers.len() > 1 && containers.iter().any(|it| it["name"] == name) {
+                signs.push(sign);
+            }
+        }
         for (key, wanted, sign) in LABELS {
             let value = &object["metadata"]["labels"][key];
             if !value.is_null() && wanted.is_none_or(|wanted| value == wanted) {

@@ -79,12 +79,16 @@ pub(super) fn backends(route: &Value) -> Vec<Backend<'_>> {
 fn behind_istio_gateway(spec: &Value) -> Vec<Backend<'_>> {
     // One without hosts is a delegate, and gets its gateways from another one.
     let is_delegate = items(&spec["hosts"]).len() == 0;
-    if !is_delegate && items(&spec["gateways"]).all(|it| it == "mesh") {
-        return Vec::new();
-    }
+    let has_gateway = |owner: &Value| items(&owner["gateways"]).any(|it| it != "mesh");
     let mut services = Vec::new();
-    for protocol in ["http", "tcp", "tls"] {
-        for route in items(&spec[protocol]).flat_map(|rule| items(&rule["route"])) {
+    for rule in ["http", "tcp", "tls"]
+        .into_iter()
+        .flat_map(|it| items(&spec[it]))
+    {
+        if !is_delegate && !has_gateway(spec) && !items(&rule["match"]).any(has_gateway) {
+            continue;
+        }
+        for route in items(&rule["route"]) {
             let labels: Vec<&str> = text(&route["destination"]["host"]).split('.').collect();
             match labels[..] {
                 [name] => services.push((None, name)),

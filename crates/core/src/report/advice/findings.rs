@@ -10,7 +10,7 @@
 //! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `LoadBalancerNodes`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
 //! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
 //! | `Twin` | a route, a load balancer or a `Local` policy sends to another Service on the same pods | none, but the totals of commands count no gain |
-//! | `Accelerator`, `ResourceClaim` | a device may limit the pods, so their CPU shows no headroom | the gain is listed last |
+//! | `Accelerator`, `ResourceClaim` | a device may limit the pods, so their CPU shows no headroom | no advice, or for a claim, the gain is listed last |
 //! | `MostlyWindows` | half of the capacity or more is on Windows nodes, which ignore hints | the same, whatever the bytes |
 //! | `DataPlane` | nodes ignore all hints, or the data plane could not be read | the same |
 //! | `UnseenOptIn` | the data plane needs a `topology-mode` that the Service lacks | every step sets it, and its dollars are a separate total. A first opt-in that needs `Auto` is listed last |
@@ -170,6 +170,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "InvalidAnnotation", "an annotation is invalid", invalid_annotation),
     rule(Blocker, ISTIO_MESH, "Istio ignores hints", bypass::istio_mesh),
     rule(Blocker, KUMA_MESH, "Kuma ignores hints", bypass::kuma_mesh),
+    rule(Blocker, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
     rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
     rule(Blocker, "PodsOnNotReadyNodes", "dead pods are still marked ready", nodes::pods_on_not_ready_nodes),
@@ -221,7 +222,6 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, HEADLESS_TWIN, "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
     rule(Doubt, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),
-    rule(Doubt, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
     rule(Doubt, RESOURCE_CLAIM, "a claimed device may limit the pods, not their CPU", cpu::resource_claim),
     rule(Doubt, OPEN_CONNECTIONS, STAY_OPEN, open_connections),
     rule(Doubt, BUSY_GAIN, "Overlap would make a pod busy", cpu::busy_gain),

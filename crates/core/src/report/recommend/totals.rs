@@ -23,6 +23,8 @@ pub struct StepTotals {
     pub monthly_cost: Option<Steps>,
     /// The same by the upper estimate of the bytes.
     pub upper_monthly_cost: Option<Steps>,
+    /// The traffic in zone by that estimate.
+    pub upper_in_zone: Option<Steps>,
     /// Whether the figures of some Services rest on where zonewise has found their clients.
     #[serde(skip)]
     pub knows_some_clients: bool,
@@ -38,26 +40,29 @@ impl StepTotals {
             in_zone_if_followed: None,
             monthly_cost: None,
             upper_monthly_cost: None,
+            upper_in_zone: None,
             knows_some_clients: false,
             actions: BTreeMap::new(),
         };
+        let mut upper_bytes = 0.0;
+        let mut upper_in_zone = Steps::default();
         for choice in choices {
             *totals.actions.entry(choice.verdict.action).or_default() += 1;
-            let Some((in_zone, followed)) = choice.in_zone().zip(choice.in_zone_if_followed())
+            let (Some(in_zone), Some(followed)) = (choice.in_zone(), choice.in_zone_if_followed())
             else {
                 continue;
             };
             if let Some(bytes) = survey.traffic.and_then(|it| it.bytes(&choice.service)) {
-                let add = |sum: &mut Option<Steps>, served| {
+                let add_cost = |sum: &mut Option<Steps>, served| {
                     let all = Price(bytes.report.price_per_gb).monthly(served);
                     sum.get_or_insert_default()
                         .add(in_zone, |it| all * (1.0 - it).max(0.0));
                 };
-                add(&mut totals.monthly_cost, bytes.served);
-                add(
-                    &mut totals.upper_monthly_cost,
-                    bytes.upper.unwrap_or(bytes.served),
-                );
+                let upper = bytes.upper.unwrap_or(bytes.served);
+                add_cost(&mut totals.monthly_cost, bytes.served);
+                add_cost(&mut totals.upper_monthly_cost, upper);
+                upper_bytes += upper;
+                upper_in_zone.add(in_zone, |it| upper * it);
             }
             let share = weights.share(choice);
             if share <= 0.0 {
@@ -73,6 +78,10 @@ impl StepTotals {
                 .in_zone_if_followed
                 .get_or_insert_default()
                 .add(followed, |it| share * it);
+        }
+        if upper_bytes > 0.0 {
+            let shares = totals.upper_in_zone.get_or_insert_default();
+            shares.add(upper_in_zone, |it| it / upper_bytes);
         }
         totals
     }

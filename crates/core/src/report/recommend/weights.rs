@@ -11,6 +11,7 @@ use crate::cluster::routed::routed_endpoints;
 use crate::cluster::sampling::Sampling;
 use crate::planner::counts::ratio;
 use crate::report::Survey;
+use crate::report::advice::output::DoubtReport;
 
 /// What stands for the traffic of a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -135,9 +136,26 @@ fn cores_of(sampling: Option<&Sampling>, (namespace, pod): &Pod) -> Option<f64> 
     Some(samples.possible(*pod)?.load)
 }
 
-/// The cores of each Service's ready pods. Services that have the same pod divide its CPU evenly.
+/// The cores of each Service's ready pods. Services that have the same pod divide its CPU evenly,
+/// but one with only metrics ports takes no part from the others.
 fn cores(survey: &Survey<'_>, sampling: Option<&Sampling>, choices: &[&Choice]) -> Vec<f64> {
-    let pods_of: Vec<_> = choices.iter().map(|it| ready_pods(survey, it)).collect();
+    let is_for_metrics = |choice: &Choice| {
+        choice
+            .row
+            .doubts
+            .iter()
+            .any(DoubtReport::is_about_metrics_ports)
+    };
+    let others = choices.iter().filter(|it| !is_for_metrics(it));
+    let served: BTreeSet<Pod> = others.flat_map(|it| ready_pods(survey, it)).collect();
+    let mut pods_of = Vec::new();
+    for choice in choices {
+        let mut pods = ready_pods(survey, choice);
+        if is_for_metrics(choice) {
+            pods.retain(|pod| !served.contains(pod));
+        }
+        pods_of.push(pods);
+    }
     let mut services_of: HashMap<&Pod, u64> = HashMap::new();
     for pod in pods_of.iter().flatten() {
         *services_of.entry(pod).or_default() += 1;
