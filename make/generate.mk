@@ -4,6 +4,10 @@
 reference: need-rust ## Write docs/reference.md from the flags, annotations and metrics (Linux)
 	@GOLDEN_WRITE=1 cargo test --quiet --workspace --test process docs::reference
 
+.PHONY: golden-reports
+golden-reports: need-rust ## Write tests/process/golden: what explain, recommend and strip print for the examples
+	@GOLDEN_WRITE=1 cargo test --quiet --workspace --test process golden::
+
 .PHONY: chart-files
 chart-files: need-rust ## Write the chart's fallback-values.yaml from its values.yaml, and its flags.yaml from the program
 	@GOLDEN_WRITE=1 cargo test --quiet --workspace --test chart generated::

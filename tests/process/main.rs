@@ -10,6 +10,7 @@ mod check;
 mod docs;
 mod events;
 mod exposition;
+mod golden;
 mod input;
 mod installed;
 mod invocation;
