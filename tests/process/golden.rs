@@ -18,11 +18,7 @@ const EXAMPLES: [(&str, &[&str], &str); 3] = [
         &["cluster", "measured-load"],
         "shop/payments",
     ),
-    (
-        "callers-and-regions",
-        &["callers-and-regions"],
-        "shop/api",
-    ),
+    ("callers-and-regions", &["callers-and-regions"], "shop/api"),
 ];
 
 const TEXTS: [&str; 6] = [

@@ -28,8 +28,7 @@
 pub(crate) mod driver;
 pub(crate) mod judge;
 mod learning;
-pub(crate) mod preview;
-mod sample;
+pub(crate) mod sample;
 mod state;
 mod tracker;
 

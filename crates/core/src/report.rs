@@ -30,6 +30,7 @@ mod notes;
 pub(crate) mod one_sample;
 mod outage;
 mod patch;
+pub(crate) mod preview;
 pub(crate) mod recommend;
 mod regions;
 mod remeasure;

@@ -3,13 +3,13 @@
 
 pub(super) mod estimator;
 pub(super) mod fitting;
-pub(super) mod measurement;
-pub(super) mod namespace;
-pub(super) mod outliers;
-pub(super) mod pods;
-pub(super) mod recent_change;
-pub(super) mod routing;
-pub(super) mod sampling;
+pub(crate) mod measurement;
+pub(crate) mod namespace;
+pub(crate) mod outliers;
+pub(crate) mod pods;
+pub(crate) mod recent_change;
+pub(crate) mod routing;
+pub(crate) mod sampling;
 pub(super) mod shares;
-pub(super) mod silence;
+pub(crate) mod silence;
 pub(super) mod zone_means;

@@ -4,11 +4,11 @@ use super::advice::findings::STAY_OPEN;
 use super::advice::judge::MIN_CHANGE;
 use super::advice::output::DoubtReport;
 use super::full_row::FullRow;
+use super::preview::{InZoneGain, Outlook, Protection};
 use super::safety_net::Effect;
 use super::{Depth, Survey};
 use crate::cluster::signs::ProxiedServices;
 use crate::cluster::store::ServiceState;
-use crate::load::preview::{InZoneGain, Outlook, Protection};
 
 /// For the Service `namespace/name`, which the safety net covers.
 pub fn net_outlook(survey: &Survey<'_>, service: &str) -> Outlook {

@@ -35,6 +35,7 @@ use self::weights::Weights;
 use super::bypassed::bypass_doubt;
 use super::full_row::FullRow;
 use super::net_outlook::net_outlook;
+use super::preview::{History, PeakLoad, PreviewInput};
 use super::safety_net::installation::NetInstallation;
 use super::survey::{Loads, Observer};
 use super::{Depth, Filter, Keyword, Survey, split};
@@ -43,7 +44,6 @@ use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::rewrite_limit::{MAX_REWRITES, fits_rewrite_limit};
 use crate::cluster::rewrites::Rewrites;
 use crate::cluster::sampling::Sampling;
-use crate::load::preview::{History, PeakLoad, PreviewInput};
 
 /// A caveat names a Service that the totals leave out if its pods use this part of all CPU.
 const LARGE: f64 = 0.05;

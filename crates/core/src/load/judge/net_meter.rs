@@ -190,11 +190,7 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
 
 /// Each zone's demand, in the unit of the loads `by_pod`. Outliers count, because a lost pod's
 /// connections go to the others. `None` without any load, or if a group of peers has no sample.
-pub(in crate::load) fn fit(
-    routing: &Routing,
-    by_pod: &[Option<f64>],
-    present: &[f64],
-) -> Option<Vec<f64>> {
+pub(crate) fn fit(routing: &Routing, by_pod: &[Option<f64>], present: &[f64]) -> Option<Vec<f64>> {
     let peers = routing.by_peers(by_pod).map(|loads| Peers {
         sampled: loads.iter().flatten().count(),
         load: mean(loads.iter().flatten().copied()),

@@ -25,13 +25,13 @@ use crate::cluster::utilization::Basis;
 use crate::load::sample::namespace::CachedService;
 
 /// A container above this share of a guessed capacity has disproved the guess.
-pub(in crate::load) const DISPROVED: f64 = 1.05;
+pub(crate) const DISPROVED: f64 = 1.05;
 
 /// For so many windows, the loop remembers what pods have shown of their size.
 const MEMORY_WINDOWS: usize = 60;
 
 /// The CPU of one pod whose resources are known. All figures are cores.
-pub(in crate::load) struct PodCpu<'a> {
+pub(crate) struct PodCpu<'a> {
     pub sample: &'a Sample,
     /// What each container uses of its capacity.
     pub usages: Vec<Usage>,
@@ -53,10 +53,7 @@ enum Size {
 
 impl<'a> PodCpu<'a> {
     /// `None` if the pod has no current sample, or its resources could not be read.
-    pub(in crate::load) fn of(
-        service: &CachedService<'a>,
-        endpoint: &EndpointRecord,
-    ) -> Option<Self> {
+    pub(crate) fn of(service: &CachedService<'a>, endpoint: &EndpointRecord) -> Option<Self> {
         let pod = endpoint.pod?;
         let sample = service.current_sample(pod)?;
         let containers = || service.samples().containers(pod);
@@ -102,7 +99,7 @@ impl<'a> PodCpu<'a> {
 
 /// What the pods of a Service have shown of their size.
 #[derive(Debug, Default)]
-pub(in crate::load) struct PodSize {
+pub(crate) struct PodSize {
     /// The last window in which the request was tiny, or the average pod exceeded it.
     small_request_in: Option<usize>,
     threads: Threads,
@@ -110,7 +107,7 @@ pub(in crate::load) struct PodSize {
 
 impl PodSize {
     /// `pods` have finished warming up.
-    pub(in crate::load) fn observe<'a>(
+    pub(crate) fn observe<'a>(
         &mut self,
         service: &CachedService<'_>,
         pods: impl Iterator<Item = &'a PodCpu<'a>> + Clone,
@@ -145,12 +142,12 @@ impl PodSize {
         }
     }
 
-    pub(in crate::load) fn is_request_too_small(&self) -> bool {
+    pub(crate) fn is_request_too_small(&self) -> bool {
         self.small_request_in.is_some()
     }
 
     /// The pod's share of the size that a CPU target refers to.
-    pub(in crate::load) fn share_for_target(&self, cpu: &PodCpu<'_>) -> f64 {
+    pub(crate) fn share_for_target(&self, cpu: &PodCpu<'_>) -> f64 {
         let cores = match cpu.size {
             Size::Annotated(cores) => cores,
             Size::Read { request, limit, .. } => match (request, limit) {
@@ -163,7 +160,7 @@ impl PodSize {
     }
 
     /// The busiest container's share of one core; 0 if the pod counts as having more.
-    pub(in crate::load) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
+    pub(crate) fn share_of_thread(&self, cpu: &PodCpu<'_>) -> f64 {
         match cpu.size {
             Size::Read {
                 asks_for_several_cores,

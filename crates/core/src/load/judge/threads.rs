@@ -13,7 +13,7 @@
 use std::ops::{Range, RangeInclusive};
 
 /// One thread, its runtime's helpers and the error of a sample stay below so many cores.
-pub(in crate::load) const SEVERAL: f64 = 1.25;
+pub(crate) const SEVERAL: f64 = 1.25;
 
 /// The cores of a thread that is full.
 const ONE: Range<f64> = 0.9..1.1;
@@ -25,7 +25,7 @@ const PROOF_WINDOWS: usize = 3;
 const MEMORY_WINDOWS: usize = 60;
 
 #[derive(Debug, Default)]
-pub(in crate::load) struct Threads {
+pub(crate) struct Threads {
     /// The window of the last reading with pods.
     window: Option<usize>,
     /// The last windows in a row with several cores. Once they are a proof, they may have gaps.
@@ -39,7 +39,7 @@ pub(in crate::load) struct Threads {
 
 impl Threads {
     /// `cores` are those of the Service's busiest container.
-    pub(in crate::load) fn observe(&mut self, cores: f64, is_helped: bool, window: usize) {
+    pub(crate) fn observe(&mut self, cores: f64, is_helped: bool, window: usize) {
         if self.window.is_none() || !is_helped {
             self.has_inherited_help = is_helped;
         }
@@ -62,7 +62,7 @@ impl Threads {
     }
 
     /// Like [`Self::observe`], if one sample is enough.
-    pub(in crate::load) fn trust(&mut self, cores: f64, is_spread: bool, window: usize) {
+    pub(crate) fn trust(&mut self, cores: f64, is_spread: bool, window: usize) {
         if cores > SEVERAL || (is_spread && self.trusted_in.is_some()) {
             self.trusted_in = Some(window);
         }
@@ -80,7 +80,7 @@ impl Threads {
     }
 
     /// A pod `asks_for_several` cores if a container's request and limit both exceed one.
-    pub(in crate::load) fn may_be_one(&self, asks_for_several: bool) -> bool {
+    pub(crate) fn may_be_one(&self, asks_for_several: bool) -> bool {
         if self.trusted_in.is_some() {
             return false;
         }

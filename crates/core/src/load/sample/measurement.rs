@@ -95,7 +95,7 @@ impl Fit {
 
 /// The current samples of a Service whose pods are not idle, and the demand that is fitted to them.
 #[derive(Debug)]
-pub(in crate::load) struct PodLoads<'a> {
+pub(crate) struct PodLoads<'a> {
     pub routing: &'a Routing,
     /// The sample of each pod, in the order of `routing.pods`.
     pub by_pod: Vec<Option<f64>>,
@@ -106,7 +106,7 @@ pub(in crate::load) struct PodLoads<'a> {
     /// Whether the loads are CPU, a part of which does not depend on traffic.
     pub is_cpu: bool,
     /// The load of each group of peers, as far as it is [`Counted`].
-    pub peers: Vec<Peers>,
+    pub(in crate::load) peers: Vec<Peers>,
     pub fit: Fit,
     /// The sum of the squared differences between the samples and the fitted loads.
     error: f64,
@@ -114,7 +114,7 @@ pub(in crate::load) struct PodLoads<'a> {
 
 impl PodLoads<'_> {
     /// Treats this pod as an outlier. Without peers, it counts like the other pods of the Service.
-    pub(in crate::load) fn leave_out(&mut self, id: PodId) {
+    pub(crate) fn leave_out(&mut self, id: PodId) {
         let mut loads = self.by_pod.clone();
         for (load, pod) in loads.iter_mut().zip(&self.routing.pods) {
             if pod.id == Some(id) {
@@ -134,7 +134,7 @@ impl PodLoads<'_> {
 
 /// The pods whose CPU counts as their zones' demand.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::load) enum Counted {
+pub(crate) enum Counted {
     /// Neither canaries nor outliers, which would pass for more requests.
     Typical,
     /// Connection pools leave a new pod nearly idle, so an outlier can have most of a zone's traffic.
@@ -143,7 +143,7 @@ pub(in crate::load) enum Counted {
 
 /// Measures by the routing that explains the samples best: the clients of a dual-stack Service mostly use one address
 /// type. `present` has each zone's present share of the weights.
-pub(in crate::load) fn measure<'a>(
+pub(crate) fn measure<'a>(
     routings: &'a [Routing],
     capacity: &MeasuredCapacity,
     present: &[f64],

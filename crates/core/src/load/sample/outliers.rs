@@ -11,7 +11,7 @@ const OUTLIER: f64 = 1.5;
 
 /// The loads of some peers, with an outlier replaced by the mean of the others. So 100, 120 and 400 count as 100, 120 and
 /// 110. Two busy pods are no outliers: 100, 400 and 400 stay as they are.
-pub(in crate::load) fn replace(loads: &[Option<f64>]) -> Vec<Option<f64>> {
+pub(crate) fn replace(loads: &[Option<f64>]) -> Vec<Option<f64>> {
     let mut typical = loads.to_vec();
     let Some((outlier, others)) = find(loads) else {
         return typical;
@@ -26,7 +26,7 @@ pub(in crate::load) fn replace(loads: &[Option<f64>]) -> Vec<Option<f64>> {
 
 /// Whether one of two peers is busy and the other does next to nothing. Nothing then shows which is typical, and
 /// believing the idle one would erase its zone's demand.
-pub(in crate::load) fn is_ambiguous(loads: &[Option<f64>], service_mean: f64) -> bool {
+pub(crate) fn is_ambiguous(loads: &[Option<f64>], service_mean: f64) -> bool {
     let Some((outlier, others)) = find(loads) else {
         return false;
     };

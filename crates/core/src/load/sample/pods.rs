@@ -27,7 +27,7 @@ const PODS_PER_LOSS: usize = 4;
 
 /// The pods that have been ready, for as long as the slices list them.
 #[derive(Debug, Default)]
-pub(in crate::load) struct PodHistory {
+pub(crate) struct PodHistory {
     /// Sorted. `None` before the first look.
     known: Option<Box<[(PodId, State)]>>,
     /// The state of the Service in the last look. It is only compared.
@@ -72,7 +72,7 @@ impl State {
 impl PodHistory {
     /// Compares the slices with the last look. `window` is the length of a window. `replanned_at` is when new weights were
     /// stored, if that has happened since.
-    pub(in crate::load) fn look(
+    pub(crate) fn look(
         &mut self,
         snapshot: &Snapshot<'_>,
         now: Timestamp,
@@ -132,7 +132,7 @@ impl PodHistory {
     }
 
     /// Samples arrive late, so a pod stays young for as long as its sample began while it was.
-    pub(in crate::load) fn age(
+    pub(crate) fn age(
         &mut self,
         window: SignedDuration,
         sample_start: impl Fn(PodId) -> Timestamp,
@@ -143,37 +143,34 @@ impl PodHistory {
     }
 
     /// Whether the last look saw this state of the Service.
-    pub(in crate::load) fn has_seen(&self, state: &Arc<ServiceState>) -> bool {
+    pub(crate) fn has_seen(&self, state: &Arc<ServiceState>) -> bool {
         self.seen.as_ptr() == Arc::as_ptr(state)
     }
 
-    pub(in crate::load) fn is_young(&self, pod: PodId) -> bool {
+    pub(crate) fn is_young(&self, pod: PodId) -> bool {
         self.young.contains_key(&pod)
     }
 
     /// Whether the pod is young, and came into a zone without ready pods.
-    pub(in crate::load) fn is_first_in_zone(&self, pod: PodId) -> bool {
+    pub(crate) fn is_first_in_zone(&self, pod: PodId) -> bool {
         self.young.get(&pod).is_some_and(|it| it.is_first_in_zone)
     }
 
-    pub(in crate::load) fn has_young_pods(&self) -> bool {
+    pub(crate) fn has_young_pods(&self) -> bool {
         !self.young.is_empty()
     }
 
-    pub(in crate::load) fn has_lost_pods(&self) -> bool {
+    pub(crate) fn has_lost_pods(&self) -> bool {
         !self.lost.is_empty()
     }
 
     /// Whether the pod has just lost readiness, and was still ready when `sample` began.
-    pub(in crate::load) fn was_lost_after(&self, pod: PodId, sample: &Sample) -> bool {
+    pub(crate) fn was_lost_after(&self, pod: PodId, sample: &Sample) -> bool {
         self.lost.get(&pod).is_some_and(|at| sample.from < *at)
     }
 
     /// A zone in which several pods have just lost readiness, although their nodes work.
-    pub(in crate::load) fn zone_with_losses(
-        &self,
-        snapshot: &Snapshot<'_>,
-    ) -> Option<EndpointZone> {
+    pub(crate) fn zone_with_losses(&self, snapshot: &Snapshot<'_>) -> Option<EndpointZone> {
         if self.lost.len() < 2 {
             return None;
         }
@@ -197,7 +194,7 @@ impl PodHistory {
 }
 
 /// Whether the load of so many `pods` barely changes if some of them have `changed`.
-pub(in crate::load) fn is_small_change(changed: usize, pods: usize) -> bool {
+pub(crate) fn is_small_change(changed: usize, pods: usize) -> bool {
     changed * PODS_PER_CHANGE <= pods
 }
 
@@ -208,7 +205,7 @@ fn count_ready(pods: &[(PodId, State)]) -> usize {
 
 /// The pods that have a port, ready or not, sorted. A pod has an endpoint for each address type,
 /// and the first stands for it.
-pub(in crate::load) fn pods<'a>(snapshot: &'a Snapshot<'_>) -> Vec<(PodId, &'a EndpointRecord)> {
+pub(crate) fn pods<'a>(snapshot: &'a Snapshot<'_>) -> Vec<(PodId, &'a EndpointRecord)> {
     let state = snapshot.service().into_iter();
     let endpoints = state.flat_map(|state| routed_endpoints(state));
     let mut pods: Vec<_> = endpoints.filter_map(|it| Some((it.pod?, it))).collect();

@@ -10,11 +10,11 @@ use crate::decide::traffic::{self, PortTraffic};
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::planner::zone_set::ZoneSet;
 
-pub(in crate::load) const ADDRESS_TYPES: [AddressType; 2] = [AddressType::Ipv4, AddressType::Ipv6];
+pub(crate) const ADDRESS_TYPES: [AddressType; 2] = [AddressType::Ipv4, AddressType::Ipv6];
 
 /// The ready pods of one address type, with the zones that they serve.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::load) struct Routing {
+pub(crate) struct Routing {
     /// Sorted, so that pods with the same hints follow each other.
     pub pods: Vec<Pod>,
     /// How many pods serve each zone; 0 for a zone that uses all pods.
@@ -23,7 +23,7 @@ pub(in crate::load) struct Routing {
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 // The order of the fields is the sort order, and `Routing::peers` needs `serves` first.
-pub(in crate::load) struct Pod {
+pub(crate) struct Pod {
     /// The zones that use this pod, without those that use all pods.
     pub serves: ZoneSet,
     pub region: Option<u16>,
@@ -34,7 +34,7 @@ pub(in crate::load) struct Pod {
 
 impl Routing {
     /// The routings of the address types that have hints. The result is never empty.
-    pub(in crate::load) fn all(snapshot: &Snapshot<'_>) -> Result<Vec<Self>, Silence> {
+    pub(crate) fn all(snapshot: &Snapshot<'_>) -> Result<Vec<Self>, Silence> {
         // kube-proxy does not follow the hints of such a Service, even if its slices have some.
         if let Some(state) = snapshot.service()
             && let Some(service) = &state.service
@@ -112,21 +112,18 @@ impl Routing {
     }
 
     /// The groups of *peers*, which are pods with the same hints.
-    pub(in crate::load) fn peers(&self) -> impl Iterator<Item = &[Pod]> {
+    pub(crate) fn peers(&self) -> impl Iterator<Item = &[Pod]> {
         self.pods.chunk_by(|one, other| one.serves == other.serves)
     }
 
     /// Splits `items`, one for each pod, as [`Self::peers`] splits the pods.
-    pub(in crate::load) fn by_peers<'a, T>(
-        &self,
-        mut items: &'a [T],
-    ) -> impl Iterator<Item = &'a [T]> {
+    pub(crate) fn by_peers<'a, T>(&self, mut items: &'a [T]) -> impl Iterator<Item = &'a [T]> {
         let sizes = self.peers().map(<[_]>::len);
         sizes.filter_map(move |size| items.split_off(..size))
     }
 
     /// The load of each pod if the zones send `demand`.
-    pub(in crate::load) fn loads(&self, demand: &[f64]) -> Vec<f64> {
+    pub(crate) fn loads(&self, demand: &[f64]) -> Vec<f64> {
         // The zones that use all pods add the same load to each.
         let zones = demand.iter().zip(&self.serving);
         let everywhere = zones.filter(|(_, serving)| **serving == 0);
@@ -141,7 +138,7 @@ impl Routing {
     }
 
     /// Equal for Services with the same pods, whatever their hints are.
-    pub(in crate::load) fn pod_set(&self, namespace: &str) -> u64 {
+    pub(crate) fn pod_set(&self, namespace: &str) -> u64 {
         let hash =
             |pod: &Pod| foldhash::quality::FixedState::default().hash_one((namespace, pod.id));
         // The hints decide the order of the pods, and a sum does not depend on it.
@@ -165,7 +162,7 @@ pub(crate) fn has_twin_zones(snapshot: &Snapshot<'_>) -> bool {
 }
 
 /// The ports of one address type that have ready endpoints, with their traffic if the zones send `weights`.
-pub(in crate::load) fn ports(
+pub(crate) fn ports(
     snapshot: &Snapshot<'_>,
     address_type: AddressType,
     weights: &[u64],
@@ -186,10 +183,10 @@ pub(in crate::load) fn ports(
     ports
 }
 
-pub(in crate::load) fn float(count: usize) -> f64 {
+pub(crate) fn float(count: usize) -> f64 {
     crate::planner::counts::ratio(count as u64, 1)
 }
 
-pub(in crate::load) fn mean(values: impl Iterator<Item = f64> + Clone) -> f64 {
+pub(crate) fn mean(values: impl Iterator<Item = f64> + Clone) -> f64 {
     values.clone().sum::<f64>() / float(values.count())
 }

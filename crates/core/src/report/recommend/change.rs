@@ -12,8 +12,8 @@ use crate::cluster::annotations::{
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::opt_in::AnnotationChange;
-use crate::load::preview::traffic_distribution;
 use crate::planner::heuristic::Heuristic;
+use crate::report::preview::traffic_distribution;
 use crate::report::{command, split};
 
 /// Annotations by their keys. `None` removes one.

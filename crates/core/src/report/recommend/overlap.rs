@@ -18,13 +18,13 @@ use crate::decide::start::would_start;
 use crate::decide::traffic::{PortTraffic, by_port};
 use crate::load::first_steps;
 use crate::load::judge::fullness::{fills_pods, would_be_busy_from};
-use crate::load::preview::{FULL, PeakLoad};
 use crate::planner::counts::ROUNDING;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::report::Survey;
 use crate::report::dry_run::DryRun;
+use crate::report::preview::{FULL, PeakLoad};
 use crate::report::spread::{least_spread, with_fixed_spread};
 use crate::report::trial::Stripping;
 

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use super::change::ServiceChange;
-use crate::load::preview::PeakLoad;
 use crate::report::Keyword;
 use crate::report::bypassed::bypass_doubt;
 use crate::report::full_row::{FullRow, ignored_hints_doubt};
+use crate::report::preview::PeakLoad;
 
 /// What to change on a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use super::assumption::with_field;
-use super::caveats::{self, PodCaveat, THROTTLED};
+use super::caveats::{PodCaveat, THROTTLED};
 use super::demand::{Container, Demand, UNEVEN};
 use super::history::{Peaks, Week};
 use super::zoneless::require_zones;
-use super::{PreviewInput, Unknown};
+use super::{PreviewInput, Unknown, caveats};
 use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
