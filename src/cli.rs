@@ -27,6 +27,7 @@ mod decisions;
 mod demo;
 mod explain;
 mod files;
+mod given;
 mod help;
 mod installed;
 mod interaction;
@@ -198,6 +199,7 @@ pub fn main() -> ExitCode {
         .or_else(|error| certs::parse_with_variables(command(), error))
         .unwrap_or_else(|error| error.exit());
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    given::remember(&matches);
 
     // kube's connections also use the default provider.
     // This fails only if a provider is installed already.

@@ -1,48 +1,100 @@
-//! Fills the [`Survey`] of every command.
+//! The one reader of the commands. It collects the facts that a [`Survey`] refers to.
 //!
-//! A command lists what it needs and may read, and hands that to [`Surveyor::new`]. The load stays
-//! unknown until the command takes a sample.
+//! A command reads what it needs and may read. Any other fact stays unknown.
 
 pub(crate) mod metrics;
 
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use kube::Client;
 
+use self::metrics::Purpose;
 use crate::warning::warn;
 use zonewise_client::api::loader::{Listed, load};
 use zonewise_client::api::{ApiError, PAGE_TIMEOUT};
+use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_client::samples::metrics_api::MetricsApi;
+use zonewise_client::samples::source::SampleSource;
 use zonewise_client::webhook_configuration::scope::{Scope, is_excluded};
 use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::{Cluster, ClusterOptions, Resource, Writer};
-use zonewise_core::internal::{DataPlane, Loads, NetInstallation, Observer, OneSample, Survey};
-use zonewise_core::report::{Depth, Filter, ServiceFallback};
+use zonewise_core::cluster::store::{Cluster, Resource, Writer};
+use zonewise_core::internal::{
+    DataPlane, Loads, NetInstallation, Observer, OneSample, Platform, Survey,
+};
+use zonewise_core::report::{Filter, ServiceFallback, SourceObjects, TrafficTable};
 use zonewise_core::settings::Settings;
 
 /// An emergency can't wait long for the pods' CPU. Without it, the load is unknown.
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The lists of a cluster, and from when on samples fit its slices.
-pub(crate) struct Lists {
-    pub writer: Writer,
+type Excludes = dyn Fn(&str, &SliceRecord) -> bool;
+
+/// The fields are those of a [`Survey`]. A clone shares the large ones.
+#[derive(Clone)]
+pub(crate) struct Surveyor {
+    pub cluster: Arc<Cluster>,
+    pub settings: Settings,
+    pub data_plane: DataPlane,
+    pub installation: NetInstallation,
+    pub platform: Platform,
+    /// From when on samples fit the slices.
     pub steady: Vec<SteadySlice>,
+    pub sampling: Option<Rc<Sampling>>,
+    pub peaks: Rc<Peaks>,
+    pub traffic: Option<Arc<TrafficTable>>,
+    excludes: Rc<Excludes>,
+    loads: Option<Rc<OneSample>>,
 }
 
-impl Lists {
-    pub(crate) fn new(options: ClusterOptions) -> Self {
+impl Surveyor {
+    /// For a report on what would happen if zonewise ran and saw every slice.
+    pub(crate) fn new(cluster: Arc<Cluster>, settings: Settings, data_plane: DataPlane) -> Self {
         Self {
-            writer: Writer::with_options(options),
+            cluster,
+            settings,
+            data_plane,
+            installation: NetInstallation::default(),
+            platform: Platform::default(),
             steady: Vec::new(),
+            sampling: None,
+            peaks: Rc::new(Peaks::NotAsked),
+            traffic: None,
+            excludes: Rc::new(|_, _| false),
+            loads: None,
         }
     }
 
-    /// Lists one resource. A `namespace` limits only Services and slices.
-    pub(crate) async fn read(
+    /// Takes the webhook's selectors.
+    pub(crate) fn set_scopes(&mut self, scopes: Vec<Scope>) {
+        let cluster = self.cluster.clone();
+        self.excludes = Rc::new(move |name, slice| is_excluded(&scopes, &cluster, name, slice));
+    }
+
+    /// The `source` borrows the objects, so its owner passes it.
+    pub(crate) fn survey<'a>(&'a self, source: Option<&'a SourceObjects<'a>>) -> Survey<'a> {
+        Survey {
+            cluster: &self.cluster,
+            settings: &self.settings,
+            source,
+            excludes: &*self.excludes,
+            data_plane: self.data_plane,
+            observer: Observer::Command(self.installation),
+            loads: self.loads.as_deref().map_or(Loads::Unknown, Loads::Sampled),
+            traffic: self.traffic.as_deref(),
+            sampling: self.sampling.as_deref(),
+            history: self.peaks.history(),
+            platform: self.platform,
+        }
+    }
+
+    /// Lists one resource into the cluster's `writer`. A `namespace` limits only Services and slices.
+    pub(crate) async fn list(
         &mut self,
         client: &Client,
+        writer: &mut Writer,
         resource: Resource,
         mut namespace: Option<&str>,
     ) -> Result<(), ApiError> {
@@ -56,81 +108,37 @@ impl Lists {
                 self.steady.extend(SteadySlice::read(&object.read()));
             }
         };
-        load(client, &mut self.writer, resource, namespace, keep).await
-    }
-}
-
-/// What a command knows beyond the listed objects.
-#[derive(Clone)]
-pub(crate) struct Context {
-    pub settings: Settings,
-    /// The webhook's selectors; empty if they are unknown.
-    pub scopes: Vec<Scope>,
-    pub installation: NetInstallation,
-    pub data_plane: DataPlane,
-}
-
-impl Context {
-    /// For a report on what would happen if zonewise ran and saw every slice.
-    pub(crate) fn assumed(settings: Settings, data_plane: DataPlane) -> Self {
-        Self {
-            settings,
-            scopes: Vec::new(),
-            installation: NetInstallation::default(),
-            data_plane,
-        }
-    }
-}
-
-type Excludes = dyn Fn(&str, &SliceRecord) -> bool;
-
-/// Owns the facts that a [`Survey`] refers to.
-pub(crate) struct Surveyor {
-    cluster: Arc<Cluster>,
-    context: Context,
-    excludes: Box<Excludes>,
-    sample: Option<OneSample>,
-}
-
-impl Surveyor {
-    pub(crate) fn new(cluster: Arc<Cluster>, context: Context) -> Self {
-        let scopes = context.scopes.clone();
-        Self {
-            cluster: cluster.clone(),
-            context,
-            excludes: Box::new(move |name, slice| is_excluded(&scopes, &cluster, name, slice)),
-            sample: None,
-        }
+        load(client, writer, resource, namespace, keep).await
     }
 
-    /// A command that keeps the source objects or reads bytes adds those.
-    pub(crate) fn survey(&self, depth: Depth) -> Survey<'_> {
-        Survey {
-            cluster: &self.cluster,
-            settings: &self.context.settings,
-            depth,
-            source: None,
-            excludes: &*self.excludes,
-            data_plane: self.context.data_plane,
-            observer: Observer::Command(self.context.installation),
-            loads: self.sample.as_ref().map_or(Loads::Unknown, Loads::Sampled),
-            traffic: None,
-        }
-    }
-
-    /// Takes the load of the `filter`'s Services from samples that were read already.
-    pub(crate) fn measure(&mut self, sampling: Option<&Sampling>, filter: &Filter) {
-        let settings = &self.context.settings;
-        self.sample = sampling.map(|it| OneSample::of(&self.cluster, settings, it, filter));
-    }
-
-    /// Reads the load of these Services, or warns that it can't.
+    /// Takes one sample of the selected Services' pods, or warns that it can't.
     pub(crate) async fn sample(
         &mut self,
-        client: &Client,
-        names: Vec<String>,
-        steady: Vec<SteadySlice>,
+        source: &dyn SampleSource,
+        filter: &Filter,
+        purpose: Purpose,
     ) {
+        let steady = std::mem::take(&mut self.steady);
+        let sampling = metrics::read(source, &self.survey(None), filter, steady, purpose).await;
+        self.sampling = sampling.map(Rc::new);
+    }
+
+    /// Takes the load of the `filter`'s Services from the samples.
+    pub(crate) fn measure(&mut self, filter: &Filter) {
+        if let Some(sampling) = &self.sampling {
+            let loads = OneSample::of(&self.cluster, &self.settings, sampling, filter);
+            self.loads = Some(loads.into());
+        }
+    }
+
+    /// Like [`Self::measure`], for the samples of files.
+    pub(crate) fn measure_files(&mut self, sampling: Option<&Sampling>) {
+        self.sampling = sampling.cloned().map(Rc::new);
+        self.measure(&Filter::default());
+    }
+
+    /// Samples and measures these Services, unless that takes long.
+    pub(crate) async fn measure_in_haste(&mut self, client: &Client, names: Vec<String>) {
         if names.is_empty() {
             return;
         }
@@ -139,10 +147,9 @@ impl Surveyor {
             ..Filter::default()
         };
         let source = MetricsApi::new(client.clone(), PAGE_TIMEOUT);
-        let survey = self.survey(Depth::Decisions);
-        let read = metrics::read(&source, &survey, &filter, steady, metrics::Purpose::Report);
+        let read = self.sample(&source, &filter, Purpose::Report);
         match tokio::time::timeout(SAMPLE_TIMEOUT, read).await {
-            Ok(sampling) => self.measure(sampling.as_ref(), &filter),
+            Ok(()) => self.measure(&filter),
             Err(_) => warn("no load is measured, because reading the pods' CPU takes too long"),
         }
     }
@@ -152,14 +159,13 @@ impl Surveyor {
         &mut self,
         client: &Client,
         names: &[impl AsRef<str>],
-        steady: Vec<SteadySlice>,
     ) -> Vec<ServiceFallback> {
-        let survey = self.survey(Depth::Decisions);
+        let survey = self.survey(None);
         let all = names.iter().filter_map(|it| survey.fallback(it.as_ref()));
         let (borrowers, mut all): (Vec<_>, Vec<_>) = all.partition(|it| it.borrows);
         let borrowers: Vec<String> = borrowers.into_iter().map(|it| it.service).collect();
-        self.sample(client, borrowers.clone(), steady).await;
-        let survey = self.survey(Depth::Decisions);
+        self.measure_in_haste(client, borrowers.clone()).await;
+        let survey = self.survey(None);
         all.extend(borrowers.iter().filter_map(|name| survey.fallback(name)));
         all
     }

@@ -15,14 +15,17 @@ use super::report::{
 use super::versions::{Version, kubelet};
 use crate::replicas::live::LiveReplica;
 use crate::replicas::{Installation, ReplicaError};
-use crate::survey::{Context, Lists, Surveyor};
+use crate::survey::Surveyor;
 use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::{self, Listed};
 use zonewise_client::status_api::list::Detail;
 use zonewise_core::cluster::rewrites::Rewrites;
 use zonewise_core::cluster::store::Resource;
+use zonewise_core::cluster::store::Writer;
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{FullRow, NetReports, Survey, lends_a_pod};
+use zonewise_core::internal::{
+    DataPlane, FullRow, NetReports, Survey, lends_a_pod, rewrites_when_decided,
+};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceFallback, ServiceRow};
 use zonewise_core::settings::Mode;
@@ -124,10 +127,13 @@ impl ClusterState {
 
     /// Lists nodes, namespaces, Services and slices. A failed list does not stop the others.
     pub(super) async fn read(client: &Client, rules: Rules) -> Self {
-        let mut lists = Lists::new(rules.options);
+        let mut writer = Writer::with_options(rules.options);
+        let mut surveyor = Surveyor::new(writer.cluster(), rules.settings, DataPlane::default());
+        surveyor.set_scopes(rules.scopes);
+        surveyor.installation = rules.installation;
         let mut kubelets = BTreeSet::new();
         let add = |node: &Listed| kubelets.extend(kubelet(node));
-        let nodes = loader::load(client, &mut lists.writer, Resource::Nodes, None, add).await;
+        let nodes = loader::load(client, &mut writer, Resource::Nodes, None, add).await;
 
         let mut others = Ok(());
         for resource in Resource::ALL {
@@ -135,27 +141,22 @@ impl ClusterState {
             if resource == Resource::Nodes {
                 continue;
             }
-            let listed = lists.read(client, resource, None).await;
+            let listed = surveyor.list(client, &mut writer, resource, None).await;
             if others.is_ok() {
                 others = listed;
             }
         }
         let detection = Detection::of_cluster(client, async || kubelets.first().copied()).await;
-        let context = Context {
-            settings: rules.settings,
-            scopes: rules.scopes,
-            installation: rules.installation,
-            data_plane: detection.data_plane(),
-        };
-        let names = lists.writer.cluster().service_names();
-        let mut surveyor = Surveyor::new(lists.writer.cluster(), context);
-        let fallbacks = surveyor.fallbacks(client, &names, lists.steady).await;
+        surveyor.data_plane = detection.data_plane();
+        let fallbacks = surveyor
+            .fallbacks(client, &writer.cluster().service_names())
+            .await;
         Self {
             nodes,
             others,
             kubelets,
             lacks_settings: rules.lacks_settings,
-            ..Self::decide(&surveyor.survey(Depth::Decisions), fallbacks)
+            ..Self::decide(&surveyor.survey(None), fallbacks)
         }
     }
 
@@ -163,18 +164,14 @@ impl ClusterState {
     fn decide(survey: &Survey<'_>, fallbacks: Vec<ServiceFallback>) -> Self {
         let cluster = survey.cluster;
         let names = cluster.service_names().into_iter();
-        let mut rewrites: Rewrites = names.clone().map(|name| cluster.rewrites(&name)).collect();
-        let mut rows = Vec::new();
-        for full in names.flat_map(|name| survey.full_rows(&name)) {
-            // Before an installation, the Services of a Namespace's opt-in or of the default mode have no hints yet.
-            // `check` tells what holds in the present mode, while the budget of `explain` also reserves room for Observe.
-            if full.mode == Mode::Active {
-                rewrites.slices = rewrites
-                    .slices
-                    .saturating_add_signed(full.pending_rewrites());
-            }
-            rows.push(full);
-        }
+        let rows: Vec<_> = names
+            .flat_map(|name| survey.rows(&name, Depth::Decisions))
+            .collect();
+        // Before an installation, the Services of a Namespace's opt-in or of the default mode have no hints yet.
+        // `check` tells what holds in the present mode, while the budget of `explain` also reserves room for Observe.
+        let active = rows.iter().filter(|row| row.mode == Mode::Active);
+        let mut rewrites = cluster.all_rewrites();
+        rewrites.slices = rewrites_when_decided(rewrites.slices, active);
         let covered = NetReports::of(&rows);
         Self {
             capacity: CapacityReport {
@@ -578,11 +575,10 @@ mod tests {
     }
 
     fn decide(cluster: Arc<Cluster>, settings: Settings, scope: Scope) -> ClusterState {
-        let mut context = Context::assumed(settings, DataPlane::default());
-        context.scopes.push(scope);
         let names = cluster.service_names();
-        let surveyor = Surveyor::new(cluster, context);
-        let survey = surveyor.survey(Depth::Decisions);
+        let mut surveyor = Surveyor::new(cluster, settings, DataPlane::default());
+        surveyor.set_scopes(vec![scope]);
+        let survey = surveyor.survey(None);
         let fallbacks = names.iter().filter_map(|name| survey.fallback(name));
         ClusterState::decide(&survey, fallbacks.collect())
     }

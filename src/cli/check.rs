@@ -7,7 +7,8 @@ use kube::Client;
 
 use super::connect::ClusterArgs;
 use super::decisions::DecisionArgs;
-use super::installed::{Discovery, is_given};
+use super::given::is_given;
+use super::installed::Discovery;
 use super::render::{self, Cell, Column, Indent, Output, Table};
 use super::repeat::Invocation;
 use super::{Failure, values};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::installed::{is_given, is_running};
+use super::given::{is_given, is_running};
 use super::{Failure, values, warn};
 use zonewise_client::api::{self, ApiError};
 pub(super) use zonewise_client::connect::ApiConnection;

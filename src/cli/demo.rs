@@ -23,12 +23,12 @@ use self::rescue::Rescue;
 use self::server::DemoServer;
 use super::files::{self, FileArgs};
 use super::{Failure, render};
-use crate::survey::{Context, Surveyor};
+use crate::survey::Surveyor;
 use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
 use zonewise_core::decide::Verdict;
 use zonewise_core::decide::rounds::Rounds;
 use zonewise_core::files::{Input, Objects, typed_slice};
-use zonewise_core::internal::{DataPlane, FullRow, NetReports, Survey, uneven_services};
+use zonewise_core::internal::{DataPlane, FullRow, NetReports, uneven_services};
 use zonewise_core::report::{
     Depth, Filter, Report, Savings, ServiceRow, Sort, SourceObjects, slice_name,
 };
@@ -160,17 +160,14 @@ fn settings(mode: Mode) -> Arc<Settings> {
 
 /// Also prints the warnings about the input that the report does not repeat.
 fn report(input: &Input, cluster: &Arc<Cluster>, settings: &Settings) -> Report<FullRow> {
-    let context = Context::assumed(settings.clone(), DataPlane::default());
-    let mut surveyor = Surveyor::new(cluster.clone(), context);
-    surveyor.measure(input.sampling.as_ref(), &Filter::default());
-    let survey = Survey {
-        source: Some(&SourceObjects::of_files(input)),
-        ..surveyor.survey(Depth::Remedies)
-    };
+    let mut surveyor = Surveyor::new(cluster.clone(), settings.clone(), DataPlane::default());
+    surveyor.measure_files(input.sampling.as_ref());
+    let source = SourceObjects::of_files(input);
+    let survey = surveyor.survey(Some(&source));
     let mut warnings = input.warnings.clone();
     warnings.retain(|warning| !survey.repeats(warning));
     files::warn(&warnings);
-    survey.full_list(&Filter::default(), Sort::Problems)
+    survey.list(&Filter::default(), Sort::Problems, Depth::Remedies)
 }
 
 /// Submits the slices in the order of the plan, because each result depends on the earlier ones. Fails unless they end as

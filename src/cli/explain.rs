@@ -15,28 +15,26 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use self::fail_on::{Basis, FailOn};
-use self::preview::Candidates;
+use self::preview::{Candidates, Question};
 use self::rewrites::ClusterRewrites;
 use self::services::ServiceArgs;
 use super::connect::ClusterArgs;
 use super::decisions::DecisionArgs;
 use super::files::FileArgs;
-use super::installed::is_given;
+use super::given::is_given;
 use super::price::PriceArgs;
 use super::prometheus::PrometheusArgs;
 use super::render;
 use super::repeat::Invocation;
 use super::replicas::ReplicaArgs;
 use super::view::data_plane::Interest;
-use super::view::{Origin, Request, View, bytes};
+use super::view::{Origin, Request, View};
 use super::{Failure, invalid, selection, values, warn};
 use crate::check::data_plane::Detection;
-use crate::survey::Surveyor;
 use crate::survey::metrics::Purpose;
 use zonewise_client::api::PAGE_TIMEOUT;
-use zonewise_core::cluster::rewrites::Rewrites;
 use zonewise_core::files::Retention;
-use zonewise_core::internal::{NetInstallation, NetReports, Survey};
+use zonewise_core::internal::{NetReports, Survey};
 use zonewise_core::report::{Depth, Filter, ServiceRow};
 
 /// Explain the decision for each Service
@@ -117,6 +115,8 @@ pub(super) struct ExplainArgs {
     price: PriceArgs,
     #[arg(skip)]
     invocation: Invocation,
+    #[arg(skip)]
+    question: Question,
 }
 
 #[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
@@ -197,6 +197,15 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     let names = args.files.take_names(selection::is_name);
     args.invocation = Invocation::read(matches, &names);
     args.services.selection.add_names(names);
+    args.question = Question {
+        has_net_flag: is_given("safety_net") && args.decisions.cluster_options().safety_net,
+        has_target_flag: is_given("traffic_distribution") || is_given("target_cpu_utilization"),
+        has_weights_flag: is_given("weights_from"),
+    };
+    // The preview has no answer without metrics, so it waits as long as for any other list.
+    if is_given("safety_net") && !is_given("metrics_timeout") {
+        args.metrics_timeout = PAGE_TIMEOUT;
+    }
     let args = &args;
     if args.wants_candidate_patch() && !args.decisions.cluster_options().safety_net {
         return Err(Failure::usage(
@@ -224,40 +233,24 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
 
 async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let mut view = View::read(&args.request()).await?;
-    let cluster = view.cluster.clone();
-    let mut context = view.context.clone();
-    if !view.platform.is_installed {
-        context.settings = preview::with_load_loop(context.settings, &cluster);
-    }
-    let settings = context.settings.clone();
-    let is_preview = preview::is_asked(&settings, &cluster);
-    if is_preview {
-        context.installation = NetInstallation::default();
-    }
+    let is_preview = args.question.prepare(&mut view);
 
     // 1. Select the Services.
-    let known = cluster.service_names();
+    let known = view.surveyor.cluster.service_names();
     let filter = args
         .services
         .filter(view.default_namespace(), Some(&known))?;
-    let mut surveyor = Surveyor::new(cluster.clone(), context);
-    let plain = surveyor.survey(Depth::Decisions);
-    let input = view.announce_input(&plain, &filter);
+    let input = view.announce_input(&filter);
     // Manifests need no Service, even in the namespace of `-n`.
     let are_manifests = view.files().is_some() && args.retention() == Retention::Manifests;
     let selection = &args.services.selection;
     if !are_manifests || !known.is_empty() || selection.has_names() {
         selection.check_exist(&filter, &known)?;
     }
-    // 2. Read the load and the bytes.
-    // `-o slices` prints only the slices, so it needs no trade-offs, and the load only for `--fail-on overload`.
-    let depth = match args.output {
-        ExplainOutput::Slices => Depth::Remedies,
-        _ => Depth::TradeOffs,
-    };
-    let needs_load =
-        is_preview || depth == Depth::TradeOffs || args.fail_on.contains(&FailOn::Overload);
-    let sampling = if needs_load {
+
+    // 2. Read the load, the week's peaks and the bytes.
+    let prints_slices = matches!(args.output, ExplainOutput::Slices);
+    if is_preview || !prints_slices || args.fail_on.contains(&FailOn::Overload) {
         let purpose = if filter.gains {
             Purpose::Advice
         } else if is_preview {
@@ -265,51 +258,38 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         } else {
             Purpose::Report
         };
-        let timeout = metrics_timeout(args.metrics_timeout);
-        view.sample(&plain, &filter, purpose, timeout).await
-    } else {
-        view.files().and_then(|it| it.sampling.clone())
-    };
-    let sampling = sampling.as_ref();
-    let source = view.source(sampling);
-    let decider = Survey {
-        source: Some(&source),
-        ..plain
-    };
+        view.sample(&filter, purpose, args.metrics_timeout).await;
+    }
     let mut preview = None;
     if is_preview {
-        preview = Some(preview::assume(&decider, &filter, sampling, &view).await);
+        view.read_peaks(&filter).await;
+        preview = Some(args.question.preview(&mut view, &filter));
     }
-    let selected = known.iter().filter(|name| filter.selects(&cluster, name));
-    args.announce_data_plane(
-        &view.detection,
-        selected.flat_map(|name| decider.rows(name)),
-    );
-    surveyor.measure(sampling, &Filter::default());
+    view.surveyor.measure(&Filter::default());
     // The preview shows no bytes.
-    let (traffic, status) = if args.wants_only_preview(&cluster, &filter) {
-        (None, None)
-    } else {
-        bytes::read(&view.sources, &cluster, &settings, args.price.price()).await
-    };
+    let mut bytes = None;
+    if !args.wants_only_preview(&filter) {
+        bytes = view.read_bytes(args.price.price()).await;
+    }
+
     // 3. Decide and print.
-    let survey = Survey {
-        traffic: traffic.as_deref(),
-        source: Some(&source),
-        ..surveyor.survey(depth)
-    };
+    let source = view.source();
+    let survey = view.surveyor.survey(Some(&source));
+    let selected = filter.services(survey.cluster).into_iter();
+    let rows = selected.flat_map(|name| survey.rows(&name, Depth::Decisions));
+    args.announce_data_plane(&view.detection, rows.map(|full| full.row));
     let if_empty = services::empty_message(&filter, &known, input.as_ref());
     let basis = Basis {
         timelines: std::collections::BTreeMap::new(),
         input,
-        has_samples: sampling.is_some(),
-        bytes: status,
+        has_samples: survey.sampling.is_some(),
+        bytes,
         mistakes: find_mistakes(args, &view, &filter),
         preview,
         nets: NetReports::default(),
         uneven: std::collections::BTreeSet::new(),
         lacks_settings: view.lacks_settings,
-        has_zones: !cluster.capacity().capacity.zones.is_empty(),
+        has_zones: !survey.cluster.capacity().capacity.zones.is_empty(),
         rewrites: count_rewrites(args, &filter, &survey, &view.origin),
     };
     answer(args, &survey, &filter, &if_empty, basis, &view)
@@ -325,16 +305,13 @@ fn answer(
     view: &View,
 ) -> Result<(), Failure> {
     if args.fail_on.contains(&FailOn::Overload) {
-        let decider = Survey {
-            depth: Depth::Decisions,
-            ..*survey
-        };
-        basis.set_facts(decider.full_list(filter, args.sort()).services.iter());
+        let decided = survey.list(filter, args.sort(), Depth::Decisions);
+        basis.set_facts(decided.services.iter());
     }
     let Some(preview) = &basis.preview else {
         return args.show(survey, filter, if_empty, basis);
     };
-    let is_alone = args.wants_only_preview(survey.cluster, filter);
+    let is_alone = args.wants_only_preview(filter);
     let candidates = Candidates {
         args,
         survey,
@@ -353,9 +330,10 @@ fn answer(
     if args.fail_on.is_empty() {
         return Ok(());
     }
-    let report = survey.list(filter, args.sort());
-    basis.add_rows(report.services.iter(), &report.totals);
-    fail_on::check(&args.fail_on, report.services.iter(), &basis)
+    let report = survey.list(filter, args.sort(), Depth::Remedies);
+    let rows = report.services.iter().map(|full| &full.row);
+    basis.add_rows(rows.clone(), &report.totals);
+    fail_on::check(&args.fail_on, rows, &basis)
 }
 
 /// Empty unless `--fail-on invalid` asks for them.
@@ -372,7 +350,7 @@ fn find_mistakes(args: &ExplainArgs, view: &View, filter: &Filter) -> Vec<invali
     invalid::find(
         services,
         namespaces,
-        &view.cluster,
+        &view.surveyor.cluster,
         filter,
         &view.own_namespace,
     )
@@ -384,18 +362,10 @@ fn count_rewrites(
     survey: &Survey<'_>,
     origin: &Origin,
 ) -> ClusterRewrites {
-    let cluster = survey.cluster;
-    let known = cluster.service_names();
-    let stored: Rewrites = known.iter().map(|name| cluster.rewrites(name)).collect();
-    let mut pending = None;
+    let known = survey.cluster.service_names();
+    let mut decided = None;
     if args.services.hides_rewrites(filter) {
-        let decider = Survey {
-            depth: Depth::Decisions,
-            traffic: None,
-            ..*survey
-        };
-        let rows = known.iter().flat_map(|name| decider.full_rows(name));
-        pending = Some(rows.map(|row| row.pending_rewrites()).sum());
+        decided = Some(survey.rewrites_when_decided());
     }
     let is_whole = match origin {
         Origin::Cluster(listed) => listed.refusals.lists.is_empty(),
@@ -409,17 +379,8 @@ fn count_rewrites(
         }
     };
     ClusterRewrites {
-        stored: stored.slices,
-        pending,
+        stored: survey.cluster.all_rewrites().slices,
+        decided,
         is_whole,
     }
-}
-
-/// How long to wait for the metrics API, where `flag` is the value of `--metrics-timeout`.
-fn metrics_timeout(flag: Duration) -> Duration {
-    // The preview has no answer without metrics, so it waits as long as for any other list.
-    if is_given("safety_net") && !is_given("metrics_timeout") {
-        return PAGE_TIMEOUT;
-    }
-    flag
 }

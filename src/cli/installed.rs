@@ -1,10 +1,10 @@
 //! Gives a command the settings of the installation. They replace the defaults, so a flag or a variable wins.
 
-use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 
 use super::decisions::DecisionArgs;
+use super::given::is_given;
 use super::traffic_distribution;
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
 use zonewise_client::webhook_configuration::scope::Scope;
@@ -272,27 +272,6 @@ impl<A: Args> Discovery<A> {
             super::warn(problem);
         }
     }
-}
-
-/// Whether the user has set the argument `id` of the running subcommand, by a flag or a variable.
-pub(super) fn is_given(id: &str) -> bool {
-    let Ok(matches) = parse(&Flags::new()) else {
-        return false;
-    };
-    // Commands share code, but not all arguments.
-    if matches.try_contains_id(id).is_err() {
-        return false;
-    }
-    matches!(
-        matches.value_source(id),
-        Some(ValueSource::CommandLine | ValueSource::EnvVariable)
-    )
-}
-
-/// Whether the user has run this subcommand.
-pub(super) fn is_running(subcommand: &str) -> bool {
-    let matches = super::command().try_get_matches();
-    matches.is_ok_and(|it| it.subcommand_name() == Some(subcommand))
 }
 
 /// Parses the command line again with other defaults, and returns the arguments of the subcommand.

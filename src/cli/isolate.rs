@@ -15,7 +15,8 @@ use serde::Serialize;
 use self::installed::InstalledArgs;
 use super::connect::ClusterArgs;
 use super::files::{self, FileArgs};
-use super::installed::{Discovery, is_given};
+use super::given::is_given;
+use super::installed::Discovery;
 use super::render::{self, Output};
 use super::replicas::ReplicaArgs;
 use super::{Failure, ignore_closed_pipe, interaction, values, warn};
@@ -111,8 +112,8 @@ async fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
     let (detection, _) = Detection::of_files(&mut input).await;
     let namespace = &args.replicas.zonewise_namespace;
     let options = args.installed.decisions.cluster_options_in(namespace);
-    let rules = args.installed.rules(options, &detection);
-    let mut copy = ClusterCopy::of_files(&input, rules);
+    let mut copy = args.installed.copy(options, &detection);
+    copy.load(&input);
     let current = copy.cluster().capacity().isolation.clone();
     if args.only_shows() {
         let is_invalid = copy.cluster().invalid_isolation().is_some();
@@ -163,18 +164,19 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     // 2. Copy the cluster for the preview. The preview promises writes, and the command waits for them. So it must know
     // if the installation's mode holds them back.
     let options = discovery.options(&installed.decisions, namespace);
-    let mut rules = installed.rules(options, &Detection::in_haste(client).await);
+    let mut copy = installed.copy(options, &Detection::in_haste(client).await);
     let mode_flag = discovery.installed().and_then(|found| found.flag("mode"));
     let mode = mode_flag.and_then(|name| values::named(values::MODES, name));
     let is_off = mode == Some(Mode::Off);
     if is_off {
         warn("zonewise is in mode Off, so no slice follows until it is on again");
     } else if mode == Some(Mode::Observe) && !is_given("mode") {
-        rules.context.settings.mode = Mode::Observe;
+        copy.surveyor.settings.mode = Mode::Observe;
     }
     let configuration = installed.webhook_configuration.as_deref();
-    rules.context.scopes = discovery.scopes_or_warn(client, configuration).await;
-    let mut copy = ClusterCopy::list(client, rules, &args.change()).await?;
+    let scopes = discovery.scopes_or_warn(client, configuration).await;
+    copy.surveyor.set_scopes(scopes);
+    copy.list(client, &args.change()).await?;
     if args.dry_run {
         let current = copy.cluster().capacity().isolation.clone();
         let preview = copy.try_out(&args.change(), &current)?;

@@ -20,14 +20,13 @@ use super::repeat::Invocation;
 use super::replicas::ReplicaArgs;
 use super::selection::{self, SelectionArgs};
 use super::view::input::InputReport;
-use super::view::{Request, View, bytes};
+use super::view::{Request, View};
 use super::{Failure, ignore_closed_pipe, render, values, warn};
-use crate::survey::Surveyor;
 use crate::survey::metrics::Purpose;
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::files::Retention;
-use zonewise_core::internal::{Hindrance, RecommendInput, Recommendation, ServiceAction, Survey};
-use zonewise_core::report::{Depth, Filter, SCHEMA_VERSION};
+use zonewise_core::internal::{Hindrance, Recommendation, ServiceAction};
+use zonewise_core::report::{Filter, SCHEMA_VERSION};
 use zonewise_core::words;
 
 /// Recommend one safe change for each Service
@@ -128,7 +127,6 @@ struct Answer {
     input: Option<InputReport>,
     recommendation: Recommendation,
     caveats: Vec<String>,
-    has_samples: bool,
 }
 
 pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
@@ -167,7 +165,9 @@ fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
         ));
     }
     let mut services = recommendation.services.iter();
-    if !answer.has_samples && services.any(|it| it.hindrance == Some(Hindrance::NoData)) {
+    if answer.view.surveyor.sampling.is_none()
+        && services.any(|it| it.hindrance == Some(Hindrance::NoData))
+    {
         return Err(Failure::usage(
             "--fail-on could miss an action, because no pod has metrics",
         ));
@@ -188,12 +188,10 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
         shows_slices: false,
     };
     let mut view = View::read(&request).await?;
-    let cluster = view.cluster.clone();
+    let cluster = view.surveyor.cluster.clone();
     let known = cluster.service_names();
     let filter = args.selection.filter(None, Some(&known))?;
-    let mut surveyor = Surveyor::new(cluster.clone(), view.context.clone());
-    let plain = surveyor.survey(Depth::Decisions);
-    let input = view.announce_input(&plain, &filter);
+    let input = view.announce_input(&filter);
     args.selection.check_exist(&filter, &known)?;
     // An empty file would undo an earlier one, so a wrong selection must fail. A name is also
     // known if only its slices exist.
@@ -219,39 +217,22 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
     }
 
     // 2. Read the load, the week's peaks and the bytes.
-    let timeout = args.metrics_timeout;
-    let sampling = view.sample(&plain, &filter, Purpose::Advice, timeout).await;
-    let sampling = sampling.as_ref();
-    let has_samples = sampling.is_some();
-    let peaks = view.peaks(&filter, sampling).await;
-    check_peaks(args.output, &peaks)?;
-    let price = args.price.price();
-    let (traffic, _) = bytes::read(&view.sources, &cluster, &view.context.settings, price).await;
-    surveyor.measure(sampling, &filter);
+    view.sample(&filter, Purpose::Advice, args.metrics_timeout)
+        .await;
+    view.read_peaks(&filter).await;
+    check_peaks(args.output, &view.surveyor.peaks)?;
+    view.read_bytes(args.price.price()).await;
+    view.surveyor.measure(&filter);
 
     // 3. Choose the actions.
-    let source = view.source(sampling);
-    let survey = Survey {
-        source: Some(&source),
-        traffic: traffic.as_deref(),
-        ..surveyor.survey(Depth::Remedies)
-    };
-    let facts = RecommendInput {
-        sampling,
-        history: peaks.history(),
-        field: view.platform.field,
-        refuses_unnamed_zones: view.platform.refuses_unnamed_zones,
-        is_from_files: view.files().is_some(),
-    };
-    let recommendation = Recommendation::new(&survey, facts, &filter);
-    let caveats = caveats::of(&recommendation, &view, &peaks);
+    let recommendation = Recommendation::new(&view.surveyor.survey(Some(&view.source())), &filter);
+    let caveats = caveats::of(&recommendation, &view);
     Ok(Answer {
         view,
         filter,
         input,
         recommendation,
         caveats,
-        has_samples,
     })
 }
 

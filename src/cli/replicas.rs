@@ -1,6 +1,6 @@
 //! The flags that select an installation.
 
-use super::installed::is_given;
+use super::given::is_given;
 use crate::replicas::installed::Search;
 use crate::replicas::{DEFAULT_SELECTOR, Installation};
 

@@ -10,7 +10,7 @@ use super::certificates::CertificateArgs;
 use super::connect::TargetArgs;
 use super::controller::ControllerArgs;
 use super::decisions::DecisionArgs;
-use super::installed::is_given;
+use super::given::is_given;
 use super::price::PriceArgs;
 use super::prometheus::{PrometheusArgs, Sources};
 use super::values;

@@ -8,9 +8,10 @@ mod listing;
 pub(super) mod refusals;
 mod routes;
 
-use std::sync::Arc;
+use std::rc::Rc;
 use std::time::Duration;
 
+use self::bytes::ByteStatus;
 use self::input::InputReport;
 use self::listing::Listing;
 use self::refusals::Refusals;
@@ -24,19 +25,18 @@ use super::replicas::ReplicaArgs;
 use super::selection::SelectionArgs;
 use crate::check::data_plane::Detection;
 use crate::check::versions::Version;
-use crate::survey::Context;
-use crate::survey::metrics::{self, Purpose};
+use crate::survey::Surveyor;
+use crate::survey::metrics::Purpose;
 use zonewise_client::api::Progress;
 use zonewise_client::prometheus::peaks::{self, Peaks};
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
-use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{Survey, has_routes};
-use zonewise_core::report::{Filter, SourceObjects};
+use zonewise_core::internal::Platform;
+use zonewise_core::report::{Filter, Price, SourceObjects};
 
 /// The arguments that say what to read.
 pub(super) struct Request<'a> {
@@ -56,16 +56,17 @@ pub(super) struct Request<'a> {
 /// A cluster, and how zonewise decides in it.
 pub(super) struct View {
     pub origin: Origin,
-    pub cluster: Arc<Cluster>,
-    pub context: Context,
+    pub surveyor: Surveyor,
     pub detection: Detection,
-    pub platform: Platform,
     pub own_namespace: String,
-    /// Whether the installation may decide by other settings or selectors than `context` has.
+    /// `None` if no settings of an installation were found.
+    pub installed: Option<InstalledFlags>,
+    /// Whether the installation may decide by other settings or selectors than the surveyor has.
     pub lacks_settings: bool,
+    /// Whether Ingresses or other routes may exist that this run has not seen.
+    lacks_routes: bool,
     /// An error only leaves out what Prometheus would add.
-    pub sources: Result<Option<Sources>, SourceError>,
-    steady: Vec<SteadySlice>,
+    sources: Result<Option<Sources>, SourceError>,
 }
 
 /// Where the objects come from.
@@ -82,32 +83,19 @@ pub(super) struct ListedCluster {
     proxied: ProxiedServices,
 }
 
-/// What is known about a cluster beyond its Services.
-#[derive(Clone, Copy, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(super) struct Platform {
-    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
-    pub field: Option<&'static str>,
-    /// Whether the data plane refuses connections from a zone that no hint names.
-    pub refuses_unnamed_zones: bool,
-    /// Whether Ingresses or other routes may exist that this run has not seen.
-    pub lacks_routes: bool,
-    /// Whether the settings are those of an installation.
-    pub is_installed: bool,
-    /// Whether the installation has `--safety-net`, whatever the flags of this run say.
-    pub has_net_flag: bool,
-    /// Whether the chart has given the installation no permission to read the pods' metrics.
+/// What the installation has, whatever the flags of this run say.
+#[derive(Clone, Copy)]
+pub(super) struct InstalledFlags {
+    pub has_net: bool,
+    /// Whether the chart has given it no permission to read the pods' metrics.
     pub lacks_metrics_role: bool,
 }
 
-impl Platform {
-    fn new(detection: &Detection, kubelet: Option<Version>, lacks_routes: bool) -> Self {
-        Self {
-            field: detection.same_zone_field(kubelet),
-            refuses_unnamed_zones: detection.refuses_unnamed_zones(),
-            lacks_routes,
-            ..Self::default()
-        }
+fn platform(detection: &Detection, kubelet: Option<Version>, is_from_files: bool) -> Platform {
+    Platform {
+        field: detection.same_zone_field(kubelet),
+        refuses_unnamed_zones: detection.refuses_unnamed_zones(),
+        is_from_files,
     }
 }
 
@@ -120,7 +108,7 @@ impl View {
         };
         // Beyond the limit on zones, the command refuses to run. Any other obstacle is a part of
         // the report.
-        let capacity = &view.cluster.capacity().capacity;
+        let capacity = &view.surveyor.cluster.capacity().capacity;
         if capacity.has_too_many_zones()
             && let Some(reason) = capacity.obstacle()
         {
@@ -144,15 +132,18 @@ impl View {
         let cluster = writer.cluster();
         drop(writer);
         let (detection, kubelet) = Detection::of_files(&mut input).await;
+        let mut surveyor = Surveyor::new(cluster, decisions.settings(), detection.data_plane());
+        surveyor.platform = platform(&detection, kubelet, true);
+        surveyor.steady = std::mem::take(&mut input.steady);
+        surveyor.sampling = input.sampling.clone().map(Rc::new);
         Ok(Self {
-            cluster,
-            context: Context::assumed(decisions.settings(), detection.data_plane()),
-            platform: Platform::new(&detection, kubelet, !has_routes(&input.proxied)),
+            surveyor,
             detection,
             own_namespace,
+            installed: None,
             lacks_settings: false,
+            lacks_routes: input.proxied.is_empty(),
             sources,
-            steady: std::mem::take(&mut input.steady),
             origin: Origin::Files(Box::new(input)),
         })
     }
@@ -201,30 +192,31 @@ impl View {
         discovery.announce();
         discovery.warn_if_absent(&request.replicas.zonewise_namespace);
 
-        let context = Context {
-            settings: decisions.settings(),
-            scopes: discovery.scopes_or_warn(client, None).await,
-            installation: discovery.net_installation(client).await,
-            data_plane: detection.data_plane(),
-        };
-        let mut platform = Platform::new(&detection, kubelet, lacks_routes);
-        if let Some(installed) = discovery.installed() {
-            platform.is_installed = true;
-            platform.has_net_flag = matches!(installed.flag("safety-net"), Some("" | "true"));
-            // The chart grants the permission for any of these three settings.
-            platform.lacks_metrics_role = installed.flag("measure-load") == Some("false")
-                && installed.flag("weights-from") != Some("load")
-                && !platform.has_net_flag;
-        }
+        let scopes = discovery.scopes_or_warn(client, None).await;
+        let lacks_settings = discovery.lacks_settings(&scopes);
+        let mut surveyor = Surveyor::new(cluster, decisions.settings(), detection.data_plane());
+        surveyor.set_scopes(scopes);
+        surveyor.installation = discovery.net_installation(client).await;
+        surveyor.platform = platform(&detection, kubelet, false);
+        surveyor.steady = listing.steady;
+        let installed = discovery.installed().map(|installed| {
+            let has_net = matches!(installed.flag("safety-net"), Some("" | "true"));
+            InstalledFlags {
+                has_net,
+                // The chart grants the permission for any of these three settings.
+                lacks_metrics_role: installed.flag("measure-load") == Some("false")
+                    && installed.flag("weights-from") != Some("load")
+                    && !has_net,
+            }
+        });
         Ok(Self {
-            cluster,
-            lacks_settings: discovery.lacks_settings(&context.scopes),
-            context,
+            surveyor,
             detection,
-            platform,
             own_namespace,
+            installed,
+            lacks_settings,
+            lacks_routes,
             sources: Ok(sources),
-            steady: listing.steady,
             origin: Origin::Cluster(Box::new(ListedCluster {
                 connection,
                 refusals: listing.refusals,
@@ -267,11 +259,8 @@ impl View {
     }
 
     /// Warns of what the input lacks. `None` if a whole cluster was read.
-    pub(super) fn announce_input(
-        &self,
-        survey: &Survey<'_>,
-        filter: &Filter,
-    ) -> Option<InputReport> {
+    pub(super) fn announce_input(&self, filter: &Filter) -> Option<InputReport> {
+        let survey = &self.surveyor.survey(None);
         match &self.origin {
             Origin::Cluster(listed) => InputReport::announce_refusals(&listed.refusals),
             Origin::Files(input) => Some(InputReport::announce(input, filter, survey)),
@@ -279,18 +268,10 @@ impl View {
     }
 
     /// Takes one sample of the selected Services' pods. `timeout` is that of the metrics API.
-    pub(super) async fn sample(
-        &mut self,
-        survey: &Survey<'_>,
-        filter: &Filter,
-        purpose: Purpose,
-        timeout: Duration,
-    ) -> Option<Sampling> {
-        let Some(source) = self.load_source(timeout) else {
-            return self.files()?.sampling.clone();
-        };
-        let steady = std::mem::take(&mut self.steady);
-        metrics::read(&*source, survey, filter, steady, purpose).await
+    pub(super) async fn sample(&mut self, filter: &Filter, purpose: Purpose, timeout: Duration) {
+        if let Some(source) = self.load_source(timeout) {
+            self.surveyor.sample(&*source, filter, purpose).await;
+        }
     }
 
     /// `None` for files without a load query: their PodMetrics are the samples.
@@ -310,15 +291,28 @@ impl View {
         Some(Box::new(api.with_signs()))
     }
 
-    /// The week's peaks of the selected Services.
-    pub(super) async fn peaks(&self, filter: &Filter, sampling: Option<&Sampling>) -> Peaks {
-        let (sources, sampling) = match (&self.sources, sampling) {
+    /// Reads the week's peaks of the selected Services.
+    pub(super) async fn read_peaks(&mut self, filter: &Filter) {
+        self.surveyor.peaks = self.peaks(filter).await.into();
+    }
+
+    /// The status is `None` without Prometheus.
+    pub(super) async fn read_bytes(&mut self, price: Option<Price>) -> Option<ByteStatus> {
+        let Surveyor {
+            cluster, settings, ..
+        } = &self.surveyor;
+        let status = bytes::read(&self.sources, cluster, settings, price).await?;
+        self.surveyor.traffic.clone_from(&status.table);
+        Some(status)
+    }
+
+    async fn peaks(&self, filter: &Filter) -> Peaks {
+        let (sources, sampling) = match (&self.sources, &self.surveyor.sampling) {
             (Err(problem), _) => return Peaks::failed(problem.clone()),
             (Ok(Some(sources)), Some(sampling)) => (sources, sampling),
             _ => return Peaks::NotAsked,
         };
-        let mut services = self.cluster.service_names();
-        services.retain(|name| filter.selects(&self.cluster, name));
+        let services = filter.services(&self.surveyor.cluster);
         let mut only_namespace = services.first().map(|name| split(name).0);
         only_namespace.take_if(|first| services.iter().any(|name| split(name).0 != *first));
 
@@ -329,21 +323,21 @@ impl View {
     }
 
     /// What the objects show beyond the cache.
-    pub(super) fn source<'a>(&'a self, sampling: Option<&'a Sampling>) -> SourceObjects<'a> {
+    pub(super) fn source(&self) -> SourceObjects<'_> {
         let listed = match &self.origin {
             Origin::Cluster(listed) => listed,
             Origin::Files(input) => return SourceObjects::of_files(input),
         };
         let mut source = SourceObjects::new(&listed.objects);
-        if listed.refusals.hides_callers() && !self.context.settings.callers_in_namespace_only {
+        if listed.refusals.hides_callers() && !self.surveyor.settings.callers_in_namespace_only {
             source = source.only_in(&listed.refusals.namespace);
         }
-        source.with_signs(&listed.proxied, sampling)
+        source.with_signs(&listed.proxied, self.surveyor.sampling.as_deref())
     }
 
     /// The caveat that the backends of routes may be unknown.
     pub(super) fn unseen_routes(&self) -> Option<String> {
-        if !self.platform.lacks_routes {
+        if !self.lacks_routes {
             return None;
         }
         let cause = match self.origin {

@@ -9,23 +9,15 @@ use kube::Client;
 use serde::Serialize;
 
 use super::change::Change;
-use crate::survey::{Context, Lists, Surveyor};
+use crate::survey::Surveyor;
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_link;
 use zonewise_client::pace::writes_per_second;
 use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::cluster::store::{Cluster, ClusterOptions, Resource};
+use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::files::Input;
 use zonewise_core::internal::{FilledPods, Priority, Survey};
-use zonewise_core::report::{CapacityReport, Depth, Exposure, Filter, Reservation, SourceObjects};
-
-/// How the installation decides and writes.
-pub(crate) struct Rules {
-    pub context: Context,
-    pub options: ClusterOptions,
-    /// The value of `--drift-qps`.
-    pub qps: Option<f64>,
-}
+use zonewise_core::report::{CapacityReport, Exposure, Reservation, SourceObjects};
 
 /// What a change would do.
 #[derive(Debug, Serialize)]
@@ -55,49 +47,42 @@ fn by_harm(a: &Exposure, b: &Exposure) -> std::cmp::Ordering {
 }
 
 pub(crate) struct ClusterCopy<'a> {
-    lists: Lists,
-    surveyor: Surveyor,
+    writer: Writer,
+    pub surveyor: Surveyor,
+    /// The value of `--drift-qps`.
     qps: Option<f64>,
     files: Option<SourceObjects<'a>>,
 }
 
 impl<'a> ClusterCopy<'a> {
-    pub(crate) fn of_files(input: &'a Input, rules: Rules) -> Self {
-        let mut copy = Self::empty(rules);
-        input
-            .objects
-            .apply(&mut copy.lists.writer, Timestamp::now());
-        copy.surveyor
-            .measure(input.sampling.as_ref(), &Filter::default());
-        copy.files = Some(SourceObjects::of_files(input));
-        copy
-    }
-
-    /// Also samples the Services whose pods the `change` may fill.
-    pub(crate) async fn list(client: &Client, rules: Rules, change: &Change) -> Result<Self> {
-        let mut copy = Self::empty(rules);
-        for resource in Resource::ALL {
-            copy.relist(client, resource).await?;
-        }
-        let filled = copy.filled_pods(change).into_iter();
-        let names = filled.map(|it| it.service).collect();
-        let steady = std::mem::take(&mut copy.lists.steady);
-        copy.surveyor.sample(client, names, steady).await;
-        Ok(copy)
-    }
-
-    fn empty(rules: Rules) -> Self {
-        let lists = Lists::new(rules.options);
+    pub(crate) fn new(writer: Writer, surveyor: Surveyor, qps: Option<f64>) -> Self {
         Self {
-            surveyor: Surveyor::new(lists.writer.cluster(), rules.context),
-            lists,
-            qps: rules.qps,
+            writer,
+            surveyor,
+            qps,
             files: None,
         }
     }
 
+    pub(crate) fn load(&mut self, input: &'a Input) {
+        input.objects.apply(&mut self.writer, Timestamp::now());
+        self.surveyor.measure_files(input.sampling.as_ref());
+        self.files = Some(SourceObjects::of_files(input));
+    }
+
+    /// Also samples the Services whose pods the `change` may fill.
+    pub(crate) async fn list(&mut self, client: &Client, change: &Change) -> Result<()> {
+        for resource in Resource::ALL {
+            self.relist(client, resource).await?;
+        }
+        let filled = self.filled_pods(change).into_iter();
+        let names = filled.map(|it| it.service).collect();
+        self.surveyor.measure_in_haste(client, names).await;
+        Ok(())
+    }
+
     pub(crate) async fn relist(&mut self, client: &Client, resource: Resource) -> Result<()> {
-        let listed = self.lists.read(client, resource, None);
+        let listed = self.surveyor.list(client, &mut self.writer, resource, None);
         listed.await.map_err(|error| {
             let plural = resource.as_str();
             let message = match &error {
@@ -112,7 +97,7 @@ impl<'a> ClusterCopy<'a> {
     }
 
     pub(crate) fn cluster(&self) -> Arc<Cluster> {
-        self.lists.writer.cluster()
+        self.writer.cluster()
     }
 
     /// Checks the change, and applies it to this copy. `current` has the isolations that are in force.
@@ -122,8 +107,7 @@ impl<'a> ClusterCopy<'a> {
         change.check(current, &cluster)?;
         let filled_pods = self.filled_pods(change);
         // `cluster` shares the writer's state, so from here on it decides as if the change were made.
-        self.lists
-            .writer
+        self.writer
             .assume_isolation(change.apply(current, now), now);
 
         let (zone, priority) = match change {
@@ -205,9 +189,6 @@ impl<'a> ClusterCopy<'a> {
     }
 
     fn survey(&self) -> Survey<'_> {
-        Survey {
-            source: self.files.as_ref(),
-            ..self.surveyor.survey(Depth::Decisions)
-        }
+        self.surveyor.survey(self.files.as_ref())
     }
 }

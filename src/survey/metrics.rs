@@ -64,9 +64,10 @@ pub(crate) async fn read(
     purpose: Purpose,
 ) -> Option<Sampling> {
     let cluster = survey.cluster;
-    let names = cluster.service_names();
-    let selected = names.iter().filter(|name| filter.selects(cluster, name));
-    let measurable = selected.filter(|name| has_pods_or_hints(cluster, name));
+    let selected = filter.services(cluster);
+    let measurable = selected
+        .iter()
+        .filter(|name| has_pods_or_hints(cluster, name));
     let mut measurable: Vec<&str> = measurable.map(|name| &**name).collect();
     let needed: BTreeSet<&str> = measurable.iter().map(|name| split(name).0).collect();
     if needed.is_empty() {

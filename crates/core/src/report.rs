@@ -20,10 +20,10 @@ mod from_text;
 pub(crate) mod full_record;
 pub(crate) mod full_row;
 mod gaps;
+pub(crate) mod history;
 mod isolation;
 mod list;
 mod measured;
-pub(crate) mod net_outlook;
 pub(crate) mod net_totals;
 mod node_notes;
 mod notes;
@@ -62,7 +62,7 @@ use serde::{Deserialize, Serialize};
 
 use self::advice::Measurements;
 use self::dry_run::DryRun;
-use self::full_row::FullRow;
+use self::full_row::{FullRow, rewrites_when_decided};
 use self::measured::Measured;
 use self::safety_net::Evidence;
 use self::service::ServiceAnalysis;
@@ -137,6 +137,20 @@ pub struct Report<S = ServiceReport> {
     pub services: Vec<S>,
 }
 
+impl<S> Report<S> {
+    /// The same report with other entries.
+    #[doc(hidden)]
+    pub fn map<T>(self, change: impl FnOnce(Vec<S>) -> Vec<T>) -> Report<T> {
+        Report {
+            schema_version: self.schema_version,
+            capacity: self.capacity,
+            opted_in_services: self.opted_in_services,
+            totals: self.totals,
+            services: change(self.services),
+        }
+    }
+}
+
 impl Report {
     /// Builds a report with remedies but no trade-offs, sorted by name. `cluster` must be loaded from `objects`.
     pub fn new(cluster: &Cluster, settings: &Settings, objects: &Objects, filter: &Filter) -> Self {
@@ -161,15 +175,9 @@ pub enum Depth {
 
 impl Survey<'_> {
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
-    pub fn rows(&self, service: &str) -> Vec<ServiceRow> {
-        let rows = self.full_rows(service).into_iter();
-        rows.map(|full| full.row).collect()
-    }
-
-    /// Like [`Self::rows`], with their facts.
-    pub fn full_rows(&self, service: &str) -> Vec<FullRow> {
+    pub fn rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
         // A row has no trade-offs, so a higher depth would add nothing.
-        let depth = self.depth.min(Depth::Remedies);
+        let depth = depth.min(Depth::Remedies);
         self.by_address_type(service, |run| self.analyze(run, depth).into_row())
     }
 
@@ -196,14 +204,19 @@ impl Survey<'_> {
         all.reduce(|one, other| one.or_worse(&other))
     }
 
-    /// The rows of all matching Services.
-    pub fn list(&self, filter: &Filter, sort: Sort) -> Report<ServiceRow> {
-        self.report(filter, sort, Self::rows, |row| row)
+    /// [`rewrites_when_decided`] for the whole cluster.
+    pub fn rewrites_when_decided(&self) -> u32 {
+        let names = self.cluster.service_names();
+        let rows: Vec<_> = names
+            .iter()
+            .flat_map(|it| self.rows(it, Depth::Decisions))
+            .collect();
+        rewrites_when_decided(self.cluster.all_rewrites().slices, &rows)
     }
 
-    /// Like [`Self::list`], with the facts of each row.
-    pub fn full_list(&self, filter: &Filter, sort: Sort) -> Report<FullRow> {
-        self.report(filter, sort, Self::full_rows, |full| &full.row)
+    /// The rows of all matching Services.
+    pub fn list(&self, filter: &Filter, sort: Sort, depth: Depth) -> Report<FullRow> {
+        self.report(filter, sort, |it| self.rows(it, depth), |full| &full.row)
     }
 
     /// The full records of all matching Services. They have their slices only if `keeps_stored`.
@@ -211,10 +224,11 @@ impl Survey<'_> {
         &self,
         filter: &Filter,
         sort: Sort,
+        depth: Depth,
         keeps_stored: bool,
     ) -> Report<FullRecord> {
-        let build = |survey: &Self, service: &str| {
-            let mut records = survey.full_records(service, false);
+        let build = |service: &str| {
+            let mut records = self.full_records(service, depth, false);
             if !keeps_stored {
                 for record in &mut records {
                     record.stored = Vec::new();
@@ -227,7 +241,7 @@ impl Survey<'_> {
 
     /// The patches of all matching Services.
     pub fn patch_list(&self, filter: &Filter, sort: Sort) -> Report<ServicePatch> {
-        self.report(filter, sort, Self::patches, |patch| &patch.row)
+        self.report(filter, sort, |it| self.patches(it), |patch| &patch.row)
     }
 
     /// Whether the Service `namespace/name` is opted in, even by an invalid annotation.
@@ -262,7 +276,8 @@ impl Survey<'_> {
         }
         let load = self.loads.load(run.service);
         let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer.facts(run.service));
-        measurements.load = load.map(|load| Measured::new(run, load, gap));
+        let hold = self.observer.hold(run.service);
+        measurements.load = load.map(|load| Measured::new(run, load, hold, gap));
 
         ServiceAnalysis::new(run, measurements, evidence, self.traffic, depth)
     }
@@ -273,14 +288,14 @@ impl Survey<'_> {
         &self,
         filter: &Filter,
         sort: Sort,
-        build: impl Fn(&Self, &str) -> Vec<S>,
+        build: impl Fn(&str) -> Vec<S>,
         row: fn(&S) -> &ServiceRow,
     ) -> Report<S> {
         let names = self.cluster.service_names();
         // The empty name stands for the slices without a Service.
         let all = names.iter().map(|name| &**name).chain([""]);
         let selected = all.filter(|name| filter.selects(self.cluster, name));
-        let entries = selected.flat_map(|name| build(self, name));
+        let entries = selected.flat_map(build);
         let mut services: Vec<S> = entries
             .filter(|service| filter.keeps(row(service)))
             .collect();

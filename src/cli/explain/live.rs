@@ -16,7 +16,7 @@ use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
-use zonewise_core::internal::{FullRow, NetReports, command_totals};
+use zonewise_core::internal::{FullRow, NetReports, command_totals, rewrites_when_decided};
 use zonewise_core::report::{
     Category, Filter, FullRecord, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow,
     Sort, Totals,
@@ -93,15 +93,15 @@ async fn count_rewrites(
     filter: &Filter,
     replica: &LiveReplica,
 ) -> Result<ClusterRewrites, Failure> {
-    let mut pending = None;
+    let stored = replica.summary.rewrites.map(|it| it.slices);
+    let mut decided = None;
     if args.hides_rewrites(filter) {
         let rows: Vec<FullRow> = replica.services(&Filter::default(), Detail::Rows).await?;
-        pending = Some(rows.iter().map(FullRow::pending_rewrites).sum());
+        decided = Some(rewrites_when_decided(stored.unwrap_or(0), &rows));
     }
-    let stored = replica.summary.rewrites;
     Ok(ClusterRewrites {
-        stored: stored.unwrap_or_default().slices,
-        pending,
+        stored: stored.unwrap_or(0),
+        decided,
         is_whole: stored.is_some(),
     })
 }
@@ -229,7 +229,7 @@ async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, 
 }
 
 /// Gives a reason to a Service with hints that the leader does not measure, although it measures others. `totals` are the leader's.
-/// Scripts read it as `measured.reason`, which no replica sends for such a Service.
+/// Scripts read it as `measured.reason`. No released replica sends it, so it can't come with the row.
 fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
     if totals.measured.is_none() || row.measured.is_some() {
         return;

@@ -10,14 +10,11 @@ use std::io::{self, Write};
 
 pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
-use crate::cli::installed::is_given;
 use crate::cli::render;
 use crate::cli::view::View;
-use zonewise_core::cluster::sampling::Sampling;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{NetPreview, PreviewInput, Survey, Unjudged, net_outlook};
+use zonewise_core::internal::{NetInstallation, NetPreview, Unjudged};
 use zonewise_core::report::Filter;
-use zonewise_core::settings::{Settings, WeightsFrom};
+use zonewise_core::settings::WeightsFrom;
 use zonewise_core::words;
 
 /// The table of risks gives up rows, down to the fewest, while the answer has more lines.
@@ -28,64 +25,54 @@ const FEWEST_ROWS: usize = 5;
 const BY_HISTORY: &str = "Headroom is that at the highest daily peak, with today's number of pods.";
 const BY_SAMPLE: &str = "Headroom is that in one sample, so take it at the peak.";
 
-/// Whether the user asks what the safety net would do, and not what an installation does.
-pub(super) fn is_asked(settings: &Settings, cluster: &Cluster) -> bool {
-    is_asked_by_switch(cluster) || is_asked_by_target(settings)
+/// The flags by which the user asks what the safety net would do, and not what an installation does.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Question {
+    pub has_net_flag: bool,
+    /// Whether `--traffic-distribution` or a CPU target is given.
+    pub has_target_flag: bool,
+    pub has_weights_flag: bool,
 }
 
-fn is_asked_by_switch(cluster: &Cluster) -> bool {
-    cluster.options().safety_net && is_given("safety_net")
-}
-
-fn is_asked_by_target(settings: &Settings) -> bool {
-    settings.traffic_distribution.is_some()
-        && (is_given("traffic_distribution") || is_given("target_cpu_utilization"))
-}
-
-/// The `settings` for a cluster without an installation. A CPU target needs the load loop, which
-/// the chart turns on.
-pub(super) fn with_load_loop(mut settings: Settings, cluster: &Cluster) -> Settings {
-    let has_target = cluster.options().cpu_target.share().is_some();
-    if is_asked_by_target(&settings) && has_target && !is_given("weights_from") {
-        settings.weights_from = WeightsFrom::Load;
+impl Question {
+    /// Returns whether the flags ask for a preview, and gives the `view` what that assumes.
+    pub(super) fn prepare(self, view: &mut View) -> bool {
+        let surveyor = &mut view.surveyor;
+        let by_target = self.has_target_flag && surveyor.settings.traffic_distribution.is_some();
+        let has_target = surveyor.cluster.options().cpu_target.share().is_some();
+        // A CPU target needs the load loop, which the chart turns on.
+        if by_target && has_target && !self.has_weights_flag && view.installed.is_none() {
+            surveyor.settings.weights_from = WeightsFrom::Load;
+        }
+        let is_asked = by_target || self.has_net_flag;
+        if is_asked {
+            surveyor.installation = NetInstallation::default();
+        }
+        is_asked
     }
-    settings
-}
 
-/// Makes the preview of the selected Services. The cluster of `decider` then has what the leader
-/// would have stored.
-pub(super) async fn assume(
-    decider: &Survey<'_>,
-    filter: &Filter,
-    sampling: Option<&Sampling>,
-    view: &View,
-) -> NetPreview {
-    let cluster = decider.cluster;
-    let mut services = cluster.service_names();
-    services.retain(|name| filter.selects(cluster, name));
-    let peaks = view.peaks(filter, sampling).await;
-
-    let input = PreviewInput {
-        cluster,
-        settings: decider.settings,
-        sampling,
-        history: peaks.history(),
-        outlook: &|service| net_outlook(decider, service),
-        seeks_candidates: is_asked_by_switch(cluster) && view.platform.field.is_some(),
-        refuses_unnamed_zones: view.platform.refuses_unnamed_zones,
-    };
-    let mut preview = NetPreview::assume(&input, &services);
-    preview.history_problem = peaks.problem().map(ToString::to_string);
-    preview
+    /// Makes the preview of the selected Services. The `view` then has a cluster with what the
+    /// leader would have stored.
+    pub(super) fn preview(self, view: &mut View, filter: &Filter) -> NetPreview {
+        let seeks_candidates = self.has_net_flag && view.surveyor.platform.field.is_some();
+        let mut preview = NetPreview::new(
+            &view.surveyor.survey(Some(&view.source())),
+            filter,
+            seeks_candidates,
+        );
+        preview.history_problem = view.surveyor.peaks.problem().map(ToString::to_string);
+        view.surveyor.cluster = preview.after_window(&view.surveyor.cluster).into();
+        preview
+    }
 }
 
 impl ExplainArgs {
     /// Whether the preview or its patch is the whole answer, because no argument asks for the usual
     /// report.
-    pub(super) fn wants_only_preview(&self, cluster: &Cluster, filter: &Filter) -> bool {
+    pub(super) fn wants_only_preview(&self, filter: &Filter) -> bool {
         let wants_list = filter.problems || filter.gains || self.services.sort().is_some();
         let is_table = matches!(self.output, ExplainOutput::Table) && self.is_list();
-        self.wants_candidate_patch() || (is_asked_by_switch(cluster) && is_table && !wants_list)
+        self.wants_candidate_patch() || (self.question.has_net_flag && is_table && !wants_list)
     }
 
     /// Prints the preview as text. Other formats get only the warnings.

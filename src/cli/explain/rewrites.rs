@@ -9,7 +9,9 @@ use crate::cli::view::bytes::ByteStatus;
 use crate::cli::warn;
 use zonewise_client::docs::doc_link;
 use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{FullRow, MAX_REWRITES, fits_rewrite_limit, rewrite_warning};
+use zonewise_core::internal::{
+    FullRow, MAX_REWRITES, fits_rewrite_limit, rewrite_warning, rewrites_when_decided,
+};
 use zonewise_core::report::{Category, ServiceRow, Sort};
 use zonewise_core::words;
 
@@ -23,8 +25,8 @@ const ENDPOINTS_PER_SLICE: usize = 100;
 pub(super) struct ClusterRewrites {
     /// The slices that are rewritten with the stored hints.
     pub stored: u32,
-    /// What the decisions add to that. `None` if only those of the selected Services count.
-    pub pending: Option<i32>,
+    /// The same with the decided hints. `None` if only those of the selected Services count.
+    pub decided: Option<u32>,
     /// False if Services may be missing.
     pub is_whole: bool,
 }
@@ -43,8 +45,9 @@ pub(super) struct Forecast {
 impl Forecast {
     /// `rows` are those of all selected Services.
     pub(super) fn new(rows: &[FullRow], cluster: ClusterRewrites) -> Self {
-        let of_selected = || rows.iter().map(FullRow::pending_rewrites).sum();
-        let pending = cluster.pending.unwrap_or_else(of_selected);
+        let decided = cluster
+            .decided
+            .unwrap_or_else(|| rewrites_when_decided(cluster.stored, rows));
         let mut costs = HashMap::new();
         for row in rows {
             let cost = match row.facts.added_rewrites {
@@ -61,7 +64,7 @@ impl Forecast {
         }
         Self {
             stored: cluster.stored.into(),
-            decided: i64::from(cluster.stored) + i64::from(pending),
+            decided: decided.into(),
             is_whole: cluster.is_whole,
             costs,
         }

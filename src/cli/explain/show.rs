@@ -15,8 +15,8 @@ use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::internal::{FullRow, NetPreview, NetReports, Survey, command_totals};
 use zonewise_core::report::{
-    CapacityReport, Filter, FullRecord, Report, Savings, ServicePatch, ServiceReport, ServiceRow,
-    Sort, Totals,
+    CapacityReport, Depth, Filter, FullRecord, Report, Savings, ServicePatch, ServiceReport,
+    ServiceRow, Sort, Totals,
 };
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -60,13 +60,13 @@ impl ExplainArgs {
                 let mut selected = Vec::new();
                 if filter.gains {
                     selected = survey
-                        .full_list(&with_all_gains(filter), Sort::Name)
+                        .list(&with_all_gains(filter), Sort::Name, Depth::Remedies)
                         .services;
                 }
                 return self.show_full(report, &rest, &selected, if_empty, basis);
             }
         }
-        let report = survey.full_list(&with_all_gains(filter), self.sort());
+        let report = survey.list(&with_all_gains(filter), self.sort(), Depth::Remedies);
         self.show_list(report, filter, if_empty, survey.settings.mode, basis)
     }
 
@@ -78,13 +78,20 @@ impl ExplainArgs {
     ) -> (Report<FullRecord>, Vec<ServiceRow>) {
         let full = |filter: &Filter| {
             let keeps_stored = matches!(self.output, ExplainOutput::Slices);
-            survey.full_record_list(filter, self.sort(), keeps_stored)
+            // The slices alone need no trade-offs.
+            let depth = if keeps_stored {
+                Depth::Remedies
+            } else {
+                Depth::TradeOffs
+            };
+            survey.full_record_list(filter, self.sort(), depth, keeps_stored)
         };
         if self.services.limit().is_none() {
             return (full(filter), Vec::new());
         }
 
-        let mut list = survey.list(filter, self.sort());
+        let list = survey.list(filter, self.sort(), Depth::Remedies);
+        let mut list = list.map(|all| all.into_iter().map(|full| full.row).collect());
         let rest = self.services.cut(&mut list.services, |row| row);
         if rest.is_empty() {
             return (full(filter), rest);
@@ -108,18 +115,15 @@ impl ExplainArgs {
         mode: Mode,
         mut basis: Basis,
     ) -> Result<(), Failure> {
-        let selected = report.services;
-        let kept = selected.iter().filter(|row| filter.keeps(row));
-        basis.set_facts(kept.clone());
-        let kept: Vec<ServiceRow> = kept.map(|full| full.row.clone()).collect();
-        let mut report = Report {
-            schema_version: report.schema_version,
-            capacity: report.capacity,
-            opted_in_services: report.opted_in_services,
-            // The totals cover the Services that pass the filter, including those that --limit cuts.
-            totals: command_totals(kept.iter()),
-            services: kept,
-        };
+        let mut selected = Vec::new();
+        let mut report = report.map(|all| {
+            selected = all;
+            let kept = selected.iter().filter(|row| filter.keeps(row));
+            basis.set_facts(kept.clone());
+            kept.map(|full| full.row.clone()).collect()
+        });
+        // The totals cover the Services that pass the filter, including those that --limit cuts.
+        report.totals = command_totals(report.services.iter());
         basis.add_rows(report.services.iter(), &report.totals);
         // `--fail-on` conflicts with `--gains`, so nothing is left to check.
         if filter.gains && !report.services.is_empty() {

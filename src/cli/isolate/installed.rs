@@ -3,9 +3,9 @@
 use crate::check::data_plane::Detection;
 use crate::cli::decisions::DecisionArgs;
 use crate::cli::values;
-use crate::isolate::preview::Rules;
-use crate::survey::Context;
-use zonewise_core::cluster::store::ClusterOptions;
+use crate::isolate::preview::ClusterCopy;
+use crate::survey::Surveyor;
+use zonewise_core::cluster::store::{ClusterOptions, Writer};
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Installation")]
@@ -27,11 +27,15 @@ pub(super) struct InstalledArgs {
 }
 
 impl InstalledArgs {
-    pub(super) fn rules(&self, options: ClusterOptions, detection: &Detection) -> Rules {
-        Rules {
-            context: Context::assumed(self.decisions.settings(), detection.data_plane()),
-            options,
-            qps: self.drift_qps,
-        }
+    /// An empty copy of the cluster, which decides as the installation does.
+    pub(super) fn copy<'a>(
+        &self,
+        options: ClusterOptions,
+        detection: &Detection,
+    ) -> ClusterCopy<'a> {
+        let writer = Writer::with_options(options);
+        let settings = self.decisions.settings();
+        let surveyor = Surveyor::new(writer.cluster(), settings, detection.data_plane());
+        ClusterCopy::new(writer, surveyor, self.drift_qps)
     }
 }

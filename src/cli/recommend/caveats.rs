@@ -9,14 +9,14 @@ use zonewise_core::words;
 /// The sentence for the report and the headings, if no installation has confirmed the safe start
 /// that the changes assume.
 pub(super) fn of_version(view: &View) -> Option<&'static str> {
-    if view.platform.is_installed || !view.cluster.options().safe_start {
+    if view.installed.is_some() || !view.surveyor.cluster.options().safe_start {
         return None;
     }
     Some("These changes need zonewise 0.1.9 or newer, with the chart's defaults.")
 }
 
 /// Each caveat is one or more sentences.
-pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) -> Vec<String> {
+pub(super) fn of(recommendation: &Recommendation, view: &View) -> Vec<String> {
     let names = |is_affected: fn(&ServiceAction) -> bool| {
         let names = recommendation.names(is_affected);
         if names.is_empty() {
@@ -45,7 +45,7 @@ pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) ->
         caveats.extend(of_version(view).map(str::to_owned));
     }
     caveats.extend(of_unread_objects(recommendation, view));
-    if let Some(obstacle) = view.cluster.capacity().capacity.obstacle() {
+    if let Some(obstacle) = view.surveyor.cluster.capacity().capacity.obstacle() {
         caveats.push(obstacle.message());
     }
     if let Some(names) = names(|it| it.hindrance == Some(Hindrance::NoData)) {
@@ -64,7 +64,10 @@ pub(super) fn of(recommendation: &Recommendation, view: &View, peaks: &Peaks) ->
              they are ready."
         ));
     }
-    caveats.extend(of_peaks(peaks, names(ServiceAction::lacks_history)));
+    caveats.extend(of_peaks(
+        &view.surveyor.peaks,
+        names(ServiceAction::lacks_history),
+    ));
     if let Some(names) = names(|it| it.assumes_one_thread) {
         caveats.push(format!(
             "One core counts, in case the pods have one thread: {names}. If they can use more, \
@@ -138,7 +141,12 @@ fn of_unread_objects(recommendation: &Recommendation, view: &View) -> Vec<String
     let mut changed = recommendation.changed();
     match &view.origin {
         Origin::Files(_) => {
-            if changed.any(|it| view.cluster.namespace_labels(&it.namespace).is_none()) {
+            if changed.any(|it| {
+                view.surveyor
+                    .cluster
+                    .namespace_labels(&it.namespace)
+                    .is_none()
+            }) {
                 caveats.push("The files lack Namespaces, so the actions can miss an exclusion.");
             }
         }

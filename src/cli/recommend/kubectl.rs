@@ -54,7 +54,8 @@ pub(super) fn print(
     }
     for service in recommendation.changed() {
         let name = service.key();
-        let ChangeCommands { apply, find, undo } = service.change.commands(&view.cluster, &name);
+        let ChangeCommands { apply, find, undo } =
+            service.change.commands(&view.surveyor.cluster, &name);
         writeln!(out)?;
         render::comment(out, &format!("{}: {name}", service.action))?;
         writeln!(out, "{apply}{suffix}")?;

@@ -72,7 +72,7 @@ pub(super) fn print(
     view: &View,
     filter: &Filter,
 ) -> io::Result<()> {
-    let cluster = &view.cluster;
+    let cluster = &view.surveyor.cluster;
     let changed: HashMap<_, _> = recommendation.changed().map(|it| (it.key(), it)).collect();
     // The file replaces an earlier one, which may have had other names or another selector.
     let selected = recommendation.services.iter().map(|it| &*it.namespace);

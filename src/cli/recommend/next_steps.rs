@@ -66,7 +66,7 @@ impl NextSteps<'_> {
             let arguments = [flags, &["--namespace", namespace]].concat();
             self.invocation.in_same_cluster("check", &arguments)
         };
-        let installation = self.view.context.installation;
+        let installation = self.view.surveyor.installation;
         let condition = match installation.health {
             Health::NotInstalled => "Install zonewise",
             Health::Assumed => "If zonewise is missing, install it",
@@ -82,7 +82,7 @@ impl NextSteps<'_> {
                 if installation.mode.is_some_and(|it| it != Mode::Active) {
                     values.push("mode=Active");
                 }
-                if self.view.platform.lacks_metrics_role {
+                if self.view.installed.is_some_and(|it| it.lacks_metrics_role) {
                     values.push("measureLoad=true");
                 }
                 if values.is_empty() {

@@ -10,8 +10,10 @@ use crate::cli::decisions::DecisionArgs;
 use crate::cli::warn;
 use crate::strip::opt_ins::OptIns;
 use crate::strip::selection::{Selection, StripPlan};
-use crate::survey::{Context, Lists, Surveyor};
+use crate::survey::Surveyor;
+use zonewise_core::cluster::store::Writer;
 use zonewise_core::cluster::store::{ClusterOptions, Resource};
+use zonewise_core::internal::DataPlane;
 use zonewise_core::internal::DistributionCommands;
 use zonewise_core::report::ServiceFallback;
 use zonewise_core::settings::{Settings, WeightsFrom};
@@ -42,25 +44,22 @@ pub(super) async fn predict(
     };
     // Without --traffic-distribution, only the safety net can have claimed a returning Service.
     options.safety_net |= settings.traffic_distribution.is_none();
-    let mut lists = Lists::new(options);
+    let mut writer = Writer::with_options(options);
+    // The plan has applied the webhook's selectors, and the installation is about to stop.
+    let mut surveyor = Surveyor::new(writer.cluster(), settings, DataPlane::default());
     for resource in Resource::ALL {
-        if let Err(error) = lists
-            .read(client, resource, scope.namespace.as_deref())
-            .await
-        {
+        let listed = surveyor.list(client, &mut writer, resource, scope.namespace.as_deref());
+        if let Err(error) = listed.await {
             warn(&format!(
                 "can't predict the load under Kubernetes' own hints: {error}"
             ));
             return Fallbacks::new();
         }
     }
-    // The plan has applied the webhook's selectors, and the installation is about to stop.
-    let data_plane = Detection::in_haste(client).await.data_plane();
-    let context = Context::assumed(settings, data_plane);
-    let mut surveyor = Surveyor::new(lists.writer.cluster(), context);
+    surveyor.data_plane = Detection::in_haste(client).await.data_plane();
     let mut names = Vec::from_iter(plan.may_have_help());
     names.extend(plan.handed_over.keys());
-    let all = surveyor.fallbacks(client, &names, lists.steady).await;
+    let all = surveyor.fallbacks(client, &names).await;
     all.into_iter().map(|it| (it.service.clone(), it)).collect()
 }
 

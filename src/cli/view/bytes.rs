@@ -73,7 +73,7 @@ pub(in crate::cli) struct ByteStatus {
     baseline: Baseline,
     /// A replica sends none.
     #[serde(skip)]
-    table: Option<Arc<TrafficTable>>,
+    pub(super) table: Option<Arc<TrafficTable>>,
 }
 
 /// The data from which the saving against Kubernetes' own hints is computed.
@@ -197,16 +197,16 @@ impl ByteStatus {
 }
 
 /// The status is `None` without Prometheus.
-pub(in crate::cli) async fn read(
+pub(super) async fn read(
     sources: &Result<Option<Sources>, SourceError>,
     cluster: &Cluster,
     settings: &Settings,
     price: Option<Price>,
-) -> (Option<Arc<TrafficTable>>, Option<ByteStatus>) {
-    let failing = |problem, warnings| (None, Some(ByteStatus::failing(problem, warnings)));
+) -> Option<ByteStatus> {
+    let failing = |problem, warnings| Some(ByteStatus::failing(problem, warnings));
     let source = match sources {
         Ok(Some(sources)) => &sources.traffic,
-        Ok(None) => return (None, None),
+        Ok(None) => return None,
         Err(problem) => return failing(problem.clone(), Vec::new()),
     };
     let Reading { rates, warnings } = match source.read_bytes(cluster).await {
@@ -232,14 +232,13 @@ pub(in crate::cli) async fn read(
             shares.insert(name, share);
         }
     }
-    let status = ByteStatus {
+    Some(ByteStatus {
         state,
         problem,
         warnings,
         price_source: Some(price_source),
         baseline: Baseline::Shares(shares),
-        table: Some(table.clone()),
+        table: Some(table),
         ..ByteStatus::default()
-    };
-    (Some(table), Some(status))
+    })
 }

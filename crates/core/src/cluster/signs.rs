@@ -61,7 +61,9 @@ impl ProxiedServices {
         self.facts.insert(name, service.facts);
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    /// Whether no route names a Service.
+    #[doc(hidden)]
+    pub fn is_empty(&self) -> bool {
         self.bypasses.is_empty() && self.facts.is_empty()
     }
 

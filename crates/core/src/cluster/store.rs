@@ -7,7 +7,7 @@ mod service_state;
 mod update;
 mod writer;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -27,12 +27,11 @@ use super::cpu_annotations::CpuAnnotations;
 use super::name_hash::NameHash;
 use super::namespace::NamespaceRecord;
 use super::provider::Provider;
-use super::rewrites::{KubernetesCapacity, ServiceRewrites};
+use super::rewrites::{KubernetesCapacity, Rewrites, ServiceRewrites};
 use super::selector::{HashedLabels, Selector};
-use super::slice::{Address, SliceRecord};
+use super::slice::Address;
 use super::split;
 use super::utilization::Utilizations;
-use super::weights::StoredWeights;
 use crate::planner::capacity::{CapacityNode, Cpu};
 use crate::planner::counts::ratio;
 
@@ -83,6 +82,14 @@ impl Resource {
 #[derive(Debug, Default)]
 pub struct Cluster {
     options: ClusterOptions,
+    tables: Arc<Tables>,
+    /// These hide the cached states. Only a copy from [`Self::assuming`] has any.
+    assumed: BTreeMap<Arc<str>, Arc<ServiceState>>,
+}
+
+/// What the writer keeps up to date.
+#[derive(Debug, Default)]
+struct Tables {
     capacity: ArcSwap<MeasuredCapacity>,
     kubernetes_capacity: ArcSwap<KubernetesCapacity>,
     invalid_isolation: ArcSwapOption<InvalidValue>,
@@ -120,7 +127,7 @@ impl Cluster {
     }
 
     fn note_node(&self, node: &CapacityNode) {
-        let nodes = self.zoned_nodes.pin();
+        let nodes = self.tables.zoned_nodes.pin();
         let name = NameHash::of(&node.name);
         let cores = match node.cpu {
             Cpu::Millicores(cpu) if node.cpu.counts() => Some(ratio(cpu.0, 1000)),
@@ -134,7 +141,7 @@ impl Cluster {
 
     /// The store's copy of a Service's `namespace/name`, or a new copy. Maps that are keyed by Service share it.
     pub fn shared_name(&self, name: &str) -> Arc<str> {
-        let services = self.services.pin();
+        let services = self.tables.services.pin();
         match services.get_key_value(name) {
             Some((shared, _)) => shared.clone(),
             None => name.into(),
@@ -143,17 +150,17 @@ impl Cluster {
 
     /// The current capacity.
     pub fn capacity(&self) -> Arc<MeasuredCapacity> {
-        self.capacity.load_full()
+        self.tables.capacity.load_full()
     }
 
     /// The first invalid entry of the annotation that isolates zones.
     pub fn invalid_isolation(&self) -> Option<Arc<InvalidValue>> {
-        self.invalid_isolation.load_full()
+        self.tables.invalid_isolation.load_full()
     }
 
     /// The capacity that Kubernetes' EndpointSlice controller uses.
     pub fn kubernetes_capacity(&self) -> Arc<KubernetesCapacity> {
-        self.kubernetes_capacity.load_full()
+        self.tables.kubernetes_capacity.load_full()
     }
 
     /// What that controller rewrites when it syncs the Service `namespace/name`.
@@ -161,72 +168,85 @@ impl Cluster {
         if let Some(state) = self.service(key)
             && let Some(service) = &state.service
         {
-            return ServiceRewrites::of(service, &state.slices, &self.kubernetes_capacity.load());
+            return ServiceRewrites::of(
+                service,
+                &state.slices,
+                &self.tables.kubernetes_capacity.load(),
+            );
         }
         ServiceRewrites::default()
     }
 
+    /// The sum of [`Self::rewrites`] for all Services.
+    #[doc(hidden)]
+    pub fn all_rewrites(&self) -> Rewrites {
+        self.service_names()
+            .iter()
+            .map(|name| self.rewrites(name))
+            .collect()
+    }
+
     /// The current state of a Service, by `namespace/name`.
     pub fn service(&self, key: &str) -> Option<Arc<ServiceState>> {
-        self.services.pin().get(key).cloned()
+        if let Some(state) = self.assumed.get(key) {
+            return Some(state.clone());
+        }
+        self.tables.services.pin().get(key).cloned()
     }
 
-    /// Answers "what if": the slices of the Service `namespace/name` store these weights.
-    pub(crate) fn assume_weights(&self, name: &Arc<str>, weights: &StoredWeights) {
-        let with_weights = |slice: &Arc<SliceRecord>| {
-            Arc::new(SliceRecord {
-                weights: Some(weights.clone()),
-                ..SliceRecord::clone(slice)
-            })
-        };
-        self.services.pin().update(name.clone(), |state| {
-            let slices: Vec<_> = state.slices.iter().map(with_weights).collect();
-            Arc::new(state.with_slices(slices.into()))
-        });
-    }
-
-    /// Answers "what if": while `ask` runs, the Service `namespace/name` has this `change`.
-    /// `None` if the Service is unknown.
-    pub(crate) fn assuming<T>(
+    /// A copy for a question of "what if", in which these Services have other states. It shares the
+    /// cache, but no other reader sees the changes.
+    pub(crate) fn assuming(
         &self,
-        name: &Arc<str>,
-        change: fn(&ServiceState) -> ServiceState,
-        ask: impl FnOnce() -> T,
-    ) -> Option<T> {
-        let state = self.service(name)?;
-        let changed = Arc::new(change(&state));
-        self.services.pin().insert(name.clone(), changed);
-        let answer = ask();
-        self.services.pin().insert(name.clone(), state);
-        Some(answer)
+        changes: impl IntoIterator<Item = (Arc<str>, Arc<ServiceState>)>,
+    ) -> Self {
+        let mut copy = self.with_options(self.options.clone());
+        copy.assumed.extend(changes);
+        copy
+    }
+
+    /// A copy that shares the cache, and decides by other `options`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_options(&self, options: ClusterOptions) -> Self {
+        Self {
+            options,
+            tables: self.tables.clone(),
+            assumed: self.assumed.clone(),
+        }
     }
 
     /// Whether the Service `namespace/name` exists and its labels match `selector`.
     pub fn service_matches(&self, key: &str, selector: &Selector) -> bool {
-        let all = self.service_labels.pin();
+        let all = self.tables.service_labels.pin();
         let labels = all.get(&NameHash::of(key));
         labels.is_some_and(|labels| selector.matches(labels))
     }
 
     /// The settings of a Namespace, if it has any.
     pub fn namespace(&self, name: &str) -> Option<Arc<NamespaceRecord>> {
-        self.namespaces.pin().get(name).cloned()
+        self.tables.namespaces.pin().get(name).cloned()
     }
 
     /// The annotations that the Service `namespace/name` inherits from its Namespace.
     pub(crate) fn inherited_cpu(&self, service: &str) -> Option<Arc<CpuAnnotations>> {
-        self.namespace_cpu.pin().get(split(service).0).cloned()
+        self.tables
+            .namespace_cpu
+            .pin()
+            .get(split(service).0)
+            .cloned()
     }
 
     /// How much of their CPU capacity the pods of each measured Service use.
     #[doc(hidden)]
     pub fn utilizations(&self) -> &Utilizations {
-        &self.utilizations
+        &self.tables.utilizations
     }
 
     /// The labels of a Namespace, if it exists.
     pub fn namespace_labels(&self, name: &str) -> Option<HashedLabels> {
-        self.namespace_labels
+        self.tables
+            .namespace_labels
             .pin()
             .get(&NameHash::of(name))
             .cloned()
@@ -239,44 +259,53 @@ impl Cluster {
 
     /// The zones of all Nodes, for more than one question like [`Self::has_zone`].
     pub(crate) fn node_zones(&self) -> HashSet<NameHash> {
-        self.zoned_nodes.pin().values().map(|it| it.zone).collect()
+        self.tables
+            .zoned_nodes
+            .pin()
+            .values()
+            .map(|it| it.zone)
+            .collect()
     }
 
     /// The sorted `namespace/name` of every Service that exists or that a slice refers to.
     pub fn service_names(&self) -> Vec<Arc<str>> {
-        let mut names: Vec<_> = self.services.pin().keys().cloned().collect();
+        let mut names: Vec<_> = self.tables.services.pin().keys().cloned().collect();
         names.sort_unstable();
         names
     }
 
     /// The zone of a node, if the node is cached and has a zone.
     pub fn zone_of_node(&self, node: NameHash) -> Option<NameHash> {
-        Some(self.zoned_nodes.pin().get(&node)?.zone)
+        Some(self.tables.zoned_nodes.pin().get(&node)?.zone)
     }
 
     /// The allocatable CPU of such a node.
     pub(crate) fn cores_of_node(&self, node: NameHash) -> Option<f64> {
-        self.zoned_nodes.pin().get(&node)?.cores
+        self.tables.zoned_nodes.pin().get(&node)?.cores
     }
 
     /// Whether a Node has this address. A pod with such an address is on the host network.
     pub(crate) fn is_node_address(&self, address: Address) -> bool {
-        self.node_addresses.load().binary_search(&address).is_ok()
+        self.tables
+            .node_addresses
+            .load()
+            .binary_search(&address)
+            .is_ok()
     }
 
     /// The provider of the most nodes.
     pub(crate) fn provider(&self) -> Option<Provider> {
-        **self.provider.load()
+        **self.tables.provider.load()
     }
 
     /// Change notifications for the controller and the status API.
     pub fn changes(&self) -> &Changes {
-        &self.changes
+        &self.tables.changes
     }
 
     /// Whether the initial list of a resource is complete.
     pub fn has_synced(&self, resource: Resource) -> bool {
-        self.synced[resource as usize].load(Ordering::Acquire)
+        self.tables.synced[resource as usize].load(Ordering::Acquire)
     }
 
     /// Whether the initial lists of all resources are complete.
@@ -287,6 +316,6 @@ impl Cluster {
 
     /// The number of malformed objects received since startup.
     pub fn unreadable_objects(&self, resource: Resource) -> u64 {
-        self.unreadable[resource as usize].load(Ordering::Relaxed)
+        self.tables.unreadable[resource as usize].load(Ordering::Relaxed)
     }
 }

@@ -11,6 +11,7 @@ use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::{EndpointRecord, PortKey, SliceRecord};
 use crate::planner::allocation::Threshold;
 use crate::planner::counts::{ROUNDING, ratio};
+use crate::planner::evaluation::loads_under;
 use crate::planner::keep::Quality;
 use crate::planner::kube_proxy::{RoutedEndpoint, Traffic, TrafficMode};
 
@@ -30,13 +31,27 @@ pub struct PortTraffic {
 impl PortTraffic {
     /// The share of all traffic that the pods of `zone` get. `demand` has each zone's share.
     pub(crate) fn received(&self, demand: &[f64], zone: usize) -> f64 {
-        let mut received = 0.0;
-        for (from, share) in demand.iter().enumerate() {
-            let used = self.used_by(from);
-            let inside = used.clone().filter(|endpoint| endpoint.zone == Some(zone));
-            received += share * ratio(inside.count() as u64, used.count() as u64);
+        let follows_hints = |from: usize| self.traffic.modes[from] == TrafficMode::PreferSameZone;
+        let loads = self
+            .endpoints
+            .iter()
+            .zip(self.loads(demand, &follows_hints));
+        let inside = loads.filter(|(endpoint, _)| endpoint.zone == Some(zone));
+        inside.map(|(_, load)| load).sum()
+    }
+
+    /// Each endpoint's part of the `demand`, if only the zones that pass the test follow hints.
+    pub(crate) fn loads(&self, demand: &[f64], follows_hints: &dyn Fn(usize) -> bool) -> Vec<f64> {
+        let is_followed = |zone: &usize| *zone < demand.len() && follows_hints(*zone);
+        let hints = self
+            .endpoints
+            .iter()
+            .map(|it| it.hints.iter().copied().filter(is_followed));
+        let mut serving = vec![0; demand.len()];
+        for zone in hints.clone().flatten() {
+            serving[zone] += 1;
         }
-        received
+        loads_under(demand, &serving, hints)
     }
 
     /// A pod's load as a multiple of the average, if all clients are in the zone that uses the

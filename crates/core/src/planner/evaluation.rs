@@ -60,6 +60,24 @@ impl ZoneUse {
     }
 }
 
+/// The load of each endpoint under a measured `demand`, which has no exact weights. `serving` has
+/// the number of endpoints whose `hints` name each zone. A zone with none uses all endpoints.
+pub(crate) fn loads_under<Zones: Iterator<Item = usize>>(
+    demand: &[f64],
+    serving: &[u32],
+    hints: impl ExactSizeIterator<Item = Zones>,
+) -> Vec<f64> {
+    let zones = demand.iter().zip(serving);
+    let everywhere = zones.filter(|(_, serving)| **serving == 0);
+    let endpoints = ratio(hints.len() as u64, 1);
+    let common = everywhere.map(|(demand, _)| demand).sum::<f64>() / endpoints;
+
+    let part = |zone: usize| demand[zone] / f64::from(serving[zone]);
+    hints
+        .map(|zones| common + zones.map(part).sum::<f64>())
+        .collect()
+}
+
 /// A zone with fewer hints than it needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BelowMinimum {

@@ -6,7 +6,6 @@ use serde::Serialize;
 
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
-use crate::decide::traffic::PortTraffic;
 use crate::planner::counts::ratio;
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::settings::Mode;
@@ -73,22 +72,31 @@ impl Dependence {
         let total = figures.weights.iter().sum();
         // For each zone, the largest fraction of its connections that one port sends into `zone`.
         let mut shares = vec![0.0_f64; figures.weights.len()];
+        let is_proxied = figures.proxied && !run.has_ignored_hints();
         for port in figures.ports.iter().filter(|it| !it.endpoints.is_empty()) {
-            let mut loads = vec![0.0; port.endpoints.len()];
-            for (from, weight) in figures.weights.iter().enumerate() {
-                let used = used_by(port, from, figures.proxied && !run.has_ignored_hints());
-                let inside = used.iter().filter(|it| is_inside(&port.endpoints[**it]));
-                let share = ratio(inside.count() as u64, used.len() as u64);
-                shares[from] = shares[from].max(share);
-
-                // The zone's share spreads evenly over the endpoints that it uses. A load of 1 is the average.
-                let load = ratio(*weight, total) * ratio(loads.len() as u64, used.len() as u64);
-                for index in used {
-                    loads[index] += load;
-                }
+            // These are the modes of the nodes that no node hint names.
+            let modes = &port.traffic.modes_elsewhere;
+            let follows_hints =
+                |from: usize| is_proxied && modes[from] == TrafficMode::PreferSameZone;
+            for (from, share) in shares.iter_mut().enumerate() {
+                let endpoints = port.endpoints.iter();
+                let used = endpoints.filter(|it| !follows_hints(from) || it.hints.contains(&from));
+                let inside = used.clone().filter(|it| is_inside(it));
+                *share = share.max(ratio(inside.count() as u64, used.count() as u64));
             }
 
-            for (endpoint, load) in port.endpoints.iter().zip(loads) {
+            // Under this demand, a load of 1 is the average.
+            let endpoints = ratio(port.endpoints.len() as u64, 1);
+            let demand: Vec<f64> = figures
+                .weights
+                .iter()
+                .map(|it| ratio(*it, total) * endpoints)
+                .collect();
+            for (endpoint, load) in port
+                .endpoints
+                .iter()
+                .zip(port.loads(&demand, &follows_hints))
+            {
                 let worst = if is_inside(endpoint) {
                     &mut result.overload_inside
                 } else {
@@ -107,13 +115,4 @@ impl Dependence {
         }
         result
     }
-}
-
-/// The endpoints that a zone's nodes use, unless a node hint names them.
-fn used_by(port: &PortTraffic, from: usize, is_proxied: bool) -> Vec<usize> {
-    let mode = port.traffic.modes_elsewhere[from];
-    let follows_hints = is_proxied && mode == TrafficMode::PreferSameZone;
-    let all = 0..port.endpoints.len();
-    all.filter(|index| !follows_hints || port.endpoints[*index].hints.contains(&from))
-        .collect()
 }

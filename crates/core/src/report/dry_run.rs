@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::replay::{Replay, Step};
+use super::survey::Survey;
 use super::trial::{Trial, without_hints};
 use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
 use crate::cluster::service::ServiceRecord;
@@ -30,6 +31,18 @@ pub(super) struct RunInput<'a> {
     pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
     pub data_plane: DataPlane,
     pub cpu: ServiceCpu,
+}
+
+impl<'a> Survey<'a> {
+    pub(super) fn run_input(&self, service: &'a str) -> RunInput<'a> {
+        RunInput {
+            service,
+            settings: self.settings,
+            excludes: self.excludes,
+            data_plane: self.data_plane,
+            cpu: self.loads.cpu(service),
+        }
+    }
 }
 
 /// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.
@@ -340,7 +353,7 @@ impl<'a> DryRun<'a> {
 mod tests {
     use super::*;
     use crate::decide::rounds::Unsettled;
-    use crate::report::{Depth, Reporter, Survey};
+    use crate::report::{Depth, Reporter};
 
     #[test]
     fn hints_that_do_not_settle_are_a_problem_with_a_note() {

@@ -9,7 +9,7 @@ use super::facts::{Labels, RowFacts};
 use super::safety_net::NetReport;
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
-use super::{Report, Survey};
+use super::{Depth, Report, Survey};
 
 /// A [`ServiceReport`] with the keys that it has no field for. It dereferences to that record.
 #[derive(Debug, Serialize, Deserialize)]
@@ -34,9 +34,9 @@ pub struct FullRecord {
 
 impl Survey<'_> {
     /// Like [`Self::rows`], with full records. `lasts` if the measured overload has lasted.
-    pub fn full_records(&self, service: &str, lasts: bool) -> Vec<FullRecord> {
+    pub fn full_records(&self, service: &str, depth: Depth, lasts: bool) -> Vec<FullRecord> {
         self.by_address_type(service, |run| {
-            let analysis = self.analyze(run, self.depth);
+            let analysis = self.analyze(run, depth);
             let safety_net = analysis.facts.safety_net.clone();
             let RowFacts { uneven, labels, .. } = analysis.facts;
             let mut record = analysis.into_report(run, lasts);
@@ -89,12 +89,6 @@ impl DerefMut for FullRecord {
 
 impl From<Report<FullRecord>> for Report {
     fn from(report: Report<FullRecord>) -> Self {
-        Self {
-            schema_version: report.schema_version,
-            capacity: report.capacity,
-            opted_in_services: report.opted_in_services,
-            totals: report.totals,
-            services: report.services.into_iter().map(|it| it.record).collect(),
-        }
+        report.map(|all| all.into_iter().map(|it| it.record).collect())
     }
 }

@@ -30,15 +30,20 @@ impl Deref for FullRow {
     }
 }
 
-impl FullRow {
-    /// How many more slices Kubernetes rewrites once zonewise stores its decision. In mode Off, it never does.
-    pub fn pending_rewrites(&self) -> i32 {
-        match self.facts.added_rewrites {
-            Some(added) if self.mode != Mode::Off => added.by_decision.into(),
-            _ => 0,
-        }
+/// The slices that Kubernetes rewrites once zonewise has stored the decisions of the `rows`. It
+/// rewrites the `stored` ones now. In mode Off, zonewise stores none.
+pub fn rewrites_when_decided<'a>(stored: u32, rows: impl IntoIterator<Item = &'a FullRow>) -> u32 {
+    let mut pending = 0;
+    for row in rows.into_iter().filter(|row| row.mode != Mode::Off) {
+        pending += row
+            .facts
+            .added_rewrites
+            .map_or(0, |it| i32::from(it.by_decision));
     }
+    stored.saturating_add_signed(pending)
+}
 
+impl FullRow {
     /// The doubt that says that Overlap would gain with one more pod.
     pub fn one_more_pod(&self) -> Option<&DoubtReport> {
         self.doubts.iter().find(|it| it.is_about_one_more_pod())

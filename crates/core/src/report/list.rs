@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr, VariantNames};
@@ -45,6 +46,14 @@ impl Filter {
             && (self.names.is_empty() || self.names.iter().any(is_named))
             && self.text.as_ref().is_none_or(contains)
             && self.selector.as_ref().is_none_or(has_labels)
+    }
+
+    /// The sorted `namespace/name` of the Services that it [selects](Self::selects).
+    #[doc(hidden)]
+    pub fn services(&self, cluster: &Cluster) -> Vec<Arc<str>> {
+        let mut names = cluster.service_names();
+        names.retain(|name| self.selects(cluster, name));
+        names
     }
 
     /// Checks the remaining conditions.

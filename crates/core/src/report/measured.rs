@@ -105,7 +105,12 @@ pub(super) struct Measured {
 
 impl Measured {
     /// `gap` is what files lack about the Service.
-    pub fn new(run: &DryRun<'_>, load: ServiceLoad, gap: Option<Problem>) -> Self {
+    pub fn new(
+        run: &DryRun<'_>,
+        load: ServiceLoad,
+        hold: Option<HoldReport>,
+        gap: Option<Problem>,
+    ) -> Self {
         let Some(gap) = gap else {
             let limit = OverloadLimit::of(
                 run.snapshot,
@@ -115,7 +120,7 @@ impl Measured {
                 run.cpu.pods,
             );
             return Self {
-                report: MeasuredReport::new(&load, limit),
+                report: MeasuredReport::new(&load, hold, limit),
                 failing_zone: load.failing_zone().cloned(),
                 fit: load.measurement.ok(),
             };
@@ -217,11 +222,19 @@ impl<'de> Deserialize<'de> for Shares {
 
 impl MeasuredReport {
     /// Reports the figures that `load` has, and why the others are missing.
-    pub(super) fn new(load: &ServiceLoad, limit: OverloadLimit) -> Self {
-        let hold = load.hold.as_ref().map(|hold| HoldReport {
-            reason: hold.as_str().into(),
-            message: hold.to_string(),
-        });
+    pub(super) fn new(
+        load: &ServiceLoad,
+        mut hold: Option<HoldReport>,
+        limit: OverloadLimit,
+    ) -> Self {
+        if hold.is_none()
+            && let Some(of_load) = &load.hold
+        {
+            hold = Some(HoldReport {
+                reason: of_load.as_str().into(),
+                message: of_load.to_string(),
+            });
+        }
         let mut report = Self {
             one_sample: load.is_one_sample,
             hold: hold.map(Box::new),

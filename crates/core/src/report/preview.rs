@@ -16,10 +16,10 @@ mod caveats;
 mod demand;
 mod history;
 mod loss;
+pub(super) mod outlook;
 mod peak_load;
 mod zoneless;
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
@@ -31,13 +31,16 @@ pub use self::caveats::Caveat;
 use self::caveats::PodCaveat;
 use self::demand::Demand;
 use self::history::Week;
-pub use self::history::{History, NoHistory, WithoutHistory};
+pub use self::history::WithoutHistory;
 use self::loss::Losses;
+use self::outlook::outlook;
 pub(crate) use self::peak_load::PeakLoad;
+use super::history::NoHistory;
+use super::list::Filter;
+use super::survey::Survey;
 use crate::cluster::samples::Samples;
-use crate::cluster::sampling::Sampling;
 use crate::cluster::split;
-use crate::cluster::store::Cluster;
+use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::Snapshot;
 use crate::decide::headroom::cached_ready_pods;
 use crate::decide::policy::Cover;
@@ -46,7 +49,6 @@ use crate::load::sample::namespace::NamespaceLoad;
 use crate::load::sample::recent_change::Timing;
 use crate::load::sample::sampling::Moment;
 use crate::load::sample::silence::Silence;
-use crate::settings::Settings;
 use crate::words;
 
 /// A share of the capacity from which a pod is full. It prints as 100 %.
@@ -84,6 +86,9 @@ pub struct NetPreview {
     /// Whether the history has judged any Service.
     #[serde(skip)]
     pub has_history: bool,
+    /// The Services with what the leader would have stored.
+    #[serde(skip)]
+    stored: Vec<(Arc<str>, Arc<ServiceState>)>,
 }
 
 /// The figures are those of the fullest pod, as shares of its CPU capacity.
@@ -163,28 +168,6 @@ pub enum Risk {
     HotPod,
     /// A setting keeps the safety net from helping.
     Unprotected,
-}
-
-/// What hints can do for a covered Service, whatever its load is.
-#[derive(Debug)]
-pub struct Outlook {
-    /// By the settings and the data plane.
-    pub protection: Protection,
-    /// Why hints may not move its traffic, as lowercase clauses.
-    pub doubts: Vec<Cow<'static, str>>,
-    /// Against no hints. `None` without a gain, or if no advice can be trusted.
-    pub gain: Option<InZoneGain>,
-}
-
-/// Whether the hints of the safety net would reach a Service's clients.
-#[derive(Debug, PartialEq, Eq)]
-pub enum Protection {
-    /// They would.
-    Possible,
-    /// Only those of Kubernetes do. The text has the cause and the remedy.
-    Prevented(String),
-    /// The data plane ignores all of the Service's hints.
-    IgnoredHints,
 }
 
 /// A Service without a forecast.
@@ -270,25 +253,7 @@ impl Serialize for Unknown {
     }
 }
 
-/// What a preview is made of.
-pub struct PreviewInput<'a> {
-    /// The preview changes it, so it must be a command's own copy.
-    pub cluster: &'a Cluster,
-    /// The settings for decisions.
-    pub settings: &'a Settings,
-    /// `None` without metrics.
-    pub sampling: Option<&'a Sampling>,
-    /// `None` without Prometheus.
-    pub history: Option<&'a History>,
-    /// For a Service as the cluster has it at the time of the call.
-    pub outlook: &'a dyn Fn(&str) -> Outlook,
-    /// Whether to judge the Services without hints too.
-    pub seeks_candidates: bool,
-    /// Whether the data plane refuses connections from a zone that no hint names.
-    pub refuses_unnamed_zones: bool,
-}
-
-impl PreviewInput<'_> {
+impl Survey<'_> {
     fn samples(&self, service: &str) -> &Samples {
         static NONE: LazyLock<Samples> = LazyLock::new(Samples::default);
         let samples = self
@@ -316,27 +281,27 @@ impl PreviewInput<'_> {
 }
 
 impl NetPreview {
-    /// Plays one window of the load loop for those `services` that the safety net covers. The
-    /// cluster then has what the leader would have stored, so reports show the result.
-    pub fn assume(input: &PreviewInput<'_>, services: &[Arc<str>]) -> Self {
+    /// Plays one window of the load loop for the selected Services that the safety net covers. If
+    /// it `seeks_candidates`, it judges those without hints too.
+    pub fn new(survey: &Survey<'_>, filter: &Filter, seeks_candidates: bool) -> Self {
         let mut preview = Self::default();
-        for name in services {
-            let snapshot = Snapshot::take(input.cluster, Some(name));
+        for name in &filter.services(survey.cluster) {
+            let snapshot = Snapshot::take(survey.cluster, Some(name));
             if let Some(cause) = caveats::without_effect(&snapshot) {
                 preview.without_effect.push(Caveat::new(name, cause));
                 continue;
             }
             preview.add_caveats(
                 name,
-                caveats::of_annotations(input.cluster, name, input.settings),
+                caveats::of_annotations(survey.cluster, name, survey.settings),
             );
-            if Cover::of(&snapshot, name, input.settings).is_none() {
-                if input.seeks_candidates {
-                    preview.try_candidate(input, name);
+            if Cover::of(&snapshot, name, survey.settings).is_none() {
+                if seeks_candidates {
+                    preview.try_candidate(survey, name);
                 }
-            } else if cached_ready_pods(&snapshot, input.settings) < 2 {
+            } else if cached_ready_pods(&snapshot, survey.settings) < 2 {
                 preview.too_small.push(name.clone());
-            } else if let Err(reason) = preview.add_forecast(input, name) {
+            } else if let Err(reason) = preview.add_forecast(survey, name) {
                 let service = name.clone();
                 preview.not_judged.push(Unjudged { service, reason });
             }
@@ -350,9 +315,14 @@ impl NetPreview {
         preview
     }
 
-    fn add_forecast(&mut self, input: &PreviewInput<'_>, name: &Arc<str>) -> Result<(), Unknown> {
-        let load = input.load(name);
-        let timing = input.timing(name);
+    /// A copy of the `cluster` that has what the leader would have stored in that window.
+    pub fn after_window(&self, cluster: &Cluster) -> Cluster {
+        cluster.assuming(self.stored.iter().cloned())
+    }
+
+    fn add_forecast(&mut self, survey: &Survey<'_>, name: &Arc<str>) -> Result<(), Unknown> {
+        let load = survey.load(name);
+        let timing = survey.timing(name);
         let moment = timing.moment;
         let service = load.service(name, moment.now);
         self.add_caveats(
@@ -362,14 +332,17 @@ impl NetPreview {
                 .map(PodCaveat::message),
         );
         let demand = Demand::measure(&load, name, moment);
-        let outlook = (input.outlook)(name);
+        let outlook = outlook(survey, name);
+        let mut state = survey.cluster.service(name).unwrap_or_default();
         for (_, weights) in Tracker::default().observe(&load, name, moment.now).writes {
-            input.cluster.assume_weights(name, &weights);
+            state = Arc::new(state.with_weights(&weights));
         }
+        self.stored.push((name.clone(), state.clone()));
+        let after_window = survey.cluster.assuming([(name.clone(), state)]);
         zoneless::require_zones(&service)?;
         let demand = demand?;
 
-        let mut week = Week::of(input, name, &demand);
+        let mut week = Week::of(survey, name, &demand);
         if let Some(week) = &mut week {
             if demand.is_idle {
                 week.gap = Some(NoHistory::Idle);
@@ -379,8 +352,8 @@ impl NetPreview {
         let week = week.filter(|it| it.gap.is_none());
         let losses = Losses {
             name,
-            snapshot: Snapshot::take(input.cluster, Some(name)),
-            settings: input.settings,
+            snapshot: Snapshot::take(&after_window, Some(name)),
+            settings: survey.settings,
             demand: &demand,
         };
         let forecast = losses.forecast(&outlook, week.as_ref())?;

@@ -26,42 +26,21 @@ use std::sync::Arc;
 use serde::Serialize;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
-use self::choice::Chooser;
+use self::choice::choose;
 pub use self::totals::StepTotals;
 pub use self::verdict::{Action, Hindrance, Steps};
 use self::verdict::{Choice, Verdict};
 pub use self::weights::Weighing;
 use self::weights::Weights;
 use super::bypassed::bypass_doubt;
-use super::full_row::FullRow;
-use super::net_outlook::net_outlook;
-use super::preview::{History, PeakLoad, PreviewInput};
-use super::safety_net::installation::NetInstallation;
-use super::survey::{Loads, Observer};
-use super::{Depth, Filter, Keyword, Survey, split};
+use super::preview::PeakLoad;
+use super::{Filter, Keyword, Survey, split};
 use crate::cluster::annotations::FOLLOWS_HINTS;
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::rewrite_limit::{MAX_REWRITES, fits_rewrite_limit};
-use crate::cluster::rewrites::Rewrites;
-use crate::cluster::sampling::Sampling;
 
 /// A caveat names a Service that the totals leave out if its pods use this part of all CPU.
 const LARGE: f64 = 0.05;
-
-/// What a recommendation needs beyond the survey.
-#[derive(Clone, Copy)]
-pub struct RecommendInput<'a> {
-    /// `None` without metrics.
-    pub sampling: Option<&'a Sampling>,
-    /// `None` without Prometheus.
-    pub history: Option<&'a History>,
-    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
-    pub field: Option<&'static str>,
-    /// Whether the data plane refuses connections from a zone that no hint names.
-    pub refuses_unnamed_zones: bool,
-    /// Whether the objects come from files, which changes the remedy for missing data.
-    pub is_from_files: bool,
-}
 
 /// What to do with the selected Services.
 #[derive(Debug, Serialize)]
@@ -166,49 +145,25 @@ impl Recommendation {
         self.changed().next().is_some()
     }
 
-    /// For the Services of the `filter`. The `survey`'s cluster must be a command's own copy.
-    pub fn new(survey: &Survey<'_>, input: RecommendInput<'_>, filter: &Filter) -> Self {
-        let mut survey = Survey {
-            depth: Depth::Remedies,
-            ..*survey
-        };
+    /// For the Services of the `filter`.
+    pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
+        let mut survey = *survey;
         // An unknown data plane is a caveat of the whole report, and stops no action.
         if survey.data_plane.ignoring == IgnoringNodes::Unknown {
             survey.data_plane.ignoring = IgnoringNodes::None;
         }
-        // The steps begin with the installation, so the outlook is that of a zonewise that runs.
-        let installed = Survey {
-            observer: Observer::Command(NetInstallation::default()),
-            loads: Loads::Unknown,
-            ..survey
-        };
-        let cluster = survey.cluster;
-        let preview = PreviewInput {
-            cluster,
-            settings: survey.settings,
-            sampling: input.sampling,
-            history: input.history,
-            outlook: &|service| net_outlook(&installed, service),
-            seeks_candidates: input.field.is_some(),
-            refuses_unnamed_zones: input.refuses_unnamed_zones,
-        };
-        let chooser = Chooser {
-            survey: &survey,
-            preview: &preview,
-            field: input.field,
-            is_from_files: input.is_from_files,
-            are_named: !filter.names.is_empty(),
-        };
 
         // 1. Choose for each Service by itself.
-        let mut names = cluster.service_names();
-        names.retain(|name| filter.selects(cluster, name));
-        let mut choices: Vec<Choice> = names.iter().filter_map(|it| chooser.choose(it)).collect();
+        let are_named = !filter.names.is_empty();
+        let mut choices = Vec::new();
+        for name in filter.services(survey.cluster) {
+            choices.extend(choose(&survey, &name, are_named));
+        }
 
         // 2. Put the largest first, because those get the rewrites that the limit allows.
-        let weights = Weights::of(&survey, input.sampling, &choices);
-        weights.rank(&survey, input.sampling, &mut choices);
-        limit_rewrites(&mut choices, present_rewrites(&survey));
+        let weights = Weights::of(&survey, &choices);
+        weights.rank(&survey, &mut choices);
+        limit_rewrites(&mut choices, survey.rewrites_when_decided().into());
 
         Self {
             totals: StepTotals::of(&survey, &weights, &choices),
@@ -256,22 +211,6 @@ impl Choice {
             load: self.verdict.load,
         }
     }
-}
-
-/// The slices of all Services that Kubernetes rewrites once they have their decided hints.
-fn present_rewrites(survey: &Survey<'_>) -> i64 {
-    let decider = Survey {
-        depth: Depth::Decisions,
-        ..*survey
-    };
-    let mut total = 0;
-    for name in survey.cluster.service_names() {
-        let rows = decider.full_rows(&name);
-        let pending: i32 = rows.iter().map(FullRow::pending_rewrites).sum();
-        let stored = Rewrites::from_iter([survey.cluster.rewrites(&name)]);
-        total += i64::from(stored.slices) + i64::from(pending);
-    }
-    total
 }
 
 /// Withdraws the first action that would exceed the limit, and all later ones that add rewrites.

@@ -12,7 +12,7 @@ use crate::load::judge::overload_limit::OverloadLimit;
 
 impl FullRow {
     /// This row with the newest measurement, without planning. `None` if the measurement can change other fields too, so
-    /// that [`Survey::full_rows`] must build the row again.
+    /// that [`Survey::rows`] must build the row again.
     pub fn remeasured(&self, survey: &Survey<'_>) -> Option<Self> {
         let service = self.key();
         let snapshot = Snapshot::take(survey.cluster, Some(&service));
@@ -36,7 +36,8 @@ impl FullRow {
         }
         let evidence = Evidence::of(&cpu, load.as_ref(), survey.observer.facts(&service));
         let limit = OverloadLimit::of(&snapshot, &service, survey.settings, threshold, cpu.pods);
-        let measured = load.map(|load| MeasuredReport::new(&load, limit));
+        let hold = survey.observer.hold(&service);
+        let measured = load.map(|load| MeasuredReport::new(&load, hold, limit));
         if !self.has_same_inputs(measured.as_ref()) {
             return None;
         }

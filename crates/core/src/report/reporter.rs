@@ -2,7 +2,7 @@
 
 use super::exposure::{Exposure, Reservation};
 use super::safety_net::installation::NetInstallation;
-use super::survey::{Loads, Observer, Survey};
+use super::survey::{Loads, Observer, Platform, Survey};
 use super::{
     Depth, Filter, FullRecord, Report, ServiceFallback, ServiceLoad, ServicePatch, ServiceReport,
     ServiceRow, Sort, SourceObjects, TrafficTable,
@@ -38,13 +38,15 @@ impl<'a> From<Reporter<'a>> for Survey<'a> {
         Self {
             cluster: reporter.cluster,
             settings: reporter.settings,
-            depth: reporter.depth,
             source: reporter.source,
             excludes: reporter.excludes,
             data_plane: DataPlane::default(),
             observer: Observer::Command(NetInstallation::default()),
             loads: Loads::Followed(reporter.loads, reporter.cluster.utilizations()),
             traffic: reporter.traffic,
+            sampling: None,
+            history: None,
+            platform: Platform::default(),
         }
     }
 }
@@ -65,7 +67,8 @@ impl<'a> Reporter<'a> {
 
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
     pub fn rows(&self, service: &str) -> Vec<ServiceRow> {
-        Survey::from(*self).rows(service)
+        let rows = Survey::from(*self).rows(service, self.depth);
+        rows.into_iter().map(|full| full.row).collect()
     }
 
     /// Like [`Self::rows`], with full records. Their advice assumes that a measured overload may not last.
@@ -86,7 +89,7 @@ impl<'a> Reporter<'a> {
     /// Like [`Self::records`], with all keys of the JSON. `lasts` if the measured overload has lasted.
     #[doc(hidden)]
     pub fn full_records(&self, service: &str, lasts: bool) -> Vec<FullRecord> {
-        Survey::from(*self).full_records(service, lasts)
+        Survey::from(*self).full_records(service, self.depth, lasts)
     }
 
     /// Like [`Self::rows`], with the annotations for a patch.
@@ -102,7 +105,8 @@ impl<'a> Reporter<'a> {
 
     /// The rows of all matching Services.
     pub fn list(&self, filter: &Filter, sort: Sort) -> Report<ServiceRow> {
-        Survey::from(*self).list(filter, sort)
+        let list = Survey::from(*self).list(filter, sort, self.depth);
+        list.map(|all| all.into_iter().map(|full| full.row).collect())
     }
 
     /// The full records of all matching Services.
@@ -124,7 +128,7 @@ impl<'a> Reporter<'a> {
         sort: Sort,
         keeps_stored: bool,
     ) -> Report<FullRecord> {
-        Survey::from(*self).full_record_list(filter, sort, keeps_stored)
+        Survey::from(*self).full_record_list(filter, sort, self.depth, keeps_stored)
     }
 
     /// The patches of all matching Services.

@@ -3,17 +3,19 @@
 //! A new fact is a field of [`Survey`], with a value that says "unknown". The type has no default,
 //! so no caller builds until it says what it knows.
 
-use super::Depth;
-use super::dry_run::RunInput;
-use super::measured::ServiceLoad;
+use std::sync::Arc;
+
+use super::history::History;
+use super::measured::{HoldReport, ServiceLoad};
 use super::one_sample::OneSample;
 use super::safety_net::ReplicaFacts;
 use super::safety_net::installation::NetInstallation;
 use super::source::SourceObjects;
 use super::traffic::TrafficTable;
 use crate::cluster::data_plane::DataPlane;
+use crate::cluster::sampling::Sampling;
 use crate::cluster::slice::SliceRecord;
-use crate::cluster::store::Cluster;
+use crate::cluster::store::{Cluster, ServiceState};
 use crate::cluster::utilization::{ServiceCpu, Utilizations};
 use crate::load::Silence;
 use crate::settings::Settings;
@@ -25,8 +27,6 @@ pub struct Survey<'a> {
     pub cluster: &'a Cluster,
     /// The settings for decisions.
     pub settings: &'a Settings,
-    /// How much to compute.
-    pub depth: Depth,
     /// The objects that `cluster` was loaded from; `None` if they were not kept.
     pub source: Option<&'a SourceObjects<'a>>,
     /// Whether the webhook's selectors exclude a slice of a Service.
@@ -39,6 +39,23 @@ pub struct Survey<'a> {
     pub loads: Loads<'a>,
     /// The measured bytes; `None` if they are unknown.
     pub traffic: Option<&'a TrafficTable>,
+    /// One sample of each pod; `None` unless a command has read them.
+    pub sampling: Option<&'a Sampling>,
+    /// The week's peaks; `None` without Prometheus.
+    pub history: Option<&'a History>,
+    /// What advice must know beyond the cache.
+    pub platform: Platform,
+}
+
+/// What only a command knows about a cluster. The default knows nothing.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Platform {
+    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
+    pub field: Option<&'static str>,
+    /// Whether the data plane refuses connections from a zone that no hint names.
+    pub refuses_unnamed_zones: bool,
+    /// Whether the objects come from files, which changes the remedy for missing data.
+    pub is_from_files: bool,
 }
 
 /// Who reports, and what it knows of the zonewise that would have to act.
@@ -46,8 +63,12 @@ pub struct Survey<'a> {
 pub enum Observer<'a> {
     /// It sees the installation from outside.
     Command(NetInstallation),
-    /// It knows its own state for each Service.
-    Replica(&'a dyn Fn(&str) -> ReplicaFacts),
+    /// It knows its own state for each Service, and why its weights stay. A [`ServiceLoad`] has only
+    /// some of those reasons.
+    Replica(
+        &'a dyn Fn(&str) -> ReplicaFacts,
+        &'a dyn Fn(&str) -> Option<HoldReport>,
+    ),
 }
 
 /// What is known about the load of the pods.
@@ -61,15 +82,17 @@ pub enum Loads<'a> {
     Followed(&'a dyn Fn(&str) -> Option<ServiceLoad>, &'a Utilizations),
 }
 
-impl<'a> Survey<'a> {
-    pub(super) fn run_input(&self, service: &'a str) -> RunInput<'a> {
-        RunInput {
-            service,
-            settings: self.settings,
-            excludes: self.excludes,
-            data_plane: self.data_plane,
-            cpu: self.loads.cpu(service),
-        }
+impl Survey<'_> {
+    /// Answers "what if" the Service had this `change`. `None` if the Service is unknown.
+    pub(super) fn assuming<T>(
+        &self,
+        name: &Arc<str>,
+        change: impl FnOnce(&ServiceState) -> ServiceState,
+        ask: impl FnOnce(&Survey<'_>) -> T,
+    ) -> Option<T> {
+        let changed = Arc::new(change(&*self.cluster.service(name)?));
+        let cluster = &self.cluster.assuming([(name.clone(), changed)]);
+        Some(ask(&Survey { cluster, ..*self }))
     }
 }
 
@@ -105,7 +128,14 @@ impl Observer<'_> {
                 borrowing_since: None,
                 installation,
             },
-            Self::Replica(facts) => facts(service),
+            Self::Replica(facts, _) => facts(service),
+        }
+    }
+
+    pub(super) fn hold(self, service: &str) -> Option<HoldReport> {
+        match self {
+            Self::Command(_) => None,
+            Self::Replica(_, hold) => hold(service),
         }
     }
 }

@@ -117,7 +117,7 @@ impl IndexedService {
             shared.details.share(&mut row.details);
         }
 
-        let is_opted_in = inputs.with_survey(depth, |survey| survey.is_opted_in(name));
+        let is_opted_in = inputs.with_survey(|survey| survey.is_opted_in(name));
         let mut without_hints_since = None;
         if is_opted_in
             && rows

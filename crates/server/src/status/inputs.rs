@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{DataPlane, FullRow, Loads, Observer, RowFacts, Survey};
+use zonewise_core::internal::{DataPlane, FullRow, Loads, Observer, Platform, RowFacts, Survey};
 use zonewise_core::report::{
     Depth, Exposure, FullRecord, ServiceFallback, ServicePatch, ServiceRow, TrafficTable,
 };
@@ -26,15 +26,13 @@ pub(super) struct ReportInputs<'a> {
 impl ReportInputs<'_> {
     /// Empty if the Service `namespace/name` is unknown.
     pub(super) fn full_rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
-        let build = |survey: Survey<'_>| survey.full_rows(service);
-        let mut rows = self.report(service, depth, build).unwrap_or_else(|| {
+        let rows = self.report(service, |survey| survey.rows(service, depth));
+        rows.unwrap_or_else(|| {
             vec![FullRow {
                 row: ServiceRow::panicked(service, self.settings.mode),
                 facts: RowFacts::default(),
             }]
-        });
-        self.complete(rows.iter_mut().map(|full| &mut full.row));
-        rows
+        })
     }
 
     /// `rows` with the newest load, without planning. `None` if that is not enough.
@@ -44,77 +42,61 @@ impl ReportInputs<'_> {
         {
             return None;
         }
-        let mut rows: Box<[FullRow]> = self.with_survey(Depth::Decisions, |survey| {
-            rows.iter()
-                .map(|row| row.remeasured(&survey))
-                .collect::<Option<_>>()
-        })?;
-        self.complete(rows.iter_mut().map(|full| &mut full.row));
-        Some(rows)
+        self.with_survey(|survey| rows.iter().map(|row| row.remeasured(&survey)).collect())
     }
 
     /// `None` after a panic.
     pub(super) fn records(&self, service: &str) -> Option<Vec<FullRecord>> {
         let lasts = self.loads.overload_lasts(service);
-        let mut records = self.report(service, Depth::TradeOffs, |survey| {
-            survey.full_records(service, lasts)
-        })?;
-        self.complete(records.iter_mut().map(|record| &mut record.row));
-        Some(records)
+        self.report(service, |it| {
+            it.full_records(service, Depth::TradeOffs, lasts)
+        })
     }
 
     /// `None` after a panic.
     pub(super) fn patches(&self, service: &str) -> Option<Vec<ServicePatch>> {
-        self.report(service, Depth::Remedies, |survey| survey.patches(service))
+        self.report(service, |survey| survey.patches(service))
     }
 
     /// `None` unless zonewise writes the hints of the Service, and after a panic.
     pub(super) fn fallback(&self, service: &str) -> Option<ServiceFallback> {
         let build = |survey: Survey<'_>| Vec::from_iter(survey.fallback(service));
-        self.report(service, Depth::Decisions, build)?.pop()
+        self.report(service, build)?.pop()
     }
 
     /// `None` after a panic.
     pub(super) fn exposures(&self, service: &str, zone: &str) -> Option<Vec<Exposure>> {
-        self.report(service, Depth::Decisions, |it| it.exposures(service, zone))
-    }
-
-    /// Adds what only the load loop knows: why the weights stay.
-    fn complete<'r>(&self, rows: impl IntoIterator<Item = &'r mut ServiceRow>) {
-        for row in rows {
-            self.loads.complete(row);
-        }
+        self.report(service, |it| it.exposures(service, zone))
     }
 
     /// Calls `build` with a survey for `service`. Empty if the Service is unknown, and `None` after a panic.
-    fn report<T>(
-        &self,
-        service: &str,
-        depth: Depth,
-        build: impl FnOnce(Survey<'_>) -> Vec<T>,
-    ) -> Option<Vec<T>> {
+    fn report<T>(&self, service: &str, build: impl FnOnce(Survey<'_>) -> Vec<T>) -> Option<Vec<T>> {
         if self.cluster.service(service).is_none() {
             return Some(Vec::new());
         }
         let report = || {
             self.settings.inject_panic(service);
-            self.with_survey(depth, build)
+            self.with_survey(build)
         };
         catch_unwind(AssertUnwindSafe(report)).ok()
     }
 
-    pub(super) fn with_survey<T>(&self, depth: Depth, read: impl FnOnce(Survey<'_>) -> T) -> T {
+    pub(super) fn with_survey<T>(&self, read: impl FnOnce(Survey<'_>) -> T) -> T {
         let cluster = self.cluster;
         read(Survey {
             cluster,
             settings: self.settings,
-            depth,
             source: None,
             excludes: &|service, slice| scope::is_excluded(&self.scopes, cluster, service, slice),
             data_plane: self.data_plane,
-            observer: Observer::Replica(&|service| self.loads.facts(service)),
+            observer: Observer::Replica(&|service| self.loads.facts(service), &|service| {
+                self.loads.hold(service)
+            }),
             loads: Loads::Followed(&|service| self.loads.get(service), cluster.utilizations()),
             traffic: self.traffic.as_deref(),
+            sampling: None,
+            history: None,
+            platform: Platform::default(),
         })
     }
 }

@@ -77,12 +77,15 @@ impl Candidates<'_> {
         let mut entries = Vec::new();
         for candidate in chosen {
             let comment = format!("in zone {}", in_zone(candidate));
-            entries.push((&candidate.service, comment, self.view.platform.field));
+            entries.push((
+                &candidate.service,
+                comment,
+                self.view.surveyor.platform.field,
+            ));
         }
         // The file replaces an earlier one, so it must not drop the field where that has set it.
         let cluster = self.survey.cluster;
-        let mut selected = cluster.service_names();
-        selected.retain(|name| filter.selects(cluster, name));
+        let selected = filter.services(cluster);
         for name in &selected {
             if let Some(value) = traffic_distribution(cluster, name) {
                 entries.push((name, "no change".into(), Some(value)));
@@ -171,7 +174,7 @@ impl Candidates<'_> {
     }
 
     fn why_none(&self) -> &'static str {
-        match self.view.platform.field {
+        match self.view.surveyor.platform.field {
             Some(_) => NONE,
             None => TOO_OLD,
         }
@@ -179,7 +182,7 @@ impl Candidates<'_> {
 
     /// By the installation's own settings, whatever the flags of this run say.
     fn is_net_on(&self, candidate: &Candidate) -> bool {
-        let installation = self.view.context.installation;
+        let installation = self.view.surveyor.installation;
         if installation.health != Health::Running {
             return false;
         }
@@ -191,7 +194,11 @@ impl Candidates<'_> {
         let mut settings = self.survey.settings.clone();
         settings.mode = installation.mode.unwrap_or(Mode::Active);
         let namespace = cluster.namespace(split(name).0);
-        let switch = NetSwitch::cached(cluster, name, self.view.platform.has_net_flag);
+        let switch = NetSwitch::cached(
+            cluster,
+            name,
+            self.view.installed.is_some_and(|it| it.has_net),
+        );
         let policy = switch.policy(name, &service, namespace.as_deref(), &settings);
         switch == NetSwitch::On && policy.mode == Mode::Active
     }

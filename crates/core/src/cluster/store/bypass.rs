@@ -67,14 +67,14 @@ impl Cluster {
     /// Knative reads the pods' addresses from such a Service. Requests go through another one, or through its activator.
     fn is_private_to_knative(&self, key: &str) -> bool {
         const SERVICE_TYPE: &str = "networking.internal.knative.dev/serviceType";
-        let all = self.service_labels.pin();
+        let all = self.tables.service_labels.pin();
         let labels = all.get(&NameHash::of(key));
         labels.is_some_and(|labels| labels.has(SERVICE_TYPE, Some(&["Private".to_owned()])))
     }
 
     /// The first headless Service in the same namespace that shares a pod. Clients can reach the pods through its DNS name.
     fn headless_twin(&self, key: &str, state: &ServiceState) -> Option<Arc<str>> {
-        let headless = self.headless.pin();
+        let headless = self.tables.headless.pin();
         let candidates = headless.get(&NameHash::of(split(key).0))?;
         let pods = state.sorted_pods();
         for name in candidates {
@@ -107,7 +107,7 @@ impl Cluster {
         }
 
         // The Service became headless or stopped being so. It is in the list exactly if it was headless before.
-        let headless = self.headless.pin();
+        let headless = self.tables.headless.pin();
         let namespace = NameHash::of(split(name).0);
         let mut names = headless.get(&namespace).cloned().unwrap_or_default();
         match names.binary_search(name) {

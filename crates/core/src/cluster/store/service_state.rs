@@ -9,6 +9,7 @@ use crate::cluster::callers::{self, CallerSpread, Callers};
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::service_facts::ServiceFacts;
+use crate::cluster::slice::SliceRecord;
 use crate::cluster::slices::Slices;
 use crate::cluster::weights::StoredWeights;
 
@@ -93,6 +94,18 @@ impl ServiceState {
             cpu: Some(Arc::new(cpu)),
             ..self.clone()
         }
+    }
+
+    /// The same Service with these weights on its slices.
+    pub(crate) fn with_weights(&self, weights: &StoredWeights) -> Self {
+        let with_weights = |slice: &Arc<SliceRecord>| {
+            Arc::new(SliceRecord {
+                weights: Some(weights.clone()),
+                ..SliceRecord::clone(slice)
+            })
+        };
+        let slices: Vec<_> = self.slices.iter().map(with_weights).collect();
+        self.with_slices(slices.into())
     }
 
     /// The same Service with the annotation that overrules the guesses about its traffic.

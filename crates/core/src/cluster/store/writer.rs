@@ -110,7 +110,7 @@ impl Writer {
             self.update_capacity(now);
         }
 
-        self.cluster.synced[resource as usize].store(true, Ordering::Release);
+        self.cluster.tables.synced[resource as usize].store(true, Ordering::Release);
     }
 
     /// Replaces the contents of the store with the objects that `apply` adds.
@@ -126,7 +126,7 @@ impl Writer {
 
     fn report_malformed(&self, resource: Resource, name: &str, field: Option<&str>) {
         if let Some(field) = field {
-            self.cluster.unreadable[resource as usize].fetch_add(1, Ordering::Relaxed);
+            self.cluster.tables.unreadable[resource as usize].fetch_add(1, Ordering::Relaxed);
             tracing::warn!(
                 kind = resource.kind(),
                 name,

@@ -37,7 +37,7 @@ pub(crate) struct PodCpu<'a> {
     pub usages: Vec<Usage>,
     size: Size,
     /// What its busiest container uses.
-    largest: f64,
+    pub largest: f64,
 }
 
 #[derive(Clone, Copy)]

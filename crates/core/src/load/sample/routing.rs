@@ -7,6 +7,7 @@ use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::decide::Snapshot;
 use crate::decide::traffic::{self, PortTraffic};
+use crate::planner::evaluation::loads_under;
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::planner::zone_set::ZoneSet;
 
@@ -124,17 +125,11 @@ impl Routing {
 
     /// The load of each pod if the zones send `demand`.
     pub(crate) fn loads(&self, demand: &[f64]) -> Vec<f64> {
-        // The zones that use all pods add the same load to each.
-        let zones = demand.iter().zip(&self.serving);
-        let everywhere = zones.filter(|(_, serving)| **serving == 0);
-        let common = everywhere.map(|(demand, _)| demand).sum::<f64>() / float(self.pods.len());
-
-        let part = |zone: &u16| {
-            let zone = usize::from(*zone);
-            demand[zone] / f64::from(self.serving[zone])
-        };
-        let load = |pod: &Pod| common + pod.serves.zones().iter().map(part).sum::<f64>();
-        self.pods.iter().map(load).collect()
+        let hints = self
+            .pods
+            .iter()
+            .map(|pod| pod.serves.zones().iter().copied().map(usize::from));
+        loads_under(demand, &self.serving, hints)
     }
 
     /// Equal for Services with the same pods, whatever their hints are.

@@ -14,9 +14,10 @@ use super::assumption::with_field;
 use super::demand::{Container, Demand};
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
+use super::outlook::{Protection, outlook};
 use super::peak_load::{Fullness, usable_cores};
 use super::zoneless::require_zones;
-use super::{FULL, NetPreview, PreviewInput, Protection, Unjudged, Unknown, caveats};
+use super::{FULL, NetPreview, Unjudged, Unknown, caveats};
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
@@ -24,6 +25,7 @@ use crate::decide::headroom::MARK;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
 use crate::load::sample::routing::float;
 use crate::planner::reason::Reason;
+use crate::report::survey::Survey;
 use crate::settings::Settings;
 
 /// A Service without hints that has room for `PreferSameZone`.
@@ -82,25 +84,11 @@ pub fn traffic_distribution(cluster: &Cluster, name: &str) -> Option<&'static st
     })
 }
 
-impl PreviewInput<'_> {
-    /// The Service `namespace/name`, if it is a candidate.
-    pub(crate) fn candidate(&self, name: &Arc<str>) -> Option<Candidate> {
-        let mut preview = NetPreview::default();
-        preview.try_candidate(self, name);
-        preview.candidates.pop()
-    }
-
-    /// Whether only the guess of one thread keeps the Service from being a candidate.
-    pub(crate) fn lacks_room_in_one_core(&self, name: &Arc<str>) -> bool {
-        let mut preview = NetPreview::default();
-        preview.try_candidate(self, name);
-        !preview.no_room_in_one_core.is_empty()
-    }
-
+impl Survey<'_> {
     /// Whether the data plane may refuse the clients of a zone in which the Service has no pod,
     /// because no hint names that zone.
     pub(crate) fn may_refuse_clients(&self, name: &str) -> bool {
-        if !self.refuses_unnamed_zones {
+        if !self.platform.refuses_unnamed_zones {
             return false;
         }
         let snapshot = Snapshot::take(self.cluster, Some(name));
@@ -119,14 +107,14 @@ impl PreviewInput<'_> {
 
 impl NetPreview {
     /// Adds the Service if it is a candidate, or if only its samples are lacking.
-    pub(super) fn try_candidate(&mut self, input: &PreviewInput<'_>, name: &Arc<str>) {
-        let cluster = input.cluster;
+    pub(in crate::report) fn try_candidate(&mut self, survey: &Survey<'_>, name: &Arc<str>) {
+        let cluster = survey.cluster;
         // The pods of an isolated zone are idle, and zonewise gives no advice meanwhile.
         if cluster.capacity().isolation.is_empty()
-            && may_be_candidate(cluster, name, input.settings)
+            && may_be_candidate(cluster, name, survey.settings)
         {
-            cluster.assuming(name, with_field, || {
-                if let Err(reason) = self.judge_with_field(input, name) {
+            survey.assuming(name, with_field, |survey| {
+                if let Err(reason) = self.judge_with_field(survey, name) {
                     let service = name.clone();
                     self.candidates_not_judged
                         .push(Unjudged { service, reason });
@@ -136,39 +124,35 @@ impl NetPreview {
     }
 
     /// The cluster has the Service as it would be with the field.
-    fn judge_with_field(
-        &mut self,
-        input: &PreviewInput<'_>,
-        name: &Arc<str>,
-    ) -> Result<(), Unknown> {
-        let snapshot = Snapshot::take(input.cluster, Some(name));
-        if Cover::of(&snapshot, name, input.settings) != Some(Cover::Protected) {
+    fn judge_with_field(&mut self, survey: &Survey<'_>, name: &Arc<str>) -> Result<(), Unknown> {
+        let snapshot = Snapshot::take(survey.cluster, Some(name));
+        if Cover::of(&snapshot, name, survey.settings) != Some(Cover::Protected) {
             return Ok(());
         }
-        let outlook = (input.outlook)(name);
+        let outlook = outlook(survey, name);
         if outlook.protection != Protection::Possible || !outlook.doubts.is_empty() {
             return Ok(());
         }
-        let load = input.load(name);
-        let timing = input.timing(name);
+        let load = survey.load(name);
+        let timing = survey.timing(name);
         let service = load.service(name, timing.moment.now);
         require_zones(&service)?;
         let Some(gain) = outlook.gain else {
             return Ok(());
         };
         let pods = ZonePods::counts(&ZonePods::all(&snapshot));
-        if input.may_refuse_clients(name) {
+        if survey.may_refuse_clients(name) {
             return Ok(());
         }
 
         // A caveat means that the pods may have less headroom than the sample shows.
-        if caveats::of_annotations(input.cluster, name, input.settings).is_some()
+        if caveats::of_annotations(survey.cluster, name, survey.settings).is_some()
             || caveats::hiding_load(&service).is_some()
         {
             return Ok(());
         }
         let demand = Demand::measure(&load, name, timing.moment)?;
-        let week = Week::of(input, name, &demand);
+        let week = Week::of(survey, name, &demand);
         let no_peaks = Peaks::default();
         let peaks = week.as_ref().map_or(&no_peaks, |it| &it.highest);
         let usable = |it: &Container| usable_cores(&demand, peaks, it);

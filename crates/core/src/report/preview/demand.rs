@@ -196,7 +196,7 @@ impl Demand {
                 container.is_steady = container.most_cores < EVEN * container.mean_cores;
             }
         }
-        let largest = ready.iter().map(|cpu| largest_container(&service, cpu));
+        let largest = ready.iter().map(|cpu| cpu.largest);
         let state = service.snapshot.service();
         Ok(Self {
             containers,
@@ -241,12 +241,6 @@ fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
     ready
         .filter_map(|(_, endpoint)| PodCpu::of(service, endpoint))
         .collect()
-}
-
-fn largest_container(service: &CachedService<'_>, cpu: &PodCpu<'_>) -> f64 {
-    let containers = service.samples().containers(PodId::of(&cpu.sample.pod));
-    let largest = containers.map(|(_, cores)| cores).reduce(f64::max);
-    largest.unwrap_or(cpu.sample.load)
 }
 
 /// What all pods that are not ready use in the `container`, or in the whole pod for `None`.

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use super::demand::{Container, Demand, Routes};
 use super::history::{Peaks, Week};
-use super::{FULL, LossForecast, Outlook, Protection, Risk, Unknown};
+use super::outlook::{Outlook, Protection};
+use super::{FULL, LossForecast, Risk, Unknown};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::SliceRecord;

@@ -3,18 +3,19 @@
 
 use std::sync::Arc;
 
+use super::Unknown;
 use super::assumption::with_field;
-use super::caveats::{PodCaveat, THROTTLED};
+use super::caveats::{self, PodCaveat, THROTTLED};
 use super::demand::{Container, Demand, UNEVEN};
 use super::history::{Peaks, Week};
 use super::zoneless::require_zones;
-use super::{PreviewInput, Unknown, caveats};
 use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
 use crate::load::judge::threads::SEVERAL;
 use crate::load::sample::pods::pods;
 use crate::planner::counts::ROUNDING;
+use crate::report::survey::Survey;
 
 /// The figures are shares of the CPU capacity of the smallest pod.
 #[derive(Debug, Clone, Copy)]
@@ -46,19 +47,19 @@ pub(crate) struct PeakLoad {
 
 impl PeakLoad {
     /// For the Service `namespace/name`.
-    pub(crate) fn measure(input: &PreviewInput<'_>, name: &Arc<str>) -> Result<Self, Unknown> {
-        let snapshot = Snapshot::take(input.cluster, Some(name));
+    pub(crate) fn measure(survey: &Survey<'_>, name: &Arc<str>) -> Result<Self, Unknown> {
+        let snapshot = Snapshot::take(survey.cluster, Some(name));
         let mut slices = snapshot
             .service()
             .into_iter()
             .flat_map(|it| it.slices.iter());
         let has_hints = slices.any(|it| it.has_zone_hints());
-        let measure = || Self::under_hints(input, name, has_hints);
-        if Cover::of(&snapshot, name, input.settings).is_some() {
-            return measure();
+        let measure = |survey: &Survey<'_>| Self::under_hints(survey, name, has_hints);
+        if Cover::of(&snapshot, name, survey.settings).is_some() {
+            return measure(survey);
         }
         // Samples are read only under hints, and any hints show the same total.
-        let measured = input.cluster.assuming(name, with_field, measure);
+        let measured = survey.assuming(name, with_field, measure);
         measured.unwrap_or(Err(Unknown::Resources))
     }
 
@@ -68,19 +69,15 @@ impl PeakLoad {
     }
 
     /// `has_real_hints` is false if the hints in the cluster are only assumed.
-    fn under_hints(
-        input: &PreviewInput<'_>,
-        name: &str,
-        has_real_hints: bool,
-    ) -> Result<Self, Unknown> {
-        let load = input.load(name);
-        let timing = input.timing(name);
+    fn under_hints(survey: &Survey<'_>, name: &str, has_real_hints: bool) -> Result<Self, Unknown> {
+        let load = survey.load(name);
+        let timing = survey.timing(name);
         let service = load.service(name, timing.moment.now);
         if !has_real_hints {
             require_zones(&service)?;
         }
         let demand = Demand::measure(&load, name, timing.moment)?;
-        let week = Week::of(input, name, &demand);
+        let week = Week::of(survey, name, &demand);
         let has_history = week.as_ref().is_some_and(|it| it.gap.is_none());
         let peaks = week.unwrap_or_default().highest;
         let fullness = Fullness::of(&demand, &peaks, &|it| usable_cores(&demand, &peaks, it));

@@ -34,12 +34,12 @@ use crate::planner::zone_set::ZoneSet;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
 use crate::report::full_row::{FullRow, has_unseen_opt_in};
-use crate::report::net_outlook::stays_open;
-use crate::report::preview::{FULL, PeakLoad, PreviewInput, Protection, Unknown};
+use crate::report::preview::outlook::{Protection, outlook, stays_open};
+use crate::report::preview::{Candidate, FULL, NetPreview, PeakLoad, Unknown};
 use crate::report::safety_net::installation::Health;
 use crate::report::safety_net::{NetReport, NetState};
 use crate::report::survey::Observer;
-use crate::report::{Category, Survey};
+use crate::report::{Category, Depth, Survey};
 use crate::settings::Mode;
 use crate::words::{count, sentence, share};
 
@@ -56,97 +56,51 @@ const NO_DATA: &str = "not enough data";
 const UNPROTECTED: &str = "the net can't protect it";
 const BORROWS: &str = "it borrows pods";
 
-/// What all choices have in common.
-pub(super) struct Chooser<'a> {
-    pub survey: &'a Survey<'a>,
-    pub preview: &'a PreviewInput<'a>,
-    pub field: Option<&'static str>,
-    pub is_from_files: bool,
-    pub are_named: bool,
+/// `None` if only slices of the Service `namespace/name` exist.
+pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, is_named: bool) -> Option<Choice> {
+    let state = survey.cluster.service(name)?;
+    let mut choice = judge(survey, name)?;
+    let guesses = guesses(&choice.row, &state);
+    if choice.verdict.action == Action::None && !guesses.is_empty() {
+        let overruled = survey.assuming(name, ServiceState::following_hints, |it| judge(it, name));
+        choice = choice.or_overruled(overruled.flatten()?, &guesses, is_named);
+    }
+
+    if !is_named
+        && choice.verdict.action != Action::None
+        && let Some(reason) = other_owner(name, &state)
+    {
+        let message = "Its owner would revert a change. To get an action anyway, name it.";
+        choice.verdict = Verdict::hindered(Hindrance::OtherOwner, reason, message);
+    }
+    Some(choice)
 }
 
-impl Chooser<'_> {
-    /// False if zonewise is known to write no hints. The slices keep what it has stored before.
-    fn may_be_running(&self) -> bool {
-        let Observer::Command(installation) = self.survey.observer else {
-            return true;
-        };
-        matches!(
-            installation.health,
-            Health::Assumed | Health::Running | Health::Unknown
-        ) && installation.mode.is_none_or(|it| it == Mode::Active)
-    }
-
-    /// The verdict in a region with more zones than a hint can name. Zones can't share pods there,
-    /// so neither the load loop nor a spread changes much.
-    fn too_many_zones(&self) -> Option<Verdict> {
-        let capacity = self.survey.cluster.capacity();
-        let mut by_region: BTreeMap<Option<u16>, usize> = BTreeMap::new();
-        for (zone, weight) in capacity.weights.iter().enumerate() {
-            if *weight > 0 {
-                let region = capacity.regions().map(|it| it.by_zone[zone]);
-                *by_region.entry(region).or_default() += 1;
-            }
-        }
-        let zones = by_region.into_values().max()?;
-        if zones <= ZoneSet::MAX {
-            return None;
-        }
-        let message = format!(
-            "A region has {zones} zones, and a hint can name only eight. So only Services with \
-             enough headroom for PreferSameZone get an action."
-        );
-        Some(Verdict::none("over eight zones", message))
-    }
-
-    /// `None` if only slices of the Service `namespace/name` exist.
-    pub(super) fn choose(&self, name: &Arc<str>) -> Option<Choice> {
-        let cluster = self.survey.cluster;
-        let state = cluster.service(name)?;
-        let mut choice = self.judge(name)?;
-        let guesses = guesses(&choice.row, &state);
-        if choice.verdict.action == Action::None && !guesses.is_empty() {
-            let judge = || self.judge(name);
-            let overruled = cluster.assuming(name, ServiceState::following_hints, judge);
-            choice = choice.or_overruled(overruled.flatten()?, &guesses, self.are_named);
-        }
-
-        if !self.are_named
-            && choice.verdict.action != Action::None
-            && let Some(reason) = other_owner(name, &state)
-        {
-            let message = "Its owner would revert a change. To get an action anyway, name it.";
-            choice.verdict = Verdict::hindered(Hindrance::OtherOwner, reason, message);
-        }
-        Some(choice)
-    }
-
-    fn judge(&self, name: &Arc<str>) -> Option<Choice> {
-        let snapshot = Snapshot::take(self.survey.cluster, Some(name));
-        let state = snapshot.service()?;
-        let rows = self.survey.full_rows(name).into_iter();
-        let row = rows.rev().max_by_key(|row| row.ready_endpoints)?;
-        let service = Subject {
-            chooser: self,
-            name,
-            snapshot: &snapshot,
-            state,
-            record: state.service.as_deref()?,
-            row: &row,
-        };
-        Some(Choice {
-            service: name.clone(),
-            verdict: service.verdict(),
-            row,
-            if_overruled: None,
-            left_out: 0.0,
-        })
-    }
+fn judge(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
+    let snapshot = Snapshot::take(survey.cluster, Some(name));
+    let state = snapshot.service()?;
+    let rows = survey.rows(name, Depth::Remedies).into_iter();
+    let row = rows.rev().max_by_key(|row| row.ready_endpoints)?;
+    let service = Subject {
+        survey,
+        name,
+        snapshot: &snapshot,
+        state,
+        record: state.service.as_deref()?,
+        row: &row,
+    };
+    Some(Choice {
+        service: name.clone(),
+        verdict: service.verdict(),
+        row,
+        if_overruled: None,
+        left_out: 0.0,
+    })
 }
 
 /// One Service, with all that is known about it.
 struct Subject<'a> {
-    chooser: &'a Chooser<'a>,
+    survey: &'a Survey<'a>,
     name: &'a Arc<str>,
     snapshot: &'a Snapshot<'a>,
     state: &'a ServiceState,
@@ -200,17 +154,52 @@ impl Subject<'_> {
         if self.uses_overlap() && !has_unseen_opt_in(self.row) {
             return self.under_overlap();
         }
-        if let Some(verdict) = self.candidate() {
+        let mut preview = NetPreview::default();
+        preview.try_candidate(self.survey, self.name);
+        if let Some(verdict) = preview.candidates.first().and_then(|it| self.candidate(it)) {
             return verdict;
         }
         let verdict = self.gain();
         if !verdict.assumes_one_thread
-            && self.chooser.preview.lacks_room_in_one_core(self.name)
+            && !preview.no_room_in_one_core.is_empty()
             && let Ok(load) = self.measure()
         {
             return verdict.noting_guess(&load);
         }
         verdict
+    }
+
+    /// False if zonewise is known to write no hints. The slices keep what it has stored before.
+    fn may_be_running(&self) -> bool {
+        let Observer::Command(installation) = self.survey.observer else {
+            return true;
+        };
+        matches!(
+            installation.health,
+            Health::Assumed | Health::Running | Health::Unknown
+        ) && installation.mode.is_none_or(|it| it == Mode::Active)
+    }
+
+    /// The verdict in a region with more zones than a hint can name. Zones can't share pods there,
+    /// so neither the load loop nor a spread changes much.
+    fn too_many_zones(&self) -> Option<Verdict> {
+        let capacity = self.survey.cluster.capacity();
+        let mut by_region: BTreeMap<Option<u16>, usize> = BTreeMap::new();
+        for (zone, weight) in capacity.weights.iter().enumerate() {
+            if *weight > 0 {
+                let region = capacity.regions().map(|it| it.by_zone[zone]);
+                *by_region.entry(region).or_default() += 1;
+            }
+        }
+        let zones = by_region.into_values().max()?;
+        if zones <= ZoneSet::MAX {
+            return None;
+        }
+        let message = format!(
+            "A region has {zones} zones, and a hint can name only eight. So only Services with \
+             enough headroom for PreferSameZone get an action."
+        );
+        Some(Verdict::none("over eight zones", message))
     }
 
     fn uses_overlap(&self) -> bool {
@@ -219,29 +208,29 @@ impl Subject<'_> {
     }
 
     fn has_busy_pod(&self) -> bool {
-        let pods = self.chooser.survey.loads.cpu(self.name).pods;
+        let pods = self.survey.loads.cpu(self.name).pods;
         pods.is_some_and(|it| it.pressure.is_some())
     }
 
     fn trial(&self) -> OverlapTrial<'_> {
-        OverlapTrial::new(self.chooser.survey, self.name)
+        OverlapTrial::new(self.survey, self.name)
     }
 
     fn measure(&self) -> Result<PeakLoad, Unknown> {
-        PeakLoad::measure(self.chooser.preview, self.name)
+        PeakLoad::measure(self.survey, self.name)
     }
 
     fn lacks_data(&self, unknown: &Unknown) -> Verdict {
-        let cause = unknown.cause(self.chooser.is_from_files);
+        let cause = unknown.cause(self.survey.platform.is_from_files);
         let message = format!("Its headroom is unknown, because {cause}.");
         Verdict::hindered(Hindrance::NoData, NO_DATA, message)
     }
 
     fn second_step(&self, spread: u8) -> Verdict {
-        if let Some(verdict) = self.chooser.too_many_zones() {
+        if let Some(verdict) = self.too_many_zones() {
             return verdict;
         }
-        let params = Policy::of(self.snapshot, self.name, self.chooser.survey.settings).params();
+        let params = Policy::of(self.snapshot, self.name, self.survey.settings).params();
         let Some(params) = params.filter(PlanParams::learns) else {
             let message = format!(
                 "Its weights do not follow the load, so only the spread of {spread}% keeps its \
@@ -253,7 +242,7 @@ impl Subject<'_> {
         let stored = self.state.stored_weights();
         let stored = stored.filter(|it| params.has_learned(it));
         let is_taken_over = stored.is_some_and(|it| it.tuning().spread >= spread);
-        let mut verdict = if is_taken_over && self.chooser.may_be_running() {
+        let mut verdict = if is_taken_over && self.may_be_running() {
             // Only a sample shows that no pod is nearly full. Pods need no limit for this step.
             if let Err(unknown @ Unknown::Load(_)) = self.measure() {
                 return self.lacks_data(&unknown);
@@ -282,7 +271,7 @@ impl Subject<'_> {
 
     /// The average pod's share of the capacity that the load loop gives it, or else 0.
     fn mean_for_loop(&self) -> f64 {
-        let pods = self.chooser.survey.loads.cpu(self.name).pods;
+        let pods = self.survey.loads.cpu(self.name).pods;
         pods.and_then(|it| it.mean_fullness()).unwrap_or(0.0)
     }
 
@@ -423,12 +412,13 @@ impl Subject<'_> {
     }
 
     fn add_net(&self) -> Verdict {
-        if let Some(verdict) = self.chooser.too_many_zones() {
+        if let Some(verdict) = self.too_many_zones() {
             return verdict;
         }
-        let cluster = self.chooser.survey.cluster;
-        let outlook = || (self.chooser.preview.outlook)(self.name);
-        let outlook = cluster.assuming(self.name, ServiceState::with_safety_net, outlook);
+        let ask = |survey: &Survey<'_>| outlook(survey, self.name);
+        let outlook = self
+            .survey
+            .assuming(self.name, ServiceState::with_safety_net, ask);
         let mut message = String::from(
             "It has PreferSameZone, so a lost pod or a peak can fill the pods of one zone. The \
              safety net lets that zone borrow pods.",
@@ -460,7 +450,7 @@ impl Subject<'_> {
         }
 
         // An even load does not show where the clients are, so the loop may find no safe step.
-        let starts = would_start(self.snapshot, self.name, self.chooser.survey.settings);
+        let starts = would_start(self.snapshot, self.name, self.survey.settings);
         verdict.needs_safe_start = starts;
         if (starts || spread == EVEN)
             && let Ok(load) = self.measure()
@@ -515,13 +505,12 @@ impl Subject<'_> {
         Some(verdict.noting_guess(&load))
     }
 
-    fn candidate(&self) -> Option<Verdict> {
+    fn candidate(&self, candidate: &Candidate) -> Option<Verdict> {
         // Under the safety net, no later step would remove a spread that an undo has left behind.
         if self.state.starting_spread().is_some() {
             return None;
         }
-        let field = self.chooser.field?;
-        let candidate = self.chooser.preview.candidate(self.name)?;
+        let field = self.survey.platform.field?;
         let load = self.measure().ok()?;
         let message = format!(
             "{} So it has headroom wherever its clients are.",
@@ -574,7 +563,7 @@ impl Subject<'_> {
 
     /// The verdict on a Service whose traffic new hints may not move, or whose plan is unsure.
     fn caveat(&self) -> Option<Verdict> {
-        if let Some(verdict) = self.chooser.too_many_zones() {
+        if let Some(verdict) = self.too_many_zones() {
             return Some(verdict);
         }
         for doubt in &self.row.doubts {
@@ -591,7 +580,7 @@ impl Subject<'_> {
                 return Some(Verdict::none(doubt.summary.clone(), message));
             }
         }
-        if self.chooser.preview.may_refuse_clients(self.name) {
+        if self.survey.may_refuse_clients(self.name) {
             let message = "The data plane can refuse the clients in a zone without pods, once \
                            the Service has hints.";
             return Some(Verdict::none("a zone has no pod", message));
@@ -725,7 +714,7 @@ impl Subject<'_> {
         } else {
             "a pod's CPU capacity"
         };
-        let crowding = self.chooser.preview.crowding(self.name);
+        let crowding = self.survey.crowding(self.name);
         let needed = share(crowding.map(|it| it * load.counted));
 
         let mut conditions = Vec::new();

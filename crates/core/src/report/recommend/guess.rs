@@ -7,7 +7,7 @@
 use super::verdict::{Action, Choice};
 use crate::cluster::store::ServiceState;
 use crate::report::advice::findings::STAY_OPEN;
-use crate::report::net_outlook::stays_open;
+use crate::report::preview::outlook::stays_open;
 use crate::report::{Keyword, ServiceRow};
 
 /// The guesses that speak against hints, as lowercase clauses.

@@ -33,7 +33,7 @@ pub(super) struct Weights {
 
 impl Weights {
     /// Takes the best measure that any of the Services has.
-    pub(super) fn of(survey: &Survey<'_>, sampling: Option<&Sampling>, choices: &[Choice]) -> Self {
+    pub(super) fn of(survey: &Survey<'_>, choices: &[Choice]) -> Self {
         let counted: Vec<&Choice> = choices.iter().filter(|it| it.in_zone().is_some()).collect();
         let bytes = counted.iter().map(|choice| {
             let bytes = survey.traffic.and_then(|it| it.bytes(&choice.service));
@@ -43,7 +43,7 @@ impl Weights {
         if by_bytes.total > 0.0 {
             return by_bytes;
         }
-        let by_cpu = Self::new(Weighing::Cpu, &counted, cores(survey, sampling, &counted));
+        let by_cpu = Self::new(Weighing::Cpu, &counted, cores(survey, &counted));
         if by_cpu.total > 0.0 {
             return by_cpu;
         }
@@ -70,16 +70,14 @@ impl Weights {
     }
 
     /// Puts the largest first, and finds out how much the totals lack of those without a share.
-    pub(super) fn rank(
-        &self,
-        survey: &Survey<'_>,
-        sampling: Option<&Sampling>,
-        choices: &mut [Choice],
-    ) {
+    pub(super) fn rank(&self, survey: &Survey<'_>, choices: &mut [Choice]) {
         let counted = choices.iter().filter(|it| self.share(it) > 0.0);
         let counted: BTreeSet<Pod> = counted.flat_map(|it| ready_pods(survey, it)).collect();
-        let size = |pods: &BTreeSet<Pod>| match sampling {
-            Some(_) => pods.iter().filter_map(|pod| cores_of(sampling, pod)).sum(),
+        let size = |pods: &BTreeSet<Pod>| match survey.sampling {
+            Some(_) => pods
+                .iter()
+                .filter_map(|pod| cores_of(survey.sampling, pod))
+                .sum(),
             None => ratio(pods.len() as u64, 1),
         };
         let counted_size = size(&counted);
@@ -138,7 +136,7 @@ fn cores_of(sampling: Option<&Sampling>, (namespace, pod): &Pod) -> Option<f64> 
 
 /// The cores of each Service's ready pods. Services that have the same pod divide its CPU evenly,
 /// but one with only metrics ports takes no part from the others.
-fn cores(survey: &Survey<'_>, sampling: Option<&Sampling>, choices: &[&Choice]) -> Vec<f64> {
+fn cores(survey: &Survey<'_>, choices: &[&Choice]) -> Vec<f64> {
     let is_for_metrics = |choice: &Choice| {
         choice
             .row
@@ -160,7 +158,7 @@ fn cores(survey: &Survey<'_>, sampling: Option<&Sampling>, choices: &[&Choice]) 
     for pod in pods_of.iter().flatten() {
         *services_of.entry(pod).or_default() += 1;
     }
-    let part = |pod: &Pod| Some(cores_of(sampling, pod)? * ratio(1, services_of[pod]));
+    let part = |pod: &Pod| Some(cores_of(survey.sampling, pod)? * ratio(1, services_of[pod]));
     let sum = |pods: &BTreeSet<Pod>| pods.iter().filter_map(part).sum();
     pods_of.iter().map(sum).collect()
 }

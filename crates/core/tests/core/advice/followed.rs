@@ -5,7 +5,9 @@ use std::sync::Arc;
 use serde_json::json;
 use zonewise_core::internal::{IgnoringNodes, Requirement, has_doubted_gain};
 use zonewise_core::load::{MARGIN, TOLERANCE};
-use zonewise_core::report::{Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort};
+use zonewise_core::report::{
+    Depth, Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort,
+};
 use zonewise_core::settings::WeightsFrom;
 use zonewise_core::words::looks_even;
 
@@ -330,8 +332,9 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
     for needs in data_planes(2000) {
         let (scene, _, case) = random(&mut dice, &Seen::ALL, needs);
         let row = scene.with_survey(|survey| {
-            let mut list = survey.full_list(&Filter::default(), Sort::Name);
-            let mut full = survey.full_record_list(&Filter::default(), Sort::Name, true);
+            let mut list = survey.list(&Filter::default(), Sort::Name, Depth::TradeOffs);
+            let mut full =
+                survey.full_record_list(&Filter::default(), Sort::Name, Depth::TradeOffs, true);
             assert_eq!(list.totals, full.totals, "{case}");
             let row = list.services.remove(0);
             let mut record = full.services.remove(0);
@@ -363,7 +366,7 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
             let updated = row.remeasured(&survey);
             tally.add([updated.as_ref().map_or("built again", |_| "kept")]);
             if let Some(updated) = updated {
-                let built = survey.rows(WEB).remove(0);
+                let built = survey.rows(WEB, Depth::Remedies).remove(0).row;
                 assert_eq!(updated.row, built, "{case} {demand:?} {seen:?}");
             }
         });

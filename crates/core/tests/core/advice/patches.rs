@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use zonewise_core::internal::{Flaw, FullRow, RowFacts};
-use zonewise_core::report::{QualityReport, ServicePatch};
+use zonewise_core::report::{Depth, QualityReport, ServicePatch};
 
 use super::scene::{Scene, Seen, WEB, WEIGHTS_FROM};
 use super::{KEY, MODE, OVERLAP, figures};
@@ -79,7 +79,7 @@ fn the_step_for_a_problem_has_a_result_only_if_it_is_planned() {
 fn the_flaw_of_a_row_survives_the_json_of_a_list_and_of_a_patch() {
     let mut scene = annotated(json!({}));
     scene.objects.slices[0]["ports"] = json!([]);
-    let row = scene.with_survey(|it| it.full_rows(WEB).remove(0));
+    let row = scene.with_survey(|it| it.rows(WEB, Depth::Remedies).remove(0));
     assert_eq!(row.facts.flaw, Some(Flaw::NoPortNumber));
     assert_eq!(row.flaw(), Some(Flaw::NoPortNumber.brief()));
 

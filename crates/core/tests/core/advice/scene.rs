@@ -343,7 +343,11 @@ impl Scene {
 
     pub fn record(&self) -> ServiceReport {
         let lasts = self.seen == Seen::Lasting;
-        self.with_survey(|it| it.full_records(WEB, lasts).remove(0).record)
+        self.with_survey(|it| {
+            it.full_records(WEB, Depth::TradeOffs, lasts)
+                .remove(0)
+                .record
+        })
     }
 
     /// The scene after the leader has watched the load for some windows, and whether the loop has paused.

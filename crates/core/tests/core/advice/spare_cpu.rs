@@ -1,6 +1,6 @@
 //! What reports say about the pods' CPU capacity, and the advice that it rules out.
 
-use zonewise_core::report::{LoadRemedy, RemedyReport, ServiceReport};
+use zonewise_core::report::{Depth, LoadRemedy, RemedyReport, ServiceReport};
 
 use super::scene::{Scene, Seen, WEB};
 use super::{assert_names, doubts};
@@ -65,7 +65,7 @@ fn an_invalid_value_is_a_problem_if_the_loop_reads_it_and_otherwise_a_note() {
 #[test]
 fn a_row_names_full_pods_and_is_built_again_when_they_have_room() {
     let scene = |capacity| with(following(&[1; 3]), &[(CAPACITY, capacity)]);
-    let row = scene("1").with_survey(|it| it.full_rows(WEB).remove(0));
+    let row = scene("1").with_survey(|it| it.rows(WEB, Depth::Remedies).remove(0));
     assert_names(&row.why, &["all pods are nearly full"]);
     for (capacity, is_kept) in [("1", true), ("4", false)] {
         scene(capacity).with_reporter(|it| {

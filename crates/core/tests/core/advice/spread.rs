@@ -1,5 +1,6 @@
 //! What reports say about `zonewise.dev/spread`. The value that they give is applied.
 
+use zonewise_core::report::Depth;
 use zonewise_core::report::FullRecord;
 
 use super::scene::{Scene, Seen, WEB};
@@ -15,7 +16,7 @@ fn with(mut scene: Scene, key: &str, value: &str) -> Scene {
 }
 
 fn record(scene: &Scene) -> FullRecord {
-    scene.with_survey(|it| it.full_records(WEB, false).remove(0))
+    scene.with_survey(|it| it.full_records(WEB, Depth::TradeOffs, false).remove(0))
 }
 
 /// The pods use one core on average, of a capacity of `millicores`.

@@ -38,10 +38,10 @@ fn ignored_hints_save_nothing_and_their_gains_are_doubted() {
                 data_plane: ignored,
                 ..reporter.into()
             };
-            survey.list(&Filter::default(), Sort::Name)
+            survey.list(&Filter::default(), Sort::Name, reporter.depth)
         });
         let totals = report.totals.traffic.unwrap();
-        let savings = Savings::of(report.services.iter().map(|row| (row, None)));
+        let savings = Savings::of(report.services.iter().map(|full| (&full.row, None)));
         let dollars = [
             totals.monthly_saved,
             totals.monthly_saving,

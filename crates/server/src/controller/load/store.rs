@@ -18,7 +18,7 @@ use zonewise_core::internal::{
     Health, Lack, NetInstallation, ReplicaFacts, RescueChange, Rescues, Sighting, SlowSamples,
 };
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
-use zonewise_core::report::{ServiceLoad, ServiceRow};
+use zonewise_core::report::{HoldReport, ServiceLoad};
 
 #[derive(Debug)]
 pub(crate) struct LoadStore {
@@ -330,17 +330,9 @@ impl LoadStore {
         report.problem.as_deref().cloned()
     }
 
-    /// Adds why the weights stay. [`ServiceLoad`] has only some of the reasons.
-    pub(crate) fn complete(&self, row: &mut ServiceRow) {
-        let report = match self.loads().services.get(&*row.key()) {
-            Some(entry) => entry.hold_reason().map(HoldReason::report),
-            None => None,
-        };
-        if let Some(measured) = &mut row.measured
-            && let Some(report) = report
-        {
-            Arc::make_mut(measured).hold = Some(report.into());
-        }
+    /// Why the weights stay. [`ServiceLoad`] has only some of the reasons.
+    pub(crate) fn hold(&self, service: &str) -> Option<HoldReport> {
+        Some(self.loads().services.get(service)?.hold_reason()?.report())
     }
 
     /// Sets the load of a Service that no loop follows.

@@ -52,7 +52,7 @@ impl Writer {
             || before.spread_on_windows(&capacity) != after.spread_on_windows(&capacity);
         if has_moved {
             for (_, callee) in dependents {
-                self.cluster.changes.note_service(callee);
+                self.cluster.tables.changes.note_service(callee);
             }
         }
     }

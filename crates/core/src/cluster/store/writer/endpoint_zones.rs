@@ -28,7 +28,7 @@ impl Writer {
         }
 
         let mut in_use = HashSet::new();
-        for state in self.cluster.services.pin().values() {
+        for state in self.cluster.tables.services.pin().values() {
             let endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
             in_use.extend(endpoints.filter_map(|endpoint| endpoint.zone));
         }

@@ -22,10 +22,10 @@ impl Writer {
     /// Takes effect in [`Self::update_capacity`], which knows the time.
     pub(super) fn request_isolation(&mut self, requested: Isolation, error: Option<InvalidValue>) {
         let error = error.map(Arc::new);
-        let previous_error = self.cluster.invalid_isolation.swap(error.clone());
+        let previous_error = self.cluster.tables.invalid_isolation.swap(error.clone());
         // The Namespace is applied again at each relist, so only a change of the error is reported.
         if previous_error != error {
-            self.cluster.changes.note_capacity();
+            self.cluster.tables.changes.note_capacity();
             if let Some(error) = error {
                 tracing::warn!(
                     annotation = error.key,

@@ -25,7 +25,7 @@ impl Writer {
         }
 
         let labels = HashedLabels::read(wire.metadata().and_then(|metadata| metadata.labels.get()));
-        let all = self.cluster.namespace_labels.pin();
+        let all = self.cluster.tables.namespace_labels.pin();
         let before = all.insert(NameHash::of(&name), labels.clone());
         let has_changed = before != Some(&labels);
         // The webhook's namespaceSelector may now select or exclude the Services.
@@ -38,6 +38,7 @@ impl Writer {
     pub fn remove_namespace(&mut self, name: &str) {
         self.namespaces.remove(name);
         self.cluster
+            .tables
             .namespace_labels
             .pin()
             .remove(&NameHash::of(name));
@@ -49,7 +50,7 @@ impl Writer {
     }
 
     fn update_namespace(&mut self, name: &str, record: NamespaceRecord) {
-        let namespaces = self.cluster.namespaces.pin();
+        let namespaces = self.cluster.tables.namespaces.pin();
         // Empty records are not stored.
         let is_unchanged = match namespaces.get(name) {
             Some(before) => **before == record,
@@ -68,7 +69,7 @@ impl Writer {
     }
 
     fn update_cpu(&mut self, name: &str, cpu: CpuAnnotations) {
-        let all = self.cluster.namespace_cpu.pin();
+        let all = self.cluster.tables.namespace_cpu.pin();
         let before = all.get(name).cloned().unwrap_or_default();
         if *before == cpu {
             return;
@@ -82,10 +83,10 @@ impl Writer {
     }
 
     fn note_services_in(&self, name: &str) {
-        let services = self.cluster.services.pin();
+        let services = self.cluster.tables.services.pin();
         for service in services.keys() {
             if matches!(service.split_once('/'), Some((namespace, _)) if namespace == name) {
-                self.cluster.changes.note_service(service);
+                self.cluster.tables.changes.note_service(service);
             }
         }
     }

@@ -48,14 +48,18 @@ impl Writer {
         self.nodes.insert(name.into(), record.into());
         // Endpoints without a zone move with their node, even if it adds no capacity.
         if has_moved {
-            self.cluster.changes.note_capacity();
+            self.cluster.tables.changes.note_capacity();
         }
     }
 
     /// Removes a Node.
     pub fn remove_node(&mut self, name: &str) {
         self.nodes.remove(name);
-        self.cluster.zoned_nodes.pin().remove(&NameHash::of(name));
+        self.cluster
+            .tables
+            .zoned_nodes
+            .pin()
+            .remove(&NameHash::of(name));
         self.capacity_is_stale = true;
     }
 
@@ -87,7 +91,7 @@ impl Writer {
         self.note_provider();
 
         let graces = self.records().filter_map(NodeRecord::settles_at);
-        let expiry = self.cluster.capacity.load().isolation.next_expiry();
+        let expiry = self.cluster.tables.capacity.load().isolation.next_expiry();
         self.settles_at = graces.chain(expiry).min();
         self.settles_at
     }
@@ -125,7 +129,7 @@ impl Writer {
         next.index_all_zones(nodes.clone().map(|record| &record.node), &without_nodes);
         next.index_regions(nodes.map(|record| &record.node));
 
-        let current = self.cluster.capacity.load_full();
+        let current = self.cluster.tables.capacity.load_full();
         if next == *current {
             return;
         }
@@ -153,9 +157,9 @@ impl Writer {
             || next.facts.affects_services(&current.facts)
             || next.capacity.zones != current.capacity.zones
             || next.capacity.insufficient != current.capacity.insufficient;
-        self.cluster.capacity.store(Arc::new(next));
+        self.cluster.tables.capacity.store(Arc::new(next));
         if has_changed {
-            self.cluster.changes.note_capacity();
+            self.cluster.tables.changes.note_capacity();
         }
     }
 
@@ -165,19 +169,19 @@ impl Writer {
             all.extend_from_slice(&record.addresses);
         }
         all.sort_unstable();
-        self.cluster.node_addresses.store(Arc::new(all));
+        self.cluster.tables.node_addresses.store(Arc::new(all));
     }
 
     fn note_provider(&self) {
         let provider = Provider::of_most(self.records().filter_map(|record| record.provider));
-        self.cluster.provider.store(Arc::new(provider));
+        self.cluster.tables.provider.store(Arc::new(provider));
     }
 
     fn measure_as_kubernetes(&self) {
         let next = Arc::new(KubernetesCapacity::measure(self.records()));
-        let before = self.cluster.kubernetes_capacity.swap(next.clone());
+        let before = self.cluster.tables.kubernetes_capacity.swap(next.clone());
         if before != next {
-            self.cluster.changes.note_kubernetes_capacity();
+            self.cluster.tables.changes.note_kubernetes_capacity();
         }
     }
 }

@@ -34,6 +34,7 @@ impl Writer {
         self.services.insert(name.clone(), ());
         let hash = NameHash::of(&name);
         self.cluster
+            .tables
             .service_labels
             .pin()
             .insert(hash, update.labels);
@@ -57,7 +58,7 @@ impl Writer {
             })
         });
         if changed {
-            self.cluster.changes.note_service(&name);
+            self.cluster.tables.changes.note_service(&name);
         }
     }
 
@@ -65,7 +66,7 @@ impl Writer {
     pub fn remove_service(&mut self, name: &str) {
         self.services.remove(name);
         let hash = NameHash::of(name);
-        self.cluster.service_labels.pin().remove(&hash);
+        self.cluster.tables.service_labels.pin().remove(&hash);
         self.update(&name.into(), |state| {
             Some(ServiceState {
                 service: None,
@@ -73,7 +74,7 @@ impl Writer {
                 ..Default::default()
             })
         });
-        self.cluster.changes.note_service(name);
+        self.cluster.tables.changes.note_service(name);
     }
 
     /// Adds or updates an EndpointSlice.
@@ -116,6 +117,7 @@ impl Writer {
         });
         if changed {
             self.cluster
+                .tables
                 .changes
                 .note_slice(&service, &slice_name, Some(version));
         }
@@ -135,7 +137,7 @@ impl Writer {
             let slices = state.slices.without(name)?;
             Some(state.with_slices(slices))
         });
-        self.cluster.changes.note_slice(service, name, None);
+        self.cluster.tables.changes.note_slice(service, name, None);
     }
 
     /// Replaces the state of a Service by the result of `change`, and returns true. `change` returns `None` to keep the
@@ -145,7 +147,7 @@ impl Writer {
         name: &Arc<str>,
         change: impl FnOnce(&ServiceState) -> Option<ServiceState>,
     ) -> bool {
-        let services = self.cluster.services.pin();
+        let services = self.cluster.tables.services.pin();
         let current = services.get(name).cloned().unwrap_or_default();
         let Some(next) = change(&current) else {
             return false;
@@ -176,9 +178,9 @@ impl Writer {
             return;
         }
         let namespace = format!("{}/", split(name).0);
-        for (other, state) in &self.cluster.services.pin() {
+        for (other, state) in &self.cluster.tables.services.pin() {
             if other.starts_with(&namespace) && pods.iter().any(|pods| state.has_any(pods)) {
-                self.cluster.changes.note_advice(other);
+                self.cluster.tables.changes.note_advice(other);
             }
         }
     }

@@ -21,7 +21,7 @@ impl World {
             observer: Observer::Command(installation),
             ..reporter.into()
         };
-        let rows = survey.full_rows(NAME);
+        let rows = survey.rows(NAME, Depth::Decisions);
         rows[0].facts.safety_net.as_ref().unwrap().state == NetState::Watching
     }
 

@@ -1,23 +1,49 @@
 //! What the rows of a covered Service tell the preview: whether hints can help it at all.
 
-use super::advice::findings::STAY_OPEN;
-use super::advice::judge::MIN_CHANGE;
-use super::advice::output::DoubtReport;
-use super::full_row::FullRow;
-use super::preview::{InZoneGain, Outlook, Protection};
-use super::safety_net::Effect;
-use super::{Depth, Survey};
-use crate::cluster::signs::ProxiedServices;
+use std::borrow::Cow;
+
+use super::candidates::InZoneGain;
 use crate::cluster::store::ServiceState;
+use crate::report::Depth;
+use crate::report::advice::findings::STAY_OPEN;
+use crate::report::advice::judge::MIN_CHANGE;
+use crate::report::advice::output::DoubtReport;
+use crate::report::full_row::FullRow;
+use crate::report::safety_net::Effect;
+use crate::report::safety_net::installation::NetInstallation;
+use crate::report::survey::{Loads, Observer, Survey};
+
+/// What hints can do for a covered Service, whatever its load is.
+#[derive(Debug)]
+pub(in crate::report) struct Outlook {
+    /// By the settings and the data plane.
+    pub protection: Protection,
+    /// Why hints may not move its traffic, as lowercase clauses.
+    pub doubts: Vec<Cow<'static, str>>,
+    /// Against no hints. `None` without a gain, or if no advice can be trusted.
+    pub gain: Option<InZoneGain>,
+}
+
+/// Whether the hints of the safety net would reach a Service's clients.
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::report) enum Protection {
+    /// They would.
+    Possible,
+    /// Only those of Kubernetes do. The text has the cause and the remedy.
+    Prevented(String),
+    /// The data plane ignores all of the Service's hints.
+    IgnoredHints,
+}
 
 /// For the Service `namespace/name`, which the safety net covers.
-pub fn net_outlook(survey: &Survey<'_>, service: &str) -> Outlook {
-    // A lower depth finds only some of the doubts.
-    let survey = Survey {
-        depth: Depth::Remedies,
+pub(in crate::report) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
+    // The outlook is that of a zonewise that runs, at any load.
+    let running = Survey {
+        observer: Observer::Command(NetInstallation::default()),
+        loads: Loads::Unknown,
         ..*survey
     };
-    let rows = survey.full_rows(service);
+    let rows = running.rows(service, Depth::Remedies);
 
     let mut doubts = Vec::new();
     for doubt in rows.iter().flat_map(|row| &row.doubts) {
@@ -42,14 +68,9 @@ pub fn net_outlook(survey: &Survey<'_>, service: &str) -> Outlook {
 }
 
 /// Whether a port of the Service suggests connections that stay open.
-pub(super) fn stays_open(state: &ServiceState) -> bool {
+pub(in crate::report) fn stays_open(state: &ServiceState) -> bool {
     let mut slices = state.slices.iter();
     slices.any(|it| state.facts.open_port(it).is_some())
-}
-
-/// Whether any route names a Service. Otherwise, no outlook has the doubt about routes.
-pub fn has_routes(proxied: &ProxiedServices) -> bool {
-    !proxied.is_empty()
 }
 
 fn gain(row: &FullRow) -> Option<InZoneGain> {
