@@ -22,7 +22,7 @@ use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
 use zonewise_core::cluster::slice::SliceRecord;
 use zonewise_core::cluster::store::{Cluster, Resource, Writer};
 use zonewise_core::internal::{
-    DataPlane, Loads, NetInstallation, Observer, OneSample, Platform, Survey,
+    DataPlane, Loads, NetInstallation, Observer, OneSample, Platform, RecommendedActions, Survey,
 };
 use zonewise_core::report::{Filter, ServiceFallback, SourceObjects, TrafficTable};
 use zonewise_core::settings::Settings;
@@ -45,6 +45,7 @@ pub(crate) struct Surveyor {
     pub sampling: Option<Rc<Sampling>>,
     pub peaks: Rc<Peaks>,
     pub traffic: Option<Arc<TrafficTable>>,
+    pub recommended: Option<RecommendedActions>,
     excludes: Rc<Excludes>,
     loads: Option<Rc<OneSample>>,
 }
@@ -62,6 +63,7 @@ impl Surveyor {
             sampling: None,
             peaks: Rc::new(Peaks::NotAsked),
             traffic: None,
+            recommended: None,
             excludes: Rc::new(|_, _| false),
             loads: None,
         }
@@ -87,6 +89,7 @@ impl Surveyor {
             sampling: self.sampling.as_deref(),
             history: self.peaks.history(),
             platform: self.platform,
+            recommended: self.recommended.as_ref(),
         }
     }
 

@@ -28,7 +28,7 @@ use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
 use zonewise_core::decide::Verdict;
 use zonewise_core::decide::rounds::Rounds;
 use zonewise_core::files::{Input, Objects, typed_slice};
-use zonewise_core::internal::{DataPlane, FullRow, NetReports, uneven_services};
+use zonewise_core::internal::{DataPlane, FullRow, NetReports, Recommendation, uneven_services};
 use zonewise_core::report::{
     Depth, Filter, Report, Savings, ServiceRow, Sort, SourceObjects, slice_name,
 };
@@ -162,6 +162,9 @@ fn settings(mode: Mode) -> Arc<Settings> {
 fn report(input: &Input, cluster: &Arc<Cluster>, settings: &Settings) -> Report<FullRow> {
     let mut surveyor = Surveyor::new(cluster.clone(), settings.clone(), DataPlane::default());
     surveyor.measure_files(input.sampling.as_ref());
+    if input.sampling.is_some() {
+        surveyor.recommended = Some(recommendation::ask(input, Recommendation::without_names));
+    }
     let source = SourceObjects::of_files(input);
     let survey = surveyor.survey(Some(&source));
     let mut warnings = input.warnings.clone();

@@ -260,19 +260,29 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         };
         view.sample(&filter, purpose, args.metrics_timeout).await;
     }
-    let mut preview = None;
-    if is_preview {
+    // The preview shows neither bytes nor actions, and the gains and the patch have their own steps.
+    let shows_rows = !args.wants_only_preview(&filter);
+    let shows_actions = shows_rows
+        && !filter.gains
+        && !matches!(args.output, ExplainOutput::Patch | ExplainOutput::Slices)
+        && view.can_recommend(&filter);
+    if is_preview || shows_actions {
         view.read_peaks(&filter).await;
-        preview = Some(args.question.preview(&mut view, &filter));
     }
-    view.surveyor.measure(&Filter::default());
-    // The preview shows no bytes.
     let mut bytes = None;
-    if !args.wants_only_preview(&filter) {
+    if shows_rows {
         bytes = view.read_bytes(args.price.price()).await;
     }
 
     // 3. Decide and print.
+    if shows_actions {
+        view.ask_recommend(&filter);
+    }
+    let mut preview = None;
+    if is_preview {
+        preview = Some(args.question.preview(&mut view, &filter));
+    }
+    view.surveyor.measure(&Filter::default());
     let source = view.source();
     let survey = view.surveyor.survey(Some(&source));
     let selected = filter.services(survey.cluster).into_iter();

@@ -26,7 +26,7 @@ use super::selection::SelectionArgs;
 use crate::check::data_plane::Detection;
 use crate::check::versions::Version;
 use crate::survey::Surveyor;
-use crate::survey::metrics::Purpose;
+use crate::survey::metrics::{Purpose, reads_all_limits};
 use zonewise_client::api::Progress;
 use zonewise_client::prometheus::peaks::{self, Peaks};
 use zonewise_client::samples::metrics_api::MetricsApi;
@@ -35,7 +35,7 @@ use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::Platform;
+use zonewise_core::internal::{Platform, Recommendation};
 use zonewise_core::report::{Filter, Price, SourceObjects};
 
 /// The arguments that say what to read.
@@ -294,6 +294,29 @@ impl View {
     /// Reads the week's peaks of the selected Services.
     pub(super) async fn read_peaks(&mut self, filter: &Filter) {
         self.surveyor.peaks = self.peaks(filter).await.into();
+    }
+
+    /// Whether the samples are those that `recommend` would have for the selected Services.
+    pub(super) fn can_recommend(&self, filter: &Filter) -> bool {
+        let has_limits = self.files().is_some() || reads_all_limits(&self.surveyor.cluster, filter);
+        self.surveyor.sampling.is_some() && has_limits
+    }
+
+    /// Lets the reports repeat what `recommend` says. Without an installation, that command assumes
+    /// the chart's defaults, whatever the flags of this one are.
+    pub(super) fn ask_recommend(&mut self, filter: &Filter) {
+        let mut advisor = self.surveyor.clone();
+        if self.installed.is_none() {
+            let of_chart = DecisionArgs::of_chart();
+            let mut options = of_chart.cluster_options_in(&self.own_namespace);
+            // An installation that can't be read may lack the safe start.
+            options.safe_start &= !self.lacks_settings;
+            advisor.cluster = advisor.cluster.with_options(options).into();
+            advisor.settings = of_chart.settings();
+        }
+        advisor.measure(filter);
+        let actions = Recommendation::without_names(&advisor.survey(Some(&self.source())), filter);
+        self.surveyor.recommended = Some(actions);
     }
 
     /// The status is `None` without Prometheus.

@@ -1,6 +1,7 @@
 //! Reads one sample of each pod from the cluster. If that fails, the command says why and works without it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
@@ -64,11 +65,8 @@ pub(crate) async fn read(
     purpose: Purpose,
 ) -> Option<Sampling> {
     let cluster = survey.cluster;
-    let selected = filter.services(cluster);
-    let measurable = selected
-        .iter()
-        .filter(|name| has_pods_or_hints(cluster, name));
-    let mut measurable: Vec<&str> = measurable.map(|name| &**name).collect();
+    let measurable = measurable(cluster, filter);
+    let mut measurable: Vec<&str> = measurable.iter().map(|name| &**name).collect();
     let needed: BTreeSet<&str> = measurable.iter().map(|name| split(name).0).collect();
     if needed.is_empty() {
         return None;
@@ -144,6 +142,17 @@ fn cause(error: &ApiError) -> String {
         ApiError::Busy { .. } | ApiError::Status(500.., _) => format!("{failure}; try again"),
         _ => failure,
     }
+}
+
+/// Whether a sample for any [`Purpose`] has the limits of all selected pods.
+pub(crate) fn reads_all_limits(cluster: &Cluster, filter: &Filter) -> bool {
+    measurable(cluster, filter).len() <= MAX_WITH_RESOURCES
+}
+
+fn measurable(cluster: &Cluster, filter: &Filter) -> Vec<Arc<str>> {
+    let mut names = filter.services(cluster);
+    names.retain(|name| has_pods_or_hints(cluster, name));
+    names
 }
 
 fn has_pods_or_hints(cluster: &Cluster, service: &str) -> bool {

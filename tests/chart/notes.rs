@@ -149,7 +149,7 @@ fn the_usual_notes_fit_a_screen_and_keep_services_in_the_net(helm: &Helm) {
 }
 
 #[test]
-fn notes_and_manual_recommend_the_opt_in_that_explain_does() {
+fn the_manual_has_the_opt_in_of_explain_and_the_notes_name_only_recommend() {
     let gains = [
         "explain",
         "--gains",
@@ -165,14 +165,22 @@ fn notes_and_manual_recommend_the_opt_in_that_explain_does() {
         .split_once("svc/blog ")
         .expect("shop/blog would gain");
     let (annotations, _) = rest.split_once('"').expect("the command ends");
-    for text in [text_of("docs/opt-in.md"), notes(&Helm::four(), &json!({}))] {
-        let command = text
-            .lines()
-            .find(|it| it.contains(" annotate ") && it.contains(" service "));
-        assert!(
-            command.is_some_and(|it| it.ends_with(annotations)),
-            "{command:?}"
-        );
+    let manual = text_of("docs/opt-in.md");
+    let is_opt_in = |line: &&str| line.contains(" annotate ") && line.contains(" service ");
+    let command = manual.lines().find(is_opt_in);
+    assert!(
+        command.is_some_and(|it| it.ends_with(annotations)),
+        "{command:?}"
+    );
+
+    for values in [
+        json!({}),
+        json!({"defaultMode": "Overlap"}),
+        without_controller(),
+    ] {
+        let notes = notes(&Helm::four(), &values);
+        assert_eq!(notes.lines().find(is_opt_in), None);
+        assert!(notes.contains("\n  zonewise recommend\n"), "{notes}");
     }
 }
 

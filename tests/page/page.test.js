@@ -82,6 +82,7 @@ test("the demo's page has the figures of its sample", async () => {
     "$795 with all advice", "Present hints save $286 against no hints.",
     "zonewise saves $40 against Kubernetes' own hints."]);
   await shows(".gains a", ["shop/search", "shop/web"]);
+  await shows(".gains li code", ["zonewise recommend shop/search", "zonewise recommend shop/web"]);
   await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average. Full: the fullest pod's share of its CPU capacity."]);
   await shows("td.why", /^weights learned from load$/m);
   await audit();

@@ -1,6 +1,7 @@
 //! `zonewise recommend`. The cluster tests apply its output with the real Kustomize and kubectl.
 
 mod actions;
+mod advisor;
 mod bypass;
 mod installed;
 mod one_step;

@@ -32,6 +32,7 @@ mod outage;
 mod patch;
 pub(crate) mod preview;
 pub(crate) mod recommend;
+pub(crate) mod recommended;
 mod regions;
 mod remeasure;
 mod replay;
@@ -274,6 +275,7 @@ impl Survey<'_> {
             measurements.has_own_bytes = bytes.is_some_and(|bytes| bytes.pods.is_none());
             measurements.clients = table.clients(run.service);
         }
+        measurements.recommended = self.recommended.and_then(|it| it.get(run.service));
         let load = self.loads.load(run.service);
         let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer.facts(run.service));
         let hold = self.observer.hold(run.service);

@@ -9,10 +9,11 @@ use crate::cli::{recommend, render};
 use crate::survey::Surveyor;
 use zonewise_core::cluster::store::Writer;
 use zonewise_core::files::Input;
-use zonewise_core::internal::{DataPlane, Recommendation};
+use zonewise_core::internal::{DataPlane, Recommendation, Survey};
 use zonewise_core::report::{Filter, SourceObjects};
 
-pub(super) fn show(out: &mut impl Write, input: &Input) -> io::Result<()> {
+/// Calls `ask` with the survey that `recommend` would have for the files.
+pub(super) fn ask<T>(input: &Input, ask: fn(&Survey<'_>, &Filter) -> T) -> T {
     let of_chart = DecisionArgs::of_chart();
     let mut writer = Writer::with_options(of_chart.cluster_options());
     input.objects.apply(&mut writer, Timestamp::now());
@@ -21,8 +22,11 @@ pub(super) fn show(out: &mut impl Write, input: &Input) -> io::Result<()> {
     surveyor.platform.is_from_files = true;
     surveyor.measure_files(input.sampling.as_ref());
     let source = SourceObjects::of_files(input);
-    let recommendation = Recommendation::new(&surveyor.survey(Some(&source)), &Filter::default());
+    ask(&surveyor.survey(Some(&source)), &Filter::default())
+}
 
+pub(super) fn show(out: &mut impl Write, input: &Input) -> io::Result<()> {
+    let recommendation = ask(input, Recommendation::new);
     let text = "For your own cluster, start with `zonewise recommend`. For the sample, it says:";
     render::wrapped(out, render::BOLD, text)?;
     recommend::report::print(out, &recommendation, &[], &[])

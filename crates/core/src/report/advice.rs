@@ -44,9 +44,11 @@ pub use self::steps::LOOP_VALUES;
 use self::steps::Step;
 use self::suggestion::{Kind, Suggestion};
 use super::Depth;
+use super::command::quoted;
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::measured::Measured;
+use super::recommended::Recommended;
 use super::signs::ServiceSigns;
 use crate::cluster::byte_rates::ServiceRate;
 use crate::cluster::signs::PodSign;
@@ -59,6 +61,7 @@ use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
+use crate::words::share;
 
 /// What is known about a Service beyond the cache.
 #[derive(Default)]
@@ -71,6 +74,7 @@ pub(super) struct Measurements<'a> {
     pub signs: ServiceSigns,
     /// Whether the files hold a slice of the Service that could not be read.
     pub lacks_slice: bool,
+    pub recommended: Option<&'a Recommended>,
 }
 
 pub(super) struct Advice<'a> {
@@ -606,9 +610,11 @@ impl<'a> Advice<'a> {
         Some(most_important.rule.summary)
     }
 
-    /// The advice in a few words. `needs_hints` if the Service is opted in and gets none.
-    pub fn brief(&self, needs_hints: bool) -> Option<String> {
+    /// The advice in a few words. `needs_hints` if the Service is opted in and gets none. If
+    /// `recommend` has chosen its mode, the advice names no other.
+    pub fn brief(&self, needs_hints: bool, is_chosen: bool) -> Option<String> {
         let mut advised: Vec<_> = self.for_hints().filter(|it| self.is_advised(it)).collect();
+        advised.retain(|it| !is_chosen || it.kind != Kind::Overlap);
         // Any way out of an overload is worth naming, even one that keeps less traffic in its zone.
         if self.needs_ceiling() {
             let ways = self.safe_move().into_iter().chain(advised);
@@ -624,13 +630,21 @@ impl<'a> Advice<'a> {
         }
         // Moving pods gives more than Overlap alone. If it needs Overlap, that comes first.
         if let Some(moved) = self.listed_move()
-            && (moved.change.opt_in.is_none() || advised.is_empty())
+            && (moved.change.opt_in.is_none() || (advised.is_empty() && !is_chosen))
         {
             return Some(moved.summary());
         }
         if !needs_hints {
             // `propose` lists Overlap after more pods and a higher threshold, so Overlap wins if it is advised.
-            return Some(advised.last()?.summary());
+            let best = advised.last()?;
+            if self.run.overall.reason != Some(Reason::NotOptedIn) {
+                return Some(best.summary());
+            }
+            let in_zone = share(Some(best.result().in_zone));
+            let service = quoted(self.run.service);
+            return Some(format!(
+                "{in_zone} in zone is possible: zonewise recommend {service}"
+            ));
         }
 
         // The share of more pods is left out, because the line is long enough.

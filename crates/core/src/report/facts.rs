@@ -11,6 +11,7 @@ use super::advice::Advice;
 use super::dry_run::DryRun;
 use super::gaps;
 use super::measured::MeasuredReport;
+use super::recommended::Recommended;
 use super::safety_net::NetReport;
 use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;
@@ -18,6 +19,7 @@ use crate::cluster::slice::SliceRecord;
 use crate::cluster::slices::Slices;
 use crate::cluster::utilization::Pressure;
 use crate::load::judge::overload_limit::has_headroom;
+use crate::planner::reason::Reason;
 
 /// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -35,6 +37,9 @@ pub struct RowFacts {
     /// Whether the measured load is above the threshold, but every pod is known to have headroom.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub uneven: bool,
+    /// `None` unless the Service gets no hints, and the command has a sample.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recommended: Option<Box<Recommended>>,
     /// For readers of the JSON.
     #[serde(skip_serializing_if = "Labels::is_empty")]
     pub labels: Labels,
@@ -52,8 +57,13 @@ impl RowFacts {
         advice: &Advice<'_>,
         net: Option<NetReport>,
         measured: Option<&MeasuredReport>,
+        mut recommended: Option<&Recommended>,
         category: Category,
     ) -> Self {
+        // The rows of all other Services have their own advice.
+        if category != Category::Stripped && run.overall.reason != Some(Reason::NotOptedIn) {
+            recommended = None;
+        }
         // In these categories, the row's reason would not name a fault in the objects.
         let hides_flaws = matches!(
             category,
@@ -65,6 +75,7 @@ impl RowFacts {
             added_rewrites: AddedRewrites::of(run, advice),
             safety_net: net.map(Box::new),
             uneven: is_above_threshold && run.cpu.pods.is_some_and(has_headroom),
+            recommended: recommended.cloned().map(Box::new),
             labels: Labels::default(),
             pressure: run.cpu.pods.and_then(|it| it.pressure),
             has_hint_problem: has_hint_problem(run, advice, category),

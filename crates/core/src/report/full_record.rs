@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::advice::output::DoubtReport;
 use super::facts::{Labels, RowFacts};
+use super::recommended::Recommended;
 use super::safety_net::NetReport;
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
@@ -26,6 +27,8 @@ pub struct FullRecord {
     pub uneven: bool,
     #[serde(default, rename = "safetyNet", skip_serializing_if = "Option::is_none")]
     safety_net: Option<Box<NetReport>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    recommended: Option<Box<Recommended>>,
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     labels: Labels,
     #[serde(default, rename = "omitsThreshold")]
@@ -38,6 +41,7 @@ impl Survey<'_> {
         self.by_address_type(service, |run| {
             let analysis = self.analyze(run, depth);
             let safety_net = analysis.facts.safety_net.clone();
+            let recommended = analysis.facts.recommended.clone();
             let RowFacts { uneven, labels, .. } = analysis.facts;
             let mut record = analysis.into_report(run, lasts);
             let spread = SpreadReport::of(run, &record);
@@ -55,6 +59,7 @@ impl Survey<'_> {
                 spread,
                 uneven,
                 safety_net,
+                recommended,
                 labels,
             }
         })
@@ -71,6 +76,11 @@ pub fn omits_threshold(record: &ServiceReport, net: Option<&NetReport>) -> bool 
 /// `None` unless the safety net covers the Service.
 pub fn net_of_record(record: &FullRecord) -> Option<&NetReport> {
     record.safety_net.as_deref()
+}
+
+/// `None` unless the Service gets no hints, and the command has a sample.
+pub fn recommended_of_record(record: &FullRecord) -> Option<&Recommended> {
+    record.recommended.as_deref()
 }
 
 impl Deref for FullRecord {

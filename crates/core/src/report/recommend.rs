@@ -34,6 +34,7 @@ pub use self::weights::Weighing;
 use self::weights::Weights;
 use super::bypassed::bypass_doubt;
 use super::preview::PeakLoad;
+use super::recommended::{Recommended, RecommendedActions};
 use super::{Filter, Keyword, Survey, split};
 use crate::cluster::annotations::FOLLOWS_HINTS;
 use crate::cluster::data_plane::IgnoringNodes;
@@ -147,6 +148,26 @@ impl Recommendation {
 
     /// For the Services of the `filter`.
     pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
+        Self::choose_all(survey, filter, !filter.names.is_empty())
+    }
+
+    /// The actions that the Services of the `filter` get without a name, for other reports.
+    pub fn without_names(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
+        let mut all = RecommendedActions::new();
+        for service in Self::choose_all(survey, filter, false).services {
+            let key = service.key();
+            let recommended = Recommended {
+                action: service.action.to_string().into(),
+                reason: service.reason,
+                message: service.message,
+                in_zone_share: service.in_zone.map(|it| it.end),
+            };
+            all.insert(key, recommended);
+        }
+        all
+    }
+
+    fn choose_all(survey: &Survey<'_>, filter: &Filter, are_named: bool) -> Self {
         let mut survey = *survey;
         // An unknown data plane is a caveat of the whole report, and stops no action.
         if survey.data_plane.ignoring == IgnoringNodes::Unknown {
@@ -154,7 +175,6 @@ impl Recommendation {
         }
 
         // 1. Choose for each Service by itself.
-        let are_named = !filter.names.is_empty();
         let mut choices = Vec::new();
         for name in filter.services(survey.cluster) {
             choices.extend(choose(&survey, &name, are_named));

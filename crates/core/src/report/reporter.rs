@@ -47,6 +47,7 @@ impl<'a> From<Reporter<'a>> for Survey<'a> {
             sampling: None,
             history: None,
             platform: Platform::default(),
+            recommended: None,
         }
     }
 }

@@ -14,6 +14,7 @@ use super::facts::{Flaw, RowFacts};
 use super::figures::{QualityReport, ServiceFigures};
 use super::gaps;
 use super::measured::MeasuredReport;
+use super::recommended::Recommended;
 use super::traffic::TrafficReport;
 use super::weights::uses_learned_weights;
 use super::{Depth, Keyword, split};
@@ -455,7 +456,9 @@ fn why(
         });
     }
 
-    let brief = advice.brief(row.category == Category::Stripped);
+    let recommended = facts.recommended.as_deref();
+    let brief = advice.brief(row.category == Category::Stripped, recommended.is_some());
+    let action = recommended.map(Recommended::brief);
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
         Category::Idle if facts.flaw.is_some() => {}
@@ -465,6 +468,7 @@ fn why(
         // The finding or the advice below takes the place of the reason.
         Category::Stripped if advice.is_futile() => {}
         _ if brief.is_some() => {}
+        Category::NotOptedIn if action.is_some() => {}
         _ => parts.extend(run.overall.reason.as_ref().map(brief_reason)),
     }
 
@@ -484,8 +488,12 @@ fn why(
         parts.push("planned overload");
     }
 
-    parts.extend(advice.brief_finding());
+    let finding = advice.brief_finding();
+    if recommended.is_none_or(|it| Some(&*it.reason) != finding) {
+        parts.extend(finding);
+    }
     parts.extend(brief.as_deref());
+    parts.extend(action.as_deref());
     if parts.is_empty() && run.has_raised_threshold() {
         parts.push("threshold raised for spare CPU");
     } else if parts.is_empty() && uses_learned_weights(run) {

@@ -140,7 +140,14 @@ impl<'a> ServiceAnalysis<'a> {
         };
         let category = Category::of(run, after.ready);
         let net = NetReport::of(run, now.ready, evidence, || advice.mesh());
-        let mut facts = RowFacts::of(run, &advice, net, measured.as_ref(), category);
+        let mut facts = RowFacts::of(
+            run,
+            &advice,
+            net,
+            measured.as_ref(),
+            measurements.recommended,
+            category,
+        );
         let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
         facts.labels = Labels {
             preview: row.is_preview(),

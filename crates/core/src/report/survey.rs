@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::history::History;
 use super::measured::{HoldReport, ServiceLoad};
 use super::one_sample::OneSample;
+use super::recommended::RecommendedActions;
 use super::safety_net::ReplicaFacts;
 use super::safety_net::installation::NetInstallation;
 use super::source::SourceObjects;
@@ -45,6 +46,8 @@ pub struct Survey<'a> {
     pub history: Option<&'a History>,
     /// What advice must know beyond the cache.
     pub platform: Platform,
+    /// What `recommend` says; `None` unless a command has asked it.
+    pub recommended: Option<&'a RecommendedActions>,
 }
 
 /// What only a command knows about a cluster. The default knows nothing.

@@ -12,12 +12,27 @@ const FEW_POINTS = 7;
  */
 export const isAboutThreshold = ({ kind }) => kind === "UnmeasuredThreshold";
 
+/**
+ * Whether the Service has neither hints nor a mode. Only `zonewise recommend` chooses one then.
+ * @param {{category: string}} service
+ */
+export const lacksMode = ({ category }) => category === "NotOptedIn";
+
+/** @param {{namespace: string, name: string}} service */
+export const askRecommend = ({ namespace, name }) =>
+  h("p.hint", "To choose its mode, run ", h("code", `zonewise recommend ${namespace}/${name}`), ".");
+
 export function remedies(service, app) {
+  /** @param {{command?: string}} remedy */
+  const step = (remedy) => {
+    if (lacksMode(service)) return askRecommend(service);
+    return remedy.command ? command(remedy.command, app) : h("p.muted", addedPods(remedy));
+  };
   const item = (remedy) =>
     h("li", { key: remedy.kind },
       h("div.between", h("h3", title(remedy, service)), remedy.inZoneShare != null && effect(service.now, remedy)),
       price(service.now, remedy),
-      remedy.command ? command(remedy.command, app) : h("p.muted", addedPods(remedy)));
+      step(remedy));
   const advised = service.remedies.filter((remedy) => !service.omitsThreshold || remedy.kind !== "Threshold");
   const subtitle = `${advised.length > 1 ? "Choose one. " : ""}The results are planned.`;
   return advised.length > 0 && card("What to do", subtitle, h("ul.items.remedies", advised.map(item)));
@@ -37,6 +52,7 @@ function price(now, result) {
 function title(remedy, service) {
   if (remedy.kind === "Endpoints") return `Add ${count(remedy.endpoints, "ready endpoint")}`;
   if (remedy.kind === "Threshold") return `Raise the threshold to ${setting(remedy.threshold)}`;
+  if (lacksMode(service)) return "Possible gain";
   return service.heuristic ? "Switch to Overlap" : "Opt in to Overlap";
 }
 

@@ -1,6 +1,6 @@
 // The totals, the list of Services, and the Services that would gain most.
 
-import { isAboutThreshold } from "./advice.js";
+import { askRecommend, isAboutThreshold, lacksMode } from "./advice.js";
 import { clusterNotices, zones } from "./cluster.js";
 import { h } from "./dom.js";
 import { holdNotices, measuredCell, measuredTotal, neededHelpTotal, sourceNotice } from "./measured.js";
@@ -207,14 +207,14 @@ function gains({ answers, summary }) {
       saving(service),
       effect(service.now, service.gain?.command ? service.gain : service.placement),
       lostByDecision(service),
-      service.gain?.command && h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap.`),
+      service.gain?.command && (lacksMode(service) ? askRecommend(service) : h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap.`)),
       service.placement && h("p.hint", sentence(`${service.gain?.command ? "a further change: " : ""}${service.placement.summary}`)),
       service.doubts?.map((doubt) => !isAboutThreshold(doubt) && h("p.hint", `Caveat: ${doubt.summary}.`)));
   // Only the totals by bytes leave them out.
   const doubted = traffic && services.some((it) => it.doubts?.some((doubt) => !isAboutThreshold(doubt)))
     ? " The totals leave out gains whose traffic may bypass hints."
     : "";
-  return card("Would gain most", `From Overlap, or from moving pods${traffic?.pricePerGb ? ", by dollars" : ""}.${doubted}`,
+  return card("Would gain most", `From hints, or from moving pods${traffic?.pricePerGb ? ", by dollars" : ""}.${doubted}`,
     services.length > 0 && h("ol.items.gains", services.map(item)),
     pendingGains > 0 ? h("p.muted", pending(pendingGains)) : total === 0 && h("p", `No Service would gain: ${whyNoGain(summary)}.`),
     withheld > 0 && h("p.hint.withheld", `No advice for ${count(withheld, "Service")}, because the figures are uncertain. The list says why.`),

@@ -97,6 +97,7 @@ impl ReportInputs<'_> {
             sampling: None,
             history: None,
             platform: Platform::default(),
+            recommended: None,
         })
     }
 }

@@ -1,0 +1,151 @@
+//! For a Service without hints, `explain` repeats the action of `recommend`, and gives no other.
+
+use std::collections::BTreeSet;
+
+use super::installed::serving;
+use super::*;
+use crate::dice::Dice;
+use crate::program::zonewise;
+
+/// Compares the commands that `run` runs. Returns the actions that were compared.
+fn compare(run: impl Fn(&str) -> String) -> BTreeSet<String> {
+    let json = |line: &str| serde_json::from_str::<Value>(&run(line)).unwrap();
+    let (advice, records) = (json("recommend -o json"), json("explain -A -o json"));
+    let list = run("explain -A");
+    let mut actions = BTreeSet::new();
+    for record in records["services"].as_array().unwrap() {
+        if record["reason"] != "NotOptedIn" && record["category"] != "Stripped" {
+            assert!(record["recommended"].is_null(), "{record}");
+            continue;
+        }
+        let [namespace, name] = ["namespace", "name"].map(|key| record[key].as_str().unwrap());
+        let mut entries = advice["services"].as_array().unwrap().iter();
+        let entry = entries
+            .find(|it| it["namespace"] == namespace && it["name"] == name)
+            .unwrap();
+        for key in ["action", "reason", "message"] {
+            assert_eq!(record["recommended"][key], entry[key], "{name}");
+        }
+
+        let action = entry["action"].as_str().unwrap();
+        let printed = format!("recommend: {}", action.replace("None", "no action"));
+        let service = format!("{namespace}/{name}");
+        let row = list
+            .lines()
+            .find(|it| it.starts_with(&format!("{service} ")))
+            .unwrap();
+        let long = run(&format!("explain {service}")).replace("\n ", "");
+        assert!(
+            row.contains(&printed) && long.contains(&printed),
+            "{row}\n{long}"
+        );
+        assert_eq!(
+            row.contains("Overlap"),
+            action == "Overlap" || !record["optIn"].is_null() && record["heuristic"] == "Overlap",
+            "{row}"
+        );
+        assert!(
+            !long.contains("kubectl annotate") || !long.contains("topology-mode="),
+            "{long}"
+        );
+        actions.insert(action.to_owned());
+    }
+    actions
+}
+
+fn random_workloads(seed: u64) -> Vec<Workload> {
+    let mut dice = Dice(seed);
+    let mut workloads = Vec::new();
+    for number in 0..12 {
+        let pods = [dice.below(5), dice.below(5), 1 + dice.below(4)];
+        let millicores = dice.pick(&[50, 150, 300, 450, 700, 950]);
+        let workload = Workload::new(&format!("team{}/s{number}", number % 2), pods, millicores);
+        workloads.push(match dice.below(8) {
+            0 => workload.merged(&json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}})),
+            1 => workload.merged(&json!({"metadata": {"ownerReferences": [{"name": "x"}]}})),
+            2 => workload.annotated(TOPOLOGY_MODE, "Auto"),
+            3 => workload.in_same_zone(),
+            _ => workload,
+        });
+    }
+    workloads
+}
+
+#[test]
+fn the_commands_agree_on_the_examples() {
+    for files in [
+        "examples/demo.yaml",
+        "examples/cluster.yaml -f examples/measured-load.yaml",
+    ] {
+        let actions = compare(|line| {
+            let output = zonewise()
+                .args(format!("{line} -f {files}").split(' '))
+                .output();
+            stdout(&output.unwrap()).to_owned()
+        });
+        assert!(!actions.is_empty(), "{files}");
+    }
+}
+
+#[test]
+fn the_commands_agree_on_random_clusters() {
+    let mut actions = BTreeSet::new();
+    for seed in 0..3 {
+        let folder = cluster(&[], &random_workloads(seed));
+        actions.extend(compare(|line| {
+            stdout(&folder.run(&format!("{line} -f a"))).to_owned()
+        }));
+    }
+    assert_eq!(
+        Vec::from_iter(actions),
+        ["None", "Overlap", "PreferSameZone"]
+    );
+}
+
+#[tokio::test]
+async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() {
+    for count in [2, 51] {
+        let mut workloads = vec![quiet("shop/web")];
+        workloads.extend((1..count).map(|it| loaded(&format!("shop/s{it}"))));
+        let server = serving(&workloads).start();
+        let address = format!("--server=127.0.0.1:{}", server.port());
+        let run = move |line: &str| {
+            let mut command = zonewise();
+            command.env("KUBECONFIG", "no/such/file");
+            stdout(
+                &command
+                    .args(line.split(' '))
+                    .arg(&address)
+                    .output()
+                    .unwrap(),
+            )
+            .to_owned()
+        };
+        let check = move || {
+            if count == 2 {
+                assert_eq!(Vec::from_iter(compare(run)), ["Overlap", "PreferSameZone"]);
+                return;
+            }
+            let list = run("explain -A");
+            assert!(
+                list.contains("possible: zonewise recommend shop/web"),
+                "{list}"
+            );
+        };
+        tokio::task::spawn_blocking(check).await.unwrap();
+    }
+}
+
+#[test]
+fn without_a_sample_the_long_form_keeps_its_command_and_names_recommend() {
+    let mut objects = quiet("shop/web").objects();
+    objects.retain(|it| it["kind"] != "PodMetrics");
+    let folder = cluster(&objects, &[]);
+    let list = folder.run("explain -A -f a");
+    assert!(stdout(&list).contains("100% in zone is possible: zonewise recommend shop/web"));
+    assert!(!stdout(&list).contains("Overlap"), "{list:?}");
+    let long = folder.run("explain shop/web -f a");
+    for command in ["kubectl annotate", "zonewise recommend shop/web"] {
+        assert!(stdout(&long).contains(command), "{long:?}");
+    }
+}
