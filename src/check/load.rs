@@ -130,7 +130,7 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     Some(finding)
 }
 
-/// The warnings about pods that stay busy while others have room, and about Services whose pods are all full.
+/// The warnings about pods that stay busy while others have headroom, and about Services whose pods are all full.
 fn short_of_cpu(load: &LoadSummary) -> Vec<Finding> {
     let list = |all_full: bool| {
         let describe = |it: &BusyService| {

@@ -25,7 +25,7 @@ use super::{Failure, ignore_closed_pipe, render, values, warn};
 use crate::survey::metrics::Purpose;
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::files::Retention;
-use zonewise_core::internal::{Hindrance, Recommendation, ServiceAction};
+use zonewise_core::internal::{Recommendation, ServiceAction, WhyNoAction};
 use zonewise_core::report::{Filter, SCHEMA_VERSION};
 use zonewise_core::words;
 
@@ -166,7 +166,7 @@ fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
     }
     let mut services = recommendation.services.iter();
     if answer.view.surveyor.sampling.is_none()
-        && services.any(|it| it.hindrance == Some(Hindrance::NoData))
+        && services.any(|it| it.why_no_action == Some(WhyNoAction::NoData))
     {
         return Err(Failure::usage(
             "--fail-on could miss an action, because no pod has metrics",

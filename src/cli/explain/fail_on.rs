@@ -9,7 +9,7 @@ use crate::cli::view::input::InputReport;
 use crate::cli::{Failure, warn};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{FullRow, NetPreview, NetReports, Unknown, uneven_services};
+use zonewise_core::internal::{FullRow, NetPreview, NetReports, NoForecast, uneven_services};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{Category, Savings, ServiceRow, Totals};
 use zonewise_core::words;
@@ -143,9 +143,9 @@ pub(super) fn check<'a>(
         return Err(failure_of(&failures).unwrap_or(incomplete));
     }
 
-    // Without the pods' resources, a load above the average says nothing of the room that they have.
+    // Without the pods' resources, a load above the average says nothing of the headroom that they have.
     let unjudged = basis.preview.iter().flat_map(|it| &it.not_judged);
-    let unread = unjudged.filter(|it| it.reason == Unknown::Resources);
+    let unread = unjudged.filter(|it| it.reason == NoForecast::Resources);
     let unread: BTreeSet<&str> = unread.map(|it| &*it.service).collect();
     let mut unchecked = BTreeSet::new();
     for row in rows.clone() {

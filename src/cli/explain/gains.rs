@@ -9,7 +9,7 @@ use super::services::cut;
 use super::show::{explain_absent, print_mode};
 use crate::cli::repeat::unused_file;
 use crate::cli::{Failure, ignore_closed_pipe, render};
-use zonewise_core::internal::{FullRow, has_doubted_gain, uneven_services};
+use zonewise_core::internal::{FullRow, has_uncertain_gain, uneven_services};
 use zonewise_core::report::{Filter, Report, ServiceRow};
 use zonewise_core::settings::Mode;
 
@@ -91,8 +91,9 @@ impl ExplainArgs {
             return render::wrapped(out, render::YELLOW, &budget.sentences());
         }
 
-        let is_doubted = |row: &FullRow| row.overlap_command().is_some() && has_doubted_gain(row);
-        if selected.iter().any(is_doubted) {
+        let is_uncertain =
+            |row: &FullRow| row.overlap_command().is_some() && has_uncertain_gain(row);
+        if selected.iter().any(is_uncertain) {
             let text = "A patch leaves out the Services whose traffic may not follow hints, whose connections stay open, or \
                         whose pods would be busy.";
             render::wrapped(out, render::DIM, text)?;

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use serde_json::json;
 
 use crate::cli::render::{self, Figures};
-use zonewise_core::internal::{has_busy_gain, has_device, has_doubted_gain};
+use zonewise_core::internal::{has_busy_gain, has_device, has_uncertain_gain};
 use zonewise_core::report::{AnnotationValues, PatchStep, ServicePatch, ServiceRow};
 use zonewise_core::words::{self, printable};
 
@@ -21,7 +21,7 @@ const HEADING: &str = "\
 
 /// Whether the file has a step for this row, even if its Service is not named.
 pub(super) fn is_safe_step(row: &ServiceRow) -> bool {
-    row.overlap_command().is_some() && !has_doubted_gain(row)
+    row.overlap_command().is_some() && !has_uncertain_gain(row)
 }
 
 /// One Service of the file.

@@ -12,7 +12,7 @@ pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::render;
 use crate::cli::view::View;
-use zonewise_core::internal::{NetInstallation, NetPreview, Unjudged};
+use zonewise_core::internal::{NetInstallation, NetPreview, WithoutForecast};
 use zonewise_core::report::Filter;
 use zonewise_core::settings::WeightsFrom;
 use zonewise_core::words;
@@ -99,7 +99,7 @@ impl ExplainArgs {
         let has_risk = preview
             .services
             .iter()
-            .any(|it| it.is_at_risk() && !it.doubted);
+            .any(|it| it.is_at_risk() && !it.has_traffic_caveat);
         if has_risk || !preview.candidates.is_empty() {
             warnings.extend(candidates.view.unseen_routes());
         }
@@ -187,7 +187,7 @@ fn by_text<'a, T: Ord>(
 }
 
 /// Names the Services after a `label`, in one paragraph for each cause.
-fn unjudged(label: &str, all: &[Unjudged], is_from_files: bool) -> Vec<String> {
+fn unjudged(label: &str, all: &[WithoutForecast], is_from_files: bool) -> Vec<String> {
     let causes = all
         .iter()
         .map(|it| (it.reason.cause(is_from_files), &*it.service));
@@ -209,10 +209,10 @@ fn caveats(preview: &NetPreview) -> Vec<String> {
 
     let texts = all
         .iter()
-        .map(|it| ((it.is_doubt, &it.message), &*it.service));
+        .map(|it| ((it.is_about_traffic, &it.message), &*it.service));
     let mut paragraphs = Vec::new();
-    for ((is_doubt, message), names) in by_text(texts) {
-        if is_doubt {
+    for ((is_about_traffic, message), names) in by_text(texts) {
+        if is_about_traffic {
             paragraphs.push(format!("? {names}: {message}."));
         } else {
             paragraphs.push(format!("Check {names}. {message}"));

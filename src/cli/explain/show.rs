@@ -276,7 +276,7 @@ fn has_remedy(record: &ServiceReport) -> bool {
 }
 
 /// Says on standard error why these Services are not among the gains. Unless there is no gain at all, it names only those
-/// whose advice a doubt withholds.
+/// whose advice a caveat withholds.
 pub(super) fn explain_absent(
     rows: &[FullRow],
     capacity: &CapacityReport,

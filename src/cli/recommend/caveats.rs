@@ -3,7 +3,7 @@
 use crate::cli::view::data_plane::Interest;
 use crate::cli::view::{Origin, View};
 use zonewise_client::prometheus::peaks::Peaks;
-use zonewise_core::internal::{Action, Hindrance, Recommendation, ServiceAction, Weighing};
+use zonewise_core::internal::{Action, Recommendation, ServiceAction, Weighing, WhyNoAction};
 use zonewise_core::words;
 
 /// The sentence for the report and the headings, if no installation has confirmed the safe start
@@ -28,7 +28,7 @@ pub(super) fn of(recommendation: &Recommendation, view: &View) -> Vec<String> {
     let is_from_files = view.files().is_some();
     let of_data_plane = view.detection.warnings([], Interest::Net, is_from_files);
     let mut caveats = Vec::new();
-    if let Some(names) = names(|it| it.hindrance == Some(Hindrance::UnsafeSettings)) {
+    if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::UnsafeSettings)) {
         caveats.push(format!(
             "Set a spread before zonewise runs, or its first hints could fill a pod of {names}. \
              To see the spread, name the Service."
@@ -48,12 +48,12 @@ pub(super) fn of(recommendation: &Recommendation, view: &View) -> Vec<String> {
     if let Some(obstacle) = view.surveyor.cluster.capacity().capacity.obstacle() {
         caveats.push(obstacle.message());
     }
-    if let Some(names) = names(|it| it.hindrance == Some(Hindrance::NoData)) {
+    if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::NoData)) {
         caveats.push(format!(
             "Not enough data: {names}. To see the cause, name a Service."
         ));
     }
-    if let Some(names) = names(|it| it.hindrance == Some(Hindrance::RewriteLimit)) {
+    if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::RewriteLimit)) {
         caveats.push(format!(
             "Overlap would exceed the limit on rewrites: {names}."
         ));
@@ -84,7 +84,7 @@ pub(super) fn of(recommendation: &Recommendation, view: &View) -> Vec<String> {
             "The pods have just changed, so the sample may be off: {names}."
         ));
     }
-    if let Some(names) = names(|it| it.hindrance == Some(Hindrance::OtherOwner)) {
+    if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::OtherOwner)) {
         caveats.push(format!(
             "Left out, because their owners would revert a change: {names}."
         ));

@@ -7,7 +7,7 @@ use crate::cli::render;
 use crate::cli::repeat::{Invocation, unused_file};
 use crate::cli::shell_line;
 use crate::cli::view::View;
-use zonewise_core::internal::{Action, Health, Hindrance, Recommendation, ServiceAction};
+use zonewise_core::internal::{Action, Health, Recommendation, ServiceAction, WhyNoAction};
 use zonewise_core::report::Filter;
 use zonewise_core::settings::Mode;
 
@@ -25,8 +25,9 @@ impl NextSteps<'_> {
             .recommendation
             .services
             .iter()
-            .filter_map(|it| it.hindrance);
-        let waits = hindrances.any(|it| matches!(it, Hindrance::Waits | Hindrance::UnsafeSettings));
+            .filter_map(|it| it.why_no_action);
+        let waits =
+            hindrances.any(|it| matches!(it, WhyNoAction::Waits | WhyNoAction::UnsafeSettings));
         let has_changes = self.recommendation.has_changes();
         if !has_changes && !waits {
             let mut text = "No Service gets an action.".to_owned();
@@ -40,7 +41,7 @@ impl NextSteps<'_> {
             render::wrapped(out, render::YELLOW, &note)?;
         }
         let mut services = self.recommendation.services.iter();
-        if services.any(|it| it.hindrance == Some(Hindrance::UnsafeSettings)) {
+        if services.any(|it| it.why_no_action == Some(WhyNoAction::UnsafeSettings)) {
             let text = "Before you go on, fix each Service that says \"set a spread first\".";
             render::wrapped(out, render::BOLD, text)?;
         }

@@ -13,7 +13,7 @@ use super::{
     service_name, totals, traffic, wrapped,
 };
 use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{NetReports, bypass_doubt, is_about_data_plane};
+use zonewise_core::internal::{NetReports, bypass_caveat, is_about_data_plane};
 use zonewise_core::report::{Category, Report, Savings, ServiceRow};
 use zonewise_core::words;
 
@@ -56,11 +56,15 @@ pub(in crate::cli) fn list(
 
 /// Says once that the data plane ignores hints. A table that is saved to a file lacks the warning on standard error.
 fn ignored_hints(out: &mut impl Write, rows: &[ServiceRow]) -> io::Result<()> {
-    let mut doubts = rows.iter().flat_map(|row| &row.doubts);
-    let Some(doubt) = doubts.find(|doubt| is_about_data_plane(doubt)) else {
+    let mut caveats = rows.iter().flat_map(|row| &row.doubts);
+    let Some(caveat) = caveats.find(|caveat| is_about_data_plane(caveat)) else {
         return Ok(());
     };
-    wrapped(out, YELLOW, &format!("No gain is firm: {}.", doubt.summary))
+    wrapped(
+        out,
+        YELLOW,
+        &format!("No gain is firm: {}.", caveat.summary),
+    )
 }
 
 /// Warns of the Services whose cost rises once zonewise writes its decisions.
@@ -181,7 +185,7 @@ fn list_table<'a>(rows: &'a [ServiceRow], nets: &NetReports) -> Table<'a, Servic
             Cell::styled(style, load)
         });
     }
-    // Under the safety net, a load above the average does no harm while the pod has room.
+    // Under the safety net, a load above the average does no harm while the pod has headroom.
     table = table.with(Column::left(BUSIEST), |row| match fullest(row) {
         Some(_) => "-".to_owned(),
         None => planned(row).busiest,
@@ -241,11 +245,11 @@ fn why(row: &ServiceRow, money: Option<String>) -> Cell {
     if !row.why.is_empty() {
         parts.push(row.why.clone());
     }
-    // A row names only one of its doubts, and this one changes the totals.
-    if let Some(doubt) = bypass_doubt(row)
-        && !row.why.contains(&*doubt.summary)
+    // A row names only one of its caveats, and this one changes the totals.
+    if let Some(caveat) = bypass_caveat(row)
+        && !row.why.contains(&*caveat.summary)
     {
-        parts.push(doubt.summary.to_string());
+        parts.push(caveat.summary.to_string());
     }
     if let Some(report) = &row.traffic {
         parts.extend(traffic::caveats(report));
@@ -392,13 +396,13 @@ fn has_small_move(row: &ServiceRow) -> bool {
 
 /// What speaks against a row's gain.
 pub(in crate::cli) fn gain_notes(row: &ServiceRow) -> impl Iterator<Item = String> {
-    // A doubt about the threshold concerns only the remedy that raises it, not the gain. One about all Services is a warning.
-    let doubts = row
+    // A caveat about the threshold concerns only the remedy that raises it, not the gain. One about all Services is a warning.
+    let caveats = row
         .doubts
         .iter()
-        .filter(|doubt| !doubt.is_about_threshold() && !is_about_data_plane(doubt));
-    let doubts = doubts.map(|doubt| doubt.summary.to_string());
-    lost_by_decision(row).into_iter().chain(doubts)
+        .filter(|caveat| !caveat.is_about_threshold() && !is_about_data_plane(caveat));
+    let caveats = caveats.map(|caveat| caveat.summary.to_string());
+    lost_by_decision(row).into_iter().chain(caveats)
 }
 
 fn lost_by_decision(row: &ServiceRow) -> Option<String> {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use super::{DIM, Indent, PLAIN, YELLOW, paragraph, wrapped};
-use zonewise_core::internal::{FullRow, ignored_hints_doubt};
+use zonewise_core::internal::{FullRow, ignored_hints_caveat};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{CapacityReport, Category};
 use zonewise_core::settings::Mode;
@@ -28,7 +28,7 @@ fn grouped<'a>(
         .map(move |(cause, names)| (cause, listed(names)))
 }
 
-/// Names the Services that a doubt keeps out of the gains, with one paragraph for each kind of doubt.
+/// Names the Services that a caveat keeps out of the gains, with one paragraph for each kind of caveat.
 pub(in crate::cli) fn withheld(out: &mut impl Write, rows: &[FullRow]) -> io::Result<()> {
     if rows.iter().all(|row| row.doubt_against_opt_in().is_none()) {
         return Ok(());
@@ -86,10 +86,10 @@ fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
         "its load is uneven; `zonewise explain NAMESPACE/NAME` shows the ways out"
     } else if row.is_overloaded() || row.lacks_ceiling() {
         "it has an overload; `zonewise explain NAMESPACE/NAME` shows the ways out"
-    } else if let Some(doubt) = row.doubts.iter().find(|doubt| doubt.withholds_advice) {
-        &doubt.summary
-    } else if let Some(doubt) = row.one_more_pod() {
-        &doubt.summary
+    } else if let Some(caveat) = row.doubts.iter().find(|caveat| caveat.withholds_advice) {
+        &caveat.summary
+    } else if let Some(caveat) = row.one_more_pod() {
+        &caveat.summary
     } else if in_zone.is_none() {
         "the share of traffic in zone is unknown"
     } else if in_zone.is_some_and(words::looks_complete) {
@@ -97,9 +97,9 @@ fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
     } else if row.ready_endpoints == 1 {
         "one pod serves all zones, whatever the hints"
     } else if row.after == row.without_hints
-        && let Some(doubt) = ignored_hints_doubt(row)
+        && let Some(caveat) = ignored_hints_caveat(row)
     {
-        &doubt.summary
+        &caveat.summary
     } else if row.category == Category::Stripped {
         // It names what would give the Service hints, such as one more pod.
         &row.why

@@ -13,7 +13,7 @@ use super::{
 use crate::cli::shell_line;
 use zonewise_core::decide::Verdict;
 use zonewise_core::internal::{
-    has_unseen_opt_in, ignored_hints_doubt, lends_a_pod, net_of_record, omits_threshold,
+    has_unseen_opt_in, ignored_hints_caveat, lends_a_pod, net_of_record, omits_threshold,
     recommended_of_record,
 };
 use zonewise_core::planner::heuristic::Heuristic;
@@ -163,8 +163,8 @@ fn answer(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
         }
     }
 
-    if let Some(doubt) = ignored_hints_doubt(row) {
-        let summary = &doubt.summary;
+    if let Some(caveat) = ignored_hints_caveat(row) {
+        let summary = &caveat.summary;
         let text = format!(
             "Note: {summary}. The zones and results below assume that it follows the hints."
         );
@@ -338,7 +338,7 @@ fn remedies(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     Ok(())
 }
 
-/// The remedies to print. A higher threshold is left out if a doubt speaks against it; [`trade_offs`] still shows its
+/// The remedies to print. A higher threshold is left out if a caveat speaks against it; [`trade_offs`] still shows its
 /// figures.
 fn advised(service: &FullRecord) -> impl Iterator<Item = &RemedyReport> {
     let is_omitted = omits_threshold(service, net_of_record(service));

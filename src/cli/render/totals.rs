@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use super::stages::stages;
 use super::{BOLD, PLAIN, RED, YELLOW, lines, measured, traffic, wrapped};
-use zonewise_core::internal::{bypass_doubt, command_totals, totals_if_followed};
+use zonewise_core::internal::{bypass_caveat, command_totals, totals_if_followed};
 use zonewise_core::load::MARGIN;
 use zonewise_core::report::{Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals};
 use zonewise_core::words::{self, share};
@@ -65,7 +65,7 @@ pub(in crate::cli) fn if_followed<'a>(
     let Some((_, figures)) = followed else {
         return Ok(());
     };
-    let bypassed = rows.filter(|row| bypass_doubt(row).is_some());
+    let bypassed = rows.filter(|row| bypass_caveat(row).is_some());
     let names: BTreeSet<String> = bypassed.map(ServiceRow::key).collect();
     let names = words::printable(&words::short_list(&Vec::from_iter(names)));
     let text = format!(

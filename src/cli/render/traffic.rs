@@ -9,7 +9,7 @@ use super::{
     BOLD, Column, DIM, Figures, Indent, PLAIN, Table, YELLOW, figures, lines, paragraph, width,
     wrapped,
 };
-use zonewise_core::internal::bypass_doubt;
+use zonewise_core::internal::bypass_caveat;
 use zonewise_core::report::{
     DemandReport, QualityReport, Savings, ServiceReport, ServiceRow, Stages, TrafficReport,
     TrafficTotals,
@@ -82,7 +82,7 @@ fn saved(row: &ServiceRow, step: impl Fn(Stages) -> Option<f64>) -> Option<Strin
         Some(followed) => Some(format!("maybe {}", amount(step(followed))?)),
         // Such a Service has only metrics ports, or no estimate, so no amount can be named.
         None if row.may_bypass_hints() => None,
-        None if bypass_doubt(row).is_some() => Some(format!("maybe {}", amount(step(costs))?)),
+        None if bypass_caveat(row).is_some() => Some(format!("maybe {}", amount(step(costs))?)),
         // A step that only prevents a loss saves nothing, and says so.
         None => Some(amount(step(costs)).unwrap_or_else(|| "$0".to_owned())),
     }

@@ -66,17 +66,17 @@ pub(super) async fn predict(
 /// Prints the Services that borrow, and then the others with the highest load first.
 pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallbacks: &Fallbacks) {
     let is_busy = |name: &String| fallbacks.get(name).and_then(|it| it.makes_pods_busy);
-    let mut with_room = Vec::new();
+    let mut with_headroom = Vec::new();
     let mut endangered = Vec::new();
     for name in plan.may_have_help() {
         match fallbacks.get(name) {
             Some(fallback) if fallback.relies_on_borrowing() => endangered.push(name),
-            Some(fallback) if fallback.borrows => with_room.push(name),
+            Some(fallback) if fallback.borrows => with_headroom.push(name),
             None if plan.hinted_by_zonewise.contains(name) => endangered.push(name),
             _ => {}
         }
     }
-    report_returning(plan.returning.len() - endangered.len(), &with_room);
+    report_returning(plan.returning.len() - endangered.len(), &with_headroom);
     if plan.handed_over.is_empty() && endangered.is_empty() {
         return;
     }

@@ -14,7 +14,7 @@ use zonewise_client::prometheus::traffic::Reading;
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
 use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{bypass_doubt, command_totals, ignored_hints_doubt};
+use zonewise_core::internal::{bypass_caveat, command_totals, ignored_hints_caveat};
 use zonewise_core::report::{
     Price, Savings, ServiceRow, Stages, Totals, TrafficTable, TrafficTotals, kubernetes_in_zone,
 };
@@ -127,9 +127,9 @@ impl ByteStatus {
             _ => None,
         };
         // A replica does not know the data plane, so its sum also counts the hints that are ignored.
-        let is_too_high = rows.clone().any(|row| ignored_hints_doubt(row).is_some());
+        let is_too_high = rows.clone().any(|row| ignored_hints_caveat(row).is_some());
         // The row of a twin or of a mesh has the costs of its hints, but saves nothing.
-        let rows = rows.filter(|row| row.may_bypass_hints() || bypass_doubt(row).is_none());
+        let rows = rows.filter(|row| row.may_bypass_hints() || bypass_caveat(row).is_none());
         let mut savings = Savings::of(rows.map(|row| (row, kubernetes_share(row))));
         savings.monthly_saved_by_zonewise = match self.baseline {
             Baseline::Shares(_) => savings.monthly_saved_by_zonewise,

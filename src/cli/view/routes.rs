@@ -1,4 +1,4 @@
-//! Reads the Ingresses and other routes of a cluster. They are optional, so a list that fails only leaves out its doubts.
+//! Reads the Ingresses and other routes of a cluster. They are optional, so a list that fails only leaves out its caveats.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::APIGroup;
 use kube::Client;

@@ -67,7 +67,7 @@ pub struct BusyService {
     pub service: Arc<str>,
     /// The share of its CPU capacity that the busiest pod uses.
     pub utilization: f64,
-    /// Whether no pod has room, so that hints can't help.
+    /// Whether no pod has headroom, so that hints can't help.
     pub all_full: bool,
 }
 

@@ -25,7 +25,7 @@ pub(crate) struct CpuDemand {
     pub empty_zones: Box<[Arc<str>]>,
     pub scale: Scale,
     /// The share of the scale beyond which a pod needs help.
-    pub mark: f64,
+    pub target: f64,
     /// Whether a pod was full, so that its clients may need more than it used.
     pub is_lower_bound: bool,
 }
@@ -50,9 +50,9 @@ impl CpuDemand {
         }
     }
 
-    /// How many pods all clients need at the mark.
+    /// How many pods all clients need at the target.
     pub fn need(&self) -> f64 {
         let total: f64 = self.by_zone.iter().map(|(_, demand)| demand).sum();
-        total / self.mark
+        total / self.target
     }
 }

@@ -10,7 +10,7 @@ use super::signs::PodSign;
 use super::utilization::Basis;
 use crate::planner::quantity::parse_cores;
 
-/// An idle container can use so many cores, so a smaller request says nothing about its room.
+/// An idle container can use so many cores, so a smaller request says nothing about its headroom.
 pub(crate) const LEAST_REQUEST: f64 = 0.05;
 
 /// Even a container with a small request can usually get so many cores.

@@ -16,7 +16,7 @@ use crate::settings::Settings;
 
 /// The share of its CPU capacity under which the safety net keeps the fullest container, unless the
 /// Service has a CPU target.
-pub(crate) const MARK: f64 = 0.8;
+pub(crate) const NET_TARGET: f64 = 0.8;
 
 /// Help plans no pod above this share of its capacity, if an even load allows that. At 90 %, the
 /// pod would be busy, and a spread would replace the plan.
@@ -34,20 +34,20 @@ pub(crate) struct Headroom {
     pub configured: Threshold,
     /// Whether the Service is under [the safety net](super::safety_net), which promises no ceiling.
     pub is_net: bool,
-    /// The share of its CPU that a pod may use: the Service's CPU target, or else the net's mark.
-    pub mark: f64,
+    /// The share of its CPU that a pod may use: the Service's CPU target, or else the net's target.
+    pub target: f64,
 }
 
 impl Headroom {
-    /// Under the safety net, help begins above this threshold. A pod is then beyond both the mark
+    /// Under the safety net, help begins above this threshold. A pod is then beyond both the target
     /// and the configured threshold, or it is busy.
     pub fn threshold(self, need: Need, ready: usize) -> Threshold {
         if !self.is_net {
             return need.threshold(ready).min(MAX_RAISED).max(self.configured);
         }
         let bearable = self.keeping_under(BUSY, need, ready, EARLIEST);
-        let at_mark = Need::of(need.pods() / RESERVE).threshold(ready);
-        at_mark.clamp(bearable, Threshold::MAX)
+        let at_target = Need::of(need.pods() / RESERVE).threshold(ready);
+        at_target.clamp(bearable, Threshold::MAX)
     }
 
     /// Once it helps, the safety net also keeps the reserve free.
@@ -62,10 +62,10 @@ impl Headroom {
     /// The configured threshold. If that would take a pod beyond this `share` of its capacity, it
     /// is lowered, but not under `least`.
     ///
-    /// Example: without its reserve, the `need` is five pods at a mark of 80 %. One of five `ready`
+    /// Example: without its reserve, the `need` is five pods at a target of 80 %. One of five `ready`
     /// pods then reaches 90 % with 12 % more than the average.
     fn keeping_under(self, share: f64, need: Need, ready: usize, least: Threshold) -> Threshold {
-        let pods_at_share = need.pods() / RESERVE * self.mark / share;
+        let pods_at_share = need.pods() / RESERVE * self.target / share;
         let highest = Need::of(pods_at_share).threshold(ready);
         self.configured.min(highest.max(least))
     }
@@ -77,7 +77,7 @@ pub(crate) fn bearable_threshold(configured: Threshold, need: Need, ready: usize
     let headroom = Headroom {
         configured,
         is_net: false,
-        mark: MARK,
+        target: NET_TARGET,
     };
     headroom.keeping_under(FULLEST_PLANNED, need, ready, TIGHTEST)
 }

@@ -69,7 +69,7 @@ impl Priority {
     }
 }
 
-/// A high threshold says that the pods have room, so +205 % under a threshold of 200 % is milder than +50 % under 20 %.
+/// A high threshold says that the pods have headroom, so +205 % under a threshold of 200 % is milder than +50 % under 20 %.
 fn severity(overloaded: &Overloaded) -> u64 {
     let load = 1_000 + u64::from(overloaded.worst_overload.thousandths());
     let ceiling = 1_000_000 + u64::from(overloaded.threshold.millionths());

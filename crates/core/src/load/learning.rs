@@ -231,7 +231,7 @@ impl Learner {
         } else if matches!(review, Ok(None)) {
             match self.narrow(service, reading) {
                 Ok(Some(step)) => review = Ok(Some(step)),
-                Ok(None) if service.mark().is_none() => {
+                Ok(None) if service.target_share().is_none() => {
                     review = Ok(self.lower_need_for_loss(service, reading));
                 }
                 Ok(None) => review = Ok(self.lower_need(service, reading)),

@@ -36,7 +36,7 @@ use std::sync::Arc;
 
 use self::demand::{AssumedDemand, Clients, MIN_COVERAGE};
 use self::findings::{DATA_PLANE, Finding, RULES, Severity};
-use self::judge::{Source, Verdict};
+use self::judge::{ChangeVerdict, Source};
 use self::overload::{Overload, overloaded_region};
 use self::propose::{Proposer, may_have_remedy};
 use self::remedy::TradeOff;
@@ -158,7 +158,7 @@ impl<'a> Advice<'a> {
             advice.collect_suggestions(now, after);
         }
 
-        // A Service that opts out, or can't use hints, gets no doubts.
+        // A Service that opts out, or can't use hints, gets no caveats.
         let is_opted_in = run.overall.params.is_some();
         if is_opted_in || run.may_opt_in() || run.overall.reason == Some(Reason::PreferSameNode) {
             advice.add_findings(|severity| match severity {
@@ -173,7 +173,7 @@ impl<'a> Advice<'a> {
 
     /// Tries the changes, and sorts them into accepted and rejected ones.
     fn collect_suggestions(&mut self, now: &ServiceFigures, after: &ServiceFigures) {
-        // Where nodes ignore all hints, the advice says what following them would give, and a finding doubts it.
+        // Where nodes ignore all hints, the advice says what following them would give, and a finding has the caveat.
         let quality = if self.run.hides_hints() {
             ServiceFigures::without_hints
         } else {
@@ -310,7 +310,7 @@ impl<'a> Advice<'a> {
             return Vec::new();
         }
         let overlap = self.overlap.as_ref().filter(|it| self.has_use_for(it));
-        let gain = overlap.filter(|it| it.verdict == Verdict::Gain);
+        let gain = overlap.filter(|it| it.verdict == ChangeVerdict::Gain);
 
         // A rejected placement is kept only so that a finding can explain it: each that ranks above the best accepted
         // one, or the first if all are rejected.
@@ -379,7 +379,7 @@ impl<'a> Advice<'a> {
         // 1. Offer a topology spread constraint as another way to move the pods.
         self.suggestions.extend(self.spread_constraint());
 
-        // 2. Say what to do about the measurements, unless hints can't help or a doubt speaks against all advice.
+        // 2. Say what to do about the measurements, unless hints can't help or a caveat speaks against all advice.
         //    The safety net answers them itself, and own weights or callers would end its protection.
         if !self.is_blocked() && self.run.net().is_none() {
             self.answer_measurements(overload_lasts);
@@ -507,7 +507,7 @@ impl<'a> Advice<'a> {
     /// The switch to Overlap, if a list of gains shows it.
     fn listed_gain(&self) -> Option<&Suggestion> {
         self.suggestion(Kind::Overlap)
-            .filter(|it| it.verdict == Verdict::Gain)
+            .filter(|it| it.verdict == ChangeVerdict::Gain)
     }
 
     /// The placement, unless it costs availability.
@@ -518,10 +518,11 @@ impl<'a> Advice<'a> {
 
     /// The placement that a list of gains shows.
     fn listed_move(&self) -> Option<&Suggestion> {
-        self.safe_move().filter(|it| it.verdict == Verdict::Gain)
+        self.safe_move()
+            .filter(|it| it.verdict == ChangeVerdict::Gain)
     }
 
-    /// The proposer, unless a doubt or a measurement speaks against all planned figures.
+    /// The proposer, unless a caveat or a measurement speaks against all planned figures.
     fn trusted_proposer(&self) -> Option<&Proposer<'a>> {
         if self.is_withheld() || self.overload == Overload::Unexplained {
             return None;
@@ -554,7 +555,7 @@ impl<'a> Advice<'a> {
         (points, current)
     }
 
-    /// Whether hints can't help the Service, or a doubt speaks against all advice.
+    /// Whether hints can't help the Service, or a caveat speaks against all advice.
     pub fn is_blocked(&self) -> bool {
         self.has(Severity::Blocker) || self.is_futile()
     }
@@ -604,7 +605,7 @@ impl<'a> Advice<'a> {
     pub fn brief_finding(&self) -> Option<&'static str> {
         // A list names a finding about the whole data plane only once.
         let findings = self.findings.iter().filter(|it| it.rule.code != DATA_PLANE);
-        let shown = findings.filter(|finding| finding.rule.severity != Severity::Caveat);
+        let shown = findings.filter(|finding| finding.rule.severity != Severity::RemedyCaveat);
         // This is the first finding that withholds all advice, or else the first of all.
         let most_important = shown.min_by_key(|finding| !finding.withholds_all)?;
         Some(most_important.rule.summary)

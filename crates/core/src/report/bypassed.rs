@@ -11,8 +11,8 @@ use super::advice::output::DoubtReport;
 use super::list::Totals;
 use super::row::ServiceRow;
 
-/// The doubt because of which the totals count the row's traffic as without hints.
-pub fn bypass_doubt(row: &ServiceRow) -> Option<&DoubtReport> {
+/// The caveat because of which the totals count the row's traffic as without hints.
+pub fn bypass_caveat(row: &ServiceRow) -> Option<&DoubtReport> {
     row.doubts.iter().find(|it| it.is_sign_of_bypass())
 }
 
@@ -21,7 +21,7 @@ pub fn command_totals<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Totals 
     let mut counted = Vec::new();
     for row in rows {
         let mut copy = without_signs(row);
-        if bypass_doubt(row).is_some() {
+        if bypass_caveat(row).is_some() {
             ignore_hints(&mut copy);
         }
         counted.push(copy);
@@ -39,7 +39,7 @@ pub fn totals_if_followed<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Tot
 /// only for metrics ports, because the bytes of the pods do not pass those.
 fn without_signs(row: &ServiceRow) -> ServiceRow {
     let mut row = row.clone();
-    if bypass_doubt(&row).is_some() {
+    if bypass_caveat(&row).is_some() {
         let mut doubts = row.doubts.to_vec();
         doubts.retain(|it| {
             !it.is_sign_of_bypass() || it.is_about_metrics_ports() || it.withholds_advice

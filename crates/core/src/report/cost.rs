@@ -80,7 +80,7 @@ impl ServiceBytes {
     fn priced(&self, row: &ServiceRow) -> TrafficReport {
         let all = Price(self.report.price_per_gb).monthly(self.served);
         let mut crossing = Stages::crossing(row).unwrap_or_default();
-        // Either can know of a bypass: the row is newer than the table, but has its doubts only once its gain is computed.
+        // Either can know of a bypass: the row is newer than the table, but has its caveats only once its gain is computed.
         let bypasses = self.bypasses
             || row.doubts.iter().any(DoubtReport::is_about_ignored_hints)
             || (self.report.upper_bound && row.may_bypass_hints());

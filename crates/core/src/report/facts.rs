@@ -27,7 +27,7 @@ use crate::planner::reason::Reason;
 pub struct RowFacts {
     /// `None` if the objects are sound, or if the row's reason names what is wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub flaw: Option<Flaw>,
+    pub flaw: Option<ObjectFault>,
     /// `None` if no hint changes and Overlap is not tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub added_rewrites: Option<AddedRewrites>,
@@ -71,7 +71,11 @@ impl RowFacts {
         );
         let is_above_threshold = measured.is_some_and(|it| it.overloaded);
         Self {
-            flaw: if hides_flaws { Flaw::of(run) } else { None },
+            flaw: if hides_flaws {
+                ObjectFault::of(run)
+            } else {
+                None
+            },
             added_rewrites: AddedRewrites::of(run, advice),
             safety_net: net.map(Box::new),
             uneven: is_above_threshold && run.cpu.pods.is_some_and(has_headroom),
@@ -147,7 +151,7 @@ impl AddedRewrites {
 
 /// A fault in the objects of a Service that leaves it without figures or advice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Flaw {
+pub enum ObjectFault {
     /// The files have an object of the Service that zonewise does not read.
     SkippedObject,
     /// Endpoints are ready, but their slices have no port number.
@@ -157,7 +161,7 @@ pub enum Flaw {
     MalformedObject,
 }
 
-impl Flaw {
+impl ObjectFault {
     fn of(run: &DryRun<'_>) -> Option<Self> {
         if run.has_skipped_object {
             Some(Self::SkippedObject)

@@ -1,6 +1,6 @@
 //! Released methods that get only a [`ServiceRow`], and so must recover its facts from its text. zonewise calls none of them.
 
-use super::facts::{Flaw, RowFacts};
+use super::facts::{ObjectFault, RowFacts};
 use super::full_row::FullRow;
 use super::{Reporter, ServiceRow};
 use crate::cluster::utilization::Pressure;
@@ -23,12 +23,12 @@ impl ServiceRow {
     #[doc(hidden)]
     pub fn flaw(&self) -> Option<&str> {
         let flaws = [
-            Flaw::SkippedObject,
-            Flaw::NoPortNumber,
-            Flaw::MalformedObject,
+            ObjectFault::SkippedObject,
+            ObjectFault::NoPortNumber,
+            ObjectFault::MalformedObject,
         ];
         let mut parts = self.why.split("; ");
-        parts.find(|part| flaws.map(Flaw::brief).contains(part))
+        parts.find(|part| flaws.map(ObjectFault::brief).contains(part))
     }
 }
 

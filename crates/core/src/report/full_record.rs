@@ -69,8 +69,8 @@ impl Survey<'_> {
 /// Whether advice leaves out a higher threshold: a caveat speaks against it, or the safety net
 /// judges the pods by their capacity.
 pub fn omits_threshold(record: &ServiceReport, net: Option<&NetReport>) -> bool {
-    let mut doubts = record.row.doubts.iter();
-    doubts.any(DoubtReport::is_about_threshold) || net.is_some_and(|it| it.fullest.is_some())
+    let mut caveats = record.row.doubts.iter();
+    caveats.any(DoubtReport::is_about_threshold) || net.is_some_and(|it| it.fullest.is_some())
 }
 
 /// `None` unless the safety net covers the Service.

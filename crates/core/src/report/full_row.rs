@@ -44,23 +44,23 @@ pub fn rewrites_when_decided<'a>(stored: u32, rows: impl IntoIterator<Item = &'a
 }
 
 impl FullRow {
-    /// The doubt that says that Overlap would gain with one more pod.
+    /// The caveat that says that Overlap would gain with one more pod.
     pub fn one_more_pod(&self) -> Option<&DoubtReport> {
         self.doubts.iter().find(|it| it.is_about_one_more_pod())
     }
 }
 
-/// Whether a doubt puts the gain after the others, and keeps it out of a patch that does not name the Service.
-pub fn has_doubted_gain(row: &ServiceRow) -> bool {
-    row.doubts.iter().any(|doubt| {
+/// Whether a caveat puts the gain after the others, and keeps it out of a patch that does not name the Service.
+pub fn has_uncertain_gain(row: &ServiceRow) -> bool {
+    row.doubts.iter().any(|caveat| {
         // The owner has chosen hints, and the step is what makes the data plane see them.
-        if doubt.kind == UNSEEN_OPT_IN && has_unseen_opt_in(row) {
+        if caveat.kind == UNSEEN_OPT_IN && has_unseen_opt_in(row) {
             return false;
         }
-        doubt.is_about_bypass()
-            || doubt.is_about_open_connections()
-            || doubt.is_about_busy_gain()
-            || doubt.is_about_device()
+        caveat.is_about_bypass()
+            || caveat.is_about_open_connections()
+            || caveat.is_about_busy_gain()
+            || caveat.is_about_device()
     })
 }
 
@@ -79,14 +79,14 @@ pub fn has_unseen_opt_in(row: &ServiceRow) -> bool {
     row.category != Category::NotOptedIn && row.doubts.iter().any(|it| it.kind == UNSEEN_OPT_IN)
 }
 
-/// The doubt that says that the data plane ignores the hints of this Service.
-pub fn ignored_hints_doubt(row: &ServiceRow) -> Option<&DoubtReport> {
+/// The caveat that says that the data plane ignores the hints of this Service.
+pub fn ignored_hints_caveat(row: &ServiceRow) -> Option<&DoubtReport> {
     row.doubts.iter().find(|it| it.is_about_ignored_hints())
 }
 
-/// Whether the doubt says that the data plane may ignore the hints of every Service.
-pub fn is_about_data_plane(doubt: &DoubtReport) -> bool {
-    doubt.kind == DATA_PLANE
+/// Whether the caveat says that the data plane may ignore the hints of every Service.
+pub fn is_about_data_plane(caveat: &DoubtReport) -> bool {
+    caveat.kind == DATA_PLANE
 }
 
 /// Whether Auto hints a pod behind a node port only for other zones, so that some data planes drop external traffic.

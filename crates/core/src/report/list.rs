@@ -9,7 +9,7 @@ use strum::{EnumString, IntoStaticStr, VariantNames};
 
 use super::cost::TrafficTotals;
 use super::figures::QualityReport;
-use super::full_row::has_doubted_gain;
+use super::full_row::has_uncertain_gain;
 use super::row::{Category, ServiceRow};
 use super::split;
 use super::traffic::TrafficTable;
@@ -136,14 +136,17 @@ impl Sort {
             Self::Endpoints => b.ready_endpoints.cmp(&a.ready_endpoints),
             Self::Gain => {
                 let rank = |row: &ServiceRow| {
-                    (!row.would_gain(), row.would_gain() && has_doubted_gain(row))
+                    (
+                        !row.would_gain(),
+                        row.would_gain() && has_uncertain_gain(row),
+                    )
                 };
                 (rank(a).cmp(&rank(b)))
                     .then_with(|| ascending(|row| Some(-row.first_saving()?)))
                     .then_with(|| ascending(|row| Some(-row.saved_bytes()?.round())))
                     .then_with(|| ascending(|row| Some(-row.score()?)))
             }
-            // Under the safety net, a pod far above the average may have room, and an average one may not.
+            // Under the safety net, a pod far above the average may have headroom, and an average one may not.
             Self::Overload => (b.is_overloaded().cmp(&a.is_overloaded()))
                 .then_with(|| ascending(|row| Some(-row.measured_overload()?))),
         };
@@ -169,7 +172,7 @@ pub struct Totals {
     pub problems: usize,
     /// Services that have drifted.
     pub drifted: usize,
-    /// Services that are not opted in, and whose advice a doubt withholds.
+    /// Services that are not opted in, and whose advice a caveat withholds.
     #[serde(default)]
     pub withheld: usize,
     /// Services that would gain from Overlap or from moving pods.

@@ -61,7 +61,7 @@ pub struct NetPreview {
     /// The Services with a forecast, the worst first.
     pub services: Vec<LossForecast>,
     /// The Services whose risk is unknown.
-    pub not_judged: Vec<Unjudged>,
+    pub not_judged: Vec<WithoutForecast>,
     /// The Services with fewer than two ready pods. A loss would leave no pod to judge.
     pub too_small: Vec<Arc<str>>,
     /// What the figures may hide.
@@ -70,13 +70,14 @@ pub struct NetPreview {
     pub without_effect: Vec<Caveat>,
     /// The Services that can take `PreferSameZone`, the largest first.
     pub candidates: Vec<Candidate>,
-    /// The Services that would be candidates if their pods were known to have room.
-    pub candidates_not_judged: Vec<Unjudged>,
+    /// The Services that would be candidates if their pods were known to have headroom.
+    pub candidates_not_judged: Vec<WithoutForecast>,
     /// The Services that only the history keeps from being candidates.
-    pub no_room_at_peak: Vec<Arc<str>>,
+    #[serde(rename = "noRoomAtPeak")]
+    pub no_headroom_at_peak: Vec<Arc<str>>,
     /// The Services that would be candidates if their pods were known to have several threads.
     #[serde(skip)]
-    pub no_room_in_one_core: Vec<Arc<str>>,
+    pub no_headroom_in_one_core: Vec<Arc<str>>,
     /// The forecasts and candidates that assume that a recent change was small.
     pub just_changed: Vec<Arc<str>>,
     /// The forecasts and candidates to which the history does not apply.
@@ -117,7 +118,8 @@ pub struct LossForecast {
     /// What the figures mean.
     pub risk: Risk,
     /// Whether hints may not move the traffic. The caveats say why.
-    pub doubted: bool,
+    #[serde(rename = "doubted")]
+    pub has_traffic_caveat: bool,
     /// Whether the Service gets other hints than Kubernetes' own without any loss.
     pub borrows_now: bool,
     /// Whether the slices have such hints already.
@@ -164,7 +166,7 @@ pub enum Risk {
     NeedsNet,
     /// A pod would be full under the safety net too.
     NeedsPods,
-    /// One pod is full already, while others with the same hints have room.
+    /// One pod is full already, while others with the same hints have headroom.
     HotPod,
     /// A setting keeps the safety net from helping.
     Unprotected,
@@ -172,16 +174,16 @@ pub enum Risk {
 
 /// A Service without a forecast.
 #[derive(Debug, Serialize)]
-pub struct Unjudged {
+pub struct WithoutForecast {
     /// `namespace/name`.
     pub service: Arc<str>,
     /// What is unknown.
-    pub reason: Unknown,
+    pub reason: NoForecast,
 }
 
 /// What a forecast lacks.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Unknown {
+pub enum NoForecast {
     /// The samples are absent, or can't be used.
     Load(Silence),
     /// The traffic does not follow the hints.
@@ -196,7 +198,7 @@ pub enum Unknown {
     Zone(Vec<String>),
 }
 
-impl Unknown {
+impl NoForecast {
     /// The cause as a lowercase clause, and the remedy if there is one. It has no final period.
     pub fn cause(&self, is_from_files: bool) -> String {
         let text = match self {
@@ -234,13 +236,13 @@ impl Unknown {
     }
 }
 
-impl From<Silence> for Unknown {
+impl From<Silence> for NoForecast {
     fn from(silence: Silence) -> Self {
         Self::Load(silence)
     }
 }
 
-impl Serialize for Unknown {
+impl Serialize for NoForecast {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(match self {
             Self::Load(silence) => silence.as_str(),
@@ -303,7 +305,7 @@ impl NetPreview {
                 preview.too_small.push(name.clone());
             } else if let Err(reason) = preview.add_forecast(survey, name) {
                 let service = name.clone();
-                preview.not_judged.push(Unjudged { service, reason });
+                preview.not_judged.push(WithoutForecast { service, reason });
             }
         }
         preview
@@ -320,7 +322,7 @@ impl NetPreview {
         cluster.assuming(self.stored.iter().cloned())
     }
 
-    fn add_forecast(&mut self, survey: &Survey<'_>, name: &Arc<str>) -> Result<(), Unknown> {
+    fn add_forecast(&mut self, survey: &Survey<'_>, name: &Arc<str>) -> Result<(), NoForecast> {
         let load = survey.load(name);
         let timing = survey.timing(name);
         let moment = timing.moment;
@@ -368,8 +370,8 @@ impl NetPreview {
             let message = format!("The fullest container is the sidecar {sidecar}.");
             self.caveats.push(Caveat::new(name, &message));
         }
-        for doubt in &outlook.doubts {
-            self.caveats.push(Caveat::of_doubt(name, doubt));
+        for caveat in &outlook.traffic_caveats {
+            self.caveats.push(Caveat::on_traffic(name, caveat));
         }
         if timing.assumes_small_change {
             self.just_changed.push(name.clone());

@@ -28,11 +28,11 @@ use serde::Serialize;
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
 use self::choice::choose;
 pub use self::totals::StepTotals;
-pub use self::verdict::{Action, Hindrance, Steps};
-use self::verdict::{Choice, Verdict};
+pub use self::verdict::{Action, Steps, WhyNoAction};
+use self::verdict::{ActionVerdict, Choice};
 pub use self::weights::Weighing;
 use self::weights::Weights;
-use super::bypassed::bypass_doubt;
+use super::bypassed::bypass_caveat;
 use super::preview::PeakLoad;
 use super::recommended::{Recommended, RecommendedActions};
 use super::{Filter, Keyword, Survey, split};
@@ -75,7 +75,7 @@ pub struct ServiceAction {
     pub change: ServiceChange,
     /// Why it has no action, if the report needs that.
     #[serde(skip)]
-    pub hindrance: Option<Hindrance>,
+    pub why_no_action: Option<WhyNoAction>,
     /// Whether a guess that its pods have one thread has held it back.
     #[serde(skip)]
     pub assumes_one_thread: bool,
@@ -198,7 +198,7 @@ impl Recommendation {
 impl Choice {
     fn finish(self, survey: &Survey<'_>, weights: &Weights) -> ServiceAction {
         let (namespace, name) = split(&self.service);
-        let bypass = bypass_doubt(&self.row);
+        let bypass = bypass_caveat(&self.row);
         let mut message = self.verdict.message.clone();
         if let Some(bypass) = bypass {
             message = format!(
@@ -225,7 +225,7 @@ impl Choice {
             reason: self.verdict.reason,
             message,
             change: self.verdict.change,
-            hindrance: self.verdict.hindrance,
+            why_no_action: self.verdict.why_no_action,
             assumes_one_thread: self.verdict.assumes_one_thread,
             needs_safe_start: self.verdict.needs_safe_start,
             load: self.verdict.load,
@@ -247,9 +247,9 @@ fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
                 "Overlap would keep more in zone. But with it and the larger Services, Kubernetes \
                  would rewrite over {MAX_REWRITES} slices after a restart, which delays all Services."
             );
-            choice.verdict = Verdict {
+            choice.verdict = ActionVerdict {
                 assumes_one_thread: choice.verdict.assumes_one_thread,
-                ..Verdict::hindered(Hindrance::RewriteLimit, "limit on rewrites", message)
+                ..ActionVerdict::hindered(WhyNoAction::RewriteLimit, "limit on rewrites", message)
             };
         } else {
             total += added;

@@ -10,7 +10,7 @@ use super::advice::Advice;
 use super::advice::judge::MIN_CHANGE;
 use super::advice::output::{DoubtReport, Gain, Placement};
 use super::dry_run::DryRun;
-use super::facts::{Flaw, RowFacts};
+use super::facts::{ObjectFault, RowFacts};
 use super::figures::{QualityReport, ServiceFigures};
 use super::gaps;
 use super::measured::MeasuredReport;
@@ -255,7 +255,7 @@ impl ServiceRow {
             why: String::new(),
             gain,
             placement: advice.placement().map(Box::new),
-            doubts: advice.doubts(),
+            doubts: advice.caveats(),
         };
         details.why = why(run, &details, facts, advice, is_overloaded);
 
@@ -346,7 +346,7 @@ impl ServiceRow {
     }
 
     /// Whether the Service's traffic may bypass kube-proxy, so that its gain is at most the listed one. Bytes that are
-    /// measured for the Service itself lift this doubt.
+    /// measured for the Service itself lift this caveat.
     pub fn may_bypass_hints(&self) -> bool {
         self.doubts.iter().any(DoubtReport::is_about_bypass)
     }
@@ -428,12 +428,12 @@ impl ServiceRow {
         self.mode != Mode::Active && matches!(self.category, Category::Hinted | Category::Stripped)
     }
 
-    /// The doubt that keeps advice from recommending an opt-in.
+    /// The caveat that keeps advice from recommending an opt-in.
     pub fn doubt_against_opt_in(&self) -> Option<&DoubtReport> {
         if self.opt_in.is_some() || self.opt_in_command().is_some() {
             return None;
         }
-        self.doubts.iter().find(|doubt| doubt.withholds_advice)
+        self.doubts.iter().find(|caveat| caveat.withholds_advice)
     }
 }
 
@@ -472,7 +472,7 @@ fn why(
         _ => parts.extend(run.overall.reason.as_ref().map(brief_reason)),
     }
 
-    parts.extend(facts.flaw.map(Flaw::brief));
+    parts.extend(facts.flaw.map(ObjectFault::brief));
 
     if row.loses_by_decision() {
         parts.push("less stays in zone");
@@ -525,7 +525,7 @@ fn brief_reason(reason: &Reason) -> &'static str {
         Reason::ReservedService => "system Service, always left alone",
         Reason::ModeOff => "mode Off",
         Reason::InvalidAnnotation { .. } => "invalid annotation",
-        Reason::UnreadableObject { .. } => Flaw::MalformedObject.brief(),
+        Reason::UnreadableObject { .. } => ObjectFault::MalformedObject.brief(),
         _ => reason.as_str(),
     }
 }

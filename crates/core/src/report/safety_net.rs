@@ -91,7 +91,7 @@ pub struct NetReport {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ReplicaFacts {
     /// What the leader could not read in its last window.
-    pub lack: Option<Lack>,
+    pub lack: Option<SampleProblem>,
     /// When the replica saw the present rescue begin.
     pub borrowing_since: Option<Timestamp>,
     /// A command knows a part of this too.
@@ -100,7 +100,7 @@ pub struct ReplicaFacts {
 
 /// Why samples can't show how many pods each zone needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
-pub enum Lack {
+pub enum SampleProblem {
     /// The samples are missing or stale.
     NoMetrics,
     /// zonewise may not get pods.
@@ -134,11 +134,11 @@ impl Evidence {
                 // The leader can tell new pods from a source that fails, and `facts` has its answer.
                 Err(Silence::MissingSamples { .. } | Silence::StaleSamples) => {
                     if load.is_one_sample {
-                        facts.lack = Some(Lack::NoMetrics);
+                        facts.lack = Some(SampleProblem::NoMetrics);
                     }
                 }
-                Err(Silence::UnevenPorts) => facts.lack = Some(Lack::UnevenPorts),
-                Err(Silence::UncountedZone) => facts.lack = Some(Lack::UncountedZone),
+                Err(Silence::UnevenPorts) => facts.lack = Some(SampleProblem::UnevenPorts),
+                Err(Silence::UncountedZone) => facts.lack = Some(SampleProblem::UncountedZone),
                 Err(Silence::Idle) => is_measured = true,
                 // A command that can't read pods does not know whether the leader can.
                 Ok(_) => is_measured |= !load.is_one_sample,
@@ -154,7 +154,7 @@ impl Evidence {
     }
 
     /// Why the loss of one of the `ready` pods may get no help, although no obstacle is known.
-    fn doubt(self, run: &DryRun<'_>, ready: usize) -> Option<&'static str> {
+    fn caveat(self, run: &DryRun<'_>, ready: usize) -> Option<&'static str> {
         if !self.is_measured {
             return Some(
                 "This report lacks the pods' current CPU or their limits. If that lasts, zonewise \
@@ -252,9 +252,10 @@ impl NetReport {
             if !evidence.is_measured {
                 report.message += " The pods' CPU is unknown to this report.";
             }
-        } else if let Some(doubt) = placement::doubt(run).or_else(|| evidence.doubt(run, ready)) {
+        } else if let Some(caveat) = placement::caveat(run).or_else(|| evidence.caveat(run, ready))
+        {
             report.state = NetState::Unknown;
-            report.message = doubt.into();
+            report.message = caveat.into();
         }
         Some(report)
     }

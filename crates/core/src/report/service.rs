@@ -55,7 +55,7 @@ pub struct ServiceReport {
     /// The lowest threshold at which Auto has a plan; `None` if ports differ or the cluster has several regions.
     pub least_threshold: Option<f64>,
     /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it. A
-    /// higher threshold is not advised if the row has a [doubt about it](super::DoubtReport::is_about_threshold).
+    /// higher threshold is not advised if the row has a [caveat about it](super::DoubtReport::is_about_threshold).
     pub remedies: Vec<RemedyReport>,
     /// Steps that follow from a measurement. If the weights do not explain a measured overload, the Service has no other
     /// remedies and no trade-offs.
@@ -73,7 +73,7 @@ pub struct ServiceReport {
     /// What happens to the hints if zonewise is down; `None` if the Service does not exist.
     #[serde(default)]
     pub if_down: Option<OutageReport>,
-    /// The doubts and other findings, as sentences.
+    /// The caveats and other findings, as sentences.
     pub notes: Vec<String>,
     /// The figures by region; absent if the cluster is one region, or if ports differ.
     #[serde(flatten)]

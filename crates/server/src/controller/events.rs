@@ -95,7 +95,7 @@ pub enum EventState {
     WeightsChanged(Box<str>),
     /// The weights stay. Holds the name of the reason.
     WeightsHeld(Cow<'static, str>),
-    /// Some pods stay busy while others have room.
+    /// Some pods stay busy while others have headroom.
     PodsBusy,
     /// A rescue of the safety net has begun.
     BorrowingStarted,

@@ -157,14 +157,14 @@ impl Candidates<'_> {
                 "No CPU limit, so the headroom is a guess: {names}."
             ));
         }
-        if !preview.no_room_at_peak.is_empty() {
-            let names = words::short_list(&preview.no_room_at_peak);
+        if !preview.no_headroom_at_peak.is_empty() {
+            let names = words::short_list(&preview.no_headroom_at_peak);
             notes.push(format!(
                 "Headroom now, but not at the week's peak: {names}."
             ));
         }
-        if !preview.no_room_in_one_core.is_empty() {
-            let names = words::short_list(&preview.no_room_in_one_core);
+        if !preview.no_headroom_in_one_core.is_empty() {
+            let names = words::short_list(&preview.no_headroom_in_one_core);
             notes.push(format!(
                 "No headroom if the pods have one thread: {names}. If they can use several cores, \
                  set zonewise.dev/cpu-capacity."

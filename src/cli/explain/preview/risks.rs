@@ -61,9 +61,9 @@ fn headline(preview: &NetPreview, has_history: bool) -> String {
         at_risk.clone().count(),
         words::count(all.len(), "Service")
     )];
-    let doubted = at_risk.filter(|it| it.doubted).count();
-    if doubted > 0 {
-        sentences.push(format!("Hints may not help {doubted} of them (?)."));
+    let with_caveat = at_risk.filter(|it| it.has_traffic_caveat).count();
+    if with_caveat > 0 {
+        sentences.push(format!("Hints may not help {with_caveat} of them (?)."));
     }
     let by_node = all.filter(|it| it.is_at_risk_only_by_node()).count();
     if by_node > 0 {
@@ -116,11 +116,11 @@ fn print_table(out: &mut impl Write, rows: &[LossForecast], has_history: bool) -
         .with(Column::left("WITH THE NET"), |row| {
             let style = match row.risk {
                 Risk::None => render::PLAIN,
-                Risk::NeedsNet if row.doubted => render::YELLOW,
+                Risk::NeedsNet if row.has_traffic_caveat => render::YELLOW,
                 Risk::NeedsNet => render::GREEN,
                 Risk::NeedsPods | Risk::HotPod | Risk::Unprotected => render::RED,
             };
-            let mark = if row.doubted { "?" } else { "" };
+            let mark = if row.has_traffic_caveat { "?" } else { "" };
             Cell::styled(style, format!("{}{mark}", share(row.with_net)))
         });
     if has_history {

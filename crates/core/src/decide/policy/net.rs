@@ -68,7 +68,7 @@ impl NetSwitch {
     }
 
     /// Like [`Policy::resolve`], under this switch. A covered Service counts as opted in by its
-    /// `trafficDistribution`, even if it has a [`Gap`].
+    /// `trafficDistribution`, even if it has a [`CoverGap`].
     pub fn policy(
         self,
         name: &str,
@@ -87,7 +87,7 @@ pub enum Cover {
     /// The load loop watches the Service, and its zones can borrow pods.
     Protected,
     /// The Service gets no help.
-    Unprotected(Gap),
+    Unprotected(CoverGap),
 }
 
 impl Cover {
@@ -99,7 +99,7 @@ impl Cover {
 
 /// The setting that keeps the safety net from protecting a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
-pub enum Gap {
+pub enum CoverGap {
     /// The Service's own `zonewise.dev/zone-weights`.
     ZoneWeights,
     /// `zonewise.dev/callers`.
@@ -116,7 +116,7 @@ pub enum Gap {
     InvalidHeuristic,
 }
 
-impl Gap {
+impl CoverGap {
     /// For a Service that the switch covers. A slice without a manager is written by hand.
     pub(super) fn of(snapshot: &Snapshot<'_>, settings: &Settings) -> Option<Self> {
         Self::find(snapshot, settings, |it| {
@@ -215,7 +215,7 @@ pub(super) fn is_selected_by_target(
         && !asks_for_plan
         && !is_opted_in_by_namespace(service, snapshot.namespace())
         && snapshot.cpu_target(name).is_some()
-        && Gap::find(snapshot, settings, Manager::is_foreign).is_none()
+        && CoverGap::find(snapshot, settings, Manager::is_foreign).is_none()
 }
 
 /// A template can leave `topology-mode` empty. Kubernetes still applies `PreferSameZone` then, so

@@ -102,8 +102,8 @@ impl Baseline {
             let is_idle = quiet.of_expected < IDLE;
             // More pods or less traffic lower what is expected, but not the CPU of broken pods. So
             // pods that were idle must also show that they work, by doubling their load.
-            let has_risen = NO_WORK * quiet.load > self.idle_load;
-            if was_idle.as_ref() == Some(&zone) && (is_idle || !has_risen) {
+            let has_doubled = quiet.load > 2.0 * self.idle_load;
+            if was_idle.as_ref() == Some(&zone) && (is_idle || !has_doubled) {
                 self.idle_zone = was_idle;
                 self.idle_load = self.idle_load.min(quiet.load);
                 self.fall = earlier_fall;

@@ -1,7 +1,7 @@
-//! Measures how many pods the traffic of a Service needs at its *mark*, which is its CPU target or
-//! that of the safety net. `size.rs` says what the mark is a share of.
+//! Measures how many pods the traffic of a Service needs at its *target*, which is its CPU target or
+//! that of the safety net. `size.rs` says what the target is a share of.
 //!
-//! Example: six pods use 40 % of their size on average, and the mark is 80 %. Each does half of
+//! Example: six pods use 40 % of their size on average, and the target is 80 %. Each does half of
 //! what it may, so the traffic needs three.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,14 +11,14 @@ use super::size::{DISPROVED, PodCpu, PodSize};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::cluster::utilization::{BUSY, Basis};
-use crate::decide::headroom::MARK;
+use crate::decide::headroom::NET_TARGET;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::{PodHistory, pods};
 use crate::load::sample::routing::{float, mean};
 
-/// Nothing shows how much room pods have that run above a guessed size. They count as at most
-/// this fraction of the mark, so that the configured threshold applies.
-const ROOM_UNKNOWN: f64 = 0.9;
+/// Nothing shows how much headroom pods have that run above a guessed size. They count as at most
+/// this fraction of the target, so that the configured threshold applies.
+const HEADROOM_UNKNOWN: f64 = 0.9;
 
 /// What one reading shows.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub(in crate::load) struct MeasuredNeed {
     pub is_outdated: bool,
     /// Whether a container that may have one thread is nearly at one core.
     pub has_full_thread: bool,
-    /// The zones in which a pod is beyond the mark.
+    /// The zones in which a pod is beyond the target.
     pub hot_zones: BTreeSet<u16>,
 }
 
@@ -50,13 +50,13 @@ pub(in crate::load) struct ReadyPod<'a> {
     cpu: Option<PodCpu<'a>>,
 }
 
-/// Empty unless the Service has a mark or learns its weights. The pods of an isolated zone can't
+/// Empty unless the Service has a target or learns its weights. The pods of an isolated zone can't
 /// help others, so they are left out.
 pub(in crate::load) fn ready_pods<'a>(
     service: &'a CachedService<'_>,
     history: &PodHistory,
 ) -> Vec<ReadyPod<'a>> {
-    let is_sized = service.mark().is_some() || service.learns();
+    let is_sized = service.target_share().is_some() || service.learns();
     if !is_sized || !service.samples().is_cpu() {
         return Vec::new();
     }
@@ -109,37 +109,37 @@ impl SizedPods<'_> {
         if !self.are_known() || settled(self.pods).next().is_none() {
             return None;
         }
-        Some(MARK * self.mean_of_mark(MARK))
+        Some(NET_TARGET * self.mean_of_net_target(NET_TARGET))
     }
 
-    /// `None` without a mark, or if the CPU of most settled pods is unknown.
+    /// `None` without a target, or if the CPU of most settled pods is unknown.
     pub(in crate::load) fn need(
         &self,
         service: &CachedService<'_>,
         history: &PodHistory,
     ) -> Option<MeasuredNeed> {
-        let mark = service.mark()?;
+        let target = service.target_share()?;
         if !self.are_known() {
             return None;
         }
 
         let pods = self.pods;
-        let of_mark;
+        let of_target;
         let hot_zones;
         if service.is_sized_by_capacity() {
-            of_mark = self.mean_of_mark(mark);
-            hot_zones = self.zones_with(|cpu| self.fullness(cpu) > mark);
+            of_target = self.mean_of_net_target(target);
+            hot_zones = self.zones_with(|cpu| self.fullness(cpu) > target);
         } else {
-            of_mark = self.mean_of_target(mark);
+            of_target = self.mean_of_cpu_target(target);
             hot_zones = self.zones_with(|cpu| {
-                self.size.share_for_target(cpu) > mark || self.fullness(cpu) > NEARLY_BUSY
+                self.size.share_for_target(cpu) > target || self.fullness(cpu) > NEARLY_BUSY
             });
         }
 
         let has_full_thread = settled(pods).any(|cpu| self.share_of_thread(cpu) > BUSY);
         let has_pressure = self.assessment.is_some_and(Assessment::is_short_of_cpu);
         Some(MeasuredNeed {
-            pods: of_mark * float(service.ready_pods()),
+            pods: of_target * float(service.ready_pods()),
             may_be_higher: has_full_thread || has_pressure || self.has_young_pods(),
             is_outdated: settled(pods).any(|cpu| Some(cpu.sample.from) < history.steady_since),
             has_full_thread,
@@ -147,9 +147,9 @@ impl SizedPods<'_> {
         })
     }
 
-    /// The mean load as a fraction of the safety net's `mark`.
-    fn mean_of_mark(&self, mark: f64) -> f64 {
-        let with_guesses = self.mean_share(|cpu| self.fullness(cpu)) / mark;
+    /// The mean load as a fraction of the safety net's `target`.
+    fn mean_of_net_target(&self, target: f64) -> f64 {
+        let with_guesses = self.mean_share(|cpu| self.fullness(cpu)) / target;
         if settled(self.pods).all(|cpu| self.fullness(cpu) <= DISPROVED) {
             return with_guesses;
         }
@@ -157,11 +157,11 @@ impl SizedPods<'_> {
             let known = self.telling(cpu).filter(|it| !it.basis.is_guess());
             known.map(Usage::fullness).fold(0.0, f64::max)
         });
-        (without_guesses / mark).max(with_guesses.min(ROOM_UNKNOWN))
+        (without_guesses / target).max(with_guesses.min(HEADROOM_UNKNOWN))
     }
 
     /// The mean load as a fraction of a CPU `target`.
-    fn mean_of_target(&self, target: f64) -> f64 {
+    fn mean_of_cpu_target(&self, target: f64) -> f64 {
         let of_target = self.mean_share(|cpu| self.size.share_for_target(cpu)) / target;
         if self.has_young_pods() {
             return of_target;
@@ -199,7 +199,7 @@ impl SizedPods<'_> {
         share
     }
 
-    /// The containers whose CPU says something about the pod's room.
+    /// The containers whose CPU says something about the pod's headroom.
     pub(in crate::load) fn telling<'b>(
         &self,
         cpu: &'b PodCpu<'_>,

@@ -136,7 +136,7 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
             by_zone: Box::default(),
             empty_zones: Box::default(),
             scale: Scale::Capacity,
-            mark: service.mark()?,
+            target: service.target_share()?,
             is_lower_bound: false,
         });
     }
@@ -156,13 +156,13 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
         shares.fold(0.0, f64::max)
     };
 
-    // 2. Find the size whose mark they reach first.
-    let marks = PodShares::marks(service)?;
-    let (mut scale, mut mark) = marks[0];
-    for (other, other_mark) in marks {
-        if highest(other) / other_mark > highest(scale) / mark + ROUNDING {
+    // 2. Find the size whose target they reach first.
+    let targets = PodShares::targets(service)?;
+    let (mut scale, mut target) = targets[0];
+    for (other, other_target) in targets {
+        if highest(other) / other_target > highest(scale) / target + ROUNDING {
             scale = other;
-            mark = other_mark;
+            target = other_target;
         }
     }
     if scale != Scale::Target && input.busy.utilization.and_then(fullest).is_none() {
@@ -183,7 +183,7 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
         by_zone: names.zip(demand).collect(),
         empty_zones: empty_zones.into(),
         scale,
-        mark,
+        target,
         is_lower_bound: highest(Scale::Capacity).max(highest(Scale::OneCore)) > SATURATED,
     })
 }

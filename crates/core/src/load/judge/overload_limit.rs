@@ -1,7 +1,7 @@
 //! What a measured load is compared with.
 //!
 //! An opt-in promises a ceiling above the average. The safety net promises only that pods have
-//! room, so there a pod at twice the average and 10 % of its limit is not overloaded.
+//! headroom, so there a pod at twice the average and 10 % of its limit is not overloaded.
 
 use super::size::DISPROVED;
 use crate::cluster::utilization::{BUSY, Utilization};

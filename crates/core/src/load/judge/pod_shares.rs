@@ -23,7 +23,7 @@ impl PodShares {
         pods: &SizedPods<'_>,
     ) -> BTreeMap<PodId, Self> {
         let mut all = BTreeMap::new();
-        let Some(mark) = service.net.and(service.mark()) else {
+        let Some(target) = service.net.and(service.target_share()) else {
             return all;
         };
         let has_target = !service.is_sized_by_capacity();
@@ -34,7 +34,7 @@ impl PodShares {
                 target: 0.0,
             };
             if has_target {
-                shares.target = pods.size.share_for_target(cpu) / mark;
+                shares.target = pods.size.share_for_target(cpu) / target;
             }
             all.insert(PodId::of(&cpu.sample.pod), shares);
         }
@@ -42,15 +42,15 @@ impl PodShares {
     }
 
     /// The share of each scale beyond which a pod of the Service needs help.
-    pub(in crate::load) fn marks(service: &CachedService<'_>) -> Option<[(Scale, f64); 3]> {
-        let mark = if service.is_sized_by_capacity() {
-            service.mark()?
+    pub(in crate::load) fn targets(service: &CachedService<'_>) -> Option<[(Scale, f64); 3]> {
+        let target = if service.is_sized_by_capacity() {
+            service.target_share()?
         } else {
             NEARLY_BUSY
         };
         Some([
-            (Scale::Capacity, mark),
-            (Scale::OneCore, mark),
+            (Scale::Capacity, target),
+            (Scale::OneCore, target),
             (Scale::Target, 1.0),
         ])
     }

@@ -118,8 +118,8 @@ impl PodSize {
         let Some(cores) = pods.clone().map(|cpu| cpu.largest).reduce(f64::max) else {
             return;
         };
-        // Without a mark, a request is no size, and each reading judges it anew.
-        if service.mark().is_none() {
+        // Without a target, a request is no size, and each reading judges it anew.
+        if service.target_share().is_none() {
             self.threads
                 .trust(cores, service.tuning().spread > 0, window);
             return;

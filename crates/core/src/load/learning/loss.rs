@@ -11,7 +11,7 @@ use super::spread::WIDEST;
 use super::target::{FALL_WINDOWS, lower_threshold};
 use super::{Learner, ServiceReading, spread};
 use crate::cluster::need::{Need, RESERVE};
-use crate::decide::headroom::MARK;
+use crate::decide::headroom::NET_TARGET;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::float;
 use crate::load::state::cause::ChangeCause;
@@ -26,9 +26,9 @@ fn fullness(reading: ServiceReading<'_>) -> Option<f64> {
     reading.busy.utilization?.mean_fullness()
 }
 
-/// The pods that the traffic needs at the safety net's mark, without a reserve.
+/// The pods that the traffic needs at the safety net's target, without a reserve.
 fn measured_pods(service: &CachedService<'_>, reading: ServiceReading<'_>) -> Option<f64> {
-    Some(fullness(reading)? / MARK * float(service.ready_pods()))
+    Some(fullness(reading)? / NET_TARGET * float(service.ready_pods()))
 }
 
 fn is_loaded(reading: ServiceReading<'_>) -> bool {
@@ -42,7 +42,7 @@ pub(super) fn current_need(
 ) -> Option<Need> {
     let stored = service.tuning().need;
     // After a scale-out, the samples of the old pods still have the traffic of the new ones.
-    if service.mark().is_none()
+    if service.target_share().is_none()
         && is_loaded(reading)
         && reading.pod_loads.is_some()
         && let Some(pods) = measured_pods(service, reading)

@@ -8,7 +8,7 @@ use super::ServiceReading;
 use super::change::WeightsUpdate;
 use super::prediction::Prediction;
 use crate::cluster::need::RESERVE;
-use crate::decide::headroom::MARK;
+use crate::decide::headroom::NET_TARGET;
 use crate::load::judge::fullness::fills_pods;
 use crate::load::sample::fitting::FittingDemands;
 use crate::load::sample::namespace::CachedService;
@@ -70,9 +70,9 @@ pub(super) fn is_bearable(
 
 /// The average pod's share of its capacity, by the need that `loss.rs` has stored.
 fn stored_fullness(service: &CachedService<'_>) -> Option<f64> {
-    if service.mark().is_some() {
+    if service.target_share().is_some() {
         return None;
     }
     let pods = service.tuning().need?.pods() / RESERVE;
-    Some(MARK * pods / float(service.ready_pods().max(1)))
+    Some(NET_TARGET * pods / float(service.ready_pods().max(1)))
 }

@@ -80,7 +80,7 @@ impl Learner {
         demand: &[f64],
     ) -> Option<WeightsUpdate> {
         // Busy pods end a raised threshold, even if they can't have more pods.
-        if service.mark().is_none() || reading.busy.need.is_some() {
+        if service.target_share().is_none() || reading.busy.need.is_some() {
             return lower_threshold(service, demand, None, ChangeCause::NoSpareCpu);
         }
         let Some(measured) = &reading.busy.measured_need else {
@@ -159,12 +159,12 @@ pub(super) fn is_far_too_high(service: &CachedService<'_>, demand: &[f64], pods:
     if SURPLUS * pods < stored {
         return true;
     }
-    // Reports judge the load by the stored need, and must not call a load within the mark an overload.
-    RESERVE * pods < stored && misses_mark(service, &Comparison::new(service, demand), stored)
+    // Reports judge the load by the stored need, and must not call a load within the target an overload.
+    RESERVE * pods < stored && misses_target(service, &Comparison::new(service, demand), stored)
 }
 
-/// Whether the stored hints take a pod beyond the mark, under a stored need of so many `pods`.
-pub(super) fn misses_mark(
+/// Whether the stored hints take a pod beyond the target, under a stored need of so many `pods`.
+pub(super) fn misses_target(
     service: &CachedService<'_>,
     comparison: &Comparison<'_>,
     pods: f64,

@@ -35,7 +35,7 @@ pub(in crate::load) struct Prior<'a> {
 }
 
 /// An unknown share of the demand: that of one zone, or of all zones that use every pod.
-struct Unknown {
+struct UnknownShare {
     share: f64,
     prior: f64,
     /// The indexes of the groups of peers that get this traffic.
@@ -44,7 +44,7 @@ struct Unknown {
     coefficient: f64,
 }
 
-impl Unknown {
+impl UnknownShare {
     fn new(prior: f64, coefficient: f64) -> Self {
         Self {
             share: prior,
@@ -106,19 +106,19 @@ pub(in crate::load) fn total_load(routing: &Routing, groups: &[Peers]) -> f64 {
 
 /// One unknown for each zone, and a last one for the zones that use every pod. Nothing distinguishes those zones from
 /// each other, so they keep the proportions of the prior. If they have no share in it, they get no demand.
-fn unknowns(routing: &Routing, prior: &[f64]) -> Vec<Unknown> {
+fn unknowns(routing: &Routing, prior: &[f64]) -> Vec<UnknownShare> {
     let pods = float(routing.pods.len());
     let mut unknowns = Vec::with_capacity(prior.len() + 1);
     let mut everywhere_prior = 0.0;
     for (&share, &serving) in prior.iter().zip(&routing.serving) {
         // For a zone that uses every pod, this divides by zero. Its unknown gets no groups, so it is never used.
-        unknowns.push(Unknown::new(share, pods / f64::from(serving)));
+        unknowns.push(UnknownShare::new(share, pods / f64::from(serving)));
         if serving == 0 {
             everywhere_prior += share;
         }
     }
 
-    let mut everywhere = Unknown::new(everywhere_prior, 1.0);
+    let mut everywhere = UnknownShare::new(everywhere_prior, 1.0);
     for (group, peers) in routing.peers().enumerate() {
         for zone in peers[0].serves.zones() {
             unknowns[usize::from(*zone)].groups.push(group);
@@ -133,7 +133,12 @@ fn unknowns(routing: &Routing, prior: &[f64]) -> Vec<Unknown> {
 
 /// Minimizes `sum(weight * residual²) + strength * sum((share - prior)²)`, by solving for one unknown at a time. `loads`
 /// and `weights` have an item for each group of peers.
-fn coordinate_descent(unknowns: &mut [Unknown], loads: Vec<f64>, weights: &[f64], strength: f64) {
+fn coordinate_descent(
+    unknowns: &mut [UnknownShare],
+    loads: Vec<f64>,
+    weights: &[f64],
+    strength: f64,
+) {
     let mut residuals = loads;
     for unknown in &*unknowns {
         unknown.subtract_from(&mut residuals, unknown.share);

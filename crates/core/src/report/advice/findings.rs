@@ -1,9 +1,9 @@
 //! Every kind of finding: a fact about a Service that its owner should know. A finding can withhold suggestions, and never
 //! changes a decision. To add a kind, add its entry to [`RULES`].
 //!
-//! Users see a finding as a *doubt*, unless it is a `Note`:
+//! Users see a finding as a *caveat*, unless it is a `Note`:
 //!
-//! | doubt | fact | effect on the advice |
+//! | caveat | fact | effect on the advice |
 //! |---|---|---|
 //! | `NoZones`, `Excluded`, `InvalidAnnotation`, `IstioMesh`, `KumaMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `PodsOnNotReadyNodes`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
 //! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | no opt-in is advised, and missing hints are not listed as a problem. `--fail-on strip` still fails for them |
@@ -48,7 +48,7 @@ mod spread;
 
 use super::Advice;
 use super::demand::{is_on_every_node, is_stateful, ready};
-use super::judge::{Source, Verdict};
+use super::judge::{ChangeVerdict, Source};
 use super::steps::{LOOP_IS_OFF, LOOP_VALUES};
 use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::{CALLERS, HEURISTIC, TOPOLOGY_MODE, TopologyMode};
@@ -78,9 +78,9 @@ pub(super) enum Severity {
     /// The traffic may not follow hints, so the gain is at most the listed one.
     Bypass,
     /// It accompanies the advice.
-    Doubt,
-    /// It accompanies one remedy, so the list of all Services omits it.
     Caveat,
+    /// It accompanies one remedy, so the list of all Services omits it.
+    RemedyCaveat,
     /// Only full records have it.
     Note,
 }
@@ -158,7 +158,7 @@ const CONTROL_PLANE: &str = "pods on left-out nodes: see --excluded-node-labels"
 /// In the order of the output. A rule sees only the suggestions that the earlier ones leave.
 #[rustfmt::skip]
 pub(super) static RULES: &[Rule] = {
-    use Severity::{Blocker, Bypass, Caveat, Doubt, Futile, Note, Objection, Risk};
+    use Severity::{Blocker, Bypass, RemedyCaveat, Caveat, Futile, Note, Objection, Risk};
     &[
     rule(Bypass, DATA_PLANE, "the data plane ignores hints", |it| data_plane::ignoring(it, IgnoringNodes::All)),
     rule(Bypass, DATA_PLANE, "the data plane may ignore hints on some nodes", |it| data_plane::ignoring(it, IgnoringNodes::Some)),
@@ -192,26 +192,26 @@ pub(super) static RULES: &[Rule] = {
     rule(Risk, "TakeoverOverloads", "by the measured load, the new hints overload a pod", cpu::takeover_overloads),
     Rule {
         withholds: |_| true,
-        ..rule(Doubt, "OutdatedHints", "the stored hints are outdated", outdated_hints)
+        ..rule(Caveat, "OutdatedHints", "the stored hints are outdated", outdated_hints)
     },
     Rule {
         withholds: |suggestion| suggestion.change.pods.is_some(),
-        ..rule(Doubt, "DaemonSet", "one pod on each node: see PreferSameNode", daemon_set)
+        ..rule(Caveat, "DaemonSet", "one pod on each node: see PreferSameNode", daemon_set)
     },
-    rule(Doubt, "StoredLentPod", "a pod behind a node port serves only other zones", own_zone::stored_lent_pod),
-    rule(Doubt, "LendingRemedy", "a remedy would lend a pod behind a node port", own_zone::lending_remedy),
-    rule(Doubt, "InvalidSpread", "zonewise.dev/spread is invalid", spread::invalid),
-    rule(Doubt, "UnusedSpread", "only Overlap follows a spread below 100%", spread::unused),
-    rule(Doubt, "TargetWithSlowSamples", "the samples are too slow for a CPU target", cpu::target_with_slow_samples),
-    rule(Doubt, "HighThreshold", "the threshold is 200% or more", high_threshold),
-    rule(Doubt, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::would_be_busy),
+    rule(Caveat, "StoredLentPod", "a pod behind a node port serves only other zones", own_zone::stored_lent_pod),
+    rule(Caveat, "LendingRemedy", "a remedy would lend a pod behind a node port", own_zone::lending_remedy),
+    rule(Caveat, "InvalidSpread", "zonewise.dev/spread is invalid", spread::invalid),
+    rule(Caveat, "UnusedSpread", "only Overlap follows a spread below 100%", spread::unused),
+    rule(Caveat, "TargetWithSlowSamples", "the samples are too slow for a CPU target", cpu::target_with_slow_samples),
+    rule(Caveat, "HighThreshold", "the threshold is 200% or more", high_threshold),
+    rule(Caveat, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::would_be_busy),
     rule(Objection, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
     rule(Objection, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_with_demand),
     rule(Objection, "TaintedNodes", "tainted nodes skew the shares: see --capacity-node-selector", nodes::tainted_nodes),
     rule(Objection, "LoadBalancerNodes", "a load balancer spreads by nodes, not by their CPU", nodes::load_balancer),
     rule(Objection, "CordonedZone", "a zone is cordoned", nodes::cordoned_zone),
-    rule(Doubt, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_without_demand),
-    rule(Doubt, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
+    rule(Caveat, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_without_demand),
+    rule(Caveat, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
     rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::would_need_auto),
     rule(Bypass, "PodTargets", "the load balancer targets pods", bypass::pod_targets),
     rule(Bypass, ROUTE_BACKEND, "a proxy or a load balancer may pick pods itself", bypass::route_backend),
@@ -221,14 +221,14 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, METRICS_PORTS, "only metrics ports", bypass::metrics_ports),
     rule(Bypass, HEADLESS_TWIN, "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
-    rule(Doubt, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),
-    rule(Doubt, RESOURCE_CLAIM, "a claimed device may limit the pods, not their CPU", cpu::resource_claim),
-    rule(Doubt, OPEN_CONNECTIONS, STAY_OPEN, open_connections),
-    rule(Doubt, BUSY_GAIN, "Overlap would make a pod busy", cpu::busy_gain),
-    rule(Doubt, ONE_MORE_POD, "Overlap needs one more pod", one_more_pod),
-    rule(Doubt, "StickyClients", "changed hints move sticky clients", sticky_clients),
-    rule(Caveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),
-    rule(Caveat, "LoopOff", LOOP_IS_OFF, loop_off),
+    rule(Caveat, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),
+    rule(Caveat, RESOURCE_CLAIM, "a claimed device may limit the pods, not their CPU", cpu::resource_claim),
+    rule(Caveat, OPEN_CONNECTIONS, STAY_OPEN, open_connections),
+    rule(Caveat, BUSY_GAIN, "Overlap would make a pod busy", cpu::busy_gain),
+    rule(Caveat, ONE_MORE_POD, "Overlap needs one more pod", one_more_pod),
+    rule(Caveat, "StickyClients", "changed hints move sticky clients", sticky_clients),
+    rule(RemedyCaveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),
+    rule(RemedyCaveat, "LoopOff", LOOP_IS_OFF, loop_off),
     rule(Note, "Utilization", "", cpu::utilization),
     rule(Note, "SlowSamples", "", cpu::slow_samples),
     rule(Note, "CpuTarget", "", cpu::target),
@@ -409,7 +409,7 @@ fn only_planned(advice: &Advice<'_>) -> Option<String> {
     Some(sentence.into())
 }
 
-/// A Service that is opted in needs no doubt, because its category names the selectors.
+/// A Service that is opted in needs no caveat, because its category names the selectors.
 fn excluded_before_opt_in(advice: &Advice<'_>) -> Option<String> {
     if !advice.run.is_excluded || !advice.run.may_opt_in() {
         return None;
@@ -472,7 +472,7 @@ fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
     Some(format!("{} Correct it before you opt in.", reason.cause()))
 }
 
-/// A Service without a ready endpoint has no doubts, so it gets this finding as a note.
+/// A Service without a ready endpoint has no caveats, so it gets this finding as a note.
 fn high_threshold_without_endpoints(advice: &Advice<'_>) -> Option<String> {
     if advice.ready > 0 {
         return None;
@@ -504,7 +504,7 @@ fn is_in_one_zone(advice: &Advice<'_>) -> bool {
 /// Explains the first suggestion that the pods' load or the clients' bytes reject.
 fn measured_demand(advice: &Advice<'_>) -> Option<String> {
     for suggestion in &advice.rejected {
-        let Verdict::Rejected(source, result) = suggestion.verdict else {
+        let ChangeVerdict::Rejected(source, result) = suggestion.verdict else {
             continue;
         };
         let change = match suggestion.kind {

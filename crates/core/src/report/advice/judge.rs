@@ -70,7 +70,7 @@ pub(super) struct Table {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Verdict {
+pub(super) enum ChangeVerdict {
     /// It keeps more traffic in its zone under every demand, and overloads no pod.
     Gain,
     /// It overloads no pod, but is no gain. It may still end a problem.
@@ -80,7 +80,7 @@ pub(super) enum Verdict {
 }
 
 /// Judges the change that `table` describes. `threshold` is that of the changed Service.
-pub(super) fn judge(table: &Table, threshold: Threshold) -> Verdict {
+pub(super) fn judge(table: &Table, threshold: Threshold) -> ChangeVerdict {
     let is_gain = table.planned.is_gain();
     for (source, results) in &table.others {
         let loses_gain = is_gain && !results.is_gain();
@@ -88,13 +88,13 @@ pub(super) fn judge(table: &Table, threshold: Threshold) -> Verdict {
         let is_needless = results.decided.in_zone - results.changed.in_zone >= MIN_CHANGE
             && !is_overload(results.decided.worst_overload, threshold);
         if loses_gain || is_needless || is_overload(results.changed.worst_overload, threshold) {
-            return Verdict::Rejected(*source, results.changed);
+            return ChangeVerdict::Rejected(*source, results.changed);
         }
     }
     if is_gain {
-        Verdict::Gain
+        ChangeVerdict::Gain
     } else {
-        Verdict::Safe
+        ChangeVerdict::Safe
     }
 }
 
@@ -115,7 +115,7 @@ mod tests {
         }
     }
 
-    fn verdict(planned: Results, other: Option<Results>) -> Verdict {
+    fn verdict(planned: Results, other: Option<Results>) -> ChangeVerdict {
         let others = Vec::from_iter(other.map(|it| (Source::Bytes, it)));
         let threshold = Threshold::from_millionths(200_000);
         judge(&Table { planned, others }, threshold)
@@ -124,11 +124,11 @@ mod tests {
     #[test]
     fn a_gain_beats_the_decision_and_is_not_below_today() {
         for (shares, expected) in [
-            ([0.33, 0.33, 0.6], Verdict::Gain),
-            ([0.75, 0.38, 0.75], Verdict::Gain),
-            ([1.0, 0.38, 0.75], Verdict::Safe),
-            ([1.0, 1.0, 0.58], Verdict::Safe),
-            ([0.33, 0.9, 0.9], Verdict::Safe),
+            ([0.33, 0.33, 0.6], ChangeVerdict::Gain),
+            ([0.75, 0.38, 0.75], ChangeVerdict::Gain),
+            ([1.0, 0.38, 0.75], ChangeVerdict::Safe),
+            ([1.0, 1.0, 0.58], ChangeVerdict::Safe),
+            ([0.33, 0.9, 0.9], ChangeVerdict::Safe),
         ] {
             assert_eq!(verdict(results(shares, 0.0), None), expected, "{shares:?}");
         }
@@ -137,20 +137,20 @@ mod tests {
     #[test]
     fn a_ceiling_is_rejected_if_another_demand_has_no_overload() {
         let ceiling = results([1.0, 1.0, 0.6], 0.0);
-        let expected = Verdict::Rejected(Source::Bytes, ceiling.changed);
+        let expected = ChangeVerdict::Rejected(Source::Bytes, ceiling.changed);
         assert_eq!(verdict(ceiling, Some(ceiling)), expected);
         let mut overloaded = ceiling;
         overloaded.decided.worst_overload = 0.5;
-        assert_eq!(verdict(ceiling, Some(overloaded)), Verdict::Safe);
+        assert_eq!(verdict(ceiling, Some(overloaded)), ChangeVerdict::Safe);
     }
 
     #[test]
     fn another_demand_rejects_an_overload_and_a_gain_that_it_does_not_show() {
         let planned = results([0.33, 0.33, 0.6], 0.0);
         let agreeing = results([0.3, 0.3, 0.5], 0.25);
-        assert_eq!(verdict(planned, Some(agreeing)), Verdict::Gain);
+        assert_eq!(verdict(planned, Some(agreeing)), ChangeVerdict::Gain);
         for other in [results([0.3, 0.3, 0.5], 0.26), results([0.3; 3], 0.0)] {
-            let expected = Verdict::Rejected(Source::Bytes, other.changed);
+            let expected = ChangeVerdict::Rejected(Source::Bytes, other.changed);
             assert_eq!(verdict(planned, Some(other)), expected);
         }
     }

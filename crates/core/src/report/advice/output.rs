@@ -85,7 +85,7 @@ pub struct TradeOffReport {
 /// What the Overlap heuristic would give a Service.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Gain {
-    /// Unknown if Overlap would set no hints, or if a doubt withholds the advice.
+    /// Unknown if Overlap would set no hints, or if a caveat withholds the advice.
     #[serde(flatten)]
     pub overlap: QualityReport,
     /// The rise of the in-zone share from now, times the ready endpoints. With 10 endpoints, a rise from 40% to 90% scores 5.
@@ -246,7 +246,7 @@ pub struct DoubtReport {
     pub kind: Keyword,
     /// The fact in a few words.
     pub summary: Keyword,
-    /// Whether the Service has no gain, remedies or trade-offs because of this doubt.
+    /// Whether the Service has no gain, remedies or trade-offs because of this caveat.
     pub withholds_advice: bool,
 }
 
@@ -427,15 +427,15 @@ impl Advice<'_> {
         })
     }
 
-    pub fn doubts(&self) -> Box<[DoubtReport]> {
-        let doubts = self.findings.iter();
-        let doubts = doubts.filter(|it| it.rule.severity != Severity::Note);
-        let doubts = doubts.map(|it| DoubtReport {
+    pub fn caveats(&self) -> Box<[DoubtReport]> {
+        let caveats = self.findings.iter();
+        let caveats = caveats.filter(|it| it.rule.severity != Severity::Note);
+        let caveats = caveats.map(|it| DoubtReport {
             kind: it.rule.code.into(),
             summary: it.rule.summary.into(),
             withholds_advice: it.withholds_all,
         });
-        doubts.collect()
+        caveats.collect()
     }
 
     pub fn notes(&self) -> Vec<String> {

@@ -9,7 +9,7 @@
 //!   controllers.
 
 use super::demand::{AssumedDemand, is_stateful};
-use super::judge::{MIN_CHANGE, Results, Source, Table, Verdict, judge};
+use super::judge::{ChangeVerdict, MIN_CHANGE, Results, Source, Table, judge};
 use super::lending::would_lend;
 use super::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
 use super::remedy::{self, Remedy};
@@ -99,7 +99,7 @@ impl<'a> Proposer<'a> {
 
         // `judge` would not reject a change that needs a cordoned zone, because a trial can add pods to any zone.
         let verdict = if self.needs_cordoned_zone(&change) {
-            Verdict::Rejected(Source::Uncordoned, hints.quality)
+            ChangeVerdict::Rejected(Source::Uncordoned, hints.quality)
         } else {
             let threshold = change.threshold.unwrap_or(self.run.threshold());
             judge(&Table { planned, others }, threshold)
@@ -184,7 +184,7 @@ impl<'a> Proposer<'a> {
         if self.run.is_unseen()
             && let Some(params) = &self.run.overall.params
             && let Some(own) = self.try_out(Kind::Overlap, Change::opt_in(params.heuristic))
-            && own.verdict == Verdict::Gain
+            && own.verdict == ChangeVerdict::Gain
             && !would_lend(self.run, &own.hints)
             && overlap
                 .as_ref()
@@ -257,7 +257,8 @@ impl<'a> Proposer<'a> {
         let mut more = vec![0; pods.len()];
         *more.get_mut(neediest_zone(&self.run.weights(), &pods))? = 1;
         let found = self.with_overlap(&Change::more_pods(vec![more]))?;
-        if found.verdict != Verdict::Gain || !self.is_worth_pods(self.decided, found.result()) {
+        if found.verdict != ChangeVerdict::Gain || !self.is_worth_pods(self.decided, found.result())
+        {
             return None;
         }
         Some(found)

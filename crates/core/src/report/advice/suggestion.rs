@@ -6,7 +6,7 @@ use std::sync::Arc;
 use strum::IntoStaticStr;
 
 use super::demand::is_stateful;
-use super::judge::{Results, Verdict};
+use super::judge::{ChangeVerdict, Results};
 use crate::cluster::annotations::{OVERLOAD_THRESHOLD, WEIGHTS_FROM, ZONE_WEIGHTS};
 use crate::cluster::data_plane::Requirement;
 use crate::decide::opt_in::AnnotationChange;
@@ -189,7 +189,7 @@ pub(super) struct Suggestion {
     pub planned: Results,
     /// The highest overload after the change, under the weights or another demand.
     pub worst_overload: f64,
-    pub verdict: Verdict,
+    pub verdict: ChangeVerdict,
 }
 
 impl Suggestion {
@@ -199,7 +199,7 @@ impl Suggestion {
     }
 
     pub fn is_rejected(&self) -> bool {
-        matches!(self.verdict, Verdict::Rejected(..))
+        matches!(self.verdict, ChangeVerdict::Rejected(..))
     }
 
     /// The change in a few words.

@@ -67,7 +67,7 @@ impl Savings {
         rows.sort_by_key(|(row, _)| (&row.namespace, &row.name));
 
         let mut saved = 0.0;
-        let mut doubted_gains = Vec::new();
+        let mut bypassed_gains = Vec::new();
         let mut has_pending_gain = false;
         for rows in rows.chunk_by(|(a, _), (b, _)| a.namespace == b.namespace && a.name == b.name) {
             // Each row of a dual-stack Service shows its whole cost, so they count as their mean.
@@ -87,13 +87,13 @@ impl Savings {
             if gain > 0.0
                 && let Some(traffic) = first_row.traffic.as_deref()
             {
-                doubted_gains.push((traffic, gain));
+                bypassed_gains.push((traffic, gain));
             }
         }
 
-        let owners = owners(doubted_gains.iter().map(|(traffic, _)| *traffic));
+        let owners = owners(bypassed_gains.iter().map(|(traffic, _)| *traffic));
         let mut doubted = 0.0;
-        for (traffic, gain) in doubted_gains {
+        for (traffic, gain) in bypassed_gains {
             // A cost that counts is already the Service's own part. Any other is that of all its pods' bytes.
             let own_part = match traffic.counted_cost() {
                 Some(_) => 1.0,

@@ -1,6 +1,6 @@
 //! Which Services without hints can take `PreferSameZone`.
 //!
-//! Without hints, the load does not show the clients' zones. So a *candidate* must have room
+//! Without hints, the load does not show the clients' zones. So a *candidate* must have headroom
 //! wherever they are: the zone with the fewest pods could carry all of the traffic.
 //!
 //! Example: 3/2/2 pods use 25 % each, which is 1.75 pods in all. Two pods would be at 88 %.
@@ -17,18 +17,18 @@ use super::loss::ZonePods;
 use super::outlook::{Protection, outlook};
 use super::peak_load::{Fullness, usable_cores};
 use super::zoneless::require_zones;
-use super::{FULL, NetPreview, Unjudged, Unknown, caveats};
+use super::{FULL, NetPreview, NoForecast, WithoutForecast, caveats};
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
-use crate::decide::headroom::MARK;
+use crate::decide::headroom::NET_TARGET;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
 use crate::load::sample::routing::float;
 use crate::planner::reason::Reason;
 use crate::report::survey::Survey;
 use crate::settings::Settings;
 
-/// A Service without hints that has room for `PreferSameZone`.
+/// A Service without hints that has headroom for `PreferSameZone`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Candidate {
@@ -117,20 +117,20 @@ impl NetPreview {
                 if let Err(reason) = self.judge_with_field(survey, name) {
                     let service = name.clone();
                     self.candidates_not_judged
-                        .push(Unjudged { service, reason });
+                        .push(WithoutForecast { service, reason });
                 }
             });
         }
     }
 
     /// The cluster has the Service as it would be with the field.
-    fn judge_with_field(&mut self, survey: &Survey<'_>, name: &Arc<str>) -> Result<(), Unknown> {
+    fn judge_with_field(&mut self, survey: &Survey<'_>, name: &Arc<str>) -> Result<(), NoForecast> {
         let snapshot = Snapshot::take(survey.cluster, Some(name));
         if Cover::of(&snapshot, name, survey.settings) != Some(Cover::Protected) {
             return Ok(());
         }
         let outlook = outlook(survey, name);
-        if outlook.protection != Protection::Possible || !outlook.doubts.is_empty() {
+        if outlook.protection != Protection::Possible || !outlook.traffic_caveats.is_empty() {
             return Ok(());
         }
         let load = survey.load(name);
@@ -156,16 +156,16 @@ impl NetPreview {
         let no_peaks = Peaks::default();
         let peaks = week.as_ref().map_or(&no_peaks, |it| &it.highest);
         let usable = |it: &Container| usable_cores(&demand, peaks, it);
-        let has_room = |peaks, usable: &dyn Fn(&Container) -> f64| {
-            has_room(&Fullness::of(&demand, peaks, usable), &pods)
+        let has_headroom = |peaks, usable: &dyn Fn(&Container) -> f64| {
+            has_headroom(&Fullness::of(&demand, peaks, usable), &pods)
         };
-        if !has_room(peaks, &usable) {
-            if has_room(peaks, &|_| f64::INFINITY) {
-                self.no_room_in_one_core.push(name.clone());
+        if !has_headroom(peaks, &usable) {
+            if has_headroom(peaks, &|_| f64::INFINITY) {
+                self.no_headroom_in_one_core.push(name.clone());
             }
-            if has_room(&no_peaks, &usable) {
+            if has_headroom(&no_peaks, &usable) {
                 self.has_history = true;
-                self.no_room_at_peak.push(name.clone());
+                self.no_headroom_at_peak.push(name.clone());
             }
             return Ok(());
         }
@@ -191,10 +191,10 @@ fn crowding(pods: &BTreeMap<Arc<str>, usize>) -> Option<f64> {
     Some(float(pods.values().sum()) / float(*fewest))
 }
 
-fn has_room(fullness: &Fullness, pods: &BTreeMap<Arc<str>, usize>) -> bool {
+fn has_headroom(fullness: &Fullness, pods: &BTreeMap<Arc<str>, usize>) -> bool {
     let Some(crowding) = crowding(pods) else {
         return false;
     };
-    // A pod that is beyond the mark without any hints has work or connections of its own.
-    (fullness.counted + fullness.unready) * crowding < FULL && fullness.busiest < MARK
+    // A pod that is beyond the target without any hints has work or connections of its own.
+    (fullness.counted + fullness.unready) * crowding < FULL && fullness.busiest < NET_TARGET
 }

@@ -25,10 +25,11 @@ use crate::settings::Settings;
 pub struct Caveat {
     /// `namespace/name`.
     pub service: Arc<str>,
-    /// One or more sentences, or a lowercase clause for a doubt or a cause.
+    /// One or more sentences, or a lowercase clause for a caveat or a cause.
     pub message: String,
     /// Whether it says why hints may not move the traffic.
-    pub is_doubt: bool,
+    #[serde(rename = "isDoubt")]
+    pub is_about_traffic: bool,
 }
 
 impl Caveat {
@@ -36,14 +37,14 @@ impl Caveat {
         Self {
             service: service.clone(),
             message: message.into(),
-            is_doubt: false,
+            is_about_traffic: false,
         }
     }
 
-    /// `clause` keeps the words that the list has for the doubt.
-    pub(super) fn of_doubt(service: &Arc<str>, clause: &str) -> Self {
+    /// `clause` keeps the words that the list has for the caveat.
+    pub(super) fn on_traffic(service: &Arc<str>, clause: &str) -> Self {
         Self {
-            is_doubt: true,
+            is_about_traffic: true,
             ..Self::new(service, clause)
         }
     }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Unknown;
+use super::NoForecast;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
@@ -31,7 +31,7 @@ pub(super) const UNEVEN: f64 = 1.25;
 
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Demand {
-    /// Those whose CPU says something about the pods' room.
+    /// Those whose CPU says something about the pods' headroom.
     pub containers: Vec<Container>,
     /// The fullest pod's share of its capacity.
     pub fullest: f64,
@@ -113,21 +113,21 @@ impl Demand {
         load: &NamespaceLoad<'_>,
         name: &str,
         moment: Moment,
-    ) -> Result<Self, Unknown> {
+    ) -> Result<Self, NoForecast> {
         let has_hot_pod = match load.measure(name, moment) {
             Ok(fit) => fit.hottest.is_outlier,
             Err(Silence::Idle) => false,
             Err(silence) => return Err(silence.into()),
         };
         if !load.samples.is_cpu() {
-            return Err(Unknown::Cpu);
+            return Err(NoForecast::Cpu);
         }
         let service = load.service(name, moment.now);
         let history = PodHistory::default();
         let ignores_requests = false;
         let assessment = assess(&service, &history, &[], ignores_requests);
-        let assessment = assessment.ok_or(Unknown::Resources)?;
-        let mut fullest = fullest(assessment.utilization).ok_or(Unknown::Capacity)?;
+        let assessment = assessment.ok_or(NoForecast::Resources)?;
+        let mut fullest = fullest(assessment.utilization).ok_or(NoForecast::Capacity)?;
         let mut is_capacity_assumed = assessment.utilization.basis.is_guess();
 
         let ready = ready_pods(&service);

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use super::demand::{Container, Demand, Routes};
 use super::history::{Peaks, Week};
 use super::outlook::{Outlook, Protection};
-use super::{FULL, LossForecast, Risk, Unknown};
+use super::{FULL, LossForecast, NoForecast, Risk};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::SliceRecord;
 use crate::decide::dead_pods::DeadPods;
-use crate::decide::headroom::MARK;
+use crate::decide::headroom::NET_TARGET;
 use crate::decide::removal::with_kubernetes_hints;
 use crate::decide::{Snapshot, decide_all};
 use crate::load::sample::pods::pods;
@@ -32,11 +32,11 @@ impl Losses<'_> {
         &self,
         outlook: &Outlook,
         week: Option<&Week>,
-    ) -> Result<LossForecast, Unknown> {
+    ) -> Result<LossForecast, NoForecast> {
         let unprotected = match &outlook.protection {
             Protection::Possible => None,
             Protection::Prevented(why) => Some(why.clone()),
-            Protection::IgnoredHints => return Err(Unknown::Routing),
+            Protection::IgnoredHints => return Err(NoForecast::Routing),
         };
         let demand = self.demand;
         let borrows_now =
@@ -112,7 +112,7 @@ impl Losses<'_> {
             lost_in: lost_in.ok_or(Silence::UncountedZone)?,
             with_net,
             risk,
-            doubted: !outlook.doubts.is_empty(),
+            has_traffic_caveat: !outlook.traffic_caveats.is_empty(),
             borrows_now,
             borrows_already: differs_from_fallback(&self.snapshot),
             capacity_assumed: demand.is_capacity_assumed,
@@ -136,11 +136,11 @@ impl Losses<'_> {
         Some(worst)
     }
 
-    /// Whether these `cores` leave room, except by the rule for one thread.
+    /// Whether these `cores` leave headroom, except by the rule for one thread.
     fn fills_only_a_thread(&self, cores: impl Fn(&Container) -> f64) -> bool {
         let shown = self.demand.highest(|it| cores(it) / it.capacity);
         let counted = self.demand.highest(|it| cores(it) / it.counted_capacity);
-        shown < MARK && counted > shown + ROUNDING
+        shown < NET_TARGET && counted > shown + ROUNDING
     }
 
     /// The Service with the hints that zonewise gives it, and else with those of Kubernetes.

@@ -19,7 +19,7 @@ pub(in crate::report) struct Outlook {
     /// By the settings and the data plane.
     pub protection: Protection,
     /// Why hints may not move its traffic, as lowercase clauses.
-    pub doubts: Vec<Cow<'static, str>>,
+    pub traffic_caveats: Vec<Cow<'static, str>>,
     /// Against no hints. `None` without a gain, or if no advice can be trusted.
     pub gain: Option<InZoneGain>,
 }
@@ -45,24 +45,24 @@ pub(in crate::report) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook 
     };
     let rows = running.rows(service, Depth::Remedies);
 
-    let mut doubts = Vec::new();
-    for doubt in rows.iter().flat_map(|row| &row.doubts) {
-        if doubt.limits_help() && !doubts.contains(&doubt.summary) {
-            doubts.push(doubt.summary.clone());
+    let mut traffic_caveats = Vec::new();
+    for caveat in rows.iter().flat_map(|row| &row.doubts) {
+        if caveat.limits_help() && !traffic_caveats.contains(&caveat.summary) {
+            traffic_caveats.push(caveat.summary.clone());
         }
     }
     // A row has the first of these only beside advice, and words the second for an opt-in.
     let state = survey.cluster.service(service).unwrap_or_default();
     if stays_open(&state) {
-        doubts.push(STAY_OPEN.into());
+        traffic_caveats.push(STAY_OPEN.into());
     }
     if state.service.as_ref().is_some_and(|it| it.policies.sticky) {
-        doubts.push("session affinity keeps clients on their pod".into());
+        traffic_caveats.push("session affinity keeps clients on their pod".into());
     }
 
     Outlook {
         protection: protection(&rows),
-        doubts,
+        traffic_caveats,
         gain: rows.iter().find_map(gain),
     }
 }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use super::Unknown;
+use super::NoForecast;
 use super::assumption::with_field;
 use super::caveats::{self, PodCaveat, THROTTLED};
 use super::demand::{Container, Demand, UNEVEN};
@@ -47,7 +47,7 @@ pub(crate) struct PeakLoad {
 
 impl PeakLoad {
     /// For the Service `namespace/name`.
-    pub(crate) fn measure(survey: &Survey<'_>, name: &Arc<str>) -> Result<Self, Unknown> {
+    pub(crate) fn measure(survey: &Survey<'_>, name: &Arc<str>) -> Result<Self, NoForecast> {
         let snapshot = Snapshot::take(survey.cluster, Some(name));
         let mut slices = snapshot
             .service()
@@ -60,7 +60,7 @@ impl PeakLoad {
         }
         // Samples are read only under hints, and any hints show the same total.
         let measured = survey.assuming(name, with_field, measure);
-        measured.unwrap_or(Err(Unknown::Resources))
+        measured.unwrap_or(Err(NoForecast::Resources))
     }
 
     /// Whether a pod is nearly full without any hints.
@@ -69,7 +69,11 @@ impl PeakLoad {
     }
 
     /// `has_real_hints` is false if the hints in the cluster are only assumed.
-    fn under_hints(survey: &Survey<'_>, name: &str, has_real_hints: bool) -> Result<Self, Unknown> {
+    fn under_hints(
+        survey: &Survey<'_>,
+        name: &str,
+        has_real_hints: bool,
+    ) -> Result<Self, NoForecast> {
         let load = survey.load(name);
         let timing = survey.timing(name);
         let service = load.service(name, timing.moment.now);

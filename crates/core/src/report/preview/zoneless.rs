@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use super::Unknown;
+use super::NoForecast;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::EndpointRecord;
 use crate::load::sample::namespace::CachedService;
 
 /// Fails if a ready pod has no zone.
-pub(super) fn require_zones(service: &CachedService<'_>) -> Result<(), Unknown> {
+pub(super) fn require_zones(service: &CachedService<'_>) -> Result<(), NoForecast> {
     let zoneless = service
         .endpoints()
         .filter(|it| it.ready && it.zone.is_none());
@@ -17,7 +17,7 @@ pub(super) fn require_zones(service: &CachedService<'_>) -> Result<(), Unknown> 
     if places.is_empty() {
         return Ok(());
     }
-    Err(Unknown::Zone(places.into_iter().collect()))
+    Err(NoForecast::Zone(places.into_iter().collect()))
 }
 
 /// The cache has the names of only those nodes that add no capacity. Elsewhere, the pod's must do.

@@ -19,7 +19,7 @@ use std::sync::Arc;
 use super::change::{ServiceChange, other_owner};
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
-use super::verdict::{Action, Choice, Hindrance, Verdict};
+use super::verdict::{Action, ActionVerdict, Choice, WhyNoAction};
 use crate::cluster::annotations::{SPREAD, TopologyMode};
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::ServiceState;
@@ -35,7 +35,7 @@ use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
 use crate::report::full_row::{FullRow, has_unseen_opt_in};
 use crate::report::preview::outlook::{Protection, outlook, stays_open};
-use crate::report::preview::{Candidate, FULL, NetPreview, PeakLoad, Unknown};
+use crate::report::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
 use crate::report::safety_net::installation::Health;
 use crate::report::safety_net::{NetReport, NetState};
 use crate::report::survey::Observer;
@@ -71,7 +71,7 @@ pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, is_named: bool) -> Op
         && let Some(reason) = other_owner(name, &state)
     {
         let message = "Its owner would revert a change. To get an action anyway, name it.";
-        choice.verdict = Verdict::hindered(Hindrance::OtherOwner, reason, message);
+        choice.verdict = ActionVerdict::hindered(WhyNoAction::OtherOwner, reason, message);
     }
     Some(choice)
 }
@@ -109,17 +109,17 @@ struct Subject<'a> {
 }
 
 impl Subject<'_> {
-    fn verdict(&self) -> Verdict {
+    fn verdict(&self) -> ActionVerdict {
         if self.row.reason_name() == Some(ReasonName::IncompleteInput) {
-            return Verdict::hindered(Hindrance::NoData, NO_DATA, sentence(&self.row.why));
+            return ActionVerdict::hindered(WhyNoAction::NoData, NO_DATA, sentence(&self.row.why));
         }
         if !self.snapshot.capacity().isolation.is_empty() {
             let message = "The load during an isolation says nothing about the usual one.";
-            return Verdict::none("a zone is isolated", message);
+            return ActionVerdict::none("a zone is isolated", message);
         }
         if self.row.mode != Mode::Active {
             let message = format!("Its Namespace has the mode {}.", self.row.mode.as_str());
-            return Verdict::none(OPTED_OUT, message);
+            return ActionVerdict::none(OPTED_OUT, message);
         }
         // This comes first, because an exclusion from the safety net does not end an opt-in.
         if let Some(verdict) = self.unsafe_first_hints() {
@@ -128,17 +128,17 @@ impl Subject<'_> {
         if let Some(verdict) = self.exclusion() {
             return verdict;
         }
-        if let Some(doubt) = self.row.doubts.iter().find(|it| it.is_about_device()) {
-            let summary = sentence(&doubt.summary);
+        if let Some(caveat) = self.row.doubts.iter().find(|it| it.is_about_device()) {
+            let summary = sentence(&caveat.summary);
             let message = format!("{summary} So their CPU does not show that hints are safe.");
-            return Verdict::none("CPU may not be its limit", message);
+            return ActionVerdict::none("CPU may not be its limit", message);
         }
         if self.uses_overlap() && self.has_busy_pod() {
             let message = format!(
                 "A pod is nearly full. If that lasts, add pods or CPU. zonewise explain {} says more.",
                 self.name
             );
-            return Verdict::none(TOO_BUSY, message);
+            return ActionVerdict::none(TOO_BUSY, message);
         }
         if self.uses_overlap()
             && let Some(spread) = self.state.starting_spread()
@@ -161,7 +161,7 @@ impl Subject<'_> {
         }
         let verdict = self.gain();
         if !verdict.assumes_one_thread
-            && !preview.no_room_in_one_core.is_empty()
+            && !preview.no_headroom_in_one_core.is_empty()
             && let Ok(load) = self.measure()
         {
             return verdict.noting_guess(&load);
@@ -182,7 +182,7 @@ impl Subject<'_> {
 
     /// The verdict in a region with more zones than a hint can name. Zones can't share pods there,
     /// so neither the load loop nor a spread changes much.
-    fn too_many_zones(&self) -> Option<Verdict> {
+    fn too_many_zones(&self) -> Option<ActionVerdict> {
         let capacity = self.survey.cluster.capacity();
         let mut by_region: BTreeMap<Option<u16>, usize> = BTreeMap::new();
         for (zone, weight) in capacity.weights.iter().enumerate() {
@@ -199,7 +199,7 @@ impl Subject<'_> {
             "A region has {zones} zones, and a hint can name only eight. So only Services with \
              enough headroom for PreferSameZone get an action."
         );
-        Some(Verdict::none("over eight zones", message))
+        Some(ActionVerdict::none("over eight zones", message))
     }
 
     fn uses_overlap(&self) -> bool {
@@ -216,17 +216,17 @@ impl Subject<'_> {
         OverlapTrial::new(self.survey, self.name)
     }
 
-    fn measure(&self) -> Result<PeakLoad, Unknown> {
+    fn measure(&self) -> Result<PeakLoad, NoForecast> {
         PeakLoad::measure(self.survey, self.name)
     }
 
-    fn lacks_data(&self, unknown: &Unknown) -> Verdict {
+    fn lacks_data(&self, unknown: &NoForecast) -> ActionVerdict {
         let cause = unknown.cause(self.survey.platform.is_from_files);
         let message = format!("Its headroom is unknown, because {cause}.");
-        Verdict::hindered(Hindrance::NoData, NO_DATA, message)
+        ActionVerdict::hindered(WhyNoAction::NoData, NO_DATA, message)
     }
 
-    fn second_step(&self, spread: u8) -> Verdict {
+    fn second_step(&self, spread: u8) -> ActionVerdict {
         if let Some(verdict) = self.too_many_zones() {
             return verdict;
         }
@@ -236,7 +236,7 @@ impl Subject<'_> {
                 "Its weights do not follow the load, so only the spread of {spread}% keeps its \
                  pods from filling. The chart's defaults turn the load loop on."
             );
-            return Verdict::none("the load loop is off", message);
+            return ActionVerdict::none("the load loop is off", message);
         };
 
         let stored = self.state.stored_weights();
@@ -244,7 +244,7 @@ impl Subject<'_> {
         let is_taken_over = stored.is_some_and(|it| it.tuning().spread >= spread);
         let mut verdict = if is_taken_over && self.may_be_running() {
             // Only a sample shows that no pod is nearly full. Pods need no limit for this step.
-            if let Err(unknown @ Unknown::Load(_)) = self.measure() {
+            if let Err(unknown @ NoForecast::Load(_)) = self.measure() {
                 return self.lacks_data(&unknown);
             }
             let message = format!(
@@ -252,13 +252,13 @@ impl Subject<'_> {
                  removed, the loop narrows the spread in steps, and stops before pods get busy."
             );
             let change = ServiceChange::remove_spread();
-            Verdict::act(Action::RemoveSpread, change, "the second step", message)
+            ActionVerdict::act(Action::RemoveSpread, change, "the second step", message)
         } else {
             let message = format!(
                 "The starting spread of {spread}% stays until the load loop runs, and \
                  has measured the Service. If that takes over five minutes, run zonewise check."
             );
-            Verdict::hindered(Hindrance::Waits, "waits for the load loop", message)
+            ActionVerdict::hindered(WhyNoAction::Waits, "waits for the load loop", message)
         };
         verdict.end = self.in_zone_once_narrowed(0);
         verdict
@@ -277,7 +277,12 @@ impl Subject<'_> {
 
     /// Adds to the `verdict` how far the load loop would narrow the hints of an `even` load.
     /// Returns false if no step is safe.
-    fn forecast_steps(&self, verdict: &mut Verdict, even: &OverlapPlan, load: &PeakLoad) -> bool {
+    fn forecast_steps(
+        &self,
+        verdict: &mut ActionVerdict,
+        even: &OverlapPlan,
+        load: &PeakLoad,
+    ) -> bool {
         // For pods without a limit, the loop guesses a smaller capacity than the safety net does.
         let mean = load.mean.max(self.mean_for_loop());
         let in_zone = self.trial().in_zone_after(even, self.own_spread(), mean);
@@ -301,47 +306,47 @@ impl Subject<'_> {
     }
 
     /// The verdict on a Service that has a heuristic, and that no action would help.
-    fn as_it_is(&self) -> Verdict {
+    fn as_it_is(&self) -> ActionVerdict {
         let more = format!("zonewise explain {} says more.", self.name);
         let is_only_uneven = self.row.facts.uneven && !self.row.facts.has_hint_problem;
         if self.row.changes || self.row.category == Category::Excluded {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
-            Verdict::hindered(Hindrance::Waits, "waits for its hints", message)
+            ActionVerdict::hindered(WhyNoAction::Waits, "waits for its hints", message)
         } else if self.row.category == Category::Hinted && !self.row.problem {
-            Verdict::none(FINE, format!("Its slices have the planned hints. {more}"))
+            ActionVerdict::none(FINE, format!("Its slices have the planned hints. {more}"))
         } else if self.row.category == Category::Hinted && is_only_uneven {
             let message = format!("Its load is uneven, but every pod has headroom. {more}");
-            Verdict::none(FINE, message)
+            ActionVerdict::none(FINE, message)
         } else if self.row.category == Category::Hinted {
             let message = format!("It has hints, but they do not solve its problem. {more}");
-            Verdict::none("see zonewise explain", message)
+            ActionVerdict::none("see zonewise explain", message)
         } else {
-            Verdict::none("no hints are safe", format!("It gets no hints. {more}"))
+            ActionVerdict::none("no hints are safe", format!("It gets no hints. {more}"))
         }
     }
 
     /// The verdict on a Service that its owner, or Kubernetes, keeps away from zonewise.
-    fn exclusion(&self) -> Option<Verdict> {
-        let opted_out = |message| Some(Verdict::none(OPTED_OUT, message));
+    fn exclusion(&self) -> Option<ActionVerdict> {
+        let opted_out = |message| Some(ActionVerdict::none(OPTED_OUT, message));
         match self.row.reason_name() {
             Some(ReasonName::OptedOut) => return opted_out("Its topology-mode is Disabled."),
             Some(ReasonName::OtherHeuristic) => {
                 return opted_out("Its topology-mode belongs to another implementation.");
             }
             Some(ReasonName::PreferSameNode) => {
-                return Some(Verdict::none(FINE, "It has PreferSameNode."));
+                return Some(ActionVerdict::none(FINE, "It has PreferSameNode."));
             }
             _ => {}
         }
         if self.record.hints_unused.is_some() {
-            return Some(Verdict::none(IGNORED, sentence(&self.row.why)));
+            return Some(ActionVerdict::none(IGNORED, sentence(&self.row.why)));
         }
         if self.row.category == Category::Ineligible {
-            return Some(Verdict::none("not eligible", sentence(&self.row.why)));
+            return Some(ActionVerdict::none("not eligible", sentence(&self.row.why)));
         }
         if self.snapshot.fixed_spread(self.name) == EVEN {
             let message = format!("{SPREAD} asks for an even load, on it or on its Namespace.");
-            return Some(Verdict::none("its spread is 100%", message));
+            return Some(ActionVerdict::none("its spread is 100%", message));
         }
         // Such a Service has no action left, so its state says more than an exclusion would.
         if self.uses_overlap() && self.state.starting_spread().is_none() {
@@ -362,11 +367,11 @@ impl Subject<'_> {
         None
     }
 
-    fn under_net(&self, net: &NetReport) -> Verdict {
+    fn under_net(&self, net: &NetReport) -> ActionVerdict {
         if net.state == NetState::Unprotected {
             let remedy = net.remedy.as_deref().unwrap_or_default();
-            return Verdict::hindered(
-                Hindrance::Waits,
+            return ActionVerdict::hindered(
+                WhyNoAction::Waits,
                 UNPROTECTED,
                 format!("{} Fix: {remedy}.", net.message),
             );
@@ -380,17 +385,17 @@ impl Subject<'_> {
         if passing.iter().any(|it| silence == Some(it.as_str())) {
             let wait = "Its pods or hints have just changed. Take another sample in two minutes.";
             let Some(borrowing) = &net.borrowing else {
-                return Verdict::hindered(Hindrance::Waits, "waits for samples", wait);
+                return ActionVerdict::hindered(WhyNoAction::Waits, "waits for samples", wait);
             };
             let message = format!("{} {wait}", borrowing.message);
-            return Verdict::hindered(Hindrance::Waits, BORROWS, message);
+            return ActionVerdict::hindered(WhyNoAction::Waits, BORROWS, message);
         }
         let stays = |message: String| {
             if self.row.is_overloaded() {
                 let message = format!("{message} A pod is nearly full, so add pods or CPU.");
-                return Verdict::none(TOO_BUSY, message);
+                return ActionVerdict::none(TOO_BUSY, message);
             }
-            Verdict::none(FINE, message)
+            ActionVerdict::none(FINE, message)
         };
         // A Service with a fixed spread borrows because its owner has asked for that.
         if net.borrowing.is_none() || self.snapshot.fixed_spread(self.name) > 0 {
@@ -411,7 +416,7 @@ impl Subject<'_> {
         self.start_overlap(&plan, BORROWS)
     }
 
-    fn add_net(&self) -> Verdict {
+    fn add_net(&self) -> ActionVerdict {
         if let Some(verdict) = self.too_many_zones() {
             return verdict;
         }
@@ -426,26 +431,29 @@ impl Subject<'_> {
         if let Some(outlook) = outlook {
             match outlook.protection {
                 Protection::Possible => {}
-                Protection::Prevented(why) => return Verdict::none(UNPROTECTED, why),
+                Protection::Prevented(why) => return ActionVerdict::none(UNPROTECTED, why),
                 Protection::IgnoredHints => {
-                    return Verdict::none(IGNORED, "The data plane or a mesh ignores its hints.");
+                    return ActionVerdict::none(
+                        IGNORED,
+                        "The data plane or a mesh ignores its hints.",
+                    );
                 }
             }
-            if !outlook.doubts.is_empty() {
-                message = format!("{message} Caveat: {}.", outlook.doubts.join("; "));
+            if !outlook.traffic_caveats.is_empty() {
+                message = format!("{message} Caveat: {}.", outlook.traffic_caveats.join("; "));
             }
         }
         let change = ServiceChange::same_zone(None, true);
-        Verdict::act(Action::SafetyNet, change, "it lacks the net", message)
+        ActionVerdict::act(Action::SafetyNet, change, "it lacks the net", message)
     }
 
-    fn under_overlap(&self) -> Verdict {
+    fn under_overlap(&self) -> ActionVerdict {
         let spread = self.snapshot.tuning().spread;
         let mut verdict = self.as_it_is();
         if spread > self.snapshot.fixed_spread(self.name) && !self.row.changes {
             let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
                            the pods keep their headroom.";
-            verdict = Verdict::none("the loop narrows its spread", message);
+            verdict = ActionVerdict::none("the loop narrows its spread", message);
             verdict.end = self.in_zone_once_narrowed(self.own_spread());
         }
 
@@ -465,7 +473,7 @@ impl Subject<'_> {
 
     /// The verdict on a Service that its owner has opted in before zonewise runs, if its first
     /// hints could fill a pod.
-    fn unsafe_first_hints(&self) -> Option<Verdict> {
+    fn unsafe_first_hints(&self) -> Option<ActionVerdict> {
         let has_hints = self.state.slices.iter().any(|it| it.has_zone_hints());
         if has_hints || !self.row.changes || self.state.stored_weights().is_some() {
             return None;
@@ -497,15 +505,15 @@ impl Subject<'_> {
              zonewise writes them, {remedy}.",
             share(Some(fullest)),
         );
-        let verdict = Verdict {
+        let verdict = ActionVerdict {
             // The totals must not count a gain that is unsafe.
             first_step: self.row.now.in_zone_share,
-            ..Verdict::hindered(Hindrance::UnsafeSettings, "set a spread first", message)
+            ..ActionVerdict::hindered(WhyNoAction::UnsafeSettings, "set a spread first", message)
         };
         Some(verdict.noting_guess(&load))
     }
 
-    fn candidate(&self, candidate: &Candidate) -> Option<Verdict> {
+    fn candidate(&self, candidate: &Candidate) -> Option<ActionVerdict> {
         // Under the safety net, no later step would remove a spread that an undo has left behind.
         if self.state.starting_spread().is_some() {
             return None;
@@ -521,20 +529,20 @@ impl Subject<'_> {
         let adds_net = NetSwitch::of(self.snapshot, self.name) != NetSwitch::On
             || other_owner(self.name, self.state).is_some();
         let change = ServiceChange::same_zone(Some(field), adds_net);
-        Some(Verdict {
+        Some(ActionVerdict {
             load: Some(load),
             first_step: Some(candidate.gain.in_zone_after),
-            ..Verdict::act(Action::PreferSameZone, change, "it has headroom", message)
+            ..ActionVerdict::act(Action::PreferSameZone, change, "it has headroom", message)
         })
     }
 
-    fn gain(&self) -> Verdict {
+    fn gain(&self) -> ActionVerdict {
         if self.row.ready_endpoints < 2 {
             let pods = count(self.row.ready_endpoints, "ready pod");
-            return Verdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
+            return ActionVerdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
         }
         if let Some(obstacle) = self.snapshot.capacity().capacity.obstacle() {
-            return Verdict::none("the nodes allow no plan", obstacle.message());
+            return ActionVerdict::none("the nodes allow no plan", obstacle.message());
         }
         if let Some(verdict) = self.caveat() {
             return verdict;
@@ -553,58 +561,58 @@ impl Subject<'_> {
             || self.row.one_more_pod().is_some()
             || self.row.placement.is_some();
         if lacks_pods && self.row.category != Category::Hinted {
-            Verdict::none("too few pods in a zone", message)
+            ActionVerdict::none("too few pods in a zone", message)
         } else if self.row.category == Category::NotOptedIn {
-            Verdict::none("no gain", message)
+            ActionVerdict::none("no gain", message)
         } else {
             self.as_it_is()
         }
     }
 
     /// The verdict on a Service whose traffic new hints may not move, or whose plan is unsure.
-    fn caveat(&self) -> Option<Verdict> {
+    fn caveat(&self) -> Option<ActionVerdict> {
         if let Some(verdict) = self.too_many_zones() {
             return Some(verdict);
         }
-        for doubt in &self.row.doubts {
+        for caveat in &self.row.doubts {
             // The opt-in is what makes the data plane see the hints that the owner has asked for.
-            if doubt.is_about_unseen_opt_in() && has_unseen_opt_in(self.row) {
+            if caveat.is_about_unseen_opt_in() && has_unseen_opt_in(self.row) {
                 continue;
             }
-            let message = sentence(&doubt.summary);
-            if doubt.is_about_ignored_hints() {
-                return Some(Verdict::none(IGNORED, message));
+            let message = sentence(&caveat.summary);
+            if caveat.is_about_ignored_hints() {
+                return Some(ActionVerdict::none(IGNORED, message));
             }
-            if doubt.withholds_advice || doubt.is_about_bypass() {
+            if caveat.withholds_advice || caveat.is_about_bypass() {
                 let message = format!("{message} zonewise explain {} says more.", self.name);
-                return Some(Verdict::none(doubt.summary.clone(), message));
+                return Some(ActionVerdict::none(caveat.summary.clone(), message));
             }
         }
         if self.survey.may_refuse_clients(self.name) {
             let message = "The data plane can refuse the clients in a zone without pods, once \
                            the Service has hints.";
-            return Some(Verdict::none("a zone has no pod", message));
+            return Some(ActionVerdict::none("a zone has no pod", message));
         }
         if stays_open(self.state) {
             let message = "A port suggests connections that stay open, as with gRPC or a \
                            database. Hints can't move those away from a full pod.";
-            return Some(Verdict::none("open connections", message));
+            return Some(ActionVerdict::none("open connections", message));
         }
         if self.record.policies.sticky {
             let message = "New hints would move clients that rely on keeping their pod.";
-            return Some(Verdict::none("session affinity", message));
+            return Some(ActionVerdict::none("session affinity", message));
         }
         None
     }
 
     /// Overlap, unless its first hints could fill a pod. `plan` is the result without any start.
-    fn start_overlap(&self, plan: &OverlapPlan, reason: &'static str) -> Verdict {
+    fn start_overlap(&self, plan: &OverlapPlan, reason: &'static str) -> ActionVerdict {
         let load = match self.measure() {
             Ok(load) => load,
             Err(unknown) => return self.lacks_data(&unknown),
         };
         if let Some(caveat) = load.caveat {
-            return Verdict::hindered(Hindrance::NoData, NO_DATA, caveat);
+            return ActionVerdict::hindered(WhyNoAction::NoData, NO_DATA, caveat);
         }
         let verdict = match self.trial().safe_start(&load) {
             Some(even) => self.in_one_step(plan, &even, &load, reason),
@@ -620,18 +628,18 @@ impl Subject<'_> {
         even: &OverlapPlan,
         load: &PeakLoad,
         reason: &'static str,
-    ) -> Verdict {
+    ) -> ActionVerdict {
         let message = format!(
             "{} Overlap starts with an even load, and keeps more traffic in zone in steps that \
              fill no pod.",
             self.in_one_zone(load)
         );
         let change = ServiceChange::overlap(&plan.opt_in, None);
-        let mut verdict = Verdict {
+        let mut verdict = ActionVerdict {
             added_rewrites: plan.added_rewrites.max(even.added_rewrites),
             load: Some(*load),
             needs_safe_start: true,
-            ..Verdict::act(Action::Overlap, change, reason, message)
+            ..ActionVerdict::act(Action::Overlap, change, reason, message)
         };
         if !self.forecast_steps(&mut verdict, even, load) {
             verdict.reason = "it would gain at a lower load".into();
@@ -645,7 +653,7 @@ impl Subject<'_> {
         plan: &OverlapPlan,
         load: &PeakLoad,
         reason: &'static str,
-    ) -> Verdict {
+    ) -> ActionVerdict {
         let in_one_zone = self.in_one_zone(load);
         let too_busy = || {
             let mut pods = format!("the average pod at {}", share(Some(load.mean)));
@@ -656,7 +664,7 @@ impl Subject<'_> {
                 "{in_one_zone} With {pods}, no hints both gain and leave headroom wherever the \
                  clients are. Add pods or CPU."
             );
-            Verdict::none(TOO_BUSY, message)
+            ActionVerdict::none(TOO_BUSY, message)
         };
 
         let mut spread = None;
@@ -671,7 +679,7 @@ impl Subject<'_> {
                     "{in_one_zone} Overlap needs a spread of {least}%. Raise {SPREAD} to that, or \
                      remove it."
                 );
-                return Verdict::none("its spread is too narrow", message);
+                return ActionVerdict::none("its spread is too narrow", message);
             }
             spread = Some(least);
             first = spread_plan;
@@ -691,12 +699,12 @@ impl Subject<'_> {
             share(Some(load.busiest * first.crowding))
         );
         let change = ServiceChange::overlap(&plan.opt_in, spread);
-        Verdict {
+        ActionVerdict {
             added_rewrites: plan.added_rewrites.max(first.added_rewrites),
             load: Some(*load),
             first_step: Some(first_step),
             end: Some(end),
-            ..Verdict::act(Action::Overlap, change, reason, message)
+            ..ActionVerdict::act(Action::Overlap, change, reason, message)
         }
     }
 

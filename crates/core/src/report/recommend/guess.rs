@@ -12,8 +12,8 @@ use crate::report::{Keyword, ServiceRow};
 
 /// The guesses that speak against hints, as lowercase clauses.
 pub(super) fn guesses(row: &ServiceRow, state: &ServiceState) -> Vec<Keyword> {
-    let doubts = row.doubts.iter().filter(|it| it.is_guess());
-    let mut guesses: Vec<Keyword> = doubts.map(|it| it.summary.clone()).collect();
+    let caveats = row.doubts.iter().filter(|it| it.is_guess());
+    let mut guesses: Vec<Keyword> = caveats.map(|it| it.summary.clone()).collect();
     if stays_open(state) {
         guesses.push(STAY_OPEN.into());
     }

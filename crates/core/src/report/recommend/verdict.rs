@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::change::ServiceChange;
 use crate::report::Keyword;
-use crate::report::bypassed::bypass_doubt;
-use crate::report::full_row::{FullRow, ignored_hints_doubt};
+use crate::report::bypassed::bypass_caveat;
+use crate::report::full_row::{FullRow, ignored_hints_caveat};
 use crate::report::preview::PeakLoad;
 
 /// What to change on a Service.
@@ -27,7 +27,7 @@ pub enum Action {
 
 /// Why a Service has no action, where a report must say more than its reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Hindrance {
+pub enum WhyNoAction {
     /// Its settings are complete, and zonewise has yet to act.
     Waits,
     /// It has no hints yet, and those that its own settings ask for could fill a pod.
@@ -41,13 +41,13 @@ pub enum Hindrance {
 }
 
 /// An action, with its reason and its result.
-pub(super) struct Verdict {
+pub(super) struct ActionVerdict {
     pub action: Action,
     pub reason: Keyword,
     pub message: String,
     pub change: ServiceChange,
     pub added_rewrites: i64,
-    pub hindrance: Option<Hindrance>,
+    pub why_no_action: Option<WhyNoAction>,
     pub load: Option<PeakLoad>,
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
@@ -58,7 +58,7 @@ pub(super) struct Verdict {
     pub end: Option<f64>,
 }
 
-impl Verdict {
+impl ActionVerdict {
     pub(super) fn none(reason: impl Into<Keyword>, message: impl Into<String>) -> Self {
         Self {
             action: Action::None,
@@ -66,7 +66,7 @@ impl Verdict {
             message: message.into(),
             change: ServiceChange::default(),
             added_rewrites: 0,
-            hindrance: None,
+            why_no_action: None,
             load: None,
             assumes_one_thread: false,
             needs_safe_start: false,
@@ -77,12 +77,12 @@ impl Verdict {
     }
 
     pub(super) fn hindered(
-        hindrance: Hindrance,
+        why_no_action: WhyNoAction,
         reason: &'static str,
         message: impl Into<String>,
     ) -> Self {
         Self {
-            hindrance: Some(hindrance),
+            why_no_action: Some(why_no_action),
             ..Self::none(reason, message)
         }
     }
@@ -123,7 +123,7 @@ pub(super) struct Choice {
     pub service: Arc<str>,
     /// That of the address type with the most ready endpoints.
     pub row: FullRow,
-    pub verdict: Verdict,
+    pub verdict: ActionVerdict,
     /// The traffic in zone with the action that only a guess has ruled out.
     pub if_overruled: Option<Steps>,
     /// The part of all CPU that its pods use, as far as they count in no share.
@@ -134,7 +134,7 @@ impl Choice {
     /// `None` if the Service has no share in zone, for example because it is headless.
     pub(super) fn in_zone(&self) -> Option<Steps> {
         let planned = self.planned()?;
-        if bypass_doubt(&self.row).is_none() {
+        if bypass_caveat(&self.row).is_none() {
             return Some(planned);
         }
         let unhinted = self.row.without_hints.in_zone_share?;
@@ -148,7 +148,7 @@ impl Choice {
     /// The other end, for traffic that may bypass hints.
     pub(super) fn in_zone_if_followed(&self) -> Option<Steps> {
         match self.if_overruled {
-            Some(steps) if bypass_doubt(&self.row).is_some() => Some(steps),
+            Some(steps) if bypass_caveat(&self.row).is_some() => Some(steps),
             _ => self.planned(),
         }
     }
@@ -159,7 +159,7 @@ impl Choice {
         }
         let mut now = self.row.now.in_zone_share?;
         let mut decided = self.row.after.in_zone_share?;
-        if ignored_hints_doubt(&self.row).is_some() {
+        if ignored_hints_caveat(&self.row).is_some() {
             now = self.row.without_hints.in_zone_share?;
             decided = now;
         }

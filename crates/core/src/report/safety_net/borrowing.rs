@@ -28,9 +28,9 @@ const TOLERANCE: f64 = 0.1;
 pub(super) enum BorrowingCause {
     FixedSpread,
     Isolation,
-    /// By the newest measurement, every pod would be under the mark without the help.
+    /// By the newest measurement, every pod would be under the target without the help.
     Precaution,
-    /// By that measurement, a pod would be beyond the mark.
+    /// By that measurement, a pod would be beyond the target.
     Shortage,
     #[default]
     Unmeasured,
@@ -48,7 +48,7 @@ pub struct Borrowing {
     pub borrowed: usize,
     /// The zones of those pods.
     pub from: Vec<Arc<str>>,
-    /// False if a fixed spread or an isolation asks for the hints, or if the pods have room without them.
+    /// False if a fixed spread or an isolation asks for the hints, or if the pods have headroom without them.
     pub rescue: bool,
     /// When the rescue began, in RFC 3339. `None` unless a replica saw that.
     pub since: Option<String>,
@@ -105,7 +105,7 @@ impl Borrowing {
         let cause = match newest {
             _ if has_fixed_spread => BorrowingCause::FixedSpread,
             _ if is_split_by_isolation(snapshot, &slices) => BorrowingCause::Isolation,
-            Some(demand) if loads.iter().all(|load| *load < demand.mark) => {
+            Some(demand) if loads.iter().all(|load| *load < demand.target) => {
                 BorrowingCause::Precaution
             }
             Some(_) => BorrowingCause::Shortage,
@@ -200,7 +200,7 @@ fn would_need(pods: &Pods<'_>, zone: usize, reading: &NetReading) -> Option<f64>
     }
     let load = pods.measured_without_help(before)[zone];
     let difference = (pods.measured_without_help(newest)[zone] - load).abs();
-    if load < before.mark || before.scale != newest.scale || difference > TOLERANCE * load {
+    if load < before.target || before.scale != newest.scale || difference > TOLERANCE * load {
         return None;
     }
     Some(load)

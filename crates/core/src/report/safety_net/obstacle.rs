@@ -3,7 +3,7 @@
 
 use super::borrowing::Borrowing;
 use super::installation::{Health, NetInstallation};
-use super::{Lack, ReplicaFacts};
+use super::{ReplicaFacts, SampleProblem};
 use crate::cluster::data_plane::{IgnoringNodes, Requirement};
 use crate::decide::policy::{Cover, Net, Policy};
 use crate::report::dry_run::DryRun;
@@ -62,7 +62,7 @@ impl NetObstacle {
     pub fn message(
         &self,
         run: &DryRun<'_>,
-        lack: Option<Lack>,
+        lack: Option<SampleProblem>,
         borrowing: Option<&Borrowing>,
     ) -> String {
         // The webhook plans from the stored need, and so needs no samples.
@@ -202,26 +202,26 @@ impl NetObstacle {
         })
     }
 
-    fn in_samples(lack: Lack) -> Self {
+    fn in_samples(lack: SampleProblem) -> Self {
         let (cause, remedy) = match lack {
-            Lack::NoMetrics => (
+            SampleProblem::NoMetrics => (
                 "the pods have no current metrics",
                 "run metrics-server, and let zonewise read it with the chart value measureLoad=true",
             ),
-            Lack::NoPermission => (
+            SampleProblem::NoPermission => (
                 "zonewise may not get pods, so their CPU capacity is unknown",
                 "set the chart value readPodResources=true and wait up to ten minutes, or set \
                  zonewise.dev/cpu-capacity",
             ),
-            Lack::UnreadPods => (
+            SampleProblem::UnreadPods => (
                 "reading pods fails, so their CPU capacity is unknown",
                 "check the API server, or set zonewise.dev/cpu-capacity",
             ),
-            Lack::UnevenPorts => (
+            SampleProblem::UnevenPorts => (
                 "the ports have different endpoints, so the load does not show each zone's demand",
                 "give all pods the same ports",
             ),
-            Lack::UncountedZone => (
+            SampleProblem::UncountedZone => (
                 "some pods run in a zone without counted nodes",
                 "move those pods, or let their nodes count",
             ),

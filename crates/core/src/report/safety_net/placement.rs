@@ -1,6 +1,6 @@
 //! Pods that the safety net can't help because of where they run.
 //!
-//! These are doubts and not obstacles. Other regions still get help, and a Service without hints
+//! These are caveats and not obstacles. Other regions still get help, and a Service without hints
 //! spreads its traffic over all pods.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use crate::cluster::slice::HintSet;
 use crate::report::dry_run::DryRun;
 
 /// Why the loss of a pod may get no help, as sentences.
-pub(super) fn doubt(run: &DryRun<'_>) -> Option<&'static str> {
+pub(super) fn caveat(run: &DryRun<'_>) -> Option<&'static str> {
     let endpoints = run.after.iter().flat_map(|slice| &slice.endpoints);
     let ready = endpoints.filter(|it| it.ready);
     // Kubernetes gives such a pod no hint, but a plan of zonewise can.

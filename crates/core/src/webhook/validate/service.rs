@@ -13,7 +13,7 @@ use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Metadata, Service, Wire as _};
 use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::opt_in::OptInChange;
-use crate::decide::policy::{Cover, Gap, Policy};
+use crate::decide::policy::{Cover, CoverGap, Policy};
 use crate::decide::service::{ServiceDecision, decide_service};
 use crate::decide::{Decision, Snapshot, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
@@ -162,7 +162,7 @@ fn unused_parameters(
     for key in on_services() {
         let has_effect = match key {
             HEURISTIC | SAFETY_NET => true,
-            WEIGHTS_FROM => cover == Some(Cover::Unprotected(Gap::WeightsFromCapacity)),
+            WEIGHTS_FROM => cover == Some(Cover::Unprotected(CoverGap::WeightsFromCapacity)),
             _ => false,
         };
         if !has_effect && value(metadata, key).is_some() {

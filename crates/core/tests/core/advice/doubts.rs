@@ -7,7 +7,7 @@ use zonewise_core::cluster::changes::Subscriber;
 use zonewise_core::cluster::selector::Selector;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::files::Objects;
-use zonewise_core::internal::has_doubted_gain;
+use zonewise_core::internal::has_uncertain_gain;
 use zonewise_core::report::{Category, Depth, RemedyReport, Reporter, ServiceReport};
 use zonewise_core::settings::Settings;
 
@@ -91,7 +91,7 @@ fn a_service_that_is_opted_in_keeps_its_hints_and_names_the_taints() {
 
 #[test]
 fn only_taints_that_reserve_nodes_and_shift_the_shares_are_a_doubt() {
-    for (key, effect, is_doubt) in [
+    for (key, effect, is_about_traffic) in [
         ("batch", "NoExecute", true),
         ("batch", "PreferNoSchedule", false),
         ("node.kubernetes.io/disk-pressure", "NoSchedule", false),
@@ -103,7 +103,7 @@ fn only_taints_that_reserve_nodes_and_shift_the_shares_are_a_doubt() {
         }
         assert_eq!(
             !doubts(&web(&objects)).is_empty(),
-            is_doubt,
+            is_about_traffic,
             "{key} {effect}"
         );
     }
@@ -374,7 +374,7 @@ fn connections_that_stay_open_doubt_a_gain_but_not_its_dollars() {
             json!([{"name": "api", "port": 80}, {"name": name, "port": number}]);
         let service = web(&objects);
         assert_advised(&service, expected);
-        assert_eq!(has_doubted_gain(&service.row), !expected.is_empty());
+        assert_eq!(has_uncertain_gain(&service.row), !expected.is_empty());
         assert!(!service.row.may_bypass_hints());
     }
 }

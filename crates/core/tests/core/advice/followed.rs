@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_core::internal::{IgnoringNodes, Requirement, has_doubted_gain};
+use zonewise_core::internal::{IgnoringNodes, Requirement, has_uncertain_gain};
 use zonewise_core::load::{MARGIN, TOLERANCE};
 use zonewise_core::report::{
     Depth, Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort,
@@ -384,6 +384,6 @@ fn where_all_nodes_ignore_hints_no_gain_is_firm_and_no_overload_is_planned() {
         for printed in [row.now, row.after] {
             assert_gives(&scene.loads(&weights), printed, ROUNDING, &case);
         }
-        assert!(has_doubted_gain(&row) && !row.lacks_ceiling(), "{case}");
+        assert!(has_uncertain_gain(&row) && !row.lacks_ceiling(), "{case}");
     }
 }

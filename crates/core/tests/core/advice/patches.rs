@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::internal::{Flaw, FullRow, RowFacts};
+use zonewise_core::internal::{FullRow, ObjectFault, RowFacts};
 use zonewise_core::report::{Depth, QualityReport, ServicePatch};
 
 use super::scene::{Scene, Seen, WEB, WEIGHTS_FROM};
@@ -80,8 +80,8 @@ fn the_flaw_of_a_row_survives_the_json_of_a_list_and_of_a_patch() {
     let mut scene = annotated(json!({}));
     scene.objects.slices[0]["ports"] = json!([]);
     let row = scene.with_survey(|it| it.rows(WEB, Depth::Remedies).remove(0));
-    assert_eq!(row.facts.flaw, Some(Flaw::NoPortNumber));
-    assert_eq!(row.flaw(), Some(Flaw::NoPortNumber.brief()));
+    assert_eq!(row.facts.flaw, Some(ObjectFault::NoPortNumber));
+    assert_eq!(row.flaw(), Some(ObjectFault::NoPortNumber.brief()));
 
     let read = |json: Value| serde_json::from_value::<FullRow>(json).unwrap();
     assert_eq!(read(json!(row)), row);

@@ -10,7 +10,7 @@ use zonewise_core::cluster::slice::MANAGED_BY_LABEL;
 use zonewise_core::cluster::tuning::TUNING;
 use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::{Cover, Gap, SAFETY_NET};
+use zonewise_core::internal::{Cover, CoverGap, SAFETY_NET};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::{Validation, WeightsFrom};
 use zonewise_core::webhook::validate::validate;
@@ -179,12 +179,12 @@ fn a_service_that_the_net_cannot_protect_keeps_the_hints_of_kubernetes() {
     for (mut env, gap) in [
         (
             net(&json!({ZONE_WEIGHTS: "a=9,b=1"}), &none),
-            Gap::ZoneWeights,
+            CoverGap::ZoneWeights,
         ),
-        (net(&json!({CALLERS: "front"}), &none), Gap::Callers),
-        (net(&by_capacity, &none), Gap::WeightsFromCapacity),
-        (net(&none, &by_capacity), Gap::WeightsFromCapacity),
-        (by_query, Gap::NoCpuSamples),
+        (net(&json!({CALLERS: "front"}), &none), CoverGap::Callers),
+        (net(&by_capacity, &none), CoverGap::WeightsFromCapacity),
+        (net(&none, &by_capacity), CoverGap::WeightsFromCapacity),
+        (by_query, CoverGap::NoCpuSamples),
     ] {
         env.measure();
         assert_eq!(env.cover(), Some(Cover::Unprotected(gap)));
@@ -193,7 +193,10 @@ fn a_service_that_the_net_cannot_protect_keeps_the_hints_of_kubernetes() {
     let remedied = net(&json!({WEIGHTS_FROM: "load"}), &by_capacity);
     assert_eq!(remedied.cover(), Some(Cover::Protected));
     let maybe_off = net(&none, &json!({MODE: "Of"}));
-    assert_eq!(maybe_off.cover(), Some(Cover::Unprotected(Gap::NoDecision)));
+    assert_eq!(
+        maybe_off.cover(),
+        Some(Cover::Unprotected(CoverGap::NoDecision))
+    );
 }
 
 #[test]
@@ -204,7 +207,10 @@ fn a_mistyped_heuristic_leaves_a_service_unprotected() {
         json!({TOPOLOGY_MODE: "zonewise.dev/Overlapp"}),
     ] {
         for mut env in [net(&typo, &none), net(&none, &typo)] {
-            assert_eq!(env.cover(), Some(Cover::Unprotected(Gap::InvalidHeuristic)));
+            assert_eq!(
+                env.cover(),
+                Some(Cover::Unprotected(CoverGap::InvalidHeuristic))
+            );
             env.options.safety_net = false;
             assert_eq!(env.cover(), None);
         }
@@ -219,7 +225,10 @@ fn a_foreign_slice_gets_no_hints_even_in_its_first_write() {
         env.measure();
         assert_eq!(env.verdict(&foreign), LEFT);
         env.add(foreign);
-        assert_eq!(env.cover(), Some(Cover::Unprotected(Gap::ForeignSlices)));
+        assert_eq!(
+            env.cover(),
+            Some(Cover::Unprotected(CoverGap::ForeignSlices))
+        );
         assert_eq!(env.verdict(&sent(LOST_POD)), LEFT);
     }
 }

@@ -15,7 +15,8 @@ use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::internal::{
-    Health, Lack, NetInstallation, ReplicaFacts, RescueChange, Rescues, Sighting, SlowSamples,
+    Health, NetInstallation, ReplicaFacts, RescueChange, Rescues, SampleProblem, Sighting,
+    SlowSamples,
 };
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
 use zonewise_core::report::{HoldReport, ServiceLoad};
@@ -100,16 +101,16 @@ impl Entry {
         self.state.as_ref()?.reason.as_ref()
     }
 
-    fn lack(&self) -> Option<Lack> {
+    fn lack(&self) -> Option<SampleProblem> {
         if self.lacks_samples && self.is_source_at_fault {
-            return Some(Lack::NoMetrics);
+            return Some(SampleProblem::NoMetrics);
         }
         if self.busiest_share.is_some() {
             return None;
         }
         match self.pods_problem? {
-            Cause::Forbidden => Some(Lack::NoPermission),
-            _ => Some(Lack::UnreadPods),
+            Cause::Forbidden => Some(SampleProblem::NoPermission),
+            _ => Some(SampleProblem::UnreadPods),
         }
     }
 
@@ -229,7 +230,7 @@ impl LoadStore {
         let loads = self.loads();
         let mut lack = loads.services.get(service).and_then(|entry| entry.lack());
         if loads.unavailable.is_some() {
-            lack = Some(Lack::NoMetrics);
+            lack = Some(SampleProblem::NoMetrics);
         }
         let health = if loads.lacks_webhook {
             Health::NoWebhook

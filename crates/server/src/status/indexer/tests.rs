@@ -282,13 +282,13 @@ async fn rows_records_and_totals_agree_after_each_measurement() {
 #[test]
 fn a_row_notices_a_headless_twin_and_the_bytes_that_lift_that_doubt() {
     let (mut writer, mut indexer) = start();
-    let is_doubted =
+    let is_uncertain =
         |indexer: &mut Indexer| indexer.settle()["shop/web"].rows[0].may_bypass_hints();
-    assert!(!is_doubted(&mut indexer));
+    assert!(!is_uncertain(&mut indexer));
     let mut twin = service("api", "Auto");
     twin["spec"]["clusterIP"] = "None".into();
     writer.apply_service(&from_value(twin).unwrap());
-    assert!(is_doubted(&mut indexer));
+    assert!(is_uncertain(&mut indexer));
     for is_measured in [true, false] {
         let rate = ServiceRate {
             total: 10.0,
@@ -302,8 +302,8 @@ fn a_row_notices_a_headless_twin_and_the_bytes_that_lift_that_doubt() {
         );
         let table = TrafficTable::new(&writer.cluster(), &rates, Price::default());
         indexer.state.set_sample_traffic(table);
-        assert_eq!(is_doubted(&mut indexer), !is_measured);
+        assert_eq!(is_uncertain(&mut indexer), !is_measured);
     }
     writer.remove_slice("shop/api");
-    assert!(!is_doubted(&mut indexer));
+    assert!(!is_uncertain(&mut indexer));
 }

@@ -11,7 +11,7 @@ use crate::load::is_overload;
 use crate::planner::capacity::Exclusion;
 use crate::report::advice::Advice;
 use crate::report::advice::demand::{nodes_left_out, ready};
-use crate::report::advice::judge::{Source, Verdict};
+use crate::report::advice::judge::{ChangeVerdict, Source};
 use crate::report::command::weights_value;
 use crate::report::dependence::Dependence;
 use crate::report::node_notes::{self, capacity_as_weights, isolation, tainted_share, zone_names};
@@ -109,7 +109,7 @@ pub(super) fn tainted_nodes(advice: &Advice<'_>) -> Option<String> {
 pub(super) fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     let mut rejected = advice.rejected.iter();
     let rejects_suggestion =
-        rejected.any(|it| matches!(it.verdict, Verdict::Rejected(Source::Uncordoned, _)));
+        rejected.any(|it| matches!(it.verdict, ChangeVerdict::Rejected(Source::Uncordoned, _)));
     if !rejects_suggestion && !overloads_without_cordoned_zones(advice) {
         return None;
     }
@@ -164,7 +164,7 @@ pub(super) fn windows_nodes(advice: &Advice<'_>) -> Option<String> {
     if advice.ready == 0 || !run.is_proxied() || !is_by_capacity {
         return None;
     }
-    // That doubt says the same.
+    // That caveat says the same.
     if mostly_windows(advice).is_some() {
         return None;
     }
@@ -175,7 +175,7 @@ pub(super) fn windows_nodes(advice: &Advice<'_>) -> Option<String> {
 pub(super) fn mostly_windows(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let capacity = run.snapshot.capacity();
-    // Callers show where the clients run. Without usable zones, there is no gain to doubt.
+    // Callers show where the clients run. Without usable zones, there is no gain to caveat.
     let has_callers = run.params.as_ref().is_some_and(|it| it.callers.is_some());
     if has_callers || capacity.capacity.obstacle().is_some() {
         return None;
