@@ -35,7 +35,7 @@ use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{Platform, Recommendation};
+use zonewise_core::internal::{NetInstallation, Platform, Recommendation};
 use zonewise_core::report::{Filter, Price, SourceObjects};
 
 /// The arguments that say what to read.
@@ -86,6 +86,7 @@ pub(super) struct ListedCluster {
 /// What the installation has, whatever the flags of this run say.
 #[derive(Clone, Copy)]
 pub(super) struct InstalledFlags {
+    pub state: NetInstallation,
     pub has_net: bool,
     /// Whether the chart has given it no permission to read the pods' metrics.
     pub lacks_metrics_role: bool,
@@ -202,6 +203,7 @@ impl View {
         let installed = discovery.installed().map(|installed| {
             let has_net = matches!(installed.flag("safety-net"), Some("" | "true"));
             InstalledFlags {
+                state: surveyor.installation,
                 has_net,
                 // The chart grants the permission for any of these three settings.
                 lacks_metrics_role: installed.flag("measure-load") == Some("false")

@@ -182,8 +182,10 @@ impl Candidates<'_> {
 
     /// By the installation's own settings, whatever the flags of this run say.
     fn is_net_on(&self, candidate: &Candidate) -> bool {
-        let installation = self.view.surveyor.installation;
-        if installation.health != Health::Running {
+        let Some(installed) = self.view.installed else {
+            return false;
+        };
+        if installed.state.health != Health::Running {
             return false;
         }
         let cluster = self.survey.cluster;
@@ -192,13 +194,9 @@ impl Candidates<'_> {
             return false;
         };
         let mut settings = self.survey.settings.clone();
-        settings.mode = installation.mode.unwrap_or(Mode::Active);
+        settings.mode = installed.state.mode.unwrap_or(Mode::Active);
         let namespace = cluster.namespace(split(name).0);
-        let switch = NetSwitch::cached(
-            cluster,
-            name,
-            self.view.installed.is_some_and(|it| it.has_net),
-        );
+        let switch = NetSwitch::cached(cluster, name, installed.has_net);
         let policy = switch.policy(name, &service, namespace.as_deref(), &settings);
         switch == NetSwitch::On && policy.mode == Mode::Active
     }
