@@ -27,6 +27,17 @@ pub(super) struct Losses<'a> {
     pub demand: &'a Demand,
 }
 
+/// The loss of one pod in a zone. The figures are those of the fullest pod.
+struct Loss {
+    zone: Arc<str>,
+    /// Under Kubernetes' hints.
+    routes: Routes,
+    alone: f64,
+    /// Under the hints that zonewise decides.
+    helped: f64,
+    lends_for_thread: bool,
+}
+
 impl Losses<'_> {
     pub(super) fn forecast(
         &self,
@@ -38,67 +49,29 @@ impl Losses<'_> {
             Protection::Prevented(why) => Some(why.clone()),
             Protection::IgnoredHints => return Err(NoForecast::Routing),
         };
-        let demand = self.demand;
-        let borrows_now =
-            unprotected.is_none() && differs_from_fallback(&self.decided(&self.snapshot));
-        let mut lends_for_thread = borrows_now && self.fills_only_a_thread(|it| it.most_cores);
-
+        let is_protected = unprotected.is_none();
         let zones = ZonePods::all(&self.snapshot);
         let dead = dead_pods(&self.snapshot);
-        let mut lost_in = None;
-        let mut alone = 0.0;
-        let mut helped: f64 = 0.0;
-        let mut after_losses = Vec::new();
-        for zone in &zones {
-            // The loss of a pod that counts as dead would change no forecast.
-            let Some(&pod) = zone.pods.iter().max_by_key(|pod| !dead.contains(pod)) else {
-                continue;
-            };
-            let sent = without_pods(&self.snapshot, &[pod]);
-            let routes = Routes::of(&sent, self.settings)?;
-            let fullest = routes.fullest(demand);
-            if fullest > alone - ROUNDING {
-                alone = fullest;
-                lost_in = Some(zone.name.clone());
-            }
-
-            let stored = match unprotected {
-                None => self.decided(&sent),
-                Some(_) => sent,
-            };
-            helped = helped.max(Routes::of(&stored, self.settings)?.fullest(demand));
-            lends_for_thread |=
-                differs_from_fallback(&stored) && self.fills_only_a_thread(|it| routes.cores(it));
-            after_losses.push(routes);
-        }
+        let losses = self.lose_a_pod_in_each(&zones, &dead, is_protected)?;
+        // Of equal losses, the last one is named.
+        let worse = |worst: &Loss, next: &Loss| next.alone > worst.alone - ROUNDING;
+        let worst = losses
+            .iter()
+            .reduce(|worst, next| if worse(worst, next) { next } else { worst });
+        let worst = worst.ok_or(Silence::UncountedZone)?;
+        let helped = losses.iter().map(|it| it.helped).fold(0.0, f64::max);
 
         // The figures so far take pods with the same hints for equal. But a loss relieves no pod,
         // and no hints move what one pod does on top of its peers.
-        let if_pod_lost = demand.fullest.max(alone);
-        let at_peak = |peaks: &Peaks| {
-            let fullest = demand.highest(|container| {
-                let cores = after_losses
-                    .iter()
-                    .map(|it| it.cores_at_peak(container, peaks.cores(container)));
-                cores.fold(peaks.cores(container), f64::max) / container.capacity
-            });
-            fullest.max(if_pod_lost)
-        };
+        let demand = self.demand;
+        let if_pod_lost = demand.fullest.max(worst.alone);
         let mut with_net = helped;
-        if demand.has_hot_pod || helped > alone - ROUNDING {
+        if demand.has_hot_pod || helped > worst.alone - ROUNDING {
             with_net = with_net.max(demand.fullest);
         }
-        let risk = if if_pod_lost < FULL {
-            Risk::None
-        } else if unprotected.is_some() {
-            Risk::Unprotected
-        } else if helped >= FULL {
-            Risk::NeedsPods
-        } else if with_net >= FULL {
-            Risk::HotPod
-        } else {
-            Risk::NeedsNet
-        };
+        let at_peak = |peaks| self.at_peak(&losses, peaks).max(if_pod_lost);
+        let borrows_now = is_protected && differs_from_fallback(&self.decided(&self.snapshot));
+        let lends_now = borrows_now && self.fills_only_a_thread(|it| it.most_cores);
         Ok(LossForecast {
             service: self.name.clone(),
             pods: ZonePods::counts(&zones),
@@ -109,15 +82,57 @@ impl Losses<'_> {
             if_node_lost: self
                 .if_node_lost(&zones, &dead)
                 .map(|it| it.max(if_pod_lost)),
-            lost_in: lost_in.ok_or(Silence::UncountedZone)?,
+            lost_in: worst.zone.clone(),
             with_net,
-            risk,
+            risk: risk(if_pod_lost, is_protected, helped, with_net),
             has_traffic_caveat: !outlook.traffic_caveats.is_empty(),
             borrows_now,
             borrows_already: differs_from_fallback(&self.snapshot),
             capacity_assumed: demand.is_capacity_assumed,
             unprotected,
-            lends_for_thread,
+            lends_for_thread: lends_now || losses.iter().any(|it| it.lends_for_thread),
+        })
+    }
+
+    fn lose_a_pod_in_each(
+        &self,
+        zones: &[ZonePods],
+        dead: &BTreeSet<PodId>,
+        is_protected: bool,
+    ) -> Result<Vec<Loss>, Silence> {
+        let mut losses = Vec::new();
+        for zone in zones {
+            // The loss of a pod that counts as dead would change no forecast.
+            let Some(&pod) = zone.pods.iter().max_by_key(|pod| !dead.contains(pod)) else {
+                continue;
+            };
+            let sent = without_pods(&self.snapshot, &[pod]);
+            let routes = Routes::of(&sent, self.settings)?;
+            let stored = if is_protected {
+                self.decided(&sent)
+            } else {
+                sent
+            };
+            losses.push(Loss {
+                zone: zone.name.clone(),
+                alone: routes.fullest(self.demand),
+                helped: Routes::of(&stored, self.settings)?.fullest(self.demand),
+                lends_for_thread: differs_from_fallback(&stored)
+                    && self.fills_only_a_thread(|it| routes.cores(it)),
+                routes,
+            });
+        }
+        Ok(losses)
+    }
+
+    /// The worst of the `losses` under Kubernetes' hints, once the traffic has grown to the `peaks`.
+    fn at_peak(&self, losses: &[Loss], peaks: &Peaks) -> f64 {
+        self.demand.highest(|container| {
+            let peak = peaks.cores(container);
+            let cores = losses
+                .iter()
+                .map(|it| it.routes.cores_at_peak(container, peak));
+            cores.fold(peak, f64::max) / container.capacity
         })
     }
 
@@ -151,6 +166,21 @@ impl Losses<'_> {
             planned.push(Arc::new(decision.apply(&with_kubernetes_hints(slice))));
         }
         snapshot.with_slices(planned)
+    }
+}
+
+/// `helped` is like `with_net`, without what one pod does on top of its peers.
+fn risk(if_pod_lost: f64, is_protected: bool, helped: f64, with_net: f64) -> Risk {
+    if if_pod_lost < FULL {
+        Risk::None
+    } else if !is_protected {
+        Risk::Unprotected
+    } else if helped >= FULL {
+        Risk::NeedsPods
+    } else if with_net >= FULL {
+        Risk::HotPod
+    } else {
+        Risk::NeedsNet
     }
 }
 
