@@ -2,6 +2,10 @@
 
 use std::error::Error;
 
+/// A name such as `NotOptedIn`. It is a string, so that an old client can read names that a newer server adds.
+#[doc(hidden)]
+pub type Keyword = std::borrow::Cow<'static, str>;
+
 /// How many nodes, endpoints or namespaces a message lists.
 pub const MAX_LISTED: usize = 3;
 

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::isolation::{self, IsolatedZoneReport};
-use super::{Keyword, node_notes, notes, unfit_nodes};
+use super::{node_notes, notes, unfit_nodes};
 use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::planner::capacity::{Exclusion, InsufficientNode, Measure, Zone};
 use crate::planner::counts::ratio;
 use crate::planner::reason::{Reason, ReasonName};
+use crate::words::Keyword;
 
 /// The zones' shares, and any node problems that affect them.
 #[derive(Debug, Serialize, Deserialize)]

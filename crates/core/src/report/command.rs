@@ -1,7 +1,7 @@
 //! The shell commands that reports print.
 
-use super::split;
 use crate::cluster::selector::is_name;
+use crate::cluster::split;
 use crate::decide::opt_in::AnnotationChange;
 use crate::planner::counts::gcd;
 use crate::words::printable;

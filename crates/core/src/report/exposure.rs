@@ -10,7 +10,7 @@ use super::dependence::Dependence;
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::row::Category;
-use super::{Depth, Keyword, Survey};
+use super::survey::{Depth, Survey};
 use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{Location, SliceRecord};
@@ -18,6 +18,7 @@ use crate::decide::endpoint_set::{EndpointSet, Member};
 use crate::planner::kube_proxy::RoutedEndpoint;
 use crate::planner::reason::Reason;
 use crate::settings::Mode;
+use crate::words::Keyword;
 
 const NO_ENDPOINT_ELSEWHERE: &str = "NoEndpointElsewhere";
 

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::Category;
 use super::advice::Advice;
 use super::dry_run::DryRun;
 use super::gaps;
 use super::measured::MeasuredReport;
 use super::recommended::Recommended;
+use super::row::Category;
 use super::safety_net::NetReport;
 use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;

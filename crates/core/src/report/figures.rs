@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::Keyword;
 use super::dry_run::DryRun;
 use super::regions::RegionalReport;
 use super::{endpoint_loads, summary};
@@ -21,7 +20,7 @@ use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
 use crate::planner::keep::Quality;
 use crate::planner::kube_proxy::TrafficMode;
-use crate::words::looks_even;
+use crate::words::{Keyword, looks_even};
 
 /// The effect of hints on traffic.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]

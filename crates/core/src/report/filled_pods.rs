@@ -5,10 +5,9 @@
 
 use serde::Serialize;
 
-use super::Depth;
 use super::dependence::Dependence;
 use super::dry_run::DryRun;
-use super::survey::Survey;
+use super::survey::{Depth, Survey};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::utilization::BUSY;
 use crate::load::MARGIN;

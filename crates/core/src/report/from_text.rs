@@ -2,7 +2,8 @@
 
 use super::facts::{ObjectFault, RowFacts};
 use super::full_row::FullRow;
-use super::{Reporter, ServiceRow};
+use super::reporter::Reporter;
+use super::row::ServiceRow;
 use crate::cluster::utilization::Pressure;
 
 impl ServiceRow {

@@ -10,7 +10,7 @@ use super::recommended::Recommended;
 use super::safety_net::NetReport;
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
-use super::{Depth, Report, Survey};
+use super::survey::{Depth, Survey};
 
 /// A [`ServiceReport`] with the keys that it has no field for. It dereferences to that record.
 #[derive(Debug, Serialize, Deserialize)]
@@ -94,11 +94,5 @@ impl Deref for FullRecord {
 impl DerefMut for FullRecord {
     fn deref_mut(&mut self) -> &mut ServiceReport {
         &mut self.record
-    }
-}
-
-impl From<Report<FullRecord>> for Report {
-    fn from(report: Report<FullRecord>) -> Self {
-        report.map(|all| all.into_iter().map(|it| it.record).collect())
     }
 }

@@ -3,75 +3,19 @@
 //! The rules take the cache for the whole cluster: without Nodes no zone has capacity, and without slices no endpoint is
 //! ready. For files, a decision that rests on such an absence is withdrawn.
 
-use std::collections::{HashMap, HashSet};
-
-use super::capacity::CapacityReport;
 use super::dry_run::DryRun;
-use super::split;
+use super::known_gaps::Gaps;
+use crate::cluster::split;
 use crate::decide::{Action, Verdict};
-use crate::files::{Input, Problem, Warning};
-use crate::planner::reason::{Reason, ReasonName};
+use crate::files::{Problem, Warning};
+use crate::planner::reason::Reason;
 
 /// [`Problem::OtherVersion`] in a few words.
 pub(super) const SKIPPED: &str = "input has a skipped object";
 
-/// What files lack. The default is for a whole cluster.
-#[derive(Debug, Default)]
-pub(super) struct Gaps<'a> {
-    no_nodes: bool,
-    no_slices: bool,
-    /// The Services with a selector. Kubernetes gives each at least one slice, even without pods.
-    selecting: Option<&'a HashSet<String>>,
-    /// By `namespace/name` of a Service.
-    warnings: HashMap<String, Vec<&'a Warning>>,
-    /// The shares of all Services depend on these.
-    skipped_nodes: Vec<&'a Warning>,
-    /// By name. Their annotations apply to the Services in them.
-    skipped_namespaces: HashMap<&'a str, &'a Warning>,
-    /// Set if the Services and slices of a cluster were listed only in this namespace.
-    pub only_namespace: Option<&'a str>,
-}
-
 impl<'a> Gaps<'a> {
-    pub fn of(input: &'a Input) -> Self {
-        let mut warnings: HashMap<_, Vec<_>> = HashMap::new();
-        let mut skipped_nodes = Vec::new();
-        let mut skipped_namespaces = HashMap::new();
-        for warning in &input.warnings {
-            if let Some(service) = warning.service() {
-                warnings.entry(service).or_default().push(warning);
-            } else if warning.problem == Problem::OtherVersion {
-                match warning.object() {
-                    Some(("Node", _)) => skipped_nodes.push(warning),
-                    Some(("Namespace", name)) => {
-                        skipped_namespaces.insert(name, warning);
-                    }
-                    _ => {}
-                }
-            }
-        }
-        let has = |problem| input.warnings.iter().any(|it| it.problem == problem);
-        Self {
-            no_nodes: has(Problem::NoNodes),
-            no_slices: has(Problem::NoSlices),
-            selecting: Some(&input.selecting),
-            warnings,
-            skipped_nodes,
-            skipped_namespaces,
-            only_namespace: None,
-        }
-    }
-
     fn needs_slices(&self, service: &str) -> bool {
         self.selecting.is_some_and(|all| all.contains(service))
-    }
-
-    /// Replaces the reason of a capacity that is unusable only because the files have no Nodes.
-    pub fn correct(&self, capacity: &mut CapacityReport) {
-        if self.no_nodes {
-            capacity.reason = Some(ReasonName::IncompleteInput.as_str().into());
-            capacity.message = Some(Problem::NoNodes.sentence(""));
-        }
     }
 
     /// Leaves the slices as they are, if the Service is planned and the plan needs what is missing.
@@ -159,14 +103,6 @@ impl<'a> Gaps<'a> {
                 || self.only_namespace.is_some_and(|it| it != split(caller).0)
                 || (self.needs_slices(caller) && !has_slices(caller))
         })
-    }
-
-    pub fn has(&self, service: &str, problem: Problem) -> bool {
-        self.about(service).any(|it| it.problem == problem)
-    }
-
-    fn about(&self, service: &str) -> impl Iterator<Item = &'a Warning> {
-        self.warnings.get(service).into_iter().flatten().copied()
     }
 }
 

@@ -4,36 +4,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::Keyword;
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::gaps;
+use super::observer::{HoldReport, ServiceLoad};
 use crate::files::Problem;
 use crate::load::judge::overload_limit::OverloadLimit;
-use crate::load::{Fit, Hold, Measurement, Silence};
+use crate::load::{Fit, Silence};
 use crate::planner::reason::ReasonName;
 use crate::words;
-
-/// What a [`Reporter`](super::Reporter) knows about the load of a Service.
-#[derive(Debug, Clone, PartialEq)]
-pub struct ServiceLoad {
-    /// What the newest samples say.
-    pub measurement: Measurement,
-    /// Why weights that follow the load stay as they are.
-    pub hold: Option<Hold>,
-    /// Whether the samples were read once. Otherwise they are the newest window of the leader.
-    pub is_one_sample: bool,
-}
-
-impl ServiceLoad {
-    /// The zone whose load fell far below that of the others.
-    pub(super) fn failing_zone(&self) -> Option<&Arc<str>> {
-        match &self.hold {
-            Some(Hold::ZoneCollapsed { zone, .. }) => Some(zone),
-            _ => None,
-        }
-    }
-}
+use crate::words::Keyword;
 
 /// The measured load of a Service under its stored hints. All of its address types have the same figures.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -197,15 +177,6 @@ fn about_pods(fit: &Fit) -> String {
 /// Zones with their shares, from 0 to 1. In JSON, this is an object. A map would take four times the memory.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Shares(pub Box<[(Arc<str>, f64)]>);
-
-/// Why the weights stay.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct HoldReport {
-    /// A name such as `ZoneCollapsed`.
-    pub reason: Keyword,
-    /// A lowercase clause.
-    pub message: String,
-}
 
 impl Serialize for Shares {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use jiff::SignedDuration;
 
-use super::measured::ServiceLoad;
-use super::{Filter, split};
+use super::filter::Filter;
+use super::observer::ServiceLoad;
 use crate::cluster::samples::Samples;
 use crate::cluster::sampling::Sampling;
+use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::cluster::utilization::Utilizations;
 use crate::decide::Snapshot;

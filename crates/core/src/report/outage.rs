@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::dry_run::DryRun;
 use super::safety_net::pods::Pods;
-use super::{Keyword, command, regions};
+use super::{command, regions};
 use crate::cluster::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
 use crate::cluster::data_plane::Requirement;
 use crate::cluster::namespace::NamespaceRecord;
@@ -27,7 +27,7 @@ use crate::load::judge::overload_limit::fullest;
 use crate::load::{MARGIN, is_overload, would_be_busy};
 use crate::planner::heuristic::Heuristic;
 use crate::settings::Settings;
-use crate::words::{busiest, looks_even};
+use crate::words::{Keyword, busiest, looks_even};
 
 /// The routing of a Service while zonewise is down.
 #[derive(Debug, Serialize, Deserialize)]

@@ -33,12 +33,15 @@ use self::verdict::{ActionVerdict, Choice};
 pub use self::weights::Weighing;
 use self::weights::Weights;
 use super::bypassed::bypass_caveat;
+use super::filter::Filter;
 use super::preview::PeakLoad;
 use super::recommended::{Recommended, RecommendedActions};
-use super::{Filter, Keyword, Survey, split};
+use super::survey::Survey;
 use crate::cluster::annotations::FOLLOWS_HINTS;
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::rewrite_limit::{MAX_REWRITES, fits_rewrite_limit};
+use crate::cluster::split;
+use crate::words::Keyword;
 
 /// A caveat names a Service that the totals leave out if its pods use this part of all CPU.
 const LARGE: f64 = 0.05;

@@ -5,8 +5,7 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::Keyword;
-use crate::words::share;
+use crate::words::{Keyword, share};
 
 /// By `namespace/name`.
 pub type RecommendedActions = HashMap<String, Recommended>;

@@ -1,16 +1,22 @@
 //! The released way to build reports. It only adapts a [`Survey`].
 
+use super::document::Report;
 use super::exposure::{Exposure, Reservation};
-use super::safety_net::installation::NetInstallation;
-use super::survey::{Loads, Observer, Platform, Survey};
-use super::{
-    Depth, Filter, FullRecord, Report, ServiceFallback, ServiceLoad, ServicePatch, ServiceReport,
-    ServiceRow, Sort, SourceObjects, TrafficTable,
-};
+use super::filter::Filter;
+use super::full_record::FullRecord;
+use super::list::Sort;
+use super::observer::{NetInstallation, ServiceLoad};
+use super::outage::ServiceFallback;
+use super::patch::ServicePatch;
+use super::row::ServiceRow;
+use super::service::ServiceReport;
+use super::source::SourceObjects;
+use super::survey::{Depth, Loads, Observer, Platform, Survey};
+use super::traffic::TrafficTable;
 use crate::cluster::data_plane::DataPlane;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Cluster;
-use crate::files::Warning;
+use crate::files::{Objects, Warning};
 use crate::settings::Settings;
 
 /// Builds reports from the cache.
@@ -30,6 +36,17 @@ pub struct Reporter<'a> {
     pub loads: &'a dyn Fn(&str) -> Option<ServiceLoad>,
     /// The measured bytes. They rank and price Services, and change no decision.
     pub traffic: Option<&'a TrafficTable>,
+}
+
+impl Report {
+    /// Builds a report with remedies but no trade-offs, sorted by name. `cluster` must be loaded from `objects`.
+    pub fn new(cluster: &Cluster, settings: &Settings, objects: &Objects, filter: &Filter) -> Self {
+        let reporter = Reporter {
+            source: Some(&SourceObjects::new(objects)),
+            ..Reporter::new(cluster, settings, Depth::Remedies)
+        };
+        reporter.full(filter, Sort::Name)
+    }
 }
 
 /// A reporter assumes that zonewise runs, and that the data plane follows every hint.

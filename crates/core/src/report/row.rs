@@ -15,13 +15,15 @@ use super::figures::{QualityReport, ServiceFigures};
 use super::gaps;
 use super::measured::MeasuredReport;
 use super::recommended::Recommended;
+use super::survey::Depth;
 use super::traffic::TrafficReport;
 use super::weights::uses_learned_weights;
-use super::{Depth, Keyword, split};
+use crate::cluster::split;
 use crate::cluster::utilization::Pressure;
 use crate::decide::{Decision, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
 use crate::settings::Mode;
+use crate::words::Keyword;
 
 /// The decision for a Service's endpoints of one address type, and its effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -12,7 +12,6 @@
 //! No state waits. The alert does.
 
 pub(crate) mod borrowing;
-pub(crate) mod installation;
 mod obstacle;
 mod placement;
 pub(super) mod pods;
@@ -22,17 +21,14 @@ pub(crate) mod stop;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use self::borrowing::Borrowing;
-use self::installation::{Health, NetInstallation};
 pub(super) use self::obstacle::Effect;
 use self::obstacle::NetObstacle;
-use super::Keyword;
 use super::dry_run::DryRun;
-use super::measured::ServiceLoad;
+use super::observer::{Health, ReplicaFacts, SampleProblem, ServiceLoad};
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::utilization::ServiceCpu;
 use crate::decide::Snapshot;
@@ -40,7 +36,7 @@ use crate::decide::policy::{Cover, Net};
 use crate::load::Silence;
 use crate::load::judge::overload_limit::fullest;
 use crate::settings::Settings;
-use crate::words::share;
+use crate::words::{Keyword, share};
 
 /// What the safety net does for a Service. The most urgent state comes first.
 #[derive(
@@ -85,32 +81,6 @@ pub struct NetReport {
     pub(super) effect: Option<Effect>,
     #[serde(skip)]
     evidence: Evidence,
-}
-
-/// What only a running replica knows about a Service.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ReplicaFacts {
-    /// What the leader could not read in its last window.
-    pub lack: Option<SampleProblem>,
-    /// When the replica saw the present rescue begin.
-    pub borrowing_since: Option<Timestamp>,
-    /// A command knows a part of this too.
-    pub installation: NetInstallation,
-}
-
-/// Why samples can't show how many pods each zone needs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
-pub enum SampleProblem {
-    /// The samples are missing or stale.
-    NoMetrics,
-    /// zonewise may not get pods.
-    NoPermission,
-    /// Reading pods fails otherwise.
-    UnreadPods,
-    /// The ports have different endpoints.
-    UnevenPorts,
-    /// Pods run in a zone without counted nodes.
-    UncountedZone,
 }
 
 /// The inputs of a state that change without any object.

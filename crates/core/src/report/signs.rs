@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
-use super::dry_run::DryRun;
-use super::split;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::sampling::Sampling;
 use crate::cluster::service_facts::ServiceFacts;
 use crate::cluster::signs::{PodSign, ProxiedServices};
+use crate::cluster::slice::SliceRecord;
+use crate::cluster::split;
 use crate::cluster::store::{Bypass, Cluster};
 
 /// What routes and pods show about a Service. The cache has none of this.
@@ -49,18 +49,23 @@ impl<'a> SignSources<'a> {
         }
     }
 
-    pub fn of(&self, run: &DryRun<'_>) -> ServiceSigns {
-        let endpoints = run.before.iter().flat_map(|slice| &slice.endpoints);
+    pub fn of(
+        &self,
+        cluster: &Cluster,
+        service: &str,
+        slices: &[Arc<SliceRecord>],
+    ) -> ServiceSigns {
+        let endpoints = slices.iter().flat_map(|slice| &slice.endpoints);
         let pods: Vec<PodId> = endpoints.filter_map(|it| it.pod).collect();
         let mut signs = ServiceSigns {
-            bypass: self.route(run.service),
-            facts: self.proxied.and_then(|it| it.facts(run.service)),
-            pods: self.pod_signs(split(run.service).0, &pods),
+            bypass: self.route(service),
+            facts: self.proxied.and_then(|it| it.facts(service)),
+            pods: self.pod_signs(split(service).0, &pods),
         };
         if signs.bypass.is_some() {
             return signs;
         }
-        let twins = self.twins(run, &pods);
+        let twins = self.twins(cluster, service, &pods);
         if let Some(twin) = twins.iter().find(|it| !it.is_overruled) {
             signs.bypass = Some(Bypass::Twin(twin.service.clone()));
         } else if twins.is_empty() && signs.pods.contains(&PodSign::TargetGate) {
@@ -98,11 +103,11 @@ impl<'a> SignSources<'a> {
     }
 
     /// The other Services through which traffic may reach some of the `pods` without hints.
-    fn twins(&self, run: &DryRun<'_>, pods: &[PodId]) -> Vec<&Entrance> {
-        let all = self.bypassed_pods.get_or_init(|| self.index(run.cluster));
-        let namespace = NameHash::of(split(run.service).0);
+    fn twins(&self, cluster: &Cluster, service: &str, pods: &[PodId]) -> Vec<&Entrance> {
+        let all = self.bypassed_pods.get_or_init(|| self.index(cluster));
+        let namespace = NameHash::of(split(service).0);
         let services = pods.iter().filter_map(|pod| all.get(&(namespace, *pod)));
-        let others = services.flatten().filter(|it| *it.service != *run.service);
+        let others = services.flatten().filter(|it| *it.service != *service);
         others.collect()
     }
 

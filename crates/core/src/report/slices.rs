@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::source::slice_name;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{EndpointRecord, SliceRecord};
 use crate::cluster::store::MeasuredCapacity;
@@ -35,12 +36,6 @@ pub struct EndpointReport {
     pub ready: bool,
     /// The zones in `hints.forZones`.
     pub hints: Vec<String>,
-}
-
-/// The slice's `metadata.name`, or `""` if it is missing.
-pub fn slice_name(slice: &Value) -> &str {
-    let name = slice.pointer("/metadata/name").and_then(Value::as_str);
-    name.unwrap_or_default()
 }
 
 impl SliceReport {

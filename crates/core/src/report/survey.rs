@@ -6,11 +6,9 @@
 use std::sync::Arc;
 
 use super::history::History;
-use super::measured::{HoldReport, ServiceLoad};
+use super::observer::{HoldReport, NetInstallation, ReplicaFacts, ServiceLoad};
 use super::one_sample::OneSample;
 use super::recommended::RecommendedActions;
-use super::safety_net::ReplicaFacts;
-use super::safety_net::installation::NetInstallation;
 use super::source::SourceObjects;
 use super::traffic::TrafficTable;
 use crate::cluster::data_plane::DataPlane;
@@ -18,6 +16,8 @@ use crate::cluster::sampling::Sampling;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::{Cluster, ServiceState};
 use crate::cluster::utilization::{ServiceCpu, Utilizations};
+use crate::decide::Snapshot;
+use crate::decide::policy::Policy;
 use crate::load::Silence;
 use crate::settings::Settings;
 
@@ -86,6 +86,16 @@ pub enum Loads<'a> {
 }
 
 impl Survey<'_> {
+    /// Whether the Service `namespace/name` is opted in, even by an invalid annotation.
+    pub fn is_opted_in(&self, service: &str) -> bool {
+        let snapshot = Snapshot::take(self.cluster, Some(service));
+        if snapshot.service().is_none_or(|it| it.service.is_none()) {
+            return false;
+        }
+        let policy = Policy::of(&snapshot, service, self.settings);
+        policy.source.is_some()
+    }
+
     /// Answers "what if" the Service had this `change`. `None` if the Service is unknown.
     pub(super) fn assuming<T>(
         &self,
@@ -141,4 +151,15 @@ impl Observer<'_> {
             Self::Replica(_, hold) => hold(service),
         }
     }
+}
+
+/// How much a [`Reporter`](crate::report::Reporter) computes. Each level includes the earlier ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Depth {
+    /// The decision and its effect on traffic. Costs one decision per slice if the hints are up to date.
+    Decisions,
+    /// Remedies, the gain from Overlap, and placement. Computing them plans a Service many times.
+    Remedies,
+    /// The results at other thresholds. Only full records have them.
+    TradeOffs,
 }

@@ -14,9 +14,9 @@ use super::suggestion::{CONSTRAINT, Change, Kind, MAX_LISTED_ZONES, Pods, Sugges
 use crate::decide::traffic::label;
 use crate::planner::counts::ratio;
 use crate::planner::keep::Quality;
-use crate::report::Keyword;
 use crate::report::figures::QualityReport;
-use crate::words::{self, share};
+use crate::words;
+use crate::words::{Keyword, share};
 
 /// A change that would give a Service hints, or better hints, and its expected result.
 #[derive(Debug, Serialize, Deserialize)]

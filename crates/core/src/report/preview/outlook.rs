@@ -4,14 +4,13 @@ use std::borrow::Cow;
 
 use super::candidates::InZoneGain;
 use crate::cluster::store::ServiceState;
-use crate::report::Depth;
 use crate::report::advice::findings::STAY_OPEN;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
 use crate::report::full_row::FullRow;
+use crate::report::observer::NetInstallation;
 use crate::report::safety_net::Effect;
-use crate::report::safety_net::installation::NetInstallation;
-use crate::report::survey::{Loads, Observer, Survey};
+use crate::report::survey::{Depth, Loads, Observer, Survey};
 
 /// What hints can do for a covered Service, whatever its load is.
 #[derive(Debug)]

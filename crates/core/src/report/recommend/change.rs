@@ -10,11 +10,12 @@ use crate::cluster::annotations::{
     TOPOLOGY_MODE, TopologyMode,
 };
 use crate::cluster::service::TrafficDistribution;
+use crate::cluster::split;
 use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::opt_in::AnnotationChange;
 use crate::planner::heuristic::Heuristic;
+use crate::report::command;
 use crate::report::preview::traffic_distribution;
-use crate::report::{command, split};
 
 /// Annotations by their keys. `None` removes one.
 type Annotations = BTreeMap<&'static str, Option<String>>;

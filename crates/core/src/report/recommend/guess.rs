@@ -8,7 +8,8 @@ use super::verdict::{Action, Choice};
 use crate::cluster::store::ServiceState;
 use crate::report::advice::findings::STAY_OPEN;
 use crate::report::preview::outlook::stays_open;
-use crate::report::{Keyword, ServiceRow};
+use crate::report::row::ServiceRow;
+use crate::words::Keyword;
 
 /// The guesses that speak against hints, as lowercase clauses.
 pub(super) fn guesses(row: &ServiceRow, state: &ServiceState) -> Vec<Keyword> {

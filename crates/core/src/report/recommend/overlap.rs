@@ -22,10 +22,10 @@ use crate::planner::counts::ROUNDING;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
-use crate::report::Survey;
 use crate::report::dry_run::DryRun;
 use crate::report::preview::{FULL, PeakLoad};
 use crate::report::spread::{least_spread, with_fixed_spread};
+use crate::report::survey::Survey;
 use crate::report::trial::Stripping;
 
 /// The hints of Overlap under one fixed spread.

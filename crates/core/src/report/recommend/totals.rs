@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::verdict::{Action, Choice, Steps};
 use super::weights::{Weighing, Weights};
-use crate::report::Survey;
+use crate::report::survey::Survey;
 use crate::report::traffic::Price;
 
 /// The result for all selected Services.

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use super::change::ServiceChange;
-use crate::report::Keyword;
 use crate::report::bypassed::bypass_caveat;
 use crate::report::full_row::{FullRow, ignored_hints_caveat};
 use crate::report::preview::PeakLoad;
+use crate::words::Keyword;
 
 /// What to change on a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]

@@ -10,8 +10,8 @@ use crate::cluster::pod_id::PodId;
 use crate::cluster::routed::routed_endpoints;
 use crate::cluster::sampling::Sampling;
 use crate::planner::counts::ratio;
-use crate::report::Survey;
 use crate::report::advice::output::DoubtReport;
+use crate::report::survey::Survey;
 
 /// What stands for the traffic of a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

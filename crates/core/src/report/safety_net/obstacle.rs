@@ -2,11 +2,10 @@
 //! they do not pass by themselves.
 
 use super::borrowing::Borrowing;
-use super::installation::{Health, NetInstallation};
-use super::{ReplicaFacts, SampleProblem};
 use crate::cluster::data_plane::{IgnoringNodes, Requirement};
 use crate::decide::policy::{Cover, Net, Policy};
 use crate::report::dry_run::DryRun;
+use crate::report::observer::{Health, NetInstallation, ReplicaFacts, SampleProblem};
 use crate::settings::Mode;
 
 /// The cause and the remedy are lowercase clauses.

@@ -1,0 +1,84 @@
+//! Builds the rows of one Service from a survey.
+
+use super::advice::Measurements;
+use super::dry_run::DryRun;
+use super::full_row::{FullRow, rewrites_when_decided};
+use super::measured::Measured;
+use super::outage::ServiceFallback;
+use super::patch::ServicePatch;
+use super::safety_net::Evidence;
+use super::service::ServiceAnalysis;
+use super::survey::{Depth, Survey};
+use crate::files::Problem;
+use crate::settings::Mode;
+
+impl Survey<'_> {
+    /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
+    pub fn rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
+        // A row has no trade-offs, so a higher depth would add nothing.
+        let depth = depth.min(Depth::Remedies);
+        self.by_address_type(service, |run| self.analyze(run, depth).into_row())
+    }
+
+    /// Like [`Self::rows`], with the annotations for a patch.
+    pub fn patches(&self, service: &str) -> Vec<ServicePatch> {
+        self.by_address_type(service, |run| {
+            self.analyze(run, Depth::Remedies).into_patch(run)
+        })
+    }
+
+    /// What Kubernetes would do with the Service `namespace/name` without zonewise. `None` unless zonewise writes its hints.
+    pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
+        if !self.is_opted_in(service) {
+            return None;
+        }
+        let all = self.by_address_type(service, |run| {
+            if run.overall.mode != Mode::Active || run.is_excluded {
+                return None;
+            }
+            let analysis = self.analyze(run, Depth::Decisions);
+            Some(analysis.fallback(run, self.loads.are_outdated(service)))
+        });
+        let all = all.into_iter().flatten();
+        all.reduce(|one, other| one.or_worse(&other))
+    }
+
+    /// [`rewrites_when_decided`] for the whole cluster.
+    pub fn rewrites_when_decided(&self) -> u32 {
+        let names = self.cluster.service_names();
+        let rows: Vec<_> = names
+            .iter()
+            .flat_map(|it| self.rows(it, Depth::Decisions))
+            .collect();
+        rewrites_when_decided(self.cluster.all_rewrites().slices, &rows)
+    }
+
+    /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
+    pub(super) fn analyze<'r>(&self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
+        let mut measurements = Measurements::default();
+        let mut gap = None;
+        if let Some(source) = self.source {
+            // The load of a Service can be measured without the slices of its callers.
+            gap = source
+                .gaps
+                .find(run)
+                .filter(|gap| *gap != Problem::NoCallerSlices);
+            measurements.lacks_slice =
+                matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
+            measurements.signs = source.signs.of(run.cluster, run.service, &run.before);
+        }
+        if let Some(table) = self.traffic {
+            let bytes = table.get(run.service);
+            // Only bytes that are summed from pods have a pod count.
+            measurements.has_own_bytes = bytes.is_some_and(|bytes| bytes.pods.is_none());
+            measurements.clients = table.clients(run.service);
+        }
+        measurements.recommended = self.recommended.and_then(|it| it.get(run.service));
+        let load = self.loads.load(run.service);
+        let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer.facts(run.service));
+        let hold = self.observer.hold(run.service);
+        measurements.load = load.map(|load| Measured::new(run, load, hold, gap));
+
+        ServiceAnalysis::new(run, measurements, evidence, self.traffic, depth)
+    }
+}
