@@ -5,7 +5,6 @@
 
 #[doc(hidden)]
 pub mod advice;
-mod build;
 pub(crate) mod bypassed;
 mod capacity;
 mod command;
@@ -14,14 +13,9 @@ mod dependence;
 mod document;
 mod dry_run;
 mod endpoint_loads;
-mod exposure;
-pub(crate) mod facts;
 mod figures;
-pub(crate) mod filled_pods;
 mod filter;
 mod from_text;
-pub(crate) mod full_record;
-pub(crate) mod full_row;
 mod gaps;
 pub(crate) mod history;
 mod isolation;
@@ -34,25 +28,20 @@ mod notes;
 pub(crate) mod observer;
 pub(crate) mod one_sample;
 mod outage;
-mod patch;
 pub(crate) mod preview;
 pub(crate) mod recommend;
 pub(crate) mod recommended;
+pub(crate) mod records;
 mod regions;
-mod remeasure;
 mod replay;
 mod reporter;
 mod routing;
-mod row;
 mod runs;
 pub(crate) mod safety_net;
-mod service;
 mod signs;
 mod slices;
 pub(crate) mod slow_samples;
 mod source;
-mod spread;
-mod stored;
 #[doc(hidden)]
 pub mod summary;
 pub(crate) mod survey;
@@ -69,9 +58,9 @@ pub use self::document::{Report, SCHEMA_VERSION};
 pub use self::figures::QualityReport;
 pub use self::filter::Filter;
 pub use self::list::{Sort, Totals};
+pub use self::records::row::{Category, ServiceRow};
+pub use self::records::service::ServiceReport;
 pub use self::reporter::Reporter;
-pub use self::row::{Category, ServiceRow};
-pub use self::service::ServiceReport;
 pub use self::survey::Depth;
 
 // The parts of the records, and what only zonewise's own programs need.
@@ -91,11 +80,7 @@ pub use self::dependence::{Borrower, Dependence};
 #[doc(hidden)]
 pub use self::endpoint_loads::EndpointLoad;
 #[doc(hidden)]
-pub use self::exposure::{Exposure, Obstacle, Reservation};
-#[doc(hidden)]
 pub use self::figures::{PortsReport, ZoneReport};
-#[doc(hidden)]
-pub use self::full_record::FullRecord;
 #[doc(hidden)]
 pub use self::isolation::IsolatedZoneReport;
 #[doc(hidden)]
@@ -109,19 +94,23 @@ pub use self::one_sample::{ServiceLoads, measure_once};
 #[doc(hidden)]
 pub use self::outage::{OutageReport, ServiceFallback, fallback_removal};
 #[doc(hidden)]
-pub use self::patch::ServicePatch;
+pub use self::records::exposure::{Exposure, Obstacle, Reservation};
+#[doc(hidden)]
+pub use self::records::full_record::FullRecord;
+#[doc(hidden)]
+pub use self::records::patch::ServicePatch;
+#[doc(hidden)]
+pub use self::records::row::RowDetails;
+#[doc(hidden)]
+pub use self::records::spread::{SafeSpread, SpreadReport};
 #[doc(hidden)]
 pub use self::regions::{RegionReport, RegionalReport};
 #[doc(hidden)]
 pub use self::routing::{PortGroupReport, RoutingReport, ZoneFlow};
 #[doc(hidden)]
-pub use self::row::RowDetails;
-#[doc(hidden)]
 pub use self::slices::{EndpointReport, SliceReport};
 #[doc(hidden)]
 pub use self::source::{SourceObjects, slice_name};
-#[doc(hidden)]
-pub use self::spread::{SafeSpread, SpreadReport};
 #[doc(hidden)]
 pub use self::summary::port_list;
 #[doc(hidden)]

@@ -8,7 +8,7 @@ use std::sync::Arc;
 pub use self::credit::kubernetes_in_zone;
 pub use self::totals::{Savings, TrafficTotals};
 use super::advice::output::DoubtReport;
-use super::row::ServiceRow;
+use super::records::row::ServiceRow;
 use super::traffic::{Price, ServiceBytes, Stages, TrafficReport, TrafficTable};
 
 impl Stages {

@@ -2,17 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::bypassed;
 use super::capacity::CapacityReport;
 use super::filter::Filter;
-use super::full_record::FullRecord;
-use super::full_row::FullRow;
 use super::list::{Sort, Totals};
-use super::notes;
-use super::patch::ServicePatch;
-use super::row::ServiceRow;
-use super::service::ServiceReport;
+use super::records::full_record::FullRecord;
+use super::records::full_row::FullRow;
+use super::records::patch::ServicePatch;
+use super::records::row::ServiceRow;
+use super::records::service::ServiceReport;
 use super::survey::{Depth, Survey};
+use super::{bypassed, notes};
 use crate::files::Problem;
 use crate::planner::reason::ReasonName;
 

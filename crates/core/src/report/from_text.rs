@@ -1,9 +1,9 @@
 //! Released methods that get only a [`ServiceRow`], and so must recover its facts from its text. zonewise calls none of them.
 
-use super::facts::{ObjectFault, RowFacts};
-use super::full_row::FullRow;
+use super::records::facts::{ObjectFault, RowFacts};
+use super::records::full_row::FullRow;
+use super::records::row::ServiceRow;
 use super::reporter::Reporter;
-use super::row::ServiceRow;
 use crate::cluster::utilization::Pressure;
 
 impl ServiceRow {

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::full_row::FullRow;
+use super::records::full_row::FullRow;
 use super::safety_net::{NetReport, NetState};
 
 /// The report of each covered Service, by `namespace/name`.

@@ -1,15 +1,15 @@
 //! The released way to build reports. It only adapts a [`Survey`].
 
 use super::document::Report;
-use super::exposure::{Exposure, Reservation};
 use super::filter::Filter;
-use super::full_record::FullRecord;
 use super::list::Sort;
 use super::observer::{NetInstallation, ServiceLoad};
 use super::outage::ServiceFallback;
-use super::patch::ServicePatch;
-use super::row::ServiceRow;
-use super::service::ServiceReport;
+use super::records::exposure::{Exposure, Reservation};
+use super::records::full_record::FullRecord;
+use super::records::patch::ServicePatch;
+use super::records::row::ServiceRow;
+use super::records::service::ServiceReport;
 use super::source::SourceObjects;
 use super::survey::{Depth, Loads, Observer, Platform, Survey};
 use super::traffic::TrafficTable;

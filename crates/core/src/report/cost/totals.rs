@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{complement, credit};
 use crate::planner::counts::ratio;
-use crate::report::row::ServiceRow;
+use crate::report::records::row::ServiceRow;
 use crate::report::traffic::{Stages, TrafficReport, cost_keys};
 
 /// The sums over the eligible Services with measured bytes.

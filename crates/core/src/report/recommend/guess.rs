@@ -8,7 +8,7 @@ use super::verdict::{Action, Choice};
 use crate::cluster::store::ServiceState;
 use crate::report::advice::findings::STAY_OPEN;
 use crate::report::preview::outlook::stays_open;
-use crate::report::row::ServiceRow;
+use crate::report::records::row::ServiceRow;
 use crate::words::Keyword;
 
 /// The guesses that speak against hints, as lowercase clauses.

@@ -24,7 +24,7 @@ use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::report::dry_run::DryRun;
 use crate::report::preview::{FULL, PeakLoad};
-use crate::report::spread::{least_spread, with_fixed_spread};
+use crate::report::records::spread::{least_spread, with_fixed_spread};
 use crate::report::survey::Survey;
 use crate::report::trial::Stripping;
 

@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::change::ServiceChange;
 use crate::report::bypassed::bypass_caveat;
-use crate::report::full_row::{FullRow, ignored_hints_caveat};
 use crate::report::preview::PeakLoad;
+use crate::report::records::full_row::{FullRow, ignored_hints_caveat};
 use crate::words::Keyword;
 
 /// What to change on a Service.

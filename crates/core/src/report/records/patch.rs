@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::advice::output::{AnnotationValues, PatchStep};
 use super::facts::RowFacts;
 use super::full_row::FullRow;
 use super::row::ServiceRow;
 use crate::cluster::annotations::{
     AnnotationKey, Annotations, HEURISTIC, TOPOLOGY_MODE, TopologyMode, WEIGHTS_FROM,
 };
+use crate::report::advice::output::{AnnotationValues, PatchStep};
 use crate::settings::WeightsFrom;
 
 /// A row, with what a patch needs to describe the wanted state of its Service.
@@ -24,7 +24,7 @@ pub struct ServicePatch {
     /// The row's gain. Without one, a change of annotations that answers its problem.
     pub step: Option<PatchStep>,
     #[serde(flatten)]
-    pub(super) facts: RowFacts,
+    pub(in crate::report) facts: RowFacts,
 }
 
 impl From<&ServicePatch> for FullRow {
@@ -37,7 +37,7 @@ impl From<&ServicePatch> for FullRow {
 }
 
 /// Empty unless these annotations of a Service name one of zonewise's heuristics.
-pub(super) fn own_opt_in(annotations: &Annotations) -> AnnotationValues {
+pub(in crate::report) fn own_opt_in(annotations: &Annotations) -> AnnotationValues {
     let mut values = AnnotationValues::new();
     let mut set = |key: &str, value: &str| values.insert(key.into(), Some(value.into()));
     let mode = annotations.topology_mode.as_ref();

@@ -5,30 +5,30 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::advice::output::{
-    DemandReport, LoadRemedy, PlacementStep, RemedyReport, TradeOffReport,
-};
-use super::advice::{Advice, Measurements};
-use super::dry_run::DryRun;
 use super::facts::{Labels, RowFacts};
-use super::figures::{PortsReport, ServiceFigures, ZoneReport};
 use super::full_row::FullRow;
-use super::measured::MeasuredDetails;
-use super::outage::{OutageReport, ServiceFallback};
 use super::patch::{ServicePatch, own_opt_in};
-use super::regions::RegionalReport;
-use super::routing::{PortGroupReport, port_groups};
 use super::row::{Category, ServiceRow};
-use super::safety_net::{Evidence, NetReport};
-use super::slices::SliceReport;
-use super::survey::Depth;
-use super::traffic::TrafficTable;
-use super::weights::WeightsReport;
-use super::{gaps, node_notes, notes, summary, unfit_nodes};
 use crate::decide::opt_in::OptInChange;
 use crate::load::Fit;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
+use crate::report::advice::output::{
+    DemandReport, LoadRemedy, PlacementStep, RemedyReport, TradeOffReport,
+};
+use crate::report::advice::{Advice, Measurements};
+use crate::report::dry_run::DryRun;
+use crate::report::figures::{PortsReport, ServiceFigures, ZoneReport};
+use crate::report::measured::MeasuredDetails;
+use crate::report::outage::{OutageReport, ServiceFallback};
+use crate::report::regions::RegionalReport;
+use crate::report::routing::{PortGroupReport, port_groups};
+use crate::report::safety_net::{Evidence, NetReport};
+use crate::report::slices::SliceReport;
+use crate::report::survey::Depth;
+use crate::report::traffic::TrafficTable;
+use crate::report::weights::WeightsReport;
+use crate::report::{gaps, node_notes, notes, summary, unfit_nodes};
 
 /// A Service's endpoints of one address type.
 #[derive(Debug, Serialize, Deserialize)]
@@ -55,7 +55,7 @@ pub struct ServiceReport {
     /// The lowest threshold at which Auto has a plan; `None` if ports differ or the cluster has several regions.
     pub least_threshold: Option<f64>,
     /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it. A
-    /// higher threshold is not advised if the row has a [caveat about it](super::DoubtReport::is_about_threshold).
+    /// higher threshold is not advised if the row has a [caveat about it](crate::report::DoubtReport::is_about_threshold).
     pub remedies: Vec<RemedyReport>,
     /// Steps that follow from a measurement. If the weights do not explain a measured overload, the Service has no other
     /// remedies and no trade-offs.
@@ -104,7 +104,7 @@ const UNPLANNED: &str = "zonewise does not plan these hints, so they have no cei
 impl ServiceReport {
     /// For a Service under the safety net whose CPU capacity is known. Beside a share of that, a
     /// load above the average would read as a full pod.
-    pub(super) fn omit_relative_loads(&mut self, run: &DryRun<'_>) {
+    pub(in crate::report) fn omit_relative_loads(&mut self, run: &DryRun<'_>) {
         self.notes.retain(|note| note != UNPLANNED);
         if let Some(if_down) = &mut self.if_down {
             if_down.omit_relative_load(run);
@@ -113,7 +113,7 @@ impl ServiceReport {
 }
 
 /// What a row and a full record share.
-pub(super) struct ServiceAnalysis<'a> {
+pub(in crate::report) struct ServiceAnalysis<'a> {
     pub row: ServiceRow,
     pub facts: RowFacts,
     now: ServiceFigures,

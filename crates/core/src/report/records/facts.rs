@@ -6,13 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::advice::Advice;
-use super::dry_run::DryRun;
-use super::gaps;
-use super::measured::MeasuredReport;
-use super::recommended::Recommended;
 use super::row::Category;
-use super::safety_net::NetReport;
 use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
@@ -20,6 +14,12 @@ use crate::cluster::slices::Slices;
 use crate::cluster::utilization::Pressure;
 use crate::load::judge::overload_limit::has_headroom;
 use crate::planner::reason::Reason;
+use crate::report::advice::Advice;
+use crate::report::dry_run::DryRun;
+use crate::report::gaps;
+use crate::report::measured::MeasuredReport;
+use crate::report::recommended::Recommended;
+use crate::report::safety_net::NetReport;
 
 /// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -45,14 +45,14 @@ pub struct RowFacts {
     pub labels: Labels,
     /// Whether the pods were short of CPU when the row was built.
     #[serde(skip)]
-    pub(super) pressure: Option<Pressure>,
+    pub(in crate::report) pressure: Option<Pressure>,
     /// Whether the decided hints are a problem at any load.
     #[serde(skip)]
-    pub(super) has_hint_problem: bool,
+    pub(in crate::report) has_hint_problem: bool,
 }
 
 impl RowFacts {
-    pub(super) fn of(
+    pub(in crate::report) fn of(
         run: &DryRun<'_>,
         advice: &Advice<'_>,
         net: Option<NetReport>,
@@ -100,14 +100,14 @@ fn has_hint_problem(run: &DryRun<'_>, advice: &Advice<'_>, category: Category) -
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Labels {
-    pub(super) preview: bool,
-    pub(super) lacks_ceiling: bool,
-    pub(super) loses_by_decision: bool,
+    pub(in crate::report) preview: bool,
+    pub(in crate::report) lacks_ceiling: bool,
+    pub(in crate::report) loses_by_decision: bool,
 }
 
 impl Labels {
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::report) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 }

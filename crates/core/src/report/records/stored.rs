@@ -3,20 +3,25 @@
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::dry_run::DryRun;
-use super::notes;
 use super::service::ServiceReport;
-use super::slices::SliceReport;
-use super::source::{SourceObjects, misspelt};
 use crate::cluster::annotations::misplaced_on_service;
 use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::Service;
 use crate::files::{Problem, written_address};
+use crate::report::dry_run::DryRun;
+use crate::report::notes;
+use crate::report::slices::SliceReport;
+use crate::report::source::{SourceObjects, misspelt};
 
 impl SourceObjects<'_> {
     /// Adds what the cache does not keep: the slices as they would be stored, their patches, and notes on the objects.
-    pub(super) fn complete(&self, report: &mut ServiceReport, run: &DryRun<'_>, cluster: &Cluster) {
+    pub(in crate::report) fn complete(
+        &self,
+        report: &mut ServiceReport,
+        run: &DryRun<'_>,
+        cluster: &Cluster,
+    ) {
         let (namespace, _) = split(run.service);
         for (slice, decision) in report.slices.iter_mut().zip(&run.applied) {
             let key = match run.service {

@@ -4,13 +4,13 @@ use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Serialize};
 
-use super::advice::output::DoubtReport;
 use super::facts::{Labels, RowFacts};
-use super::recommended::Recommended;
-use super::safety_net::NetReport;
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
-use super::survey::{Depth, Survey};
+use crate::report::advice::output::DoubtReport;
+use crate::report::recommended::Recommended;
+use crate::report::safety_net::NetReport;
+use crate::report::survey::{Depth, Survey};
 
 /// A [`ServiceReport`] with the keys that it has no field for. It dereferences to that record.
 #[derive(Debug, Serialize, Deserialize)]

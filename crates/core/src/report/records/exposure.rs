@@ -5,18 +5,18 @@
 
 use serde::Serialize;
 
-use super::command::{annotate, quoted, weights_value};
-use super::dependence::Dependence;
-use super::dry_run::DryRun;
-use super::figures::ServiceFigures;
 use super::row::Category;
-use super::survey::{Depth, Survey};
 use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{Location, SliceRecord};
 use crate::decide::endpoint_set::{EndpointSet, Member};
 use crate::planner::kube_proxy::RoutedEndpoint;
 use crate::planner::reason::Reason;
+use crate::report::command::{annotate, quoted, weights_value};
+use crate::report::dependence::Dependence;
+use crate::report::dry_run::DryRun;
+use crate::report::figures::ServiceFigures;
+use crate::report::survey::{Depth, Survey};
 use crate::settings::Mode;
 use crate::words::Keyword;
 

@@ -7,11 +7,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::command;
-use super::dry_run::DryRun;
-use super::figures::QualityReport;
 use super::service::ServiceReport;
-use super::trial::Stripping;
 use crate::cluster::annotations::SPREAD;
 use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::tuning::Tuning;
@@ -20,6 +16,10 @@ use crate::decide::Snapshot;
 use crate::load::would_be_busy;
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
+use crate::report::command;
+use crate::report::dry_run::DryRun;
+use crate::report::figures::QualityReport;
+use crate::report::trial::Stripping;
 use crate::words::{at_least_of_pods, share};
 
 /// The spread of a Service: the percentage of its region's pods that serves each zone at least.
@@ -49,7 +49,7 @@ pub struct SafeSpread {
 
 impl SpreadReport {
     /// `None` unless the Service is opted in. `record` has the figures of `run`.
-    pub(super) fn of(run: &DryRun<'_>, record: &ServiceReport) -> Option<Self> {
+    pub(in crate::report) fn of(run: &DryRun<'_>, record: &ServiceReport) -> Option<Self> {
         if run.gap.is_some() {
             return None;
         }
@@ -68,7 +68,7 @@ impl SpreadReport {
     }
 
     /// The notes of the record. The findings describe the load loop's spread, and a fixed one of 100 %.
-    pub(super) fn sentences(&self, record: &ServiceReport) -> Vec<String> {
+    pub(in crate::report) fn sentences(&self, record: &ServiceReport) -> Vec<String> {
         let mut sentences = Vec::new();
         if (1..EVEN).contains(&self.fixed) {
             sentences.push(format!(
@@ -130,7 +130,10 @@ impl SafeSpread {
 }
 
 /// The Service with a fixed spread of `percent`, once the load loop adds no spread of its own.
-pub(super) fn with_fixed_spread<'a>(run: &DryRun<'a>, percent: u8) -> Option<Snapshot<'a>> {
+pub(in crate::report) fn with_fixed_spread<'a>(
+    run: &DryRun<'a>,
+    percent: u8,
+) -> Option<Snapshot<'a>> {
     let mut stored = run.snapshot.service()?.stored_weights();
     if let Some(weights) = stored {
         let tuning = Tuning {
@@ -148,7 +151,7 @@ pub(super) fn with_fixed_spread<'a>(run: &DryRun<'a>, percent: u8) -> Option<Sna
 /// The percentage that gives each zone the fewest of `pods` under which the worst load is safe.
 /// `is_safe` takes that load as a multiple of the average. Of the percentages that give so many
 /// pods, the largest is nearest to their true share.
-pub(super) fn least_spread(pods: u64, is_safe: impl Fn(f64) -> bool) -> u8 {
+pub(in crate::report) fn least_spread(pods: u64, is_safe: impl Fn(f64) -> bool) -> u8 {
     let serving = |percent: u8| (pods * u64::from(percent)).div_ceil(100);
     let is_enough = |percent: &u8| is_safe(ratio(pods, serving(*percent)));
     let least = (1..=EVEN).find(is_enough).unwrap_or(EVEN);

@@ -5,10 +5,10 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
-use super::advice::findings::{DATA_PLANE, LENT_POD, UNSEEN_OPT_IN};
-use super::advice::output::DoubtReport;
 use super::facts::RowFacts;
 use super::row::{Category, ServiceRow};
+use crate::report::advice::findings::{DATA_PLANE, LENT_POD, UNSEEN_OPT_IN};
+use crate::report::advice::output::DoubtReport;
 use crate::settings::Mode;
 
 /// A [`ServiceRow`] with its facts. It dereferences to that row.

@@ -6,22 +6,22 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::advice::Advice;
-use super::advice::judge::MIN_CHANGE;
-use super::advice::output::{DoubtReport, Gain, Placement};
-use super::dry_run::DryRun;
 use super::facts::{ObjectFault, RowFacts};
-use super::figures::{QualityReport, ServiceFigures};
-use super::gaps;
-use super::measured::MeasuredReport;
-use super::recommended::Recommended;
-use super::survey::Depth;
-use super::traffic::TrafficReport;
-use super::weights::uses_learned_weights;
 use crate::cluster::split;
 use crate::cluster::utilization::Pressure;
 use crate::decide::{Decision, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
+use crate::report::advice::Advice;
+use crate::report::advice::judge::MIN_CHANGE;
+use crate::report::advice::output::{DoubtReport, Gain, Placement};
+use crate::report::dry_run::DryRun;
+use crate::report::figures::{QualityReport, ServiceFigures};
+use crate::report::gaps;
+use crate::report::measured::MeasuredReport;
+use crate::report::recommended::Recommended;
+use crate::report::survey::Depth;
+use crate::report::traffic::TrafficReport;
+use crate::report::weights::uses_learned_weights;
 use crate::settings::Mode;
 use crate::words::Keyword;
 
@@ -156,7 +156,7 @@ pub enum Category {
 }
 
 impl Category {
-    pub(super) fn of(run: &DryRun<'_>, ready: usize) -> Self {
+    pub(in crate::report) fn of(run: &DryRun<'_>, ready: usize) -> Self {
         // Incomplete files allow no decision.
         if run.gap.is_some() {
             return Self::Kept;
@@ -202,7 +202,7 @@ impl Category {
 
 impl ServiceRow {
     /// Builds the row from the decision, the figures of the stored and of the decided hints, the facts and the advice.
-    pub(super) fn new(
+    pub(in crate::report) fn new(
         run: &DryRun<'_>,
         (now, after): (&ServiceFigures, &ServiceFigures),
         facts: &RowFacts,
@@ -355,7 +355,7 @@ impl ServiceRow {
 
     /// Whether `next` gives the advice the same inputs as the row's own measurement. The rest of the
     /// row then stays as it is. The caller checks that `next` comes with no failing zone.
-    pub(super) fn has_same_inputs(&self, next: Option<&MeasuredReport>) -> bool {
+    pub(in crate::report) fn has_same_inputs(&self, next: Option<&MeasuredReport>) -> bool {
         let unmeasured = MeasuredReport::default();
         let old = self.measured.as_deref().unwrap_or(&unmeasured);
         let new = next.unwrap_or(&unmeasured);
@@ -379,12 +379,12 @@ impl ServiceRow {
     }
 
     /// Whether the in-zone share is known both with the stored and with the decided hints.
-    pub(super) fn has_in_zone_shares(&self) -> bool {
+    pub(in crate::report) fn has_in_zone_shares(&self) -> bool {
         self.now.in_zone_share.is_some() && self.after.in_zone_share.is_some()
     }
 
     /// Whether the row has a share of traffic across zones that a price can apply to.
-    pub(super) fn can_have_cost(&self) -> bool {
+    pub(in crate::report) fn can_have_cost(&self) -> bool {
         self.category != Category::Ineligible && self.has_in_zone_shares()
     }
 

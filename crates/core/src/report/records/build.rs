@@ -1,15 +1,15 @@
 //! Builds the rows of one Service from a survey.
 
-use super::advice::Measurements;
-use super::dry_run::DryRun;
 use super::full_row::{FullRow, rewrites_when_decided};
-use super::measured::Measured;
-use super::outage::ServiceFallback;
 use super::patch::ServicePatch;
-use super::safety_net::Evidence;
 use super::service::ServiceAnalysis;
-use super::survey::{Depth, Survey};
 use crate::files::Problem;
+use crate::report::advice::Measurements;
+use crate::report::dry_run::DryRun;
+use crate::report::measured::Measured;
+use crate::report::outage::ServiceFallback;
+use crate::report::safety_net::Evidence;
+use crate::report::survey::{Depth, Survey};
 use crate::settings::Mode;
 
 impl Survey<'_> {
@@ -54,7 +54,11 @@ impl Survey<'_> {
     }
 
     /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
-    pub(super) fn analyze<'r>(&self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
+    pub(in crate::report) fn analyze<'r>(
+        &self,
+        run: &'r DryRun<'r>,
+        depth: Depth,
+    ) -> ServiceAnalysis<'r> {
         let mut measurements = Measurements::default();
         let mut gap = None;
         if let Some(source) = self.source {

@@ -5,12 +5,12 @@
 
 use serde::Serialize;
 
-use super::dependence::Dependence;
-use super::dry_run::DryRun;
-use super::survey::{Depth, Survey};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::utilization::BUSY;
 use crate::load::MARGIN;
+use crate::report::dependence::Dependence;
+use crate::report::dry_run::DryRun;
+use crate::report::survey::{Depth, Survey};
 
 /// The busiest pods of a Service on one side of an isolation.
 #[derive(Debug, Serialize)]

@@ -1,0 +1,14 @@
+//! What is built for one Service: its rows, its full records, its patch and its exposures.
+
+pub(super) mod build;
+pub(super) mod exposure;
+pub(crate) mod facts;
+pub(crate) mod filled_pods;
+pub(crate) mod full_record;
+pub(crate) mod full_row;
+pub(super) mod patch;
+pub(super) mod remeasure;
+pub(super) mod row;
+pub(super) mod service;
+pub(super) mod spread;
+pub(super) mod stored;
