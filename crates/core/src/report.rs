@@ -14,23 +14,18 @@ mod document;
 mod dry_run;
 mod endpoint_loads;
 mod figures;
-mod filter;
 mod from_text;
 mod gaps;
-pub(crate) mod history;
+pub(crate) mod input;
 mod isolation;
-mod known_gaps;
 mod list;
 mod measured;
 pub(crate) mod net_totals;
 mod node_notes;
 mod notes;
-pub(crate) mod observer;
-pub(crate) mod one_sample;
 mod outage;
 pub(crate) mod preview;
 pub(crate) mod recommend;
-pub(crate) mod recommended;
 pub(crate) mod records;
 mod regions;
 mod replay;
@@ -38,14 +33,10 @@ mod reporter;
 mod routing;
 mod runs;
 pub(crate) mod safety_net;
-mod signs;
 mod slices;
 pub(crate) mod slow_samples;
-mod source;
 #[doc(hidden)]
 pub mod summary;
-pub(crate) mod survey;
-mod traffic;
 #[doc(hidden)]
 pub mod trial;
 mod unfit_nodes;
@@ -56,12 +47,12 @@ pub use self::advice::output::Gain;
 pub use self::capacity::{CapacityReport, ZoneCapacityReport};
 pub use self::document::{Report, SCHEMA_VERSION};
 pub use self::figures::QualityReport;
-pub use self::filter::Filter;
+pub use self::input::filter::Filter;
+pub use self::input::survey::Depth;
 pub use self::list::{Sort, Totals};
 pub use self::records::row::{Category, ServiceRow};
 pub use self::records::service::ServiceReport;
 pub use self::reporter::Reporter;
-pub use self::survey::Depth;
 
 // The parts of the records, and what only zonewise's own programs need.
 #[doc(hidden)]
@@ -82,15 +73,21 @@ pub use self::endpoint_loads::EndpointLoad;
 #[doc(hidden)]
 pub use self::figures::{PortsReport, ZoneReport};
 #[doc(hidden)]
+pub use self::input::observer::{HoldReport, ServiceLoad};
+#[doc(hidden)]
+pub use self::input::one_sample::{ServiceLoads, measure_once};
+#[doc(hidden)]
+pub use self::input::source::{SourceObjects, slice_name};
+#[doc(hidden)]
+pub use self::input::traffic::{
+    PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
+};
+#[doc(hidden)]
 pub use self::isolation::IsolatedZoneReport;
 #[doc(hidden)]
 pub use self::list::MeasuredTotals;
 #[doc(hidden)]
 pub use self::measured::{MeasuredDetails, MeasuredReport, MeasuredZone, Shares};
-#[doc(hidden)]
-pub use self::observer::{HoldReport, ServiceLoad};
-#[doc(hidden)]
-pub use self::one_sample::{ServiceLoads, measure_once};
 #[doc(hidden)]
 pub use self::outage::{OutageReport, ServiceFallback, fallback_removal};
 #[doc(hidden)]
@@ -110,12 +107,6 @@ pub use self::routing::{PortGroupReport, RoutingReport, ZoneFlow};
 #[doc(hidden)]
 pub use self::slices::{EndpointReport, SliceReport};
 #[doc(hidden)]
-pub use self::source::{SourceObjects, slice_name};
-#[doc(hidden)]
 pub use self::summary::port_list;
-#[doc(hidden)]
-pub use self::traffic::{
-    PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
-};
 #[doc(hidden)]
 pub use crate::words::Keyword;

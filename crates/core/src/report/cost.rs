@@ -8,8 +8,8 @@ use std::sync::Arc;
 pub use self::credit::kubernetes_in_zone;
 pub use self::totals::{Savings, TrafficTotals};
 use super::advice::output::DoubtReport;
+use super::input::traffic::{Price, ServiceBytes, Stages, TrafficReport, TrafficTable};
 use super::records::row::ServiceRow;
-use super::traffic::{Price, ServiceBytes, Stages, TrafficReport, TrafficTable};
 
 impl Stages {
     /// The share of a row's traffic that crosses zones. `None` if it has no cost to show.

@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::capacity::CapacityReport;
-use super::filter::Filter;
+use super::input::filter::Filter;
+use super::input::survey::{Depth, Survey};
 use super::list::{Sort, Totals};
 use super::records::full_record::FullRecord;
 use super::records::full_row::FullRow;
 use super::records::patch::ServicePatch;
 use super::records::row::ServiceRow;
 use super::records::service::ServiceReport;
-use super::survey::{Depth, Survey};
 use super::{bypassed, notes};
 use crate::files::Problem;
 use crate::planner::reason::ReasonName;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
+use super::input::survey::Survey;
 use super::replay::{Replay, Step};
-use super::survey::Survey;
 use super::trial::{Trial, without_hints};
 use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
 use crate::cluster::service::ServiceRecord;
@@ -14,8 +14,9 @@ use crate::cluster::store::Cluster;
 use crate::cluster::utilization::ServiceCpu;
 use crate::decide::drift::SliceWrite;
 use crate::decide::opt_in::OptInChange;
-use crate::decide::policy::uses_confirmed;
-use crate::decide::policy::{Net, OptInSource, PlanParams, Policy, configured_threshold};
+use crate::decide::policy::{
+    Net, OptInSource, PlanParams, Policy, configured_threshold, uses_confirmed,
+};
 use crate::decide::removal::{is_hinted_elsewhere, with_kubernetes_hints};
 use crate::decide::{Action, Decision, Snapshot, Verdict, decide_stored, is_ignored};
 use crate::files::Problem;

@@ -4,7 +4,7 @@
 //! ready. For files, a decision that rests on such an absence is withdrawn.
 
 use super::dry_run::DryRun;
-use super::known_gaps::Gaps;
+use super::input::known_gaps::Gaps;
 use crate::cluster::split;
 use crate::decide::{Action, Verdict};
 use crate::files::{Problem, Warning};

@@ -8,10 +8,10 @@ use strum::{EnumString, IntoStaticStr, VariantNames};
 
 use super::cost::TrafficTotals;
 use super::figures::QualityReport;
-use super::filter::Filter;
+use super::input::filter::Filter;
+use super::input::traffic::TrafficTable;
 use super::records::full_row::has_uncertain_gain;
 use super::records::row::{Category, ServiceRow};
-use super::traffic::TrafficTable;
 use crate::planner::counts::ratio;
 use crate::words::in_percent;
 

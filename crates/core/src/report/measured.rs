@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::dry_run::DryRun;
 use super::figures::ServiceFigures;
 use super::gaps;
-use super::observer::{HoldReport, ServiceLoad};
+use super::input::observer::{HoldReport, ServiceLoad};
 use crate::files::Problem;
 use crate::load::judge::overload_limit::OverloadLimit;
 use crate::load::{Fit, Silence};

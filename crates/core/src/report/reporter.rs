@@ -1,18 +1,18 @@
 //! The released way to build reports. It only adapts a [`Survey`].
 
 use super::document::Report;
-use super::filter::Filter;
+use super::input::filter::Filter;
+use super::input::observer::{NetInstallation, ServiceLoad};
+use super::input::source::SourceObjects;
+use super::input::survey::{Depth, Loads, Observer, Platform, Survey};
+use super::input::traffic::TrafficTable;
 use super::list::Sort;
-use super::observer::{NetInstallation, ServiceLoad};
 use super::outage::ServiceFallback;
 use super::records::exposure::{Exposure, Reservation};
 use super::records::full_record::FullRecord;
 use super::records::patch::ServicePatch;
 use super::records::row::ServiceRow;
 use super::records::service::ServiceReport;
-use super::source::SourceObjects;
-use super::survey::{Depth, Loads, Observer, Platform, Survey};
-use super::traffic::TrafficTable;
 use crate::cluster::data_plane::DataPlane;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Cluster;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::dry_run::DryRun;
 use super::gaps;
-use super::survey::Survey;
+use super::input::survey::Survey;
 use crate::cluster::slice::AddressType;
 use crate::decide::Snapshot;
 use crate::files::{Problem, Warning};

@@ -28,7 +28,7 @@ use self::borrowing::Borrowing;
 pub(super) use self::obstacle::Effect;
 use self::obstacle::NetObstacle;
 use super::dry_run::DryRun;
-use super::observer::{Health, ReplicaFacts, SampleProblem, ServiceLoad};
+use super::input::observer::{Health, ReplicaFacts, SampleProblem, ServiceLoad};
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::utilization::ServiceCpu;
 use crate::decide::Snapshot;

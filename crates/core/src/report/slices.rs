@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::source::slice_name;
+use super::input::source::slice_name;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{EndpointRecord, SliceRecord};
 use crate::cluster::store::MeasuredCapacity;

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{complement, credit};
 use crate::planner::counts::ratio;
+use crate::report::input::traffic::{Stages, TrafficReport, cost_keys};
 use crate::report::records::row::ServiceRow;
-use crate::report::traffic::{Stages, TrafficReport, cost_keys};
 
 /// The sums over the eligible Services with measured bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]

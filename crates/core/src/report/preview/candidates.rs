@@ -25,7 +25,7 @@ use crate::decide::headroom::NET_TARGET;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
 use crate::load::sample::routing::float;
 use crate::planner::reason::Reason;
-use crate::report::survey::Survey;
+use crate::report::input::survey::Survey;
 use crate::settings::Settings;
 
 /// A Service without hints that has headroom for `PreferSameZone`.

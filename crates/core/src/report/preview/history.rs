@@ -18,8 +18,8 @@ use crate::cluster::name_hash::NameHash;
 use crate::cluster::split;
 use crate::decide::Snapshot;
 use crate::load::sample::pods::pods;
-use crate::report::history::{Days, NoHistory, Workload, workload_of};
-use crate::report::survey::Survey;
+use crate::report::input::history::{Days, NoHistory, Workload, workload_of};
+use crate::report::input::survey::Survey;
 
 /// A Service that only the sample has judged, although there is a history.
 #[derive(Debug, Serialize)]

@@ -7,10 +7,10 @@ use crate::cluster::store::ServiceState;
 use crate::report::advice::findings::STAY_OPEN;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
-use crate::report::observer::NetInstallation;
+use crate::report::input::observer::NetInstallation;
+use crate::report::input::survey::{Depth, Loads, Observer, Survey};
 use crate::report::records::full_row::FullRow;
 use crate::report::safety_net::Effect;
-use crate::report::survey::{Depth, Loads, Observer, Survey};
 
 /// What hints can do for a covered Service, whatever its load is.
 #[derive(Debug)]

@@ -15,7 +15,7 @@ use crate::decide::policy::Cover;
 use crate::load::judge::threads::SEVERAL;
 use crate::load::sample::pods::pods;
 use crate::planner::counts::ROUNDING;
-use crate::report::survey::Survey;
+use crate::report::input::survey::Survey;
 
 /// The figures are shares of the CPU capacity of the smallest pod.
 #[derive(Debug, Clone, Copy)]

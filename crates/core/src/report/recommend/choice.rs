@@ -33,13 +33,13 @@ use crate::planner::reason::ReasonName;
 use crate::planner::zone_set::ZoneSet;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
-use crate::report::observer::Health;
+use crate::report::input::observer::Health;
+use crate::report::input::survey::{Depth, Observer, Survey};
 use crate::report::preview::outlook::{Protection, outlook, stays_open};
 use crate::report::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
 use crate::report::records::full_row::{FullRow, has_unseen_opt_in};
 use crate::report::records::row::Category;
 use crate::report::safety_net::{NetReport, NetState};
-use crate::report::survey::{Depth, Observer, Survey};
 use crate::settings::Mode;
 use crate::words::{count, sentence, share};
 

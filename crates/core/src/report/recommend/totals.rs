@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::verdict::{Action, Choice, Steps};
 use super::weights::{Weighing, Weights};
-use crate::report::survey::Survey;
-use crate::report::traffic::Price;
+use crate::report::input::survey::Survey;
+use crate::report::input::traffic::Price;
 
 /// The result for all selected Services.
 #[derive(Debug, Serialize)]

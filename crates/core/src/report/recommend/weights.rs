@@ -11,7 +11,7 @@ use crate::cluster::routed::routed_endpoints;
 use crate::cluster::sampling::Sampling;
 use crate::planner::counts::ratio;
 use crate::report::advice::output::DoubtReport;
-use crate::report::survey::Survey;
+use crate::report::input::survey::Survey;
 
 /// What stands for the traffic of a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

@@ -16,7 +16,7 @@ use crate::report::command::{annotate, quoted, weights_value};
 use crate::report::dependence::Dependence;
 use crate::report::dry_run::DryRun;
 use crate::report::figures::ServiceFigures;
-use crate::report::survey::{Depth, Survey};
+use crate::report::input::survey::{Depth, Survey};
 use crate::settings::Mode;
 use crate::words::Keyword;
 

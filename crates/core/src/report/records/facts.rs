@@ -17,8 +17,8 @@ use crate::planner::reason::Reason;
 use crate::report::advice::Advice;
 use crate::report::dry_run::DryRun;
 use crate::report::gaps;
+use crate::report::input::recommended::Recommended;
 use crate::report::measured::MeasuredReport;
-use crate::report::recommended::Recommended;
 use crate::report::safety_net::NetReport;
 
 /// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.

@@ -10,7 +10,7 @@ use crate::cluster::utilization::BUSY;
 use crate::load::MARGIN;
 use crate::report::dependence::Dependence;
 use crate::report::dry_run::DryRun;
-use crate::report::survey::{Depth, Survey};
+use crate::report::input::survey::{Depth, Survey};
 
 /// The busiest pods of a Service on one side of an isolation.
 #[derive(Debug, Serialize)]

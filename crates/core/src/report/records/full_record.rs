@@ -8,9 +8,9 @@ use super::facts::{Labels, RowFacts};
 use super::service::ServiceReport;
 use super::spread::SpreadReport;
 use crate::report::advice::output::DoubtReport;
-use crate::report::recommended::Recommended;
+use crate::report::input::recommended::Recommended;
+use crate::report::input::survey::{Depth, Survey};
 use crate::report::safety_net::NetReport;
-use crate::report::survey::{Depth, Survey};
 
 /// A [`ServiceReport`] with the keys that it has no field for. It dereferences to that record.
 #[derive(Debug, Serialize, Deserialize)]

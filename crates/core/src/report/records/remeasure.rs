@@ -6,9 +6,9 @@ use super::full_row::FullRow;
 use crate::decide::policy::Cover;
 use crate::decide::{Snapshot, params_for};
 use crate::load::judge::overload_limit::OverloadLimit;
+use crate::report::input::survey::Survey;
 use crate::report::measured::MeasuredReport;
 use crate::report::safety_net::Evidence;
-use crate::report::survey::Survey;
 
 impl FullRow {
     /// This row with the newest measurement, without planning. `None` if the measurement can change other fields too, so

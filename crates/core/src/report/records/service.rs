@@ -19,14 +19,14 @@ use crate::report::advice::output::{
 use crate::report::advice::{Advice, Measurements};
 use crate::report::dry_run::DryRun;
 use crate::report::figures::{PortsReport, ServiceFigures, ZoneReport};
+use crate::report::input::survey::Depth;
+use crate::report::input::traffic::TrafficTable;
 use crate::report::measured::MeasuredDetails;
 use crate::report::outage::{OutageReport, ServiceFallback};
 use crate::report::regions::RegionalReport;
 use crate::report::routing::{PortGroupReport, port_groups};
 use crate::report::safety_net::{Evidence, NetReport};
 use crate::report::slices::SliceReport;
-use crate::report::survey::Depth;
-use crate::report::traffic::TrafficTable;
 use crate::report::weights::WeightsReport;
 use crate::report::{gaps, node_notes, notes, summary, unfit_nodes};
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::hash::BuildHasher as _;
 use std::sync::Arc;
 
-use super::served::{self, Pods};
-use super::{PodCoverage, Price, SharedPods, TrafficReport};
+use super::served::Pods;
+use super::{PodCoverage, Price, SharedPods, TrafficReport, served};
 use crate::cluster::byte_rates::{ByteRates, Flow, MAX_RATE, PodFlows, ServiceRate};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;

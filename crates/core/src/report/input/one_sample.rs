@@ -26,8 +26,8 @@ pub type ServiceLoads = BTreeMap<Arc<str>, ServiceLoad>;
 /// What one sample of each pod shows under the stored hints.
 #[derive(Debug)]
 pub struct OneSample {
-    pub(super) loads: ServiceLoads,
-    pub(super) cpu: Utilizations,
+    pub(in crate::report) loads: ServiceLoads,
+    pub(in crate::report) cpu: Utilizations,
 }
 
 impl OneSample {

@@ -97,7 +97,7 @@ impl Survey<'_> {
     }
 
     /// Answers "what if" the Service had this `change`. `None` if the Service is unknown.
-    pub(super) fn assuming<T>(
+    pub(in crate::report) fn assuming<T>(
         &self,
         name: &Arc<str>,
         change: impl FnOnce(&ServiceState) -> ServiceState,
@@ -110,7 +110,7 @@ impl Survey<'_> {
 }
 
 impl Loads<'_> {
-    pub(super) fn load(self, service: &str) -> Option<ServiceLoad> {
+    pub(in crate::report) fn load(self, service: &str) -> Option<ServiceLoad> {
         match self {
             Self::Unknown => None,
             Self::Sampled(sample) => sample.loads.get(service).cloned(),
@@ -119,12 +119,12 @@ impl Loads<'_> {
     }
 
     /// Whether there are samples that do not describe the present pods and hints.
-    pub(super) fn are_outdated(self, service: &str) -> bool {
+    pub(in crate::report) fn are_outdated(self, service: &str) -> bool {
         let load = self.load(service);
         load.is_some_and(|it| !matches!(it.measurement, Ok(_) | Err(Silence::Idle)))
     }
 
-    pub(super) fn cpu(self, service: &str) -> ServiceCpu {
+    pub(in crate::report) fn cpu(self, service: &str) -> ServiceCpu {
         match self {
             Self::Unknown => ServiceCpu::default(),
             Self::Sampled(sample) => sample.cpu.of_service(service),
@@ -134,7 +134,7 @@ impl Loads<'_> {
 }
 
 impl Observer<'_> {
-    pub(super) fn facts(self, service: &str) -> ReplicaFacts {
+    pub(in crate::report) fn facts(self, service: &str) -> ReplicaFacts {
         match self {
             Self::Command(installation) => ReplicaFacts {
                 lack: None,
@@ -145,7 +145,7 @@ impl Observer<'_> {
         }
     }
 
-    pub(super) fn hold(self, service: &str) -> Option<HoldReport> {
+    pub(in crate::report) fn hold(self, service: &str) -> Option<HoldReport> {
         match self {
             Self::Command(_) => None,
             Self::Replica(_, hold) => hold(service),

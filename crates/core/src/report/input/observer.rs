@@ -11,7 +11,7 @@ use crate::load::{Hold, Measurement};
 use crate::settings::Mode;
 use crate::words::Keyword;
 
-/// What a [`Reporter`](super::Reporter) knows about the load of a Service.
+/// What a [`Reporter`](crate::report::Reporter) knows about the load of a Service.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ServiceLoad {
     /// What the newest samples say.
@@ -24,7 +24,7 @@ pub struct ServiceLoad {
 
 impl ServiceLoad {
     /// The zone whose load fell far below that of the others.
-    pub(super) fn failing_zone(&self) -> Option<&Arc<str>> {
+    pub(in crate::report) fn failing_zone(&self) -> Option<&Arc<str>> {
         match &self.hold {
             Some(Hold::ZoneCollapsed { zone, .. }) => Some(zone),
             _ => None,

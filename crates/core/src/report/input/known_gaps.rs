@@ -6,7 +6,7 @@ use crate::files::{Input, Problem, Warning};
 
 /// What files lack. The default is for a whole cluster.
 #[derive(Debug, Default)]
-pub(super) struct Gaps<'a> {
+pub(in crate::report) struct Gaps<'a> {
     pub no_nodes: bool,
     pub no_slices: bool,
     /// The Services with a selector. Kubernetes gives each at least one slice, even without pods.

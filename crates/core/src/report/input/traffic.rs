@@ -28,7 +28,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 pub use self::price::Price;
-pub(super) use self::table::ServiceBytes;
+pub(in crate::report) use self::table::ServiceBytes;
 pub use self::table::{ServingPods, TrafficTable};
 
 /// The measured bytes of a Service, and their cost. All of its address types have the same bytes.
@@ -57,7 +57,7 @@ pub struct TrafficReport {
     /// The parts of `bytes_per_second` that other Services have too.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     pub shared_pods: Box<[SharedPods]>,
-    /// Whether the zones of clients are known. The full record then has a [`DemandReport`](super::DemandReport).
+    /// Whether the zones of clients are known. The full record then has a [`DemandReport`](crate::report::DemandReport).
     pub has_client_zones: bool,
 }
 
@@ -80,7 +80,7 @@ pub struct SharedPods {
     pub bytes_per_second: f64,
 }
 
-/// One figure for each set of hints. The stages are those of [`Totals`](super::Totals).
+/// One figure for each set of hints. The stages are those of [`Totals`](crate::report::Totals).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Stages {
@@ -104,7 +104,7 @@ impl Stages {
 }
 
 /// Writes the JSON key `monthlySavingFromNow` beside `monthlyCost`. The released structs can't get a field for it.
-pub(super) mod cost_keys {
+pub(in crate::report) mod cost_keys {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     use super::Stages;

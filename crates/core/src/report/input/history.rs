@@ -19,17 +19,17 @@ pub struct History {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Workload {
+pub(in crate::report) struct Workload {
     /// How many of its pods have a sample.
     pods: usize,
-    pub(super) containers: BTreeMap<NameHash, Days>,
+    pub(in crate::report) containers: BTreeMap<NameHash, Days>,
     /// Whether all series of some pod lack the label `container`.
     has_unlabelled_pod: bool,
 }
 
 impl Workload {
     /// Why the history does not apply to a Service that has `selected` so many of the pods.
-    pub(super) fn gap(&self, selected: usize) -> Option<NoHistory> {
+    pub(in crate::report) fn gap(&self, selected: usize) -> Option<NoHistory> {
         // A pod that starts or ends can have a sample without being in the slices.
         if !is_small_change(self.pods.saturating_sub(selected), self.pods) {
             Some(NoHistory::PartOfWorkload)
@@ -45,7 +45,7 @@ impl Workload {
 
 /// The week of one container. Day 0 is the last 24 hours.
 #[derive(Debug, Default)]
-pub(super) struct Days {
+pub(in crate::report) struct Days {
     /// In cores.
     peaks: BTreeMap<u8, f64>,
     /// The days that have data from their start.
@@ -53,12 +53,12 @@ pub(super) struct Days {
 }
 
 impl Days {
-    pub(super) fn highest(&self) -> Option<f64> {
+    pub(in crate::report) fn highest(&self) -> Option<f64> {
         self.peaks.values().copied().reduce(f64::max)
     }
 
     /// The peak of [`RANK`], if there are as many whole days.
-    pub(super) fn usual(&self) -> Option<f64> {
+    pub(in crate::report) fn usual(&self) -> Option<f64> {
         if self.whole.len() < RANK {
             return None;
         }
@@ -141,7 +141,7 @@ impl History {
     }
 
     /// `None` if no pod of the workload has a sample.
-    pub(super) fn workload(&self, namespace: &str, name: &str) -> Option<&Workload> {
+    pub(in crate::report) fn workload(&self, namespace: &str, name: &str) -> Option<&Workload> {
         self.workloads.get(&key(namespace, name))
     }
 }
@@ -151,7 +151,7 @@ fn key(namespace: &str, workload: &str) -> (NameHash, NameHash) {
 }
 
 /// What [`History::WORKLOAD`] makes of a pod's name.
-pub(super) fn workload_of(pod: &str) -> &str {
+pub(in crate::report) fn workload_of(pod: &str) -> &str {
     let Some((owner, _)) = pod.rsplit_once('-') else {
         return pod;
     };

@@ -24,15 +24,15 @@ const MAX_MISSPELT: usize = 10;
 /// An index of the objects that a cache was loaded from. If two have the same name, the last wins, as in the cache.
 #[derive(Debug)]
 pub struct SourceObjects<'a> {
-    pub(super) objects: &'a Objects,
+    pub(in crate::report) objects: &'a Objects,
     /// The index of each slice, by namespace and name.
-    pub(super) slices: BTreeMap<(&'a str, &'a str), usize>,
+    pub(in crate::report) slices: BTreeMap<(&'a str, &'a str), usize>,
     /// The Services and slices that `objects` lacks.
-    pub(super) packed: Option<&'a PackedObjects>,
+    pub(in crate::report) packed: Option<&'a PackedObjects>,
     /// Notes on annotations, by a Service's `namespace/name` or a Namespace's name.
-    pub(super) misspelt: HashMap<String, Vec<String>>,
-    pub(super) gaps: Gaps<'a>,
-    pub(super) signs: SignSources<'a>,
+    pub(in crate::report) misspelt: HashMap<String, Vec<String>>,
+    pub(in crate::report) gaps: Gaps<'a>,
+    pub(in crate::report) signs: SignSources<'a>,
 }
 
 impl<'a> SourceObjects<'a> {
@@ -93,7 +93,7 @@ impl<'a> SourceObjects<'a> {
     }
 
     /// The slices without a Service. Each is renamed to `namespace/name`, because their namespaces can differ.
-    pub(super) fn orphans(&self) -> Vec<Arc<SliceRecord>> {
+    pub(in crate::report) fn orphans(&self) -> Vec<Arc<SliceRecord>> {
         let mut orphans = Vec::new();
         for ((namespace, name), index) in &self.slices {
             if let Some(wire) = typed_slice(&self.objects.slices[*index])
@@ -110,7 +110,7 @@ impl<'a> SourceObjects<'a> {
 }
 
 /// Returns an object's full name, and a note for each misspelt or misplaced annotation.
-pub(super) fn misspelt<W: Wire>(
+pub(in crate::report) fn misspelt<W: Wire>(
     object: &W,
     check: fn(&str) -> Option<String>,
 ) -> (String, Vec<String>) {

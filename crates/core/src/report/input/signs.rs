@@ -14,7 +14,7 @@ use crate::cluster::store::{Bypass, Cluster};
 
 /// What routes and pods show about a Service. The cache has none of this.
 #[derive(Debug, Clone, Default)]
-pub(super) struct ServiceSigns {
+pub(in crate::report) struct ServiceSigns {
     pub bypass: Option<Bypass>,
     /// Only a user of the library passes these beside the cache.
     pub facts: Option<Arc<ServiceFacts>>,
@@ -34,7 +34,7 @@ struct Entrance {
 type BypassedPods = HashMap<(NameHash, PodId), Vec<Entrance>>;
 
 #[derive(Debug, Default)]
-pub(super) struct SignSources<'a> {
+pub(in crate::report) struct SignSources<'a> {
     proxied: Option<&'a ProxiedServices>,
     sampling: Option<&'a Sampling>,
     bypassed_pods: OnceLock<BypassedPods>,
