@@ -7,15 +7,10 @@
 pub mod advice;
 pub(crate) mod bypassed;
 mod capacity;
-mod command;
 mod cost;
 mod dependence;
 mod document;
-mod dry_run;
-mod endpoint_loads;
-mod figures;
 mod from_text;
-mod gaps;
 pub(crate) mod input;
 mod isolation;
 mod list;
@@ -27,18 +22,11 @@ mod outage;
 pub(crate) mod preview;
 pub(crate) mod recommend;
 pub(crate) mod records;
-mod regions;
-mod replay;
 mod reporter;
-mod routing;
-mod runs;
 pub(crate) mod safety_net;
 mod slices;
 pub(crate) mod slow_samples;
-#[doc(hidden)]
-pub mod summary;
-#[doc(hidden)]
-pub mod trial;
+mod trials;
 mod unfit_nodes;
 #[doc(hidden)]
 pub mod weights;
@@ -46,13 +34,17 @@ pub mod weights;
 pub use self::advice::output::Gain;
 pub use self::capacity::{CapacityReport, ZoneCapacityReport};
 pub use self::document::{Report, SCHEMA_VERSION};
-pub use self::figures::QualityReport;
 pub use self::input::filter::Filter;
 pub use self::input::survey::Depth;
 pub use self::list::{Sort, Totals};
 pub use self::records::row::{Category, ServiceRow};
 pub use self::records::service::ServiceReport;
 pub use self::reporter::Reporter;
+pub use self::trials::figures::QualityReport;
+#[doc(hidden)]
+pub use self::trials::summary;
+#[doc(hidden)]
+pub use self::trials::trial;
 
 // The parts of the records, and what only zonewise's own programs need.
 #[doc(hidden)]
@@ -68,10 +60,6 @@ pub use self::capacity::{IgnoredNodeReport, InsufficientNodeReport};
 pub use self::cost::{Savings, TrafficTotals, kubernetes_in_zone};
 #[doc(hidden)]
 pub use self::dependence::{Borrower, Dependence};
-#[doc(hidden)]
-pub use self::endpoint_loads::EndpointLoad;
-#[doc(hidden)]
-pub use self::figures::{PortsReport, ZoneReport};
 #[doc(hidden)]
 pub use self::input::observer::{HoldReport, ServiceLoad};
 #[doc(hidden)]
@@ -101,12 +89,16 @@ pub use self::records::row::RowDetails;
 #[doc(hidden)]
 pub use self::records::spread::{SafeSpread, SpreadReport};
 #[doc(hidden)]
-pub use self::regions::{RegionReport, RegionalReport};
-#[doc(hidden)]
-pub use self::routing::{PortGroupReport, RoutingReport, ZoneFlow};
-#[doc(hidden)]
 pub use self::slices::{EndpointReport, SliceReport};
 #[doc(hidden)]
-pub use self::summary::port_list;
+pub use self::trials::endpoint_loads::EndpointLoad;
+#[doc(hidden)]
+pub use self::trials::figures::{PortsReport, ZoneReport};
+#[doc(hidden)]
+pub use self::trials::regions::{RegionReport, RegionalReport};
+#[doc(hidden)]
+pub use self::trials::routing::{PortGroupReport, RoutingReport, ZoneFlow};
+#[doc(hidden)]
+pub use self::trials::summary::port_list;
 #[doc(hidden)]
 pub use crate::words::Keyword;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::dry_run::DryRun;
-use super::figures::ServiceFigures;
+use super::trials::dry_run::DryRun;
+use super::trials::figures::ServiceFigures;
 use crate::planner::counts::ratio;
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::settings::Mode;

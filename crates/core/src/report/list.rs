@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr, VariantNames};
 
 use super::cost::TrafficTotals;
-use super::figures::QualityReport;
 use super::input::filter::Filter;
 use super::input::traffic::TrafficTable;
 use super::records::full_row::has_uncertain_gain;
 use super::records::row::{Category, ServiceRow};
+use super::trials::figures::QualityReport;
 use crate::planner::counts::ratio;
 use crate::words::in_percent;
 

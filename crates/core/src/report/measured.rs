@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::dry_run::DryRun;
-use super::figures::ServiceFigures;
-use super::gaps;
 use super::input::observer::{HoldReport, ServiceLoad};
+use super::trials::dry_run::DryRun;
+use super::trials::figures::ServiceFigures;
+use super::trials::gaps;
 use crate::files::Problem;
 use crate::load::judge::overload_limit::OverloadLimit;
 use crate::load::{Fit, Silence};

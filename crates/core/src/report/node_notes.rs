@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::command::{quoted, weights_value};
-use super::figures::shares_differ;
+use super::trials::command::{quoted, weights_value};
+use super::trials::figures::shares_differ;
 use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::decide::Snapshot;

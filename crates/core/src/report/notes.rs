@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value;
 
-use super::dry_run::DryRun;
-use super::figures::ServiceFigures;
-use super::summary::port_list;
+use super::trials::dry_run::DryRun;
+use super::trials::figures::ServiceFigures;
+use super::trials::summary::port_list;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::{Cluster, MeasuredCapacity};

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::dry_run::DryRun;
 use super::safety_net::pods::Pods;
-use super::{command, regions};
+use super::trials::dry_run::DryRun;
+use super::trials::{command, regions};
 use crate::cluster::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
 use crate::cluster::data_plane::Requirement;
 use crate::cluster::namespace::NamespaceRecord;

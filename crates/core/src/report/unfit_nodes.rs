@@ -3,7 +3,7 @@
 //! Example: two zones have 16 CPUs each, and a virtual node without a zone offers 1,000. A label would give its zone 98 % of
 //! the weight, although its clients send no more than before. So only excluding the node is advised.
 
-use super::figures::shares_differ;
+use super::trials::figures::shares_differ;
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::capacity::ZONE_LABEL;
 use crate::words::short_list;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::dry_run::DryRun;
+use super::trials::dry_run::DryRun;
 use crate::cluster::split;
 use crate::cluster::weights::StoredWeights;
 use crate::decide::callers::{CallerCounts, CallerProblem};

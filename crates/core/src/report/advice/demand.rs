@@ -16,8 +16,8 @@ use crate::planner::capacity::Exclusion;
 use crate::planner::counts::{ROUNDING, ratio};
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
-use crate::report::dry_run::DryRun;
-use crate::report::figures::shares_differ;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::shares_differ;
 
 /// Pods with less than this fraction of the average load do little work.
 const LITTLE_WORK: f64 = 0.5;

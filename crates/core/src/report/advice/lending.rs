@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crate::cluster::slice::{Address, SliceRecord};
 use crate::decide::Verdict;
 use crate::decide::own_zone::at_risk;
-use crate::report::dry_run::DryRun;
-use crate::report::trial::Settled;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::trial::Settled;
 
 /// Whether the `hints` of a trial lend a pod.
 pub(super) fn would_lend(run: &DryRun<'_>, hints: &Settled) -> bool {

@@ -14,7 +14,7 @@ use super::suggestion::{CONSTRAINT, Change, Kind, MAX_LISTED_ZONES, Pods, Sugges
 use crate::decide::traffic::label;
 use crate::planner::counts::ratio;
 use crate::planner::keep::Quality;
-use crate::report::figures::QualityReport;
+use crate::report::trials::figures::QualityReport;
 use crate::words;
 use crate::words::{Keyword, share};
 

@@ -1,12 +1,11 @@
 //! Tells the kinds of overload apart. Each kind has other ways out.
 
-use crate::load::Fit;
-use crate::load::is_overload;
+use crate::load::{Fit, is_overload};
 use crate::planner::regions::RegionLoad;
-use crate::report::dry_run::DryRun;
-use crate::report::figures::ServiceFigures;
 use crate::report::measured::Measured;
-use crate::report::regions;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::ServiceFigures;
+use crate::report::trials::regions;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Overload {

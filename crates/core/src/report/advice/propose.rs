@@ -21,8 +21,8 @@ use crate::planner::counts::ROUNDING;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
-use crate::report::dry_run::DryRun;
-use crate::report::trial::{Settled, Stripping, Trial};
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::trial::{Settled, Stripping, Trial};
 
 const PERFECT: Quality = Quality {
     worst_overload: 0.0,

@@ -10,7 +10,7 @@ use crate::planner::allocation::{
 use crate::planner::counts::{ROUNDING, ratio};
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
-use crate::report::trial::Trial;
+use crate::report::trials::trial::Trial;
 
 /// A change that would give a Service hints, or better hints. A [`Quality`] is the expected result on the worst port.
 #[derive(Debug, Clone, PartialEq)]

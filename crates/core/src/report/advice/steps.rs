@@ -15,7 +15,7 @@ use crate::cluster::annotations::{Annotations, CALLERS};
 use crate::decide::policy::PlanParams;
 use crate::load::{TOLERANCE, is_overload, learnable, learned_weights};
 use crate::planner::keep::Quality;
-use crate::report::command::quoted;
+use crate::report::trials::command::quoted;
 use crate::settings::WeightsFrom;
 
 // `concat!` takes only literals, so a constant can't be a part of another constant text.

@@ -14,9 +14,9 @@ use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
-use crate::report::command::{annotate, arguments};
-use crate::report::dry_run::DryRun;
-use crate::report::trial::{Settled, Trial};
+use crate::report::trials::command::{annotate, arguments};
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::trial::{Settled, Trial};
 use crate::settings::WeightsFrom;
 use crate::words::{self, share};
 

@@ -14,8 +14,8 @@ use crate::cluster::split;
 use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::opt_in::AnnotationChange;
 use crate::planner::heuristic::Heuristic;
-use crate::report::command;
 use crate::report::preview::traffic_distribution;
+use crate::report::trials::command;
 
 /// Annotations by their keys. `None` removes one.
 type Annotations = BTreeMap<&'static str, Option<String>>;

@@ -22,11 +22,11 @@ use crate::planner::counts::ROUNDING;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
-use crate::report::dry_run::DryRun;
 use crate::report::input::survey::Survey;
 use crate::report::preview::{FULL, PeakLoad};
 use crate::report::records::spread::{least_spread, with_fixed_spread};
-use crate::report::trial::Stripping;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::trial::Stripping;
 
 /// The hints of Overlap under one fixed spread.
 #[derive(Clone)]

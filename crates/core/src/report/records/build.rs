@@ -5,11 +5,11 @@ use super::patch::ServicePatch;
 use super::service::ServiceAnalysis;
 use crate::files::Problem;
 use crate::report::advice::Measurements;
-use crate::report::dry_run::DryRun;
 use crate::report::input::survey::{Depth, Survey};
 use crate::report::measured::Measured;
 use crate::report::outage::ServiceFallback;
 use crate::report::safety_net::Evidence;
+use crate::report::trials::dry_run::DryRun;
 use crate::settings::Mode;
 
 impl Survey<'_> {

@@ -12,11 +12,11 @@ use crate::cluster::slice::{Location, SliceRecord};
 use crate::decide::endpoint_set::{EndpointSet, Member};
 use crate::planner::kube_proxy::RoutedEndpoint;
 use crate::planner::reason::Reason;
-use crate::report::command::{annotate, quoted, weights_value};
 use crate::report::dependence::Dependence;
-use crate::report::dry_run::DryRun;
-use crate::report::figures::ServiceFigures;
 use crate::report::input::survey::{Depth, Survey};
+use crate::report::trials::command::{annotate, quoted, weights_value};
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::ServiceFigures;
 use crate::settings::Mode;
 use crate::words::Keyword;
 

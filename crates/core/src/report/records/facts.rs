@@ -15,11 +15,11 @@ use crate::cluster::utilization::Pressure;
 use crate::load::judge::overload_limit::has_headroom;
 use crate::planner::reason::Reason;
 use crate::report::advice::Advice;
-use crate::report::dry_run::DryRun;
-use crate::report::gaps;
 use crate::report::input::recommended::Recommended;
 use crate::report::measured::MeasuredReport;
 use crate::report::safety_net::NetReport;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::gaps;
 
 /// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -9,8 +9,8 @@ use crate::cluster::name_hash::NameHash;
 use crate::cluster::utilization::BUSY;
 use crate::load::MARGIN;
 use crate::report::dependence::Dependence;
-use crate::report::dry_run::DryRun;
 use crate::report::input::survey::{Depth, Survey};
+use crate::report::trials::dry_run::DryRun;
 
 /// The busiest pods of a Service on one side of an isolation.
 #[derive(Debug, Serialize)]

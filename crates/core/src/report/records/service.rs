@@ -17,18 +17,19 @@ use crate::report::advice::output::{
     DemandReport, LoadRemedy, PlacementStep, RemedyReport, TradeOffReport,
 };
 use crate::report::advice::{Advice, Measurements};
-use crate::report::dry_run::DryRun;
-use crate::report::figures::{PortsReport, ServiceFigures, ZoneReport};
 use crate::report::input::survey::Depth;
 use crate::report::input::traffic::TrafficTable;
 use crate::report::measured::MeasuredDetails;
 use crate::report::outage::{OutageReport, ServiceFallback};
-use crate::report::regions::RegionalReport;
-use crate::report::routing::{PortGroupReport, port_groups};
 use crate::report::safety_net::{Evidence, NetReport};
 use crate::report::slices::SliceReport;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::{PortsReport, ServiceFigures, ZoneReport};
+use crate::report::trials::regions::RegionalReport;
+use crate::report::trials::routing::{PortGroupReport, port_groups};
+use crate::report::trials::{gaps, summary};
 use crate::report::weights::WeightsReport;
-use crate::report::{gaps, node_notes, notes, summary, unfit_nodes};
+use crate::report::{node_notes, notes, unfit_nodes};
 
 /// A Service's endpoints of one address type.
 #[derive(Debug, Serialize, Deserialize)]

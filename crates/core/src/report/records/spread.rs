@@ -16,10 +16,10 @@ use crate::decide::Snapshot;
 use crate::load::would_be_busy;
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
-use crate::report::command;
-use crate::report::dry_run::DryRun;
-use crate::report::figures::QualityReport;
-use crate::report::trial::Stripping;
+use crate::report::trials::command;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::QualityReport;
+use crate::report::trials::trial::Stripping;
 use crate::words::{at_least_of_pods, share};
 
 /// The spread of a Service: the percentage of its region's pods that serves each zone at least.

@@ -9,10 +9,10 @@ use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::Service;
 use crate::files::{Problem, written_address};
-use crate::report::dry_run::DryRun;
 use crate::report::input::source::{SourceObjects, misspelt};
 use crate::report::notes;
 use crate::report::slices::SliceReport;
+use crate::report::trials::dry_run::DryRun;
 
 impl SourceObjects<'_> {
     /// Adds what the cache does not keep: the slices as they would be stored, their patches, and notes on the objects.

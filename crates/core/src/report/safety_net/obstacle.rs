@@ -4,8 +4,8 @@
 use super::borrowing::Borrowing;
 use crate::cluster::data_plane::{IgnoringNodes, Requirement};
 use crate::decide::policy::{Cover, Net, Policy};
-use crate::report::dry_run::DryRun;
 use crate::report::input::observer::{Health, NetInstallation, ReplicaFacts, SampleProblem};
+use crate::report::trials::dry_run::DryRun;
 use crate::settings::Mode;
 
 /// The cause and the remedy are lowercase clauses.

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::slice::HintSet;
-use crate::report::dry_run::DryRun;
+use crate::report::trials::dry_run::DryRun;
 
 /// Why the loss of a pod may get no help, as sentences.
 pub(super) fn caveat(run: &DryRun<'_>) -> Option<&'static str> {

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Cluster;
-use crate::report::command;
+use crate::report::trials::command;
 
 /// The commands that change a Service's `trafficDistribution`.
 #[derive(Debug)]

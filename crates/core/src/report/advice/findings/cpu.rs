@@ -13,8 +13,8 @@ use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
-use crate::report::dry_run::DryRun;
 use crate::report::slow_samples::SlowSamples;
+use crate::report::trials::dry_run::DryRun;
 use crate::report::weights::uses_learned_weights;
 use crate::words::{at_least_of_pods, busiest, share};
 

@@ -6,7 +6,7 @@ use super::PERCENT;
 use crate::planner::allocation::Threshold;
 use crate::planner::counts::ROUNDING;
 use crate::planner::keep::Quality;
-use crate::report::trial::Trial;
+use crate::report::trials::trial::Trial;
 
 /// The result of planning at one threshold.
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -12,10 +12,11 @@ use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::MeasuredCapacity;
 use crate::decide::dead_pods::DeadPods;
 use crate::decide::endpoint_set::{EndpointSet, EndpointZone};
-use crate::decide::is_ignored;
 use crate::decide::policy::Net;
-use crate::decide::traffic::{self, PortTraffic, by_port, by_port_of};
-use crate::planner::allocation::{self, Threshold};
+use crate::decide::traffic::{PortTraffic, by_port, by_port_of};
+use crate::decide::{is_ignored, traffic};
+use crate::planner::allocation;
+use crate::planner::allocation::Threshold;
 use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
 use crate::planner::keep::Quality;
@@ -103,7 +104,7 @@ pub struct ZoneReport {
 }
 
 /// The traffic distribution under one set of hints.
-pub(super) struct ServiceFigures {
+pub(in crate::report) struct ServiceFigures {
     pub capacity: Arc<MeasuredCapacity>,
     /// Each zone's capacity, or its weight in `zonewise.dev/zone-weights`.
     pub weights: Vec<u64>,
@@ -360,7 +361,7 @@ impl ServiceFigures {
 /// Whether a zone's share of the `other` weights is over a tenth, and over one percentage point, above its `planned` one:
 /// from 30%, it must exceed 33%. Only a rise counts, because the load of an endpoint rises at most as much as the share of a
 /// zone that it serves.
-pub(super) fn shares_differ(
+pub(in crate::report) fn shares_differ(
     (planned_zones, planned): (&MeasuredCapacity, &[u64]),
     (other_zones, other): (&MeasuredCapacity, &[u64]),
 ) -> bool {

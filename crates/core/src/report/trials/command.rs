@@ -7,7 +7,7 @@ use crate::planner::counts::gcd;
 use crate::words::printable;
 
 /// The command that changes annotations of the Service `namespace/name`.
-pub(super) fn annotate(service: &str, arguments: &str) -> String {
+pub(in crate::report) fn annotate(service: &str, arguments: &str) -> String {
     let (namespace, name) = split(service);
     let namespace = quoted(namespace);
     let name = quoted(name);
@@ -18,7 +18,7 @@ pub(super) fn annotate(service: &str, arguments: &str) -> String {
 }
 
 /// The arguments of [`annotate`] that make these changes.
-pub(super) fn arguments(changes: &[AnnotationChange]) -> String {
+pub(in crate::report) fn arguments(changes: &[AnnotationChange]) -> String {
     let mut words = Vec::new();
     for (key, value) in changes {
         words.push(match value {
@@ -30,7 +30,7 @@ pub(super) fn arguments(changes: &[AnnotationChange]) -> String {
 }
 
 /// The command that applies a merge patch to the Service `namespace/name`.
-pub(super) fn patch(service: &str, patch: &serde_json::Value) -> String {
+pub(in crate::report) fn patch(service: &str, patch: &serde_json::Value) -> String {
     let (namespace, name) = split(service);
     let namespace = quoted(namespace);
     let name = quoted(name);
@@ -39,7 +39,7 @@ pub(super) fn patch(service: &str, patch: &serde_json::Value) -> String {
 }
 
 /// The command that prints the name of the Service `namespace/name`, or nothing if it is gone.
-pub(super) fn find(service: &str) -> String {
+pub(in crate::report) fn find(service: &str) -> String {
     let (namespace, name) = split(service);
     let namespace = quoted(namespace);
     let name = quoted(name);
@@ -47,7 +47,7 @@ pub(super) fn find(service: &str) -> String {
 }
 
 /// Quotes a word for a POSIX shell. Valid names, percentages, and annotations made of them need no quotes.
-pub(super) fn quoted(word: &str) -> String {
+pub(in crate::report) fn quoted(word: &str) -> String {
     let names = word.strip_suffix('%').unwrap_or(word);
     if names.split(['/', '=', ',']).all(is_name) {
         return word.to_owned();
@@ -56,7 +56,7 @@ pub(super) fn quoted(word: &str) -> String {
 }
 
 /// Formats weights as a value of `zonewise.dev/zone-weights`, in the smallest integers: 8000 and 4000 give `a=2,b=1`.
-pub(super) fn weights_value(zones: &[(&str, u64)]) -> String {
+pub(in crate::report) fn weights_value(zones: &[(&str, u64)]) -> String {
     // The annotation accepts no larger weight.
     const MAX_WEIGHT: u64 = 1_000_000;
 

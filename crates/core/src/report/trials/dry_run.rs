@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::input::survey::Survey;
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
 use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
@@ -23,10 +22,11 @@ use crate::files::Problem;
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
+use crate::report::input::survey::Survey;
 use crate::settings::Settings;
 
 /// What a survey knows about one Service. [`DryRun`] describes the fields.
-pub(super) struct RunInput<'a> {
+pub(in crate::report) struct RunInput<'a> {
     pub service: &'a str,
     pub settings: &'a Settings,
     pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
@@ -35,7 +35,7 @@ pub(super) struct RunInput<'a> {
 }
 
 impl<'a> Survey<'a> {
-    pub(super) fn run_input(&self, service: &'a str) -> RunInput<'a> {
+    pub(in crate::report) fn run_input(&self, service: &'a str) -> RunInput<'a> {
         RunInput {
             service,
             settings: self.settings,
@@ -48,7 +48,7 @@ impl<'a> Survey<'a> {
 
 /// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(super) struct DryRun<'a> {
+pub(in crate::report) struct DryRun<'a> {
     pub cluster: &'a Cluster,
     pub snapshot: &'a Snapshot<'a>,
     pub settings: &'a Settings,

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use super::dry_run::DryRun;
 use super::gaps;
-use super::input::survey::Survey;
 use crate::cluster::slice::AddressType;
 use crate::decide::Snapshot;
 use crate::files::{Problem, Warning};
+use crate::report::input::survey::Survey;
 
 impl Survey<'_> {
     /// An empty `service` selects the slices without a Service. A Service without slices counts as IPv4.
-    pub(super) fn by_address_type<T>(
+    pub(in crate::report) fn by_address_type<T>(
         &self,
         service: &str,
         build: impl Fn(&DryRun<'_>) -> T,

@@ -4,14 +4,14 @@
 //! ready. For files, a decision that rests on such an absence is withdrawn.
 
 use super::dry_run::DryRun;
-use super::input::known_gaps::Gaps;
 use crate::cluster::split;
 use crate::decide::{Action, Verdict};
 use crate::files::{Problem, Warning};
 use crate::planner::reason::Reason;
+use crate::report::input::known_gaps::Gaps;
 
 /// [`Problem::OtherVersion`] in a few words.
-pub(super) const SKIPPED: &str = "input has a skipped object";
+pub(in crate::report) const SKIPPED: &str = "input has a skipped object";
 
 impl<'a> Gaps<'a> {
     fn needs_slices(&self, service: &str) -> bool {
@@ -107,7 +107,7 @@ impl<'a> Gaps<'a> {
 }
 
 /// Whether the decision names the same malformed slice as `warning`. It names only the first one.
-pub(super) fn is_named_by_decision(warning: &Warning, run: &DryRun<'_>) -> bool {
+pub(in crate::report) fn is_named_by_decision(warning: &Warning, run: &DryRun<'_>) -> bool {
     let Some(Reason::UnreadableObject { kind, name, .. }) = &run.overall.reason else {
         return false;
     };
@@ -115,7 +115,7 @@ pub(super) fn is_named_by_decision(warning: &Warning, run: &DryRun<'_>) -> bool 
 }
 
 /// The gap in a few words.
-pub(super) fn brief(gap: Problem) -> &'static str {
+pub(in crate::report) fn brief(gap: Problem) -> &'static str {
     match gap {
         Problem::NoNodes => "input lacks Nodes",
         Problem::OtherVersion => SKIPPED,
@@ -126,7 +126,7 @@ pub(super) fn brief(gap: Problem) -> &'static str {
     }
 }
 
-pub(super) fn message(gap: Problem, run: &DryRun<'_>) -> String {
+pub(in crate::report) fn message(gap: Problem, run: &DryRun<'_>) -> String {
     match gap {
         Problem::NoNodes => gap.sentence(""),
         Problem::NoSlices | Problem::NoCallerSlices | Problem::ForbiddenCaller => {

@@ -26,7 +26,7 @@ pub fn hinted(snapshot: &Snapshot<'_>, decision: &Decision, slices: &[&SliceReco
 }
 
 /// The summary of a `PreferSameZone` Service that follows its load and keeps Kubernetes' hints, which suit no weights.
-pub(super) fn as_kubernetes<'a>(
+pub(in crate::report) fn as_kubernetes<'a>(
     decision: &Decision,
     slices: impl Iterator<Item = &'a SliceRecord>,
 ) -> Option<String> {

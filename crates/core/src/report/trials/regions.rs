@@ -34,7 +34,7 @@ pub struct RegionReport {
 }
 
 impl RegionalReport {
-    pub(super) fn of(traffic: &Traffic) -> Option<Self> {
+    pub(in crate::report) fn of(traffic: &Traffic) -> Option<Self> {
         let region = |load: &RegionLoad| RegionReport {
             name: load.name.clone(),
             share: load.share(),
@@ -49,7 +49,7 @@ impl RegionalReport {
 }
 
 /// The first region that the hints of these `ports` load beyond `--region-overload`.
-pub(super) fn overloaded<'a>(
+pub(in crate::report) fn overloaded<'a>(
     run: &DryRun<'_>,
     weights: &[u64],
     ports: &'a [PortTraffic],

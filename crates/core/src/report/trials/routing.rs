@@ -15,7 +15,7 @@ const MAX_MATRIX_ZONES: usize = 100;
 /// The traffic of ports that have the same endpoints.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct PortGroupReport {
-    /// Port names, as in [`PortsReport`](super::PortsReport).
+    /// Port names, as in [`PortsReport`](crate::report::PortsReport).
     pub ports: Vec<String>,
     /// With the stored hints.
     pub now: RoutingReport,
@@ -50,7 +50,10 @@ pub struct ZoneFlow {
 }
 
 /// The traffic of each port group under the stored and under the decided hints.
-pub(super) fn port_groups(now: &ServiceFigures, after: &ServiceFigures) -> Vec<PortGroupReport> {
+pub(in crate::report) fn port_groups(
+    now: &ServiceFigures,
+    after: &ServiceFigures,
+) -> Vec<PortGroupReport> {
     let group = |(index, port): (usize, &PortTraffic)| {
         // Ignored slices count only in `now`, so its groups can differ.
         let has_port = |other: &PortTraffic| {

@@ -13,8 +13,8 @@ use crate::decide::endpoint_set::{EndpointZone, duplicate_rank};
 use crate::decide::opt_in::OptInChange;
 use crate::decide::policy::{PlanParams, Policy};
 use crate::decide::removal::with_kubernetes_hints;
-use crate::decide::traffic::{self, by_port};
-use crate::decide::{Decision, Snapshot, Verdict, callers, is_ignored, ports, service};
+use crate::decide::traffic::by_port;
+use crate::decide::{Decision, Snapshot, Verdict, callers, is_ignored, ports, service, traffic};
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
@@ -39,7 +39,7 @@ pub struct Trial<'a> {
     /// The number of added endpoints.
     added: u32,
     /// What the annotations must meet, or else the hints have no effect.
-    pub(super) requirement: Requirement,
+    pub(in crate::report) requirement: Requirement,
 }
 
 impl<'a> Trial<'a> {
@@ -360,7 +360,7 @@ pub(crate) struct Settled {
 }
 
 /// The slices as a data plane sees them that ignores their hints.
-pub(super) fn without_hints(slices: &[Arc<SliceRecord>]) -> Vec<Arc<SliceRecord>> {
+pub(in crate::report) fn without_hints(slices: &[Arc<SliceRecord>]) -> Vec<Arc<SliceRecord>> {
     let unhinted = slices
         .iter()
         .map(|it| it.with_zone_hints(|_, _| HintSet::Empty));

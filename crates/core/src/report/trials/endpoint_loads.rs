@@ -32,7 +32,7 @@ pub struct EndpointLoad {
 }
 
 /// The load of the endpoints of `port`, with one entry for those that have the same zone and hints.
-pub(super) fn loads(
+pub(in crate::report) fn loads(
     capacity: &MeasuredCapacity,
     weights: &[u64],
     port: &PortTraffic,
@@ -76,7 +76,7 @@ fn follows_hints(port: &PortTraffic, zone: usize) -> bool {
 }
 
 /// The traffic of `all`, with the loads of the endpoints of `port`.
-pub(super) fn traffic(
+pub(in crate::report) fn traffic(
     capacity: &MeasuredCapacity,
     weights: &[u64],
     port: &PortTraffic,
