@@ -6,34 +6,27 @@
 #[doc(hidden)]
 pub mod advice;
 pub(crate) mod bypassed;
-mod capacity;
 mod cost;
 mod dependence;
 mod document;
+pub(crate) mod facts;
 mod from_text;
 pub(crate) mod input;
-mod isolation;
 mod list;
-mod measured;
 pub(crate) mod net_totals;
-mod node_notes;
-mod notes;
 mod outage;
 pub(crate) mod preview;
 pub(crate) mod recommend;
 pub(crate) mod records;
 mod reporter;
 pub(crate) mod safety_net;
-mod slices;
-pub(crate) mod slow_samples;
 mod trials;
-mod unfit_nodes;
-#[doc(hidden)]
-pub mod weights;
 
 pub use self::advice::output::Gain;
-pub use self::capacity::{CapacityReport, ZoneCapacityReport};
 pub use self::document::{Report, SCHEMA_VERSION};
+pub use self::facts::capacity::{CapacityReport, ZoneCapacityReport};
+#[doc(hidden)]
+pub use self::facts::weights;
 pub use self::input::filter::Filter;
 pub use self::input::survey::Depth;
 pub use self::list::{Sort, Totals};
@@ -55,11 +48,17 @@ pub use self::advice::output::{
     PatchStep, Placement, PlacementStep, RemedyReport, TradeOffReport, ZonePods,
 };
 #[doc(hidden)]
-pub use self::capacity::{IgnoredNodeReport, InsufficientNodeReport};
-#[doc(hidden)]
 pub use self::cost::{Savings, TrafficTotals, kubernetes_in_zone};
 #[doc(hidden)]
 pub use self::dependence::{Borrower, Dependence};
+#[doc(hidden)]
+pub use self::facts::capacity::{IgnoredNodeReport, InsufficientNodeReport};
+#[doc(hidden)]
+pub use self::facts::isolation::IsolatedZoneReport;
+#[doc(hidden)]
+pub use self::facts::measured::{MeasuredDetails, MeasuredReport, MeasuredZone, Shares};
+#[doc(hidden)]
+pub use self::facts::slices::{EndpointReport, SliceReport};
 #[doc(hidden)]
 pub use self::input::observer::{HoldReport, ServiceLoad};
 #[doc(hidden)]
@@ -71,11 +70,7 @@ pub use self::input::traffic::{
     PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
 };
 #[doc(hidden)]
-pub use self::isolation::IsolatedZoneReport;
-#[doc(hidden)]
 pub use self::list::MeasuredTotals;
-#[doc(hidden)]
-pub use self::measured::{MeasuredDetails, MeasuredReport, MeasuredZone, Shares};
 #[doc(hidden)]
 pub use self::outage::{OutageReport, ServiceFallback, fallback_removal};
 #[doc(hidden)]
@@ -88,8 +83,6 @@ pub use self::records::patch::ServicePatch;
 pub use self::records::row::RowDetails;
 #[doc(hidden)]
 pub use self::records::spread::{SafeSpread, SpreadReport};
-#[doc(hidden)]
-pub use self::slices::{EndpointReport, SliceReport};
 #[doc(hidden)]
 pub use self::trials::endpoint_loads::EndpointLoad;
 #[doc(hidden)]

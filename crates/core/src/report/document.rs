@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::capacity::CapacityReport;
+use super::bypassed;
+use super::facts::capacity::CapacityReport;
+use super::facts::notes;
 use super::input::filter::Filter;
 use super::input::survey::{Depth, Survey};
 use super::list::{Sort, Totals};
@@ -11,7 +13,6 @@ use super::records::full_row::FullRow;
 use super::records::patch::ServicePatch;
 use super::records::row::ServiceRow;
 use super::records::service::ServiceReport;
-use super::{bypassed, notes};
 use crate::files::Problem;
 use crate::planner::reason::ReasonName;
 

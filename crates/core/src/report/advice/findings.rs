@@ -60,7 +60,7 @@ use crate::load::is_overload;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
-use crate::report::notes;
+use crate::report::facts::notes;
 use crate::report::trials::command::quoted;
 use crate::settings::WeightsFrom;
 use crate::words::{busiest, count, share};

@@ -2,7 +2,7 @@
 
 use crate::load::{Fit, is_overload};
 use crate::planner::regions::RegionLoad;
-use crate::report::measured::Measured;
+use crate::report::facts::measured::Measured;
 use crate::report::trials::dry_run::DryRun;
 use crate::report::trials::figures::ServiceFigures;
 use crate::report::trials::regions;

@@ -6,8 +6,8 @@ use super::full_row::FullRow;
 use crate::decide::policy::Cover;
 use crate::decide::{Snapshot, params_for};
 use crate::load::judge::overload_limit::OverloadLimit;
+use crate::report::facts::measured::MeasuredReport;
 use crate::report::input::survey::Survey;
-use crate::report::measured::MeasuredReport;
 use crate::report::safety_net::Evidence;
 
 impl FullRow {

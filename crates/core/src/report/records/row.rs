@@ -14,14 +14,14 @@ use crate::planner::reason::{Reason, ReasonName};
 use crate::report::advice::Advice;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::{DoubtReport, Gain, Placement};
+use crate::report::facts::measured::MeasuredReport;
+use crate::report::facts::weights::uses_learned_weights;
 use crate::report::input::recommended::Recommended;
 use crate::report::input::survey::Depth;
 use crate::report::input::traffic::TrafficReport;
-use crate::report::measured::MeasuredReport;
 use crate::report::trials::dry_run::DryRun;
 use crate::report::trials::figures::{QualityReport, ServiceFigures};
 use crate::report::trials::gaps;
-use crate::report::weights::uses_learned_weights;
 use crate::settings::Mode;
 use crate::words::Keyword;
 

@@ -17,19 +17,19 @@ use crate::report::advice::output::{
     DemandReport, LoadRemedy, PlacementStep, RemedyReport, TradeOffReport,
 };
 use crate::report::advice::{Advice, Measurements};
+use crate::report::facts::measured::MeasuredDetails;
+use crate::report::facts::slices::SliceReport;
+use crate::report::facts::weights::WeightsReport;
+use crate::report::facts::{node_notes, notes, unfit_nodes};
 use crate::report::input::survey::Depth;
 use crate::report::input::traffic::TrafficTable;
-use crate::report::measured::MeasuredDetails;
 use crate::report::outage::{OutageReport, ServiceFallback};
 use crate::report::safety_net::{Evidence, NetReport};
-use crate::report::slices::SliceReport;
 use crate::report::trials::dry_run::DryRun;
 use crate::report::trials::figures::{PortsReport, ServiceFigures, ZoneReport};
 use crate::report::trials::regions::RegionalReport;
 use crate::report::trials::routing::{PortGroupReport, port_groups};
 use crate::report::trials::{gaps, summary};
-use crate::report::weights::WeightsReport;
-use crate::report::{node_notes, notes, unfit_nodes};
 
 /// A Service's endpoints of one address type.
 #[derive(Debug, Serialize, Deserialize)]

@@ -9,9 +9,9 @@ use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::Service;
 use crate::files::{Problem, written_address};
+use crate::report::facts::notes;
+use crate::report::facts::slices::SliceReport;
 use crate::report::input::source::{SourceObjects, misspelt};
-use crate::report::notes;
-use crate::report::slices::SliceReport;
 use crate::report::trials::dry_run::DryRun;
 
 impl SourceObjects<'_> {

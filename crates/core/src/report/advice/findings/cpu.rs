@@ -13,9 +13,9 @@ use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
-use crate::report::slow_samples::SlowSamples;
+use crate::report::facts::slow_samples::SlowSamples;
+use crate::report::facts::weights::uses_learned_weights;
 use crate::report::trials::dry_run::DryRun;
-use crate::report::weights::uses_learned_weights;
 use crate::words::{at_least_of_pods, busiest, share};
 
 /// What the load loop has stored, if the Service is planned with it.

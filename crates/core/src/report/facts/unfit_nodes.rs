@@ -3,9 +3,9 @@
 //! Example: two zones have 16 CPUs each, and a virtual node without a zone offers 1,000. A label would give its zone 98 % of
 //! the weight, although its clients send no more than before. So only excluding the node is advised.
 
-use super::trials::figures::shares_differ;
 use crate::cluster::store::MeasuredCapacity;
 use crate::planner::capacity::ZONE_LABEL;
+use crate::report::trials::figures::shares_differ;
 use crate::words::short_list;
 
 /// A node with this many times the weight of the largest node in a zone is no ordinary machine.
@@ -62,7 +62,7 @@ fn shifts_shares(capacity: &MeasuredCapacity, weight: u64) -> bool {
 }
 
 /// Replaces the message of `InsufficientNodeInfo`, which advises a label, if some nodes are [`unfit`] for one.
-pub(super) fn message(capacity: &MeasuredCapacity) -> Option<String> {
+pub(in crate::report) fn message(capacity: &MeasuredCapacity) -> Option<String> {
     let Unfit {
         all: unfit,
         tainted,
@@ -96,7 +96,9 @@ pub(super) fn message(capacity: &MeasuredCapacity) -> Option<String> {
 }
 
 /// The names of the [`unfit`] nodes, and the capacity once they are excluded. `None` if there are none.
-pub(super) fn without_unfit(capacity: &MeasuredCapacity) -> Option<(Vec<&str>, MeasuredCapacity)> {
+pub(in crate::report) fn without_unfit(
+    capacity: &MeasuredCapacity,
+) -> Option<(Vec<&str>, MeasuredCapacity)> {
     let unfit = unfit(capacity).all;
     if unfit.is_empty() {
         return None;

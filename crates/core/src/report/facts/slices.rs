@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::input::source::slice_name;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{EndpointRecord, SliceRecord};
 use crate::cluster::store::MeasuredCapacity;
@@ -11,6 +10,7 @@ use crate::cluster::wire::Endpoint;
 use crate::decide::Decision;
 use crate::files::typed_slice;
 use crate::patch::patch;
+use crate::report::input::source::slice_name;
 
 /// A slice after the decision.
 #[derive(Debug, Serialize, Deserialize)]
@@ -40,7 +40,7 @@ pub struct EndpointReport {
 
 impl SliceReport {
     /// Reports a cached slice. A zone without capacity has no name here, because the cache keeps only its hash.
-    pub(super) fn cached(slice: &SliceRecord, capacity: &MeasuredCapacity) -> Self {
+    pub(in crate::report) fn cached(slice: &SliceRecord, capacity: &MeasuredCapacity) -> Self {
         let name = |zone: &NameHash| match capacity.zone_number(*zone) {
             Some(number) => capacity.capacity.zones[usize::from(number)]
                 .name
@@ -61,7 +61,7 @@ impl SliceReport {
     }
 
     /// Applies `decision` to `slice`, or else the hints that Kubernetes writes.
-    pub(super) fn patched(slice: &mut Value, decision: Option<&Decision>) -> Self {
+    pub(in crate::report) fn patched(slice: &mut Value, decision: Option<&Decision>) -> Self {
         let patch = patch_for(slice, decision).unwrap_or_default();
         if let Err(error) = json_patch::patch(slice, &patch) {
             tracing::error!(slice = slice_name(slice), %error, "applying the patch failed");

@@ -32,7 +32,7 @@ impl IsolatedZoneReport {
 }
 
 /// Why the annotation, or an entry of it, has no effect, as a sentence without its full stop.
-pub(super) fn invalid(cluster: &Cluster) -> Option<String> {
+pub(in crate::report) fn invalid(cluster: &Cluster) -> Option<String> {
     if let Some(invalid) = cluster.invalid_isolation() {
         return Some(format!(
             "the entry {:?} of {} is invalid: {}",

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::input::observer::{HoldReport, ServiceLoad};
-use super::trials::dry_run::DryRun;
-use super::trials::figures::ServiceFigures;
-use super::trials::gaps;
 use crate::files::Problem;
 use crate::load::judge::overload_limit::OverloadLimit;
 use crate::load::{Fit, Silence};
 use crate::planner::reason::ReasonName;
+use crate::report::input::observer::{HoldReport, ServiceLoad};
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::ServiceFigures;
+use crate::report::trials::gaps;
 use crate::words;
 use crate::words::Keyword;
 
@@ -76,7 +76,7 @@ pub struct MeasuredZone {
 }
 
 /// The report on a Service's load, and the fit behind its figures.
-pub(super) struct Measured {
+pub(in crate::report) struct Measured {
     pub report: MeasuredReport,
     pub fit: Option<Fit>,
     /// The zone whose load fell far below that of the others.
@@ -122,7 +122,7 @@ impl Measured {
 
 impl MeasuredDetails {
     /// `now` has the figures of the stored hints. `is_doubtful` if the sample shows an overload that may not last.
-    pub(super) fn new(fit: &Fit, now: &ServiceFigures, is_doubtful: bool) -> Self {
+    pub(in crate::report) fn new(fit: &Fit, now: &ServiceFigures, is_doubtful: bool) -> Self {
         let mut message = about_pods(fit);
         if is_doubtful {
             message += " One sample can't tell uneven clients from failing pods, one busy connection or idle CPU.";
@@ -193,7 +193,7 @@ impl<'de> Deserialize<'de> for Shares {
 
 impl MeasuredReport {
     /// Reports the figures that `load` has, and why the others are missing.
-    pub(super) fn new(
+    pub(in crate::report) fn new(
         load: &ServiceLoad,
         mut hold: Option<HoldReport>,
         limit: OverloadLimit,

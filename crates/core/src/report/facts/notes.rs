@@ -5,9 +5,6 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value;
 
-use super::trials::dry_run::DryRun;
-use super::trials::figures::ServiceFigures;
-use super::trials::summary::port_list;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::{Cluster, MeasuredCapacity};
@@ -19,11 +16,14 @@ use crate::planner::allocation::Threshold;
 use crate::planner::capacity::{ZONE_LABEL, Zone};
 use crate::planner::counts::ratio;
 use crate::planner::reason::percent;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::ServiceFigures;
+use crate::report::trials::summary::port_list;
 use crate::settings::Settings;
 use crate::words;
 
 /// Reports conflicting region labels and similar zone names.
-pub(super) fn for_zones(capacity: &MeasuredCapacity) -> Vec<String> {
+pub(in crate::report) fn for_zones(capacity: &MeasuredCapacity) -> Vec<String> {
     let similar = similar(&capacity.capacity.zones);
     mixed_regions(capacity).into_iter().chain(similar).collect()
 }
@@ -50,7 +50,7 @@ fn mixed_regions(capacity: &MeasuredCapacity) -> Option<String> {
     ))
 }
 
-pub(super) fn empty_labels(nodes: &[Value]) -> Option<String> {
+pub(in crate::report) fn empty_labels(nodes: &[Value]) -> Option<String> {
     let empty = nodes.iter().filter(|node| has_empty_zone(node));
     let names: Vec<&str> = empty.map(name).collect();
     if names.is_empty() {
@@ -85,7 +85,7 @@ fn normalize(zone: &str) -> String {
     zone.to_lowercase().replace(['-', '_', '.'], "")
 }
 
-pub(super) fn unsettled(run: &DryRun<'_>) -> Option<String> {
+pub(in crate::report) fn unsettled(run: &DryRun<'_>) -> Option<String> {
     if run.is_settled {
         return None;
     }
@@ -95,7 +95,7 @@ pub(super) fn unsettled(run: &DryRun<'_>) -> Option<String> {
 }
 
 /// Counts the dead endpoints of each port group, and the connections that they get.
-pub(super) fn dead_pods(run: &DryRun<'_>, figures: &ServiceFigures) -> Vec<String> {
+pub(in crate::report) fn dead_pods(run: &DryRun<'_>, figures: &ServiceFigures) -> Vec<String> {
     let mut notes = Vec::new();
     let ports = figures.all_ready().iter().zip(&figures.dead);
     for (all, dead) in ports.filter(|(_, dead)| !dead.endpoints.is_empty()) {
@@ -125,7 +125,7 @@ pub(super) fn dead_pods(run: &DryRun<'_>, figures: &ServiceFigures) -> Vec<Strin
 }
 
 /// Reports a threshold that may be a percentage without its sign.
-pub(super) fn high_threshold(threshold: Threshold) -> Option<String> {
+pub(in crate::report) fn high_threshold(threshold: Threshold) -> Option<String> {
     // This is 200%, which an annotation with the value `2` sets.
     const DOUBTFUL: Threshold = Threshold::from_millionths(2_000_000);
     if threshold < DOUBTFUL {
@@ -140,7 +140,7 @@ pub(super) fn high_threshold(threshold: Threshold) -> Option<String> {
 }
 
 /// Reports endpoints whose zone is probably wrong.
-pub(super) fn for_slices(cluster: &Cluster, slices: &[Value]) -> Vec<String> {
+pub(in crate::report) fn for_slices(cluster: &Cluster, slices: &[Value]) -> Vec<String> {
     let slices: Vec<_> = slices.iter().filter_map(typed_slice).collect();
     let all: Vec<_> = slices.iter().flat_map(ready).collect();
     let notes = [zone_mismatch(cluster, &all), misspelt_zone(cluster, &all)];
@@ -154,7 +154,7 @@ fn ready(slice: &EndpointSlice<Box<str>>) -> impl Iterator<Item = &Endpoint<Box<
 }
 
 /// Reports that the figures leave out some slices. If all are ignored, the figures include them.
-pub(super) fn ignored(
+pub(in crate::report) fn ignored(
     slices: &[std::sync::Arc<SliceRecord>],
     settings: &Settings,
 ) -> Option<String> {
@@ -247,7 +247,7 @@ fn first_of(endpoints: &[&&Endpoint<Box<str>>]) -> String {
 }
 
 /// Warns that Cilium would ignore the decided hints, because a ready endpoint has no `zone` field.
-pub(super) fn cilium(run: &DryRun<'_>) -> Option<String> {
+pub(in crate::report) fn cilium(run: &DryRun<'_>) -> Option<String> {
     if run.overall.verdict() != Verdict::Hints {
         return None;
     }

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::trials::dry_run::DryRun;
 use crate::cluster::split;
 use crate::cluster::weights::StoredWeights;
 use crate::decide::callers::{CallerCounts, CallerProblem};
 use crate::decide::policy::PlanParams;
 use crate::planner::counts::ratio;
 use crate::planner::entries::rounded_weights;
+use crate::report::trials::dry_run::DryRun;
 use crate::words;
 
 /// Where a Service's zone weights come from.
@@ -66,7 +66,7 @@ pub struct CallerReport {
 }
 
 /// Whether the decision plans with weights that the load loop has learned.
-pub(super) fn uses_learned_weights(run: &DryRun<'_>) -> bool {
+pub(in crate::report) fn uses_learned_weights(run: &DryRun<'_>) -> bool {
     let state = run.snapshot.service();
     match (
         &run.overall.params,
@@ -79,7 +79,7 @@ pub(super) fn uses_learned_weights(run: &DryRun<'_>) -> bool {
 
 impl WeightsReport {
     /// Finds the source of the weights in the decision. Stored weights override the callers' current counts.
-    pub(super) fn new(run: &DryRun<'_>) -> Self {
+    pub(in crate::report) fn new(run: &DryRun<'_>) -> Self {
         let params = run.params.as_ref();
         let count = |callers| CallerCounts::take(run.snapshot, run.service, callers, run.settings);
         let counts = params.and_then(|it| it.callers.as_ref()).map(count);

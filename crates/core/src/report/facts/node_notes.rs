@@ -2,17 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::trials::command::{quoted, weights_value};
-use super::trials::figures::shares_differ;
 use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::decide::Snapshot;
 use crate::planner::capacity::{Exclusion, Measure, ZONE_LABEL};
 use crate::planner::counts::ratio;
+use crate::report::trials::command::{quoted, weights_value};
+use crate::report::trials::figures::shares_differ;
 use crate::words::{share, short_list};
 
 /// The true cause if no node counts and all nodes together span fewer than two zones. Counting them would allow no hints either.
-pub(super) fn too_few_zones(cluster: &Cluster, capacity: &MeasuredCapacity) -> Option<String> {
+pub(in crate::report) fn too_few_zones(
+    cluster: &Cluster,
+    capacity: &MeasuredCapacity,
+) -> Option<String> {
     let nodes = &capacity.capacity;
     // A counted node without a zone or CPU has a message of its own, which names the node.
     if !nodes.zones.is_empty() || !nodes.insufficient.is_empty() {
@@ -32,7 +35,7 @@ pub(super) fn too_few_zones(cluster: &Cluster, capacity: &MeasuredCapacity) -> O
 }
 
 /// Advises to isolate `zones`, which still have pods. Weights that omit them would lend those pods to the other zones.
-pub(super) fn isolation(capacity: &MeasuredCapacity, zones: &[u16]) -> String {
+pub(in crate::report) fn isolation(capacity: &MeasuredCapacity, zones: &[u16]) -> String {
     let zone = match zones {
         [only] => quoted(&capacity.capacity.zones[usize::from(*only)].name),
         _ => "ZONE".to_owned(),
@@ -43,7 +46,10 @@ pub(super) fn isolation(capacity: &MeasuredCapacity, zones: &[u16]) -> String {
 }
 
 /// Notes on the nodes whose traffic may not match their capacity.
-pub(super) fn about_nodes(cluster: &Cluster, capacity: &MeasuredCapacity) -> Vec<String> {
+pub(in crate::report) fn about_nodes(
+    cluster: &Cluster,
+    capacity: &MeasuredCapacity,
+) -> Vec<String> {
     let notes = [
         windows_nodes(capacity),
         tainted_nodes(capacity),
@@ -53,7 +59,7 @@ pub(super) fn about_nodes(cluster: &Cluster, capacity: &MeasuredCapacity) -> Vec
 }
 
 /// The note for a Service whose weights come from capacity.
-pub(super) fn about_windows(capacity: &MeasuredCapacity) -> Option<String> {
+pub(in crate::report) fn about_windows(capacity: &MeasuredCapacity) -> Option<String> {
     let part = windows_share(capacity)?;
     Some(format!(
         "The figures leave out the {part} of the traffic that comes from Windows nodes. It spreads evenly over all endpoints."
@@ -99,7 +105,7 @@ fn tainted_nodes(capacity: &MeasuredCapacity) -> Option<String> {
     ))
 }
 
-pub(super) fn tainted_share(capacity: &MeasuredCapacity) -> String {
+pub(in crate::report) fn tainted_share(capacity: &MeasuredCapacity) -> String {
     let untainted = capacity.facts.without_tainted.as_deref().map_or(0, total);
     let part = share(Some(1.0 - ratio(untainted, total(capacity))));
     match capacity.capacity.rules.measure {
@@ -170,13 +176,16 @@ fn total(capacity: &MeasuredCapacity) -> u64 {
     capacity.weights.iter().sum()
 }
 
-pub(super) fn zone_names(capacity: &MeasuredCapacity, zones: &[u16]) -> String {
+pub(in crate::report) fn zone_names(capacity: &MeasuredCapacity, zones: &[u16]) -> String {
     let name = |zone: &u16| &*capacity.capacity.zones[usize::from(*zone)].name;
     short_list(&zones.iter().map(name).collect::<Vec<_>>())
 }
 
 /// Formats the capacity of all zones but the `omitted` as a `zone-weights` value.
-pub(super) fn capacity_as_weights(capacity: &MeasuredCapacity, omitted: &[u16]) -> String {
+pub(in crate::report) fn capacity_as_weights(
+    capacity: &MeasuredCapacity,
+    omitted: &[u16],
+) -> String {
     let mut weights = Vec::new();
     for (number, zone) in (0..=u16::MAX).zip(&capacity.capacity.zones) {
         if !omitted.contains(&number) {

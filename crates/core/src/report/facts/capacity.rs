@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::isolation::{self, IsolatedZoneReport};
-use super::{node_notes, notes, unfit_nodes};
+use super::isolation::IsolatedZoneReport;
+use super::{isolation, node_notes, notes, unfit_nodes};
 use crate::cluster::store::{Cluster, MeasuredCapacity};
 use crate::planner::capacity::{Exclusion, InsufficientNode, Measure, Zone};
 use crate::planner::counts::ratio;
