@@ -7,14 +7,13 @@
 pub mod advice;
 pub(crate) mod bypassed;
 mod cost;
-mod dependence;
 mod document;
 pub(crate) mod facts;
 mod from_text;
 pub(crate) mod input;
 mod list;
 pub(crate) mod net_totals;
-mod outage;
+mod outages;
 pub(crate) mod preview;
 pub(crate) mod recommend;
 pub(crate) mod records;
@@ -50,8 +49,6 @@ pub use self::advice::output::{
 #[doc(hidden)]
 pub use self::cost::{Savings, TrafficTotals, kubernetes_in_zone};
 #[doc(hidden)]
-pub use self::dependence::{Borrower, Dependence};
-#[doc(hidden)]
 pub use self::facts::capacity::{IgnoredNodeReport, InsufficientNodeReport};
 #[doc(hidden)]
 pub use self::facts::isolation::IsolatedZoneReport;
@@ -72,7 +69,9 @@ pub use self::input::traffic::{
 #[doc(hidden)]
 pub use self::list::MeasuredTotals;
 #[doc(hidden)]
-pub use self::outage::{OutageReport, ServiceFallback, fallback_removal};
+pub use self::outages::dependence::{Borrower, Dependence};
+#[doc(hidden)]
+pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
 #[doc(hidden)]
 pub use self::records::exposure::{Exposure, Obstacle, Reservation};
 #[doc(hidden)]

@@ -7,7 +7,7 @@ use super::input::source::SourceObjects;
 use super::input::survey::{Depth, Loads, Observer, Platform, Survey};
 use super::input::traffic::TrafficTable;
 use super::list::Sort;
-use super::outage::ServiceFallback;
+use super::outages::outage::ServiceFallback;
 use super::records::exposure::{Exposure, Reservation};
 use super::records::full_record::FullRecord;
 use super::records::patch::ServicePatch;

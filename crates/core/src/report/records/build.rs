@@ -7,7 +7,7 @@ use crate::files::Problem;
 use crate::report::advice::Measurements;
 use crate::report::facts::measured::Measured;
 use crate::report::input::survey::{Depth, Survey};
-use crate::report::outage::ServiceFallback;
+use crate::report::outages::outage::ServiceFallback;
 use crate::report::safety_net::Evidence;
 use crate::report::trials::dry_run::DryRun;
 use crate::settings::Mode;

@@ -8,8 +8,8 @@ use serde::Serialize;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::utilization::BUSY;
 use crate::load::MARGIN;
-use crate::report::dependence::Dependence;
 use crate::report::input::survey::{Depth, Survey};
+use crate::report::outages::dependence::Dependence;
 use crate::report::trials::dry_run::DryRun;
 
 /// The busiest pods of a Service on one side of an isolation.

@@ -23,7 +23,7 @@ use crate::report::facts::weights::WeightsReport;
 use crate::report::facts::{node_notes, notes, unfit_nodes};
 use crate::report::input::survey::Depth;
 use crate::report::input::traffic::TrafficTable;
-use crate::report::outage::{OutageReport, ServiceFallback};
+use crate::report::outages::outage::{OutageReport, ServiceFallback};
 use crate::report::safety_net::{Evidence, NetReport};
 use crate::report::trials::dry_run::DryRun;
 use crate::report::trials::figures::{PortsReport, ServiceFigures, ZoneReport};

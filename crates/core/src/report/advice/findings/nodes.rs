@@ -12,10 +12,10 @@ use crate::planner::capacity::Exclusion;
 use crate::report::advice::Advice;
 use crate::report::advice::demand::{nodes_left_out, ready};
 use crate::report::advice::judge::{ChangeVerdict, Source};
-use crate::report::dependence::Dependence;
 use crate::report::facts::node_notes;
 use crate::report::facts::node_notes::{capacity_as_weights, isolation, tainted_share, zone_names};
 use crate::report::facts::unfit_nodes::without_unfit;
+use crate::report::outages::dependence::Dependence;
 use crate::report::trials::command::weights_value;
 use crate::words::short_list;
 

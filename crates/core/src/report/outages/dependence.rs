@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::trials::dry_run::DryRun;
-use super::trials::figures::ServiceFigures;
 use crate::planner::counts::ratio;
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::ServiceFigures;
 use crate::settings::Mode;
 
 /// The traffic under one set of hints. Each figure is that of the worst port.
@@ -34,7 +34,7 @@ pub struct Borrower {
 impl Dependence {
     /// With the stored hints, and with those of an isolation of `zone`, if the zones send by
     /// `weights`. `None` if zonewise would not write the hints.
-    pub(super) fn around_isolation(
+    pub(in crate::report) fn around_isolation(
         run: &DryRun<'_>,
         zone: u16,
         weights: &[u64],
@@ -54,7 +54,7 @@ impl Dependence {
     }
 
     /// Whether other zones use the pods of `zone`, and a new isolation would reduce that.
-    pub(super) fn falls_by_isolation(run: &DryRun<'_>, zone: u16) -> bool {
+    pub(in crate::report) fn falls_by_isolation(run: &DryRun<'_>, zone: u16) -> bool {
         let Some([now, after]) = Self::around_isolation(run, zone, &run.weights()) else {
             return false;
         };
@@ -62,7 +62,7 @@ impl Dependence {
     }
 
     /// `zone` is `None` if the zone has no capacity.
-    pub(super) fn of(
+    pub(in crate::report) fn of(
         run: &DryRun<'_>,
         figures: &ServiceFigures,
         zone: Option<usize>,

@@ -6,9 +6,6 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::safety_net::pods::Pods;
-use super::trials::dry_run::DryRun;
-use super::trials::{command, regions};
 use crate::cluster::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
 use crate::cluster::data_plane::Requirement;
 use crate::cluster::namespace::NamespaceRecord;
@@ -26,6 +23,9 @@ use crate::decide::traffic::{by_port, quality};
 use crate::load::judge::overload_limit::fullest;
 use crate::load::{MARGIN, is_overload, would_be_busy};
 use crate::planner::heuristic::Heuristic;
+use crate::report::safety_net::pods::Pods;
+use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::{command, regions};
 use crate::settings::Settings;
 use crate::words::{Keyword, busiest, looks_even};
 
@@ -100,7 +100,11 @@ impl ServiceFallback {
 
     /// `measured` has the zones' weights by each measurement. `is_outdated` if the samples do not
     /// describe the present pods and hints.
-    pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>], is_outdated: bool) -> Self {
+    pub(in crate::report) fn of(
+        run: &DryRun<'_>,
+        measured: &[Vec<u64>],
+        is_outdated: bool,
+    ) -> Self {
         let report = OutageReport::of(run, measured);
         let worst_overload = report.as_ref().and_then(|it| it.worst_overload);
         let has_hints = matches!(Successor::of(run), Some(Successor::Kubernetes(_)));
@@ -133,7 +137,7 @@ impl ServiceFallback {
     }
 
     /// Combines two address types of one Service.
-    pub(super) fn or_worse(mut self, other: &Self) -> Self {
+    pub(in crate::report) fn or_worse(mut self, other: &Self) -> Self {
         if other.worst_overload > self.worst_overload {
             self.worst_overload = other.worst_overload;
         }
@@ -148,7 +152,7 @@ impl ServiceFallback {
 
 impl OutageReport {
     /// `None` if the Service does not exist. `measured` has the zones' weights by each measurement.
-    pub(super) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<Self> {
+    pub(in crate::report) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<Self> {
         use Successor::{Kubernetes, NoHints, OtherManager, Unaffected};
         let successor = Successor::of(run)?;
         let (keyword, effect) = match successor {
@@ -176,7 +180,7 @@ impl OutageReport {
     }
 
     /// For a Service under the safety net. The JSON keeps the figure.
-    pub(super) fn omit_relative_load(&mut self, run: &DryRun<'_>) {
+    pub(in crate::report) fn omit_relative_load(&mut self, run: &DryRun<'_>) {
         if Successor::of(run) == Some(Successor::Kubernetes(Fallback::SameZone)) {
             self.message =
                 "If zonewise is down: own-zone hints, so no zone can borrow pods.".into();
