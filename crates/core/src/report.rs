@@ -5,14 +5,11 @@
 
 #[doc(hidden)]
 pub mod advice;
-pub(crate) mod bypassed;
 mod cost;
-mod document;
 pub(crate) mod facts;
 mod from_text;
 pub(crate) mod input;
-mod list;
-pub(crate) mod net_totals;
+pub(crate) mod lists;
 mod outages;
 pub(crate) mod preview;
 pub(crate) mod recommend;
@@ -22,13 +19,13 @@ pub(crate) mod safety_net;
 mod trials;
 
 pub use self::advice::output::Gain;
-pub use self::document::{Report, SCHEMA_VERSION};
 pub use self::facts::capacity::{CapacityReport, ZoneCapacityReport};
 #[doc(hidden)]
 pub use self::facts::weights;
 pub use self::input::filter::Filter;
 pub use self::input::survey::Depth;
-pub use self::list::{Sort, Totals};
+pub use self::lists::document::{Report, SCHEMA_VERSION};
+pub use self::lists::list::{Sort, Totals};
 pub use self::records::row::{Category, ServiceRow};
 pub use self::records::service::ServiceReport;
 pub use self::reporter::Reporter;
@@ -67,7 +64,7 @@ pub use self::input::traffic::{
     PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
 };
 #[doc(hidden)]
-pub use self::list::MeasuredTotals;
+pub use self::lists::list::MeasuredTotals;
 #[doc(hidden)]
 pub use self::outages::dependence::{Borrower, Dependence};
 #[doc(hidden)]

@@ -1,12 +1,12 @@
 //! The released way to build reports. It only adapts a [`Survey`].
 
-use super::document::Report;
 use super::input::filter::Filter;
 use super::input::observer::{NetInstallation, ServiceLoad};
 use super::input::source::SourceObjects;
 use super::input::survey::{Depth, Loads, Observer, Platform, Survey};
 use super::input::traffic::TrafficTable;
-use super::list::Sort;
+use super::lists::document::Report;
+use super::lists::list::Sort;
 use super::outages::outage::ServiceFallback;
 use super::records::exposure::{Exposure, Reservation};
 use super::records::full_record::FullRecord;

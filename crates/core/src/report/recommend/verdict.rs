@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use super::change::ServiceChange;
-use crate::report::bypassed::bypass_caveat;
+use crate::report::lists::bypassed::bypass_caveat;
 use crate::report::preview::PeakLoad;
 use crate::report::records::full_row::{FullRow, ignored_hints_caveat};
 use crate::words::Keyword;

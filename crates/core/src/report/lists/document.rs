@@ -3,18 +3,18 @@
 use serde::{Deserialize, Serialize};
 
 use super::bypassed;
-use super::facts::capacity::CapacityReport;
-use super::facts::notes;
-use super::input::filter::Filter;
-use super::input::survey::{Depth, Survey};
 use super::list::{Sort, Totals};
-use super::records::full_record::FullRecord;
-use super::records::full_row::FullRow;
-use super::records::patch::ServicePatch;
-use super::records::row::ServiceRow;
-use super::records::service::ServiceReport;
 use crate::files::Problem;
 use crate::planner::reason::ReasonName;
+use crate::report::facts::capacity::CapacityReport;
+use crate::report::facts::notes;
+use crate::report::input::filter::Filter;
+use crate::report::input::survey::{Depth, Survey};
+use crate::report::records::full_record::FullRecord;
+use crate::report::records::full_row::FullRow;
+use crate::report::records::patch::ServicePatch;
+use crate::report::records::row::ServiceRow;
+use crate::report::records::service::ServiceReport;
 
 /// The version of the JSON schema.
 pub const SCHEMA_VERSION: u32 = 1;

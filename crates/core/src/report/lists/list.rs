@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr, VariantNames};
 
-use super::cost::TrafficTotals;
-use super::input::filter::Filter;
-use super::input::traffic::TrafficTable;
-use super::records::full_row::has_uncertain_gain;
-use super::records::row::{Category, ServiceRow};
-use super::trials::figures::QualityReport;
 use crate::planner::counts::ratio;
+use crate::report::cost::TrafficTotals;
+use crate::report::input::filter::Filter;
+use crate::report::input::traffic::TrafficTable;
+use crate::report::records::full_row::has_uncertain_gain;
+use crate::report::records::row::{Category, ServiceRow};
+use crate::report::trials::figures::QualityReport;
 use crate::words::in_percent;
 
 impl Filter {

@@ -5,8 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::records::full_row::FullRow;
-use super::safety_net::{NetReport, NetState};
+use crate::report::records::full_row::FullRow;
+use crate::report::safety_net::{NetReport, NetState};
 
 /// The report of each covered Service, by `namespace/name`.
 #[derive(Debug, Default)]

@@ -7,9 +7,9 @@
 
 use std::sync::Arc;
 
-use super::advice::output::DoubtReport;
 use super::list::Totals;
-use super::records::row::ServiceRow;
+use crate::report::advice::output::DoubtReport;
+use crate::report::records::row::ServiceRow;
 
 /// The caveat because of which the totals count the row's traffic as without hints.
 pub fn bypass_caveat(row: &ServiceRow) -> Option<&DoubtReport> {
