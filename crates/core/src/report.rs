@@ -7,14 +7,13 @@
 pub mod advice;
 mod cost;
 pub(crate) mod facts;
-mod from_text;
 pub(crate) mod input;
 pub(crate) mod lists;
 mod outages;
 pub(crate) mod preview;
 pub(crate) mod recommend;
 pub(crate) mod records;
-mod reporter;
+mod released;
 pub(crate) mod safety_net;
 mod trials;
 
@@ -28,7 +27,7 @@ pub use self::lists::document::{Report, SCHEMA_VERSION};
 pub use self::lists::list::{Sort, Totals};
 pub use self::records::row::{Category, ServiceRow};
 pub use self::records::service::ServiceReport;
-pub use self::reporter::Reporter;
+pub use self::released::reporter::Reporter;
 pub use self::trials::figures::QualityReport;
 #[doc(hidden)]
 pub use self::trials::summary;

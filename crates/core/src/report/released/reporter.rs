@@ -1,22 +1,22 @@
 //! The released way to build reports. It only adapts a [`Survey`].
 
-use super::input::filter::Filter;
-use super::input::observer::{NetInstallation, ServiceLoad};
-use super::input::source::SourceObjects;
-use super::input::survey::{Depth, Loads, Observer, Platform, Survey};
-use super::input::traffic::TrafficTable;
-use super::lists::document::Report;
-use super::lists::list::Sort;
-use super::outages::outage::ServiceFallback;
-use super::records::exposure::{Exposure, Reservation};
-use super::records::full_record::FullRecord;
-use super::records::patch::ServicePatch;
-use super::records::row::ServiceRow;
-use super::records::service::ServiceReport;
 use crate::cluster::data_plane::DataPlane;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Cluster;
 use crate::files::{Objects, Warning};
+use crate::report::input::filter::Filter;
+use crate::report::input::observer::{NetInstallation, ServiceLoad};
+use crate::report::input::source::SourceObjects;
+use crate::report::input::survey::{Depth, Loads, Observer, Platform, Survey};
+use crate::report::input::traffic::TrafficTable;
+use crate::report::lists::document::Report;
+use crate::report::lists::list::Sort;
+use crate::report::outages::outage::ServiceFallback;
+use crate::report::records::exposure::{Exposure, Reservation};
+use crate::report::records::full_record::FullRecord;
+use crate::report::records::patch::ServicePatch;
+use crate::report::records::row::ServiceRow;
+use crate::report::records::service::ServiceReport;
 use crate::settings::Settings;
 
 /// Builds reports from the cache.

@@ -1,10 +1,10 @@
 //! Released methods that get only a [`ServiceRow`], and so must recover its facts from its text. zonewise calls none of them.
 
-use super::records::facts::{ObjectFault, RowFacts};
-use super::records::full_row::FullRow;
-use super::records::row::ServiceRow;
 use super::reporter::Reporter;
 use crate::cluster::utilization::Pressure;
+use crate::report::records::facts::{ObjectFault, RowFacts};
+use crate::report::records::full_row::FullRow;
+use crate::report::records::row::ServiceRow;
 
 impl ServiceRow {
     /// The annotations that [`Self::overlap_command`] sets, in its order. It removes those without a value.
