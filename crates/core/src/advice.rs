@@ -3,4 +3,4 @@
 #[doc(hidden)]
 pub use crate::report::advice::remedy;
 #[doc(hidden)]
-pub use crate::report::trials::{summary, trial};
+pub use crate::report::{summary, trial};
