@@ -2,6 +2,23 @@
 //!
 //! A [`Reporter`] reads the cache. For each Service and address type, it builds a small [`ServiceRow`] or a full
 //! [`ServiceReport`]. The JSON keys are stable: keys may be added, but not renamed.
+//!
+//! Each part uses only those above it:
+//!
+//! | part | job |
+//! |---|---|
+//! | `input` | the `Survey`, which has all facts, and the filter |
+//! | `trials` | trials of a decision, and the traffic that results |
+//! | `facts` | the facts of one Service, and of the nodes |
+//! | `safety_net` | the state under the safety net |
+//! | `outages` | what happens if zonewise or a zone is down |
+//! | `advice` | caveats, gains and remedies |
+//! | `records` | the rows and full records of one Service |
+//! | `cost` | dollars |
+//! | `lists` | the order and the totals of many Services |
+//! | `preview` | what the safety net would do |
+//! | `recommend` | one action for each Service |
+//! | `released` | the adapters for released programs |
 
 #[doc(hidden)]
 pub mod advice;
@@ -19,8 +36,6 @@ mod trials;
 
 pub use self::advice::output::Gain;
 pub use self::facts::capacity::{CapacityReport, ZoneCapacityReport};
-#[doc(hidden)]
-pub use self::facts::weights;
 pub use self::input::filter::Filter;
 pub use self::input::survey::Depth;
 pub use self::lists::document::{Report, SCHEMA_VERSION};
@@ -29,64 +44,42 @@ pub use self::records::row::{Category, ServiceRow};
 pub use self::records::service::ServiceReport;
 pub use self::released::reporter::Reporter;
 pub use self::trials::figures::QualityReport;
-#[doc(hidden)]
-pub use self::trials::summary;
-#[doc(hidden)]
-pub use self::trials::trial;
 
 // The parts of the records, and what only zonewise's own programs need.
 #[doc(hidden)]
-pub use self::advice::LOOP_VALUES;
-#[doc(hidden)]
-pub use self::advice::output::{
-    AnnotationValues, DemandReport, DemandZone, DoubtReport, EndpointsBehind, LoadRemedy,
-    PatchStep, Placement, PlacementStep, RemedyReport, TradeOffReport, ZonePods,
+pub use self::{
+    advice::LOOP_VALUES,
+    advice::output::{
+        AnnotationValues, DemandReport, DemandZone, DoubtReport, EndpointsBehind, LoadRemedy,
+        PatchStep, Placement, PlacementStep, RemedyReport, TradeOffReport, ZonePods,
+    },
+    cost::{Savings, TrafficTotals, kubernetes_in_zone},
+    facts::capacity::{IgnoredNodeReport, InsufficientNodeReport},
+    facts::isolation::IsolatedZoneReport,
+    facts::measured::{MeasuredDetails, MeasuredReport, MeasuredZone, Shares},
+    facts::slices::{EndpointReport, SliceReport},
+    facts::weights,
+    input::observer::{HoldReport, ServiceLoad},
+    input::one_sample::{ServiceLoads, measure_once},
+    input::source::{SourceObjects, slice_name},
+    input::traffic::{
+        PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
+    },
+    lists::list::MeasuredTotals,
+    outages::dependence::{Borrower, Dependence},
+    outages::outage::{OutageReport, ServiceFallback, fallback_removal},
+    records::exposure::{Exposure, Obstacle, Reservation},
+    records::full_record::FullRecord,
+    records::patch::ServicePatch,
+    records::row::RowDetails,
+    records::spread::{SafeSpread, SpreadReport},
+    trials::endpoint_loads::EndpointLoad,
+    trials::figures::{PortsReport, ZoneReport},
+    trials::regions::{RegionReport, RegionalReport},
+    trials::routing::{PortGroupReport, RoutingReport, ZoneFlow},
+    trials::summary,
+    trials::summary::port_list,
+    trials::trial,
 };
-#[doc(hidden)]
-pub use self::cost::{Savings, TrafficTotals, kubernetes_in_zone};
-#[doc(hidden)]
-pub use self::facts::capacity::{IgnoredNodeReport, InsufficientNodeReport};
-#[doc(hidden)]
-pub use self::facts::isolation::IsolatedZoneReport;
-#[doc(hidden)]
-pub use self::facts::measured::{MeasuredDetails, MeasuredReport, MeasuredZone, Shares};
-#[doc(hidden)]
-pub use self::facts::slices::{EndpointReport, SliceReport};
-#[doc(hidden)]
-pub use self::input::observer::{HoldReport, ServiceLoad};
-#[doc(hidden)]
-pub use self::input::one_sample::{ServiceLoads, measure_once};
-#[doc(hidden)]
-pub use self::input::source::{SourceObjects, slice_name};
-#[doc(hidden)]
-pub use self::input::traffic::{
-    PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable,
-};
-#[doc(hidden)]
-pub use self::lists::list::MeasuredTotals;
-#[doc(hidden)]
-pub use self::outages::dependence::{Borrower, Dependence};
-#[doc(hidden)]
-pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
-#[doc(hidden)]
-pub use self::records::exposure::{Exposure, Obstacle, Reservation};
-#[doc(hidden)]
-pub use self::records::full_record::FullRecord;
-#[doc(hidden)]
-pub use self::records::patch::ServicePatch;
-#[doc(hidden)]
-pub use self::records::row::RowDetails;
-#[doc(hidden)]
-pub use self::records::spread::{SafeSpread, SpreadReport};
-#[doc(hidden)]
-pub use self::trials::endpoint_loads::EndpointLoad;
-#[doc(hidden)]
-pub use self::trials::figures::{PortsReport, ZoneReport};
-#[doc(hidden)]
-pub use self::trials::regions::{RegionReport, RegionalReport};
-#[doc(hidden)]
-pub use self::trials::routing::{PortGroupReport, RoutingReport, ZoneFlow};
-#[doc(hidden)]
-pub use self::trials::summary::port_list;
 #[doc(hidden)]
 pub use crate::words::Keyword;

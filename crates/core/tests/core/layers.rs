@@ -110,6 +110,36 @@ fn no_part_of_decide_imports_its_parent() {
 }
 
 #[test]
+fn each_part_of_the_reports_uses_only_those_above_it_in_their_table() {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let mut texts = BTreeMap::new();
+    read(&source, &Vec::new(), &mut texts);
+    let report = vec!["report".to_owned()];
+    let rows = texts[&report]
+        .lines()
+        .filter_map(|it| it.strip_prefix("//! | `"));
+    let order: Vec<&str> = rows.map(|row| row.split('`').next().unwrap()).collect();
+    let rank = |module: &Module| {
+        let part = module.get(1).filter(|_| module.starts_with(&report))?;
+        let rank = order.iter().position(|it| it == part);
+        Some(rank.unwrap_or_else(|| panic!("{module:?} is not in the table of report.rs")))
+    };
+
+    let mut compared = 0;
+    for (module, text) in &texts {
+        let Some(own) = rank(module) else { continue };
+        // A re-export of report.rs would hide its part, so it is no row either.
+        for path in paths(&code(text), module) {
+            if let Some(other) = rank(&path) {
+                assert!(other <= own, "{module:?} imports {path:?}");
+                compared += 1;
+            }
+        }
+    }
+    assert!(compared > 200, "{compared}");
+}
+
+#[test]
 fn the_webhook_and_its_rules_use_no_report() {
     let mut texts = BTreeMap::new();
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");

@@ -7,7 +7,7 @@
 //! 1. Add the variant in `planner/reason.rs`, its name here, its cause and remedy in `wording.rs`, and a test in
 //!    `tests.rs`. Add the variant to `tests/core/released.rs` too, or no test of the core compiles.
 //! 2. Return it from a module under `decide/`.
-//! 3. Add it to `brief_reason` in `report/row.rs`. If `explain` should search for remedies, also add it to
+//! 3. Add it to `brief_reason` in `report/records/row.rs`. If `explain` should search for remedies, also add it to
 //!    `may_have_remedy` in `report/advice/propose.rs`.
 //! 4. Let the random reviews in `tests/core/golden/` reach it, or exempt it in `check_coverage`. Then write the golden
 //!    answers again (`tests/golden/README.md`).
