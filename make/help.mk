@@ -10,7 +10,7 @@ help: ## List the targets
 	$(call help_group,More tests,test-cluster chart-test test-page test-api quantities)
 	$(call help_group,Long tests,test-nodes full-size compat traffic faults soak fuzz)
 	$(call help_group,Benchmarks,scoreboard sweep safety-net bench memory-bench prometheus-bench simulate-bench bench-nodes)
-	$(call help_group,Generated files,reference chart-files chart-readme replica-table screenshot fuzz-corpus docs)
+	$(call help_group,Generated files,reference golden-reports chart-files chart-readme replica-table screenshot fuzz-corpus docs)
 	$(call help_group,Release,release-check dist audit test-install package image test-image record-release)
 	$(call help_group,Tools,controlplane chart-tools stores node-images clean help)
 	@echo 'Variables, as in `make demo ARGS=--once`:'

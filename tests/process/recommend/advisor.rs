@@ -23,6 +23,15 @@ fn compare(run: impl Fn(&str) -> String) -> BTreeSet<String> {
         let entry = entries
             .find(|it| it["namespace"] == namespace && it["name"] == name)
             .unwrap();
+        if record["recommended"].is_null() {
+            // It has chosen its heuristic, and neither command suggests another.
+            assert_eq!(
+                [&record["category"], &entry["action"]],
+                ["Stripped", "None"]
+            );
+            assert!(!record["why"].to_string().contains("Overlap"), "{record}");
+            continue;
+        }
         for key in ["action", "reason", "message"] {
             assert_eq!(record["recommended"][key], entry[key], "{name}");
         }
@@ -39,15 +48,8 @@ fn compare(run: impl Fn(&str) -> String) -> BTreeSet<String> {
             row.contains(&printed) && long.contains(&printed),
             "{row}\n{long}"
         );
-        assert_eq!(
-            row.contains("Overlap"),
-            action == "Overlap" || !record["optIn"].is_null() && record["heuristic"] == "Overlap",
-            "{row}"
-        );
-        assert!(
-            !long.contains("kubectl annotate") || !long.contains("topology-mode="),
-            "{long}"
-        );
+        assert_eq!(row.contains("Overlap"), action == "Overlap", "{row}");
+        assert!(!long.contains("use Overlap"), "{long}");
         actions.insert(action.to_owned());
     }
     actions

@@ -34,7 +34,11 @@ pub(super) fn serving_objects(objects: &[Value]) -> FixedServer {
             "/apis/discovery.k8s.io/v1/endpointslices",
             &of_kind("EndpointSlice"),
         )
-        .with("/apis/metrics.k8s.io/v1beta1/pods", &raw(&metrics));
+        .with("/apis/metrics.k8s.io/v1beta1/pods", &raw(&metrics))
+        .with(
+            "/apis/metrics.k8s.io/v1beta1/namespaces/shop/pods",
+            &raw(&metrics),
+        );
     for pod in of_kind("Pod") {
         let [namespace, name] =
             ["namespace", "name"].map(|key| pod["metadata"][key].as_str().unwrap());

@@ -60,8 +60,11 @@ impl RowFacts {
         mut recommended: Option<&Recommended>,
         category: Category,
     ) -> Self {
-        // The rows of all other Services have their own advice.
-        if category != Category::Stripped && run.overall.reason != Some(Reason::NotOptedIn) {
+        // A Service that has chosen its heuristic needs the action only in place of another mode.
+        let may_switch =
+            advice.offers_overlap() || recommended.is_some_and(Recommended::has_action);
+        let lacks_mode = run.overall.reason == Some(Reason::NotOptedIn);
+        if !(lacks_mode || category == Category::Stripped && may_switch) {
             recommended = None;
         }
         // In these categories, the row's reason would not name a fault in the objects.
