@@ -26,7 +26,7 @@ pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
 pub(super) use self::timeline::timeline;
 pub(super) use self::totals::{if_followed, totals};
 pub(super) use self::traffic::{
-    how_to_get_bytes, method as traffic_method, upper_costs, upper_estimate, without_bytes,
+    method as traffic_method, upper_costs, upper_estimate, without_bytes,
 };
 use zonewise_core::decide::Verdict;
 use zonewise_core::planner::capacity::{Exclusion, Measure};

@@ -9,7 +9,7 @@ use super::services::cut;
 use super::show::{explain_absent, print_mode};
 use crate::cli::repeat::unused_file;
 use crate::cli::{Failure, ignore_closed_pipe, render};
-use zonewise_core::internal::{FullRow, has_uncertain_gain, uneven_services};
+use zonewise_core::internal::{FullRow, has_uncertain_gain};
 use zonewise_core::report::{Filter, Report, ServiceRow};
 use zonewise_core::settings::Mode;
 
@@ -34,8 +34,7 @@ impl ExplainArgs {
         cut(&mut report.services, self.services.limit(), |row| row);
 
         let mut summary = Vec::new();
-        let uneven = uneven_services(selected.iter().filter(|row| filter.keeps(row)));
-        render::gain_totals(&mut summary, &report, uneven.len(), basis.savings())?;
+        render::gain_totals(&mut summary, &report, basis.uneven.len(), basis.savings())?;
         let gaining = selected.iter().map(|full| &full.row);
         render::if_followed(&mut summary, gaining.filter(|row| filter.keeps(row)))?;
         print_mode(&mut summary, mode)?;
@@ -58,7 +57,8 @@ impl ExplainArgs {
             out.write_all(&summary).or_else(ignore_closed_pipe)?;
             warn(&report);
         }
-        self.show_bytes(&report.totals, basis.bytes.as_ref())?;
+        let printed = self.print_bytes(out, &report.totals, basis);
+        printed.or_else(ignore_closed_pipe)?;
         let mut others = selected.to_vec();
         others.retain(|row| !filter.keeps(row));
         explain_absent(&others, &report.capacity, false)?;

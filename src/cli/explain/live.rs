@@ -74,9 +74,8 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     };
     let explained = show(args, replica, &detection, &filter, &if_empty, basis).await;
     // Scripts take an empty standard output of `--problems` to mean that all is well.
-    let is_text = matches!(args.output, ExplainOutput::Table | ExplainOutput::Wide);
     if let Some(note) = note
-        && is_text
+        && args.is_text()
         && !args.services.selection.has_names()
         && !filter.gains
     {
@@ -157,7 +156,7 @@ async fn show(
                 .services
                 .cut(&mut report.services, |record| &record.row);
             let rest: Vec<ServiceRow> = rest.into_iter().map(|it| it.record.row).collect();
-            return args.show_full(report, &rest, &selected, if_empty, basis);
+            return args.show_full(&report, &rest, &selected, if_empty, basis);
         }
     }
     let mut rows: Vec<FullRow> = replica.services(&all, Detail::Gains).await?;

@@ -13,10 +13,9 @@ use crate::cli::view::bytes::ByteStatus;
 use crate::cli::view::input::InputReport;
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::{FullRow, NetPreview, NetReports, Survey, command_totals};
+use zonewise_core::internal::{FullRow, NetPreview, Survey, command_totals};
 use zonewise_core::report::{
-    CapacityReport, Depth, Filter, FullRecord, Report, Savings, ServicePatch, ServiceReport,
-    ServiceRow, Sort, Totals,
+    CapacityReport, Depth, Filter, FullRecord, Report, ServicePatch, ServiceRow, Sort, Totals,
 };
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -63,7 +62,7 @@ impl ExplainArgs {
                         .list(&with_all_gains(filter), Sort::Name, Depth::Remedies)
                         .services;
                 }
-                return self.show_full(report, &rest, &selected, if_empty, basis);
+                return self.show_full(&report, &rest, &selected, if_empty, basis);
             }
         }
         let report = survey.list(&with_all_gains(filter), self.sort(), Depth::Remedies);
@@ -131,20 +130,21 @@ impl ExplainArgs {
         }
         let rest = self.services.cut(&mut report.services, |row| row);
 
-        print_list(
-            &report,
-            &basis.nets,
-            basis.uneven.len(),
-            basis.savings(),
-            if_empty,
-            mode,
-        )
-        .or_else(ignore_closed_pipe)?;
         let listed = report.services.iter().chain(&rest);
-        render::if_followed(&mut anstream::stdout(), listed).or_else(ignore_closed_pipe)?;
         let rows = selected.iter().map(|full| &full.row);
-        render::losses(&mut anstream::stdout(), rows.clone()).or_else(ignore_closed_pipe)?;
-        self.show_bytes(&report.totals, basis.bytes.as_ref())?;
+        let print = |out: &mut _| {
+            if report.services.is_empty() {
+                print_empty(out, &report, if_empty)?;
+            } else {
+                let uneven = basis.uneven.len();
+                render::list(out, &report, &basis.nets, uneven, basis.savings())?;
+            }
+            print_mode(out, mode)?;
+            render::if_followed(out, listed.clone())?;
+            render::losses(out, rows.clone())?;
+            self.print_bytes(out, &report.totals, &basis)
+        };
+        print(&mut anstream::stdout().lock()).or_else(ignore_closed_pipe)?;
         Forecast::new(&selected, basis.rewrites).warn(std::iter::empty(), rows);
         let mut others = selected;
         others.retain(|row| !filter.keeps(row));
@@ -157,7 +157,7 @@ impl ExplainArgs {
             let printed = self.point_to_recommend(&mut anstream::stderr());
             printed.or_else(ignore_closed_pipe)?;
         }
-        fail_on::check(&self.fail_on, report.services.iter().chain(&rest), &basis)
+        fail_on::check(&self.fail_on, listed, &basis)
     }
 
     /// `report` has the rows of [`with_all_gains`].
@@ -191,71 +191,87 @@ impl ExplainArgs {
     }
 
     /// Ends a text with where its bytes come from. Without bytes, `-o wide` says how to get them.
-    pub(super) fn show_bytes(
+    pub(super) fn print_bytes(
         &self,
+        out: &mut impl Write,
         totals: &Totals,
-        bytes: Option<&ByteStatus>,
-    ) -> Result<(), Failure> {
-        if !self.is_text() {
-            return Ok(());
-        }
-        let out = &mut anstream::stdout();
+        basis: &Basis,
+    ) -> io::Result<()> {
+        const HOW: &str = "With --prometheus-url, zonewise also shows bytes and dollars a month.";
         let is_wide = matches!(self.output, ExplainOutput::Wide);
-        let printed = match bytes {
+        match &basis.bytes {
             Some(bytes) => bytes.print(out, totals),
-            None if is_wide && totals.now.in_zone_share.is_some() => render::how_to_get_bytes(out),
+            None if is_wide && totals.now.in_zone_share.is_some() => {
+                render::wrapped(out, render::DIM, HOW)
+            }
             None => Ok(()),
-        };
-        printed.or_else(ignore_closed_pipe)
+        }
     }
 
     /// Prints full records. Checks `--fail-on` for them, and for the `rest` that `--limit` has cut. With `--gains`,
     /// `selected` has the rows of [`with_all_gains`].
     pub(super) fn show_full(
         &self,
-        report: Report<FullRecord>,
+        report: &Report<FullRecord>,
         rest: &[ServiceRow],
         selected: &[FullRow],
         if_empty: &str,
         mut basis: Basis,
     ) -> Result<(), Failure> {
         let shown = report.services.iter().map(|record| &record.row);
-        let rows: Vec<ServiceRow> = shown.chain(rest).cloned().collect();
-        basis.add_rows(rows.iter(), &report.totals);
+        let rows = shown.clone().chain(rest);
+        basis.add_rows(rows.clone(), &report.totals);
 
         let forecast = Forecast::new(selected, basis.rewrites);
-        let mut budget = None;
-        if self.services.has_gains() {
-            budget = Some(forecast.budget(selected, basis.bytes.as_ref()));
-        }
-        print_data(&report, self.output, &basis, budget).or_else(ignore_closed_pipe)?;
-        print_text(&report, self.output, if_empty, &basis).or_else(ignore_closed_pipe)?;
-        if matches!(self.output, ExplainOutput::Wide) {
-            render::if_followed(&mut anstream::stdout(), rows.iter())
-                .or_else(ignore_closed_pipe)?;
-        }
-        let report = Report::from(report);
-        let is_text = self.is_text();
-        if is_text {
-            for (service, timeline) in &basis.timelines {
-                render::timeline(&mut anstream::stdout(), service, timeline)
-                    .or_else(ignore_closed_pipe)?;
+        if self.is_text() {
+            let printed = self.print_text(report, rest, if_empty, &basis);
+            printed.or_else(ignore_closed_pipe)?;
+            if report.services.iter().any(has_remedy) {
+                self.cluster.warn_about_commands();
             }
+        } else {
+            let mut budget = None;
+            if self.services.has_gains() {
+                budget = Some(forecast.budget(selected, basis.bytes.as_ref()));
+            }
+            print_data(report, self.output, &basis, budget).or_else(ignore_closed_pipe)?;
         }
-        self.show_bytes(&report.totals, basis.bytes.as_ref())?;
-        if is_text && basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {
-            render::without_bytes(&mut anstream::stdout(), &report.services)
-                .or_else(ignore_closed_pipe)?;
+        let steps = shown.filter(|row| row.overlap_command().is_some());
+        forecast.warn(steps, rows.clone());
+        fail_on::check(&self.fail_on, rows, &basis)
+    }
+
+    /// Prints the outputs for people.
+    fn print_text(
+        &self,
+        report: &Report<FullRecord>,
+        rest: &[ServiceRow],
+        if_empty: &str,
+        basis: &Basis,
+    ) -> io::Result<()> {
+        let out = &mut anstream::stdout().lock();
+        let is_wide = matches!(self.output, ExplainOutput::Wide);
+        if report.services.is_empty() {
+            print_empty(out, report, if_empty)?;
+        } else if is_wide {
+            let uneven = report.services.iter().filter(|it| it.uneven);
+            let uneven: BTreeSet<_> = uneven.map(|it| it.row.key()).collect();
+            render::wide(out, report, uneven.len(), basis.savings())?;
+        } else {
+            render::details(out, report)?;
         }
-        if is_text && report.services.iter().any(has_remedy) {
-            self.cluster.warn_about_commands();
+        if is_wide {
+            let shown = report.services.iter().map(|record| &record.row);
+            render::if_followed(out, shown.chain(rest))?;
         }
-        let shown = report.services.iter().map(|record| &record.row);
-        forecast.warn(
-            shown.filter(|row| row.overlap_command().is_some()),
-            rows.iter(),
-        );
-        fail_on::check(&self.fail_on, rows.iter(), &basis)
+        for (service, timeline) in &basis.timelines {
+            render::timeline(out, service, timeline)?;
+        }
+        self.print_bytes(out, &report.totals, basis)?;
+        if basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {
+            render::without_bytes(out, &report.services)?;
+        }
+        Ok(())
     }
 
     pub(super) fn sort(&self) -> Sort {
@@ -267,7 +283,7 @@ impl ExplainArgs {
     }
 }
 
-fn has_remedy(record: &ServiceReport) -> bool {
+fn has_remedy(record: &FullRecord) -> bool {
     let by_demand = record
         .demand
         .as_ref()
@@ -295,23 +311,6 @@ pub(super) fn with_all_gains(filter: &Filter) -> Filter {
         gains: false,
         ..filter.clone()
     }
-}
-
-fn print_list(
-    report: &Report<ServiceRow>,
-    nets: &NetReports,
-    uneven: usize,
-    savings: Savings,
-    if_empty: &str,
-    mode: Mode,
-) -> io::Result<()> {
-    let out = &mut anstream::stdout().lock();
-    if report.services.is_empty() {
-        print_empty(out, report, if_empty)?;
-    } else {
-        render::list(out, report, nets, uneven, savings)?;
-    }
-    print_mode(out, mode)
 }
 
 /// Says so if zonewise does not apply its decisions.
@@ -367,26 +366,6 @@ fn print_data(
             Ok(())
         }
         ExplainOutput::Table | ExplainOutput::Patch | ExplainOutput::Wide => Ok(()),
-    }
-}
-
-/// Prints the outputs for people, and nothing for the others.
-fn print_text(
-    report: &Report<FullRecord>,
-    output: ExplainOutput,
-    if_empty: &str,
-    basis: &Basis,
-) -> io::Result<()> {
-    let out = &mut anstream::stdout().lock();
-    match output {
-        ExplainOutput::Json | ExplainOutput::Yaml | ExplainOutput::Slices => Ok(()),
-        _ if report.services.is_empty() => print_empty(out, report, if_empty),
-        ExplainOutput::Table | ExplainOutput::Patch => render::details(out, report),
-        ExplainOutput::Wide => {
-            let uneven = report.services.iter().filter(|it| it.uneven);
-            let uneven: BTreeSet<_> = uneven.map(|it| it.row.key()).collect();
-            render::wide(out, report, uneven.len(), basis.savings())
-        }
     }
 }
 

@@ -11,21 +11,15 @@ use super::{
 };
 use zonewise_core::internal::bypass_caveat;
 use zonewise_core::report::{
-    DemandReport, QualityReport, Savings, ServiceReport, ServiceRow, Stages, TrafficReport,
-    TrafficTotals,
+    DemandReport, FullRecord, QualityReport, Savings, ServiceReport, ServiceRow, Stages,
+    TrafficReport, TrafficTotals,
 };
 use zonewise_core::words::{self, busiest, byte_rate, dollars, in_percent, share};
-
-/// For a report without a source of bytes.
-pub(in crate::cli) fn how_to_get_bytes(out: &mut impl Write) -> io::Result<()> {
-    let text = "With --prometheus-url, zonewise also shows bytes and dollars a month.";
-    wrapped(out, DIM, text)
-}
 
 /// Names the Services that have no bytes, although others have some.
 pub(in crate::cli) fn without_bytes(
     out: &mut impl Write,
-    services: &[ServiceReport],
+    services: &[FullRecord],
 ) -> io::Result<()> {
     let rows = services.iter().map(|record| &record.row);
     // The row of slices without a Service has no name.
