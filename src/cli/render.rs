@@ -209,6 +209,19 @@ fn omitted<'a>(
     wrapped(out, DIM, &format!("… and {more}, counted in the totals."))
 }
 
+/// Each text once, in their order, with a short list of the Services that have it.
+pub(super) fn by_text<T: Ord, S: AsRef<str>>(
+    all: impl IntoIterator<Item = (T, S)>,
+) -> impl Iterator<Item = (T, String)> {
+    let mut groups: BTreeMap<T, Vec<S>> = BTreeMap::new();
+    for (text, service) in all {
+        groups.entry(text).or_default().push(service);
+    }
+    groups
+        .into_iter()
+        .map(|(text, names)| (text, words::short_list(&names)))
+}
+
 fn service_name(row: &ServiceRow) -> String {
     if row.name.is_empty() {
         return "(slices of no Service)".to_owned();

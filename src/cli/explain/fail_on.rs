@@ -6,7 +6,7 @@ use super::rewrites::ClusterRewrites;
 use crate::cli::invalid::Mistake;
 use crate::cli::view::bytes::ByteStatus;
 use crate::cli::view::input::InputReport;
-use crate::cli::{Failure, warn};
+use crate::cli::{Failure, render, warn};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
 use zonewise_core::internal::{FullRow, NetPreview, NetReports, NoForecast, uneven_services};
@@ -251,7 +251,7 @@ fn failure_of(failures: &Failures) -> Option<Failure> {
 fn warn_about_unmeasured<'a>(rows: impl Iterator<Item = &'a ServiceRow>) {
     /// The codes in `measured.reason` under which hints can't overload a pod.
     const HARMLESS: [&str; 4] = ["NoEndpoints", "NoHints", "SameHints", "Idle"];
-    let mut groups: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    let mut reasons = BTreeSet::new();
     for row in rows {
         let reason = match (&row.measured, row.category) {
             (Some(measured), _) => measured.reason.as_deref(),
@@ -262,11 +262,10 @@ fn warn_about_unmeasured<'a>(rows: impl Iterator<Item = &'a ServiceRow>) {
         if let Some(reason) = reason
             && !HARMLESS.contains(&reason)
         {
-            groups.entry(reason).or_default().insert(row.key());
+            reasons.insert((reason, row.key()));
         }
     }
-    for (reason, names) in groups {
-        let names = words::short_list(&Vec::from_iter(names));
+    for (reason, names) in render::by_text(reasons) {
         warn(&format!(
             "--fail-on overload did not check {names} ({reason})"
         ));

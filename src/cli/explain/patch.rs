@@ -7,8 +7,8 @@ use serde_json::json;
 
 use crate::cli::render::{self, Figures};
 use zonewise_core::internal::{has_busy_gain, has_device, has_uncertain_gain};
-use zonewise_core::report::{AnnotationValues, PatchStep, ServicePatch, ServiceRow};
-use zonewise_core::words::{self, printable};
+use zonewise_core::report::{PatchStep, ServicePatch, ServiceRow};
+use zonewise_core::words::printable;
 
 /// Kustomize applies patches before it sets the namespace, and matches them by name and namespace.
 const HEADING: &str = "\
@@ -31,34 +31,34 @@ pub(super) struct Entry<'a> {
     step: Option<&'a PatchStep>,
 }
 
-impl Entry<'_> {
-    fn annotations(&self) -> AnnotationValues {
-        let mut annotations = self.patch.own_opt_in.clone();
-        if let Some(step) = self.step {
-            annotations.extend(step.annotations.clone());
-        }
-        annotations
-    }
+/// Why the file leaves out a Service, in the order of the notes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+enum LeftOut {
+    #[strum(to_string = "Traffic may not follow hints")]
+    Doubted,
+    #[strum(to_string = "Connections may stay open, and hints can't move them")]
+    Lasting,
+    #[strum(to_string = "CPU may not be what limits the pods")]
+    WithDevice,
+    #[strum(to_string = "Overlap would make a pod busy")]
+    Busy,
+    #[strum(
+        to_string = "With zonewise, less traffic stays in zone than today, and Overlap only limits that"
+    )]
+    Losing,
+    #[strum(
+        to_string = "Overlap would help with a problem, but would keep no more traffic in zone"
+    )]
+    Costly,
+    #[strum(to_string = "Pods must move first, which no annotation does")]
+    Moving,
 }
 
 /// The contents of the file, and the Services that it leaves out.
 #[derive(Default)]
 pub(super) struct PatchFile<'a> {
     entries: Vec<Entry<'a>>,
-    /// Left out because a device may limit their pods.
-    with_device: BTreeSet<String>,
-    /// Left out because their traffic may bypass hints.
-    doubted: BTreeSet<String>,
-    /// Left out because their connections may stay open.
-    lasting: BTreeSet<String>,
-    /// Left out because Overlap would make a pod busy.
-    busy: BTreeSet<String>,
-    /// Left out because zonewise's decision keeps less of their traffic in zone than today, and the step only limits that.
-    losing: BTreeSet<String>,
-    /// Left out because their step helps with a problem, but keeps no more traffic in zone.
-    costly: BTreeSet<String>,
-    /// Left out because they gain only once pods have moved.
-    moving: BTreeSet<String>,
+    left_out: BTreeSet<(LeftOut, String)>,
 }
 
 impl<'a> PatchFile<'a> {
@@ -71,7 +71,7 @@ impl<'a> PatchFile<'a> {
             let row = &patch.row;
             let Some(step) = &patch.step else {
                 if row.would_gain() {
-                    file.moving.insert(row.key());
+                    file.left_out.insert((LeftOut::Moving, row.key()));
                 }
                 continue;
             };
@@ -82,22 +82,24 @@ impl<'a> PatchFile<'a> {
                     file.entries.push(Entry { patch, step });
                 }
             } else if row.overlap_command().is_none() && row.loses_by_decision() {
-                file.losing.insert(row.key());
+                file.left_out.insert((LeftOut::Losing, row.key()));
             } else if row.overlap_command().is_none() {
-                file.costly.insert(row.key());
+                file.left_out.insert((LeftOut::Costly, row.key()));
             } else if has_busy_gain(row) {
-                file.busy.insert(row.key());
+                file.left_out.insert((LeftOut::Busy, row.key()));
             } else if has_device(row) {
-                file.with_device.insert(row.key());
+                file.left_out.insert((LeftOut::WithDevice, row.key()));
             } else if row.may_bypass_hints() {
-                file.doubted.insert(row.key());
+                file.left_out.insert((LeftOut::Doubted, row.key()));
             } else {
-                file.lasting.insert(row.key());
+                file.left_out.insert((LeftOut::Lasting, row.key()));
             }
         }
         // A step for one address type changes the whole Service, so that Service is not left out.
-        for names in [&mut file.moving, &mut file.losing, &mut file.costly] {
-            names.retain(|name| !written.contains(name));
+        for name in &written {
+            for why in [LeftOut::Moving, LeftOut::Losing, LeftOut::Costly] {
+                file.left_out.remove(&(why, name.clone()));
+            }
         }
         // The file replaces an earlier one, so it repeats the present opt-ins. Otherwise, applying it would remove them.
         for patch in patches {
@@ -136,41 +138,13 @@ impl<'a> PatchFile<'a> {
 
     /// Says what the file leaves out, and whether it changes nothing.
     pub(super) fn print_notes(&self, out: &mut impl Write) -> io::Result<()> {
-        for (names, why) in [
-            (
-                &self.doubted,
-                "Traffic may not follow hints; to get a patch, name the Service",
-            ),
-            (
-                &self.lasting,
-                "Connections may stay open, and hints can't move them; to get a patch, name the Service",
-            ),
-            (
-                &self.with_device,
-                "CPU may not be what limits the pods; to get a patch, name the Service",
-            ),
-            (
-                &self.busy,
-                "Overlap would make a pod busy; to get a patch, name the Service",
-            ),
-            (
-                &self.losing,
-                "With zonewise, less traffic stays in zone than today, and Overlap only limits that; to get a patch, name the \
-                 Service",
-            ),
-            (
-                &self.costly,
-                "Overlap would help with a problem, but would keep no more traffic in zone; to get a patch, name the Service",
-            ),
-            (
-                &self.moving,
-                "Pods must move first, which no annotation does; `zonewise explain NAMESPACE/NAME` shows all advice",
-            ),
-        ] {
-            if !names.is_empty() {
-                let names = printable(&words::short_list(&Vec::from_iter(names)));
-                writeln!(out, "The patch does not change {names}. {why}.")?;
-            }
+        for (why, names) in render::by_text(self.left_out.clone()) {
+            let names = printable(&names);
+            let next = match why {
+                LeftOut::Moving => "`zonewise explain NAMESPACE/NAME` shows all advice",
+                _ => "to get a patch, name the Service",
+            };
+            writeln!(out, "The patch does not change {names}. {why}; {next}.")?;
         }
 
         let Some(first) = self.entries.first() else {
@@ -216,7 +190,10 @@ pub(super) fn start_document(
 fn manifest(out: &mut impl Write, entry: &Entry<'_>) -> io::Result<()> {
     let row = &entry.patch.row;
     start_document(out, &row.namespace, &row.name, &comments(row, entry.step))?;
-    let annotations = entry.annotations();
+    let mut annotations = entry.patch.own_opt_in.clone();
+    if let Some(step) = entry.step {
+        annotations.extend(step.annotations.clone());
+    }
     if !annotations.is_empty() {
         writeln!(out, "  annotations:")?;
     }

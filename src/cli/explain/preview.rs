@@ -5,12 +5,12 @@ mod candidates;
 mod history;
 mod risks;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::io::{self, Write};
 
 pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
-use crate::cli::render;
+use crate::cli::render::{self, by_text};
 use crate::cli::view::View;
 use zonewise_core::internal::{NetInstallation, NetPreview, WithoutForecast};
 use zonewise_core::report::Filter;
@@ -171,19 +171,6 @@ fn method(preview: &NetPreview) -> &'static str {
     } else {
         ""
     }
-}
-
-/// Each text once, with a short list of the Services that have it.
-fn by_text<'a, T: Ord>(
-    all: impl IntoIterator<Item = (T, &'a str)>,
-) -> impl Iterator<Item = (T, String)> {
-    let mut groups: BTreeMap<T, Vec<&str>> = BTreeMap::new();
-    for (text, service) in all {
-        groups.entry(text).or_default().push(service);
-    }
-    groups
-        .into_iter()
-        .map(|(text, names)| (text, words::short_list(&names)))
 }
 
 /// Names the Services after a `label`, in one paragraph for each cause.

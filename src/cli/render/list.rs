@@ -8,9 +8,9 @@ use super::placement::sentence;
 use super::table::Overflow;
 use super::totals::headline;
 use super::{
-    BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, RED, Table, YELLOW, command, decision,
-    decision_style, figures, heuristic, list_width, node_problems, omitted, paragraph, safety_net,
-    service_name, totals, traffic, wrapped,
+    BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, RED, Table, YELLOW, by_text, command,
+    decision, decision_style, figures, heuristic, list_width, node_problems, omitted, paragraph,
+    safety_net, service_name, totals, traffic, wrapped,
 };
 use zonewise_core::decide::Verdict;
 use zonewise_core::internal::{NetReports, bypass_caveat, is_about_data_plane};
@@ -134,7 +134,7 @@ pub(in crate::cli) fn rows(
 /// to explain, so only idle pods are named.
 fn unmeasured(rows: &[ServiceRow], has_loads: bool) -> Vec<String> {
     let mut idle = BTreeSet::new();
-    let mut by_reason: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    let mut reasons: BTreeSet<(&str, String)> = BTreeSet::new();
     for row in rows {
         let has_hints = matches!(row.category, Category::Hinted | Category::LeftToKubernetes);
         if is_idle(row) {
@@ -145,16 +145,16 @@ fn unmeasured(rows: &[ServiceRow], has_loads: bool) -> Vec<String> {
             && let Some(measured) = &row.measured
             && let Some(why) = &measured.why
         {
-            by_reason.entry(why).or_default().insert(service_name(row));
+            reasons.insert((why, service_name(row)));
         }
     }
-    let listed = |names: BTreeSet<String>| words::short_list(&Vec::from_iter(names));
     let mut sentences = Vec::new();
     if !idle.is_empty() {
-        sentences.push(format!("The pods of {} are nearly idle.", listed(idle)));
+        let names = words::short_list(&Vec::from_iter(idle));
+        sentences.push(format!("The pods of {names} are nearly idle."));
     }
-    for (why, names) in by_reason {
-        sentences.push(format!("No measured load for {}: {why}.", listed(names)));
+    for (why, names) in by_text(reasons) {
+        sentences.push(format!("No measured load for {names}: {why}."));
     }
     sentences
 }

@@ -1,31 +1,18 @@
 //! Says why Services are not among the gains.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use super::{DIM, Indent, PLAIN, YELLOW, paragraph, wrapped};
+use super::{DIM, Indent, PLAIN, YELLOW, by_text, paragraph, wrapped};
 use zonewise_core::internal::{FullRow, ignored_hints_caveat};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{CapacityReport, Category};
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
-/// The names of the Services that have a `cause`, for each cause.
-fn grouped<'a>(
-    rows: &'a [FullRow],
-    cause: impl Fn(&'a FullRow) -> Option<&'a str>,
-) -> impl Iterator<Item = (&'a str, String)> {
-    let mut groups: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
-    // The row of slices without a Service has no name.
-    for row in rows.iter().filter(|row| !row.name.is_empty()) {
-        if let Some(cause) = cause(row) {
-            groups.entry(cause).or_default().insert(row.key());
-        }
-    }
-    let listed = |names| words::short_list(&Vec::from_iter(names));
-    groups
-        .into_iter()
-        .map(move |(cause, names)| (cause, listed(names)))
+/// The row of slices without a Service has no name.
+fn named(rows: &[FullRow]) -> impl Iterator<Item = &FullRow> {
+    rows.iter().filter(|row| !row.name.is_empty())
 }
 
 /// Names the Services that a caveat keeps out of the gains, with one paragraph for each kind of caveat.
@@ -33,7 +20,9 @@ pub(in crate::cli) fn withheld(out: &mut impl Write, rows: &[FullRow]) -> io::Re
     if rows.iter().all(|row| row.doubt_against_opt_in().is_none()) {
         return Ok(());
     }
-    for (summary, names) in grouped(rows, |row| Some(&row.doubt_against_opt_in()?.summary)) {
+    let caveats =
+        named(rows).filter_map(|row| Some((&*row.doubt_against_opt_in()?.summary, row.key())));
+    for (summary, names) in by_text(caveats.collect::<BTreeSet<_>>()) {
         wrapped(out, YELLOW, &format!("No advice for {names} ({summary})."))?;
     }
     let text = "`zonewise explain NAMESPACE/NAME` gives the details and the next step.";
@@ -46,15 +35,9 @@ pub(in crate::cli) fn no_gains(
     rows: &[FullRow],
     capacity: &CapacityReport,
 ) -> io::Result<()> {
-    let groups = grouped(rows, |row| {
-        let is_named = row.doubt_against_opt_in().is_some();
-        if is_named {
-            None
-        } else {
-            Some(cause(row, capacity))
-        }
-    });
-    for (cause, names) in groups {
+    let rows = named(rows).filter(|row| row.doubt_against_opt_in().is_none());
+    let causes: BTreeSet<_> = rows.map(|row| (cause(row, capacity), row.key())).collect();
+    for (cause, names) in by_text(causes) {
         paragraph(out, PLAIN, Indent::HANGING, &format!("{names}: {cause}"))?;
     }
     Ok(())
