@@ -15,7 +15,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use self::fail_on::{Basis, FailOn};
-use self::preview::{Candidates, Question};
+use self::preview::Candidates;
 use self::rewrites::ClusterRewrites;
 use self::services::ServiceArgs;
 use super::connect::ClusterArgs;
@@ -34,7 +34,7 @@ use crate::check::data_plane::Detection;
 use crate::survey::metrics::Purpose;
 use zonewise_client::api::PAGE_TIMEOUT;
 use zonewise_core::files::Retention;
-use zonewise_core::internal::{NetReports, Survey};
+use zonewise_core::internal::Survey;
 use zonewise_core::report::{Depth, Filter, ServiceRow};
 
 /// Explain the decision for each Service
@@ -115,8 +115,6 @@ pub(super) struct ExplainArgs {
     price: PriceArgs,
     #[arg(skip)]
     invocation: Invocation,
-    #[arg(skip)]
-    question: Question,
 }
 
 #[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
@@ -165,7 +163,7 @@ impl ExplainArgs {
     fn announce_data_plane(&self, detection: &Detection, rows: impl Iterator<Item = ServiceRow>) {
         let interest = if self.decisions.cluster_options().safety_net {
             Interest::Net
-        } else if self.services.has_gains() || matches!(self.output, ExplainOutput::Patch) {
+        } else if self.services.gains || matches!(self.output, ExplainOutput::Patch) {
             Interest::Steps
         } else if self.is_text() && !self.is_list() {
             Interest::Remedies
@@ -197,11 +195,6 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     let names = args.files.take_names(selection::is_name);
     args.invocation = Invocation::read(matches, &names);
     args.services.selection.add_names(names);
-    args.question = Question {
-        has_net_flag: is_given("safety_net") && args.decisions.cluster_options().safety_net,
-        has_target_flag: is_given("traffic_distribution") || is_given("target_cpu_utilization"),
-        has_weights_flag: is_given("weights_from"),
-    };
     // The preview has no answer without metrics, so it waits as long as for any other list.
     if is_given("safety_net") && !is_given("metrics_timeout") {
         args.metrics_timeout = PAGE_TIMEOUT;
@@ -212,7 +205,7 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
             "-o patch prints the gains; add --gains or --safety-net, or name a Service",
         ));
     }
-    if args.wants_candidate_patch() && args.services.has_problems() {
+    if args.wants_candidate_patch() && args.services.problems {
         return Err(Failure::usage(
             "--safety-net -o patch is for Services with headroom; remove --problems",
         ));
@@ -233,7 +226,7 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
 
 async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let mut view = View::read(&args.request()).await?;
-    let is_preview = args.question.prepare(&mut view);
+    let is_preview = args.prepare_preview(&mut view);
 
     // 1. Select the Services.
     let known = view.surveyor.cluster.service_names();
@@ -280,7 +273,7 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     }
     let mut preview = None;
     if is_preview {
-        preview = Some(args.question.preview(&mut view, &filter));
+        preview = Some(args.preview(&mut view, &filter));
     }
     view.surveyor.measure(&Filter::default());
     let source = view.source();
@@ -290,17 +283,15 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     args.announce_data_plane(&view.detection, rows.map(|full| full.row));
     let if_empty = services::empty_message(&filter, &known, input.as_ref());
     let basis = Basis {
-        timelines: std::collections::BTreeMap::new(),
         input,
         has_samples: survey.sampling.is_some(),
         bytes,
         mistakes: find_mistakes(args, &view, &filter),
         preview,
-        nets: NetReports::default(),
-        uneven: std::collections::BTreeSet::new(),
         lacks_settings: view.lacks_settings,
         has_zones: !survey.cluster.capacity().capacity.zones.is_empty(),
         rewrites: count_rewrites(args, &filter, &survey, &view.origin),
+        ..Basis::default()
     };
     answer(args, &survey, &filter, &if_empty, basis, &view)
 }

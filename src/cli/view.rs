@@ -24,7 +24,6 @@ use super::prometheus::{PrometheusArgs, Sources};
 use super::replicas::ReplicaArgs;
 use super::selection::SelectionArgs;
 use crate::check::data_plane::Detection;
-use crate::check::versions::Version;
 use crate::survey::Surveyor;
 use crate::survey::metrics::{Purpose, reads_all_limits};
 use zonewise_client::api::Progress;
@@ -35,7 +34,7 @@ use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::{Cluster, Writer};
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{NetInstallation, Platform, Recommendation};
+use zonewise_core::internal::{NetInstallation, Recommendation};
 use zonewise_core::report::{Filter, Price, SourceObjects};
 
 /// The arguments that say what to read.
@@ -92,14 +91,6 @@ pub(super) struct InstalledFlags {
     pub lacks_metrics_role: bool,
 }
 
-fn platform(detection: &Detection, kubelet: Option<Version>, is_from_files: bool) -> Platform {
-    Platform {
-        field: detection.same_zone_field(kubelet),
-        refuses_unnamed_zones: detection.refuses_unnamed_zones(),
-        is_from_files,
-    }
-}
-
 impl View {
     pub(super) async fn read(request: &Request<'_>) -> Result<Self, Failure> {
         let view = if request.files.is_empty() {
@@ -134,7 +125,7 @@ impl View {
         drop(writer);
         let (detection, kubelet) = Detection::of_files(&mut input).await;
         let mut surveyor = Surveyor::new(cluster, decisions.settings(), detection.data_plane());
-        surveyor.platform = platform(&detection, kubelet, true);
+        surveyor.platform = detection.platform(kubelet, true);
         surveyor.steady = std::mem::take(&mut input.steady);
         surveyor.sampling = input.sampling.clone().map(Rc::new);
         Ok(Self {
@@ -198,7 +189,7 @@ impl View {
         let mut surveyor = Surveyor::new(cluster, decisions.settings(), detection.data_plane());
         surveyor.set_scopes(scopes);
         surveyor.installation = discovery.net_installation(client).await;
-        surveyor.platform = platform(&detection, kubelet, false);
+        surveyor.platform = detection.platform(kubelet, false);
         surveyor.steady = listing.steady;
         let installed = discovery.installed().map(|installed| {
             let has_net = matches!(installed.flag("safety-net"), Some("" | "true"));

@@ -65,6 +65,7 @@ impl FailOn {
 }
 
 /// What the rows are based on.
+#[derive(Default)]
 pub(super) struct Basis {
     /// The leader's timelines, by `namespace/name`.
     pub timelines: BTreeMap<String, TimelineReport>,
@@ -111,10 +112,8 @@ impl Basis {
     }
 
     pub(super) fn savings(&self) -> Savings {
-        self.bytes
-            .as_ref()
-            .map(ByteStatus::savings)
-            .unwrap_or_default()
+        let savings = self.bytes.as_ref().and_then(|it| it.savings);
+        savings.unwrap_or_default()
     }
 }
 

@@ -31,7 +31,7 @@ impl ExplainArgs {
         let out = &mut anstream::stdout();
         let forecast = Forecast::new(selected, basis.rewrites);
         let is_long = report.totals.services > SHORT_LIST;
-        cut(&mut report.services, self.services.limit(), |row| row);
+        cut(&mut report.services, self.services.limit, |row| row);
 
         let mut summary = Vec::new();
         render::gain_totals(&mut summary, &report, basis.uneven.len(), basis.savings())?;
@@ -69,7 +69,7 @@ impl ExplainArgs {
 
     fn print_long_table(&self, report: &mut Report<ServiceRow>) -> io::Result<()> {
         let out = &mut anstream::stdout();
-        let is_cut = self.services.limit().is_none() && io::stdout().is_terminal();
+        let is_cut = self.services.limit.is_none() && io::stdout().is_terminal();
         if is_cut {
             cut(&mut report.services, Some(SHORT_LIST), |row| row);
         }

@@ -1,6 +1,6 @@
 //! `explain --live`: builds the report from a replica's answers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::fail_on::{Basis, FailOn};
@@ -16,7 +16,7 @@ use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
-use zonewise_core::internal::{FullRow, NetReports, command_totals, rewrites_when_decided};
+use zonewise_core::internal::{FullRow, command_totals, rewrites_when_decided};
 use zonewise_core::report::{
     Category, Filter, FullRecord, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow,
     Sort, Totals,
@@ -60,17 +60,11 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         warn(&warning);
     }
     let basis = Basis {
-        input: None,
-        preview: None,
-        nets: NetReports::default(),
-        uneven: BTreeSet::new(),
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
-        mistakes: Vec::new(),
-        lacks_settings: false,
-        timelines: BTreeMap::new(),
         rewrites: count_rewrites(&args.services, &filter, &replica).await?,
         has_zones: !replica.summary.capacity.zones.is_empty(),
+        ..Basis::default()
     };
     let explained = show(args, replica, &detection, &filter, &if_empty, basis).await;
     // Scripts take an empty standard output of `--problems` to mean that all is well.
@@ -152,9 +146,7 @@ async fn show(
             let mut report = report(replica.summary, records, filter, args.sort(), |record| {
                 &record.row
             });
-            let rest = args
-                .services
-                .cut(&mut report.services, |record| &record.row);
+            let rest = services::cut(&mut report.services, args.services.limit, |it| &it.row);
             let rest: Vec<ServiceRow> = rest.into_iter().map(|it| it.record.row).collect();
             return args.show_full(&report, &rest, &selected, if_empty, basis);
         }
@@ -268,6 +260,7 @@ fn report<S>(
 mod tests {
     use zonewise_core::cluster::store::StoreRules;
     use zonewise_core::files::Objects;
+    use zonewise_core::internal::NetReports;
     use zonewise_core::report::{Depth, Reporter};
     use zonewise_core::settings::Settings;
 

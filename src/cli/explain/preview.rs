@@ -10,6 +10,7 @@ use std::io::{self, Write};
 
 pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
+use crate::cli::given::is_given;
 use crate::cli::render::{self, by_text};
 use crate::cli::view::View;
 use zonewise_core::internal::{NetInstallation, NetPreview, WithoutForecast};
@@ -25,26 +26,24 @@ const FEWEST_ROWS: usize = 5;
 const BY_HISTORY: &str = "Headroom is that at the highest daily peak, with today's number of pods.";
 const BY_SAMPLE: &str = "Headroom is that in one sample, so take it at the peak.";
 
-/// The flags by which the user asks what the safety net would do, and not what an installation does.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Question {
-    pub has_net_flag: bool,
-    /// Whether `--traffic-distribution` or a CPU target is given.
-    pub has_target_flag: bool,
-    pub has_weights_flag: bool,
-}
+impl ExplainArgs {
+    /// Whether the user asks what the safety net would do, and not what an installation does.
+    fn has_net_flag(&self) -> bool {
+        is_given("safety_net") && self.decisions.cluster_options().safety_net
+    }
 
-impl Question {
     /// Returns whether the flags ask for a preview, and gives the `view` what that assumes.
-    pub(super) fn prepare(self, view: &mut View) -> bool {
+    pub(super) fn prepare_preview(&self, view: &mut View) -> bool {
         let surveyor = &mut view.surveyor;
-        let by_target = self.has_target_flag && surveyor.settings.traffic_distribution.is_some();
+        let has_target_flag =
+            is_given("traffic_distribution") || is_given("target_cpu_utilization");
+        let by_target = has_target_flag && surveyor.settings.traffic_distribution.is_some();
         let has_target = surveyor.cluster.options().cpu_target.share().is_some();
         // A CPU target needs the load loop, which the chart turns on.
-        if by_target && has_target && !self.has_weights_flag && view.installed.is_none() {
+        if by_target && has_target && !is_given("weights_from") && view.installed.is_none() {
             surveyor.settings.weights_from = WeightsFrom::Load;
         }
-        let is_asked = by_target || self.has_net_flag;
+        let is_asked = by_target || self.has_net_flag();
         if is_asked {
             surveyor.installation = NetInstallation::default();
         }
@@ -53,8 +52,8 @@ impl Question {
 
     /// Makes the preview of the selected Services. The `view` then has a cluster with what the
     /// leader would have stored.
-    pub(super) fn preview(self, view: &mut View, filter: &Filter) -> NetPreview {
-        let seeks_candidates = self.has_net_flag && view.surveyor.platform.field.is_some();
+    pub(super) fn preview(&self, view: &mut View, filter: &Filter) -> NetPreview {
+        let seeks_candidates = self.has_net_flag() && view.surveyor.platform.field.is_some();
         let mut preview = NetPreview::new(
             &view.surveyor.survey(Some(&view.source())),
             filter,
@@ -64,15 +63,13 @@ impl Question {
         view.surveyor.cluster = preview.after_window(&view.surveyor.cluster).into();
         preview
     }
-}
 
-impl ExplainArgs {
     /// Whether the preview or its patch is the whole answer, because no argument asks for the usual
     /// report.
     pub(super) fn wants_only_preview(&self, filter: &Filter) -> bool {
         let wants_list = filter.problems || filter.gains || self.services.sort().is_some();
         let is_table = matches!(self.output, ExplainOutput::Table) && self.is_list();
-        self.wants_candidate_patch() || (self.question.has_net_flag && is_table && !wants_list)
+        self.wants_candidate_patch() || (self.has_net_flag() && is_table && !wants_list)
     }
 
     /// Prints the preview as text. Other formats get only the warnings.
@@ -130,7 +127,7 @@ impl ExplainArgs {
             text.extend(&below);
             Ok(String::from_utf8_lossy(&text).into_owned())
         };
-        let limit = self.services.limit();
+        let limit = self.services.limit;
         let mut rows = limit.unwrap_or(MOST_ROWS);
         let mut text = with_rows(rows)?;
         while limit.is_none() && rows > FEWEST_ROWS && text.lines().count() > SCREEN {

@@ -21,7 +21,7 @@ const DOCS: &str = doc_link!("troubleshooting.md#check-rewrites");
 const ENDPOINTS_PER_SLICE: usize = 100;
 
 /// What is known about the rewrites of all Services, whichever are selected.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct ClusterRewrites {
     /// The slices that are rewritten with the stored hints.
     pub stored: u32,

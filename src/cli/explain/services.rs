@@ -17,10 +17,10 @@ pub(super) struct ServiceArgs {
     pub selection: SelectionArgs,
     /// Show only Services that are left without hints, kept, drifted or overloaded
     #[arg(long)]
-    problems: bool,
+    pub problems: bool,
     /// Show only Services that would gain from Overlap or from moving pods, best first, each with its advice
     #[arg(long, conflicts_with = "problems")]
-    gains: bool,
+    pub gains: bool,
     /// Order of the Services; defaults to problems in tables, and to name otherwise. busiest sorts by the planned load, and
     /// overload by the measured one
     #[arg(long, value_name = "ORDER")]
@@ -29,7 +29,7 @@ pub(super) struct ServiceArgs {
     /// Show only this many Services, from the top of the list. Totals and --fail-on still cover all. On a terminal,
     /// --gains defaults to 20
     #[arg(long, value_name = "COUNT", value_parser = values::up_to::<usize>(1_000_000))]
-    limit: Option<usize>,
+    pub limit: Option<usize>,
 }
 
 impl ServiceArgs {
@@ -44,28 +44,11 @@ impl ServiceArgs {
         self.gains && (is_narrow || self.selection.has_names())
     }
 
-    pub(super) fn has_problems(&self) -> bool {
-        self.problems
-    }
-
-    pub(super) fn has_gains(&self) -> bool {
-        self.gains
-    }
-
-    pub(super) fn limit(&self) -> Option<usize> {
-        self.limit
-    }
-
     pub(super) fn sort(&self) -> Option<Sort> {
         if self.sort.is_none() && self.gains {
             return Some(Sort::Gain);
         }
         self.sort
-    }
-
-    /// Removes and returns the entries past `--limit`.
-    pub(super) fn cut<S>(&self, entries: &mut Vec<S>, row: fn(&S) -> &ServiceRow) -> Vec<S> {
-        cut(entries, self.limit, row)
     }
 
     /// `known` has the names of all Services, if they are available.

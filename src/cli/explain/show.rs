@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::fail_on::{self, Basis};
 use super::patch::PatchFile;
 use super::rewrites::{Budget, Forecast};
+use super::services::cut;
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::view::bytes::ByteStatus;
 use crate::cli::view::input::InputReport;
@@ -85,13 +86,13 @@ impl ExplainArgs {
             };
             survey.full_record_list(filter, self.sort(), depth, keeps_stored)
         };
-        if self.services.limit().is_none() {
+        if self.services.limit.is_none() {
             return (full(filter), Vec::new());
         }
 
         let list = survey.list(filter, self.sort(), Depth::Remedies);
         let mut list = list.map(|all| all.into_iter().map(|full| full.row).collect());
-        let rest = self.services.cut(&mut list.services, |row| row);
+        let rest = cut(&mut list.services, self.services.limit, |row| row);
         if rest.is_empty() {
             return (full(filter), rest);
         }
@@ -128,7 +129,7 @@ impl ExplainArgs {
         if filter.gains && !report.services.is_empty() {
             return self.show_gains(report, &selected, filter, mode, &basis);
         }
-        let rest = self.services.cut(&mut report.services, |row| row);
+        let rest = cut(&mut report.services, self.services.limit, |row| row);
 
         let listed = report.services.iter().chain(&rest);
         let rows = selected.iter().map(|full| &full.row);
@@ -169,7 +170,7 @@ impl ExplainArgs {
         mut basis: Basis,
     ) -> Result<(), Failure> {
         let are_named = !filter.names.is_empty();
-        let file = PatchFile::new(&report.services, are_named, self.services.limit());
+        let file = PatchFile::new(&report.services, are_named, self.services.limit);
         let printed = file.print(&mut io::stdout().lock());
         printed.or_else(ignore_closed_pipe)?;
 
@@ -231,7 +232,7 @@ impl ExplainArgs {
             }
         } else {
             let mut budget = None;
-            if self.services.has_gains() {
+            if self.services.gains {
                 budget = Some(forecast.budget(selected, basis.bytes.as_ref()));
             }
             print_data(report, self.output, &basis, budget).or_else(ignore_closed_pipe)?;

@@ -62,7 +62,7 @@ pub(in crate::cli) struct ByteStatus {
     price_source: Option<String>,
     /// The savings of the listed Services.
     #[serde(flatten)]
-    savings: Option<Savings>,
+    pub savings: Option<Savings>,
     /// The listed Services whose cost may be far above its estimate, by `namespace/name`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     upper_monthly_cost: BTreeMap<String, Stages>,
@@ -174,10 +174,6 @@ impl ByteStatus {
             self.price_source.as_deref(),
             render::list_width(),
         )
-    }
-
-    pub(in crate::cli) fn savings(&self) -> Savings {
-        self.savings.unwrap_or_default()
     }
 
     /// Whether some Service has bytes.

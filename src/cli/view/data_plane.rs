@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::check::data_plane::Detection;
 use crate::check::report::Finding;
 use crate::check::versions::{self, Version};
-use zonewise_core::internal::{IgnoringNodes, Requirement, has_unseen_opt_in};
+use zonewise_core::internal::{IgnoringNodes, Platform, Requirement, has_unseen_opt_in};
 use zonewise_core::report::ServiceRow;
 
 const UNKNOWN: &str = "the data plane is unknown, so it may ignore hints";
@@ -24,14 +24,17 @@ pub(in crate::cli) enum Interest {
 }
 
 impl Detection {
-    /// Whether a node refuses connections if no hint names its zone.
-    pub(in crate::cli) fn refuses_unnamed_zones(&self) -> bool {
-        self.0.as_ref().is_ok_and(|it| it.refuses_unnamed_zones)
+    pub(super) fn platform(&self, kubelet: Option<Version>, is_from_files: bool) -> Platform {
+        Platform {
+            field: self.same_zone_field(kubelet),
+            refuses_unnamed_zones: self.0.as_ref().is_ok_and(|it| it.refuses_unnamed_zones),
+            is_from_files,
+        }
     }
 
     /// The value of `trafficDistribution` that keeps traffic in its zone, if there is one. No API
     /// server is older than the oldest `kubelet`. All that know the field accept its older name.
-    pub(in crate::cli) fn same_zone_field(&self, kubelet: Option<Version>) -> Option<&'static str> {
+    fn same_zone_field(&self, kubelet: Option<Version>) -> Option<&'static str> {
         // A guess has advice if it found no data plane that it knows.
         let is_kube_proxy = self.0.as_ref().is_ok_and(|guess| {
             !guess.is_replacement && guess.unread.is_none() && guess.finding.advice.is_none()

@@ -11,7 +11,7 @@ use zonewise_core::report::{Filter, ServiceRow};
 use zonewise_core::words;
 
 /// The key `input` of the JSON output.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::cli) struct InputReport {
     /// Whether the input has all that the selected Services need.
@@ -63,11 +63,8 @@ impl InputReport {
         Some(Self {
             complete: !refusals.lacks_namespace,
             warnings,
-            skipped_files: 0,
-            skipped_folders: 0,
-            undecided: Vec::new(),
             has_unread_object: refusals.lacks_namespace,
-            is_from_files: false,
+            ..Self::default()
         })
     }
 

@@ -70,7 +70,7 @@ impl Candidates<'_> {
     /// Standard output is the patch file, so all explanations go to standard error.
     pub(in crate::cli::explain) fn print_patch(&self, filter: &Filter) -> io::Result<()> {
         let all = &self.preview.candidates;
-        let limit = self.args.services.limit().unwrap_or(usize::MAX);
+        let limit = self.args.services.limit.unwrap_or(usize::MAX);
         let chosen = &all[..limit.min(all.len())];
         self.explain_patch(chosen);
 
