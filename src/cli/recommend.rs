@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use self::next_steps::NextSteps;
 use super::connect::ClusterArgs;
 use super::files::FileArgs;
 use super::price::PriceArgs;
@@ -127,6 +126,15 @@ struct Answer {
     input: Option<InputReport>,
     recommendation: Recommendation,
     caveats: Vec<String>,
+    invocation: Invocation,
+}
+
+impl Answer {
+    /// Whether a Service has no action for this reason.
+    fn has_reason(&self, why: WhyNoAction) -> bool {
+        let mut services = self.recommendation.services.iter();
+        services.any(|it| it.why_no_action == Some(why))
+    }
 }
 
 pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
@@ -135,7 +143,7 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
     args.selection.add_names(names);
     args.selection.check_no_file()?;
     args.selection.default_to_all_namespaces();
-    let answer = super::block_on(answer(&args))?;
+    let answer = super::block_on(answer(&args, invocation))?;
 
     if args.output.is_for_applying() {
         // Standard output is the file, so the caveats go to standard error.
@@ -144,7 +152,7 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
         }
     }
     let out = &mut anstream::stdout().lock();
-    print(out, &args, &answer, &invocation).or_else(ignore_closed_pipe)?;
+    print(out, &args, &answer).or_else(ignore_closed_pipe)?;
     if args.fail_on == Some(FailOn::Actions) {
         check_no_actions(&answer)?;
     }
@@ -153,8 +161,8 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
 
 /// A scheduled job must not pass only because it can't see the Services or their load.
 fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
-    let recommendation = &answer.recommendation;
-    let pending: Vec<_> = recommendation.changed().map(ServiceAction::key).collect();
+    let changed = answer.recommendation.changed();
+    let pending: Vec<_> = changed.map(ServiceAction::key).collect();
     if !pending.is_empty() {
         let names = words::short_list(&pending);
         return Err(Failure::failed(format!("an action is pending for {names}")));
@@ -164,10 +172,7 @@ fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
             "--fail-on could miss an action, because the input is incomplete; see the warnings above",
         ));
     }
-    let mut services = recommendation.services.iter();
-    if answer.view.surveyor.sampling.is_none()
-        && services.any(|it| it.why_no_action == Some(WhyNoAction::NoData))
-    {
+    if answer.view.surveyor.sampling.is_none() && answer.has_reason(WhyNoAction::NoData) {
         return Err(Failure::usage(
             "--fail-on could miss an action, because no pod has metrics",
         ));
@@ -175,7 +180,7 @@ fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
+async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, Failure> {
     // 1. Read the objects, and select the Services.
     let request = Request {
         selection: &args.selection,
@@ -233,6 +238,7 @@ async fn answer(args: &RecommendArgs) -> Result<Answer, Failure> {
         input,
         recommendation,
         caveats,
+        invocation,
     })
 }
 
@@ -258,12 +264,7 @@ fn check_peaks(output: RecommendOutput, peaks: &Peaks) -> Result<(), Failure> {
     }
 }
 
-fn print(
-    out: &mut impl Write,
-    args: &RecommendArgs,
-    answer: &Answer,
-    invocation: &Invocation,
-) -> io::Result<()> {
+fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Result<()> {
     let recommendation = &answer.recommendation;
     match args.output {
         RecommendOutput::Json => render::json(&Document {
@@ -272,19 +273,11 @@ fn print(
             caveats: &answer.caveats,
             input: answer.input.as_ref(),
         }),
-        RecommendOutput::Kubectl => kubectl::print(out, recommendation, &answer.view, invocation),
-        RecommendOutput::Kustomize => {
-            kustomize::print(out, recommendation, &answer.view, &answer.filter)
-        }
+        RecommendOutput::Kubectl => kubectl::print(out, answer),
+        RecommendOutput::Kustomize => kustomize::print(out, answer),
         RecommendOutput::Table => {
-            let steps = NextSteps {
-                recommendation,
-                view: &answer.view,
-                invocation,
-                filter: &answer.filter,
-            };
             let mut below = Vec::new();
-            steps.print(&mut below)?;
+            answer.print_next_steps(&mut below)?;
             if args.selection.has_names() {
                 report::print_named(out, recommendation, &answer.caveats, &below)
             } else {

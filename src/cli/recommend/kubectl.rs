@@ -2,12 +2,9 @@
 
 use std::io::{self, Write};
 
-use super::caveats;
-use crate::cli::render;
-use crate::cli::repeat::Invocation;
-use crate::cli::view::View;
-use crate::cli::{shell_line, warn};
-use zonewise_core::internal::{ChangeCommands, Recommendation};
+use super::{Answer, caveats};
+use crate::cli::{render, shell_line, warn};
+use zonewise_core::internal::ChangeCommands;
 
 const HEADING: &str = "\
 # Written by zonewise recommend. Run it with sh -e, and keep it for the undo.
@@ -17,18 +14,15 @@ const HEADING: &str = "\
 # the file would undo nothing. Undo the script first.
 ";
 
-pub(super) fn print(
-    out: &mut impl Write,
-    recommendation: &Recommendation,
-    view: &View,
-    invocation: &Invocation,
-) -> io::Result<()> {
+pub(super) fn print(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
+    let recommendation = &answer.recommendation;
+    let view = &answer.view;
     if !recommendation.has_changes() {
         return render::comment(out, "There is nothing to change.");
     }
     // The script must reach the cluster that it was written for, also after the current context
     // has changed.
-    let mut invocation = invocation.clone();
+    let mut invocation = answer.invocation.clone();
     if let Some(context) = view.kube_context() {
         invocation.set_context(context);
     }

@@ -12,12 +12,10 @@ use std::io::{self, Write};
 
 use serde_json::{Value, json};
 
-use super::caveats;
-use crate::cli::view::View;
+use super::{Answer, caveats};
 use crate::cli::{render, warn};
 use zonewise_core::cluster::split;
-use zonewise_core::internal::{Recommendation, ServiceSettings};
-use zonewise_core::report::Filter;
+use zonewise_core::internal::ServiceSettings;
 
 const HEADING: &str = "\
 # Written by zonewise recommend. List this file under transformers: in the overlay of its namespace.
@@ -66,18 +64,14 @@ struct Entry<'a> {
     settings: ServiceSettings,
 }
 
-pub(super) fn print(
-    out: &mut impl Write,
-    recommendation: &Recommendation,
-    view: &View,
-    filter: &Filter,
-) -> io::Result<()> {
-    let cluster = &view.surveyor.cluster;
+pub(super) fn print(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
+    let recommendation = &answer.recommendation;
+    let cluster = &answer.view.surveyor.cluster;
     let changed: HashMap<_, _> = recommendation.changed().map(|it| (it.key(), it)).collect();
     // The file replaces an earlier one, which may have had other names or another selector.
     let selected = recommendation.services.iter().map(|it| &*it.namespace);
     let selected: BTreeSet<&str> = selected.collect();
-    let is_everywhere = filter.namespace.is_none() && filter.names.is_empty();
+    let is_everywhere = answer.filter.namespace.is_none() && answer.filter.names.is_empty();
 
     let mut entries = Vec::new();
     let services = cluster.service_names();
@@ -104,7 +98,7 @@ pub(super) fn print(
     }
 
     out.write_all(HEADING.as_bytes())?;
-    if let Some(version) = caveats::of_version(view) {
+    if let Some(version) = caveats::of_version(&answer.view) {
         render::comment(out, version)?;
     }
     let Some(first) = entries.first() else {

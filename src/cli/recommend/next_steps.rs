@@ -3,31 +3,18 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use super::Answer;
 use crate::cli::render;
-use crate::cli::repeat::{Invocation, unused_file};
+use crate::cli::repeat::unused_file;
 use crate::cli::shell_line;
-use crate::cli::view::View;
-use zonewise_core::internal::{Action, Health, Recommendation, ServiceAction, WhyNoAction};
-use zonewise_core::report::Filter;
+use zonewise_core::internal::{Action, Health, ServiceAction, WhyNoAction};
 use zonewise_core::settings::Mode;
 
-pub(super) struct NextSteps<'a> {
-    pub recommendation: &'a Recommendation,
-    pub view: &'a View,
-    pub invocation: &'a Invocation,
-    pub filter: &'a Filter,
-}
-
-impl NextSteps<'_> {
-    pub(super) fn print(&self, out: &mut impl Write) -> io::Result<()> {
+impl Answer {
+    pub(super) fn print_next_steps(&self, out: &mut impl Write) -> io::Result<()> {
         writeln!(out)?;
-        let mut hindrances = self
-            .recommendation
-            .services
-            .iter()
-            .filter_map(|it| it.why_no_action);
-        let waits =
-            hindrances.any(|it| matches!(it, WhyNoAction::Waits | WhyNoAction::UnsafeSettings));
+        let is_unsafe = self.has_reason(WhyNoAction::UnsafeSettings);
+        let waits = is_unsafe || self.has_reason(WhyNoAction::Waits);
         let has_changes = self.recommendation.has_changes();
         if !has_changes && !waits {
             let mut text = "No Service gets an action.".to_owned();
@@ -40,8 +27,7 @@ impl NextSteps<'_> {
         if let Some(note) = self.invocation.note() {
             render::wrapped(out, render::YELLOW, &note)?;
         }
-        let mut services = self.recommendation.services.iter();
-        if services.any(|it| it.why_no_action == Some(WhyNoAction::UnsafeSettings)) {
+        if is_unsafe {
             let text = "Before you go on, fix each Service that says \"set a spread first\".";
             render::wrapped(out, render::BOLD, text)?;
         }
@@ -121,7 +107,7 @@ impl NextSteps<'_> {
     }
 
     fn covers_cluster(&self) -> bool {
-        let filter = self.filter;
+        let filter = &self.filter;
         filter.namespace.is_none() && filter.names.is_empty() && filter.selector.is_none()
     }
 
