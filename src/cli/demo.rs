@@ -133,7 +133,6 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
         render::capacity(out, &report.capacity)?;
         writeln!(out)?;
         show_services(out, &report)?;
-        show_gains(out, &report)?;
         writeln!(out)?;
         let text = "The report shows what zonewise would do, as in mode Observe. To check it, a \
                     webhook in mode Active got copies of the slices.";
@@ -246,24 +245,15 @@ async fn settle<'a>(
 
 fn show_services(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<()> {
     let rows = report.services.iter().map(|full| full.row.clone());
-    let nets = NetReports::of(&report.services);
-    render::rows(out, &rows.collect::<Vec<_>>(), &nets, render::width())?;
+    let rows: Vec<_> = rows.collect();
+    let width = render::width();
+    render::rows(out, &rows, &NetReports::of(&report.services), width)?;
     let uneven = uneven_services(&report.services).len();
-    render::totals(
-        out,
-        &report.totals,
-        uneven,
-        Savings::default(),
-        render::width(),
-    )
+    render::totals(out, &report.totals, uneven, Savings::default(), width)?;
+    show_gains(out, rows)
 }
 
-fn show_gains(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<()> {
-    let mut rows: Vec<_> = report
-        .services
-        .iter()
-        .map(|full| full.row.clone())
-        .collect();
+fn show_gains(out: &mut impl Write, mut rows: Vec<ServiceRow>) -> io::Result<()> {
     rows.retain(ServiceRow::would_gain);
     if rows.is_empty() {
         return Ok(());

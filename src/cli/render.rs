@@ -267,23 +267,20 @@ pub(super) struct Figures {
 
 /// Each figure is `33%`, or `33% → 83%` if new hints change it.
 pub(super) fn figures(now: QualityReport, after: QualityReport, changes: bool) -> Figures {
-    let change = |now: String, after: String| {
-        if changes && now != after {
-            format!("{now} → {after}")
-        } else {
-            now
-        }
-    };
+    let after = if changes { after } else { now };
     Figures {
-        in_zone: change(
-            words::share(now.in_zone_share),
-            words::share(after.in_zone_share),
-        ),
-        busiest: change(
-            words::busiest(now.worst_overload),
-            words::busiest(after.worst_overload),
-        ),
+        in_zone: change(now.in_zone_share, after.in_zone_share, words::share),
+        busiest: change(now.worst_overload, after.worst_overload, words::busiest),
     }
+}
+
+/// Two figures with an arrow between them, or one if they read alike.
+pub(super) fn change<T>(now: T, after: T, format: fn(T) -> String) -> String {
+    let [now, after] = [now, after].map(format);
+    if now == after {
+        return now;
+    }
+    format!("{now} → {after}")
 }
 
 /// Prints a shell command, with a backslash at each line break.

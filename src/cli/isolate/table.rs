@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use crate::cli::render::{
-    BOLD, Column, DIM, Indent, PLAIN, RED, Table, UNLIMITED, YELLOW, paragraph, wrapped,
+    BOLD, Column, DIM, Indent, PLAIN, RED, Table, UNLIMITED, YELLOW, change, paragraph, wrapped,
 };
 use crate::isolate::preview::Preview;
 use zonewise_core::report::{Dependence, Exposure};
@@ -195,11 +195,11 @@ fn table(
         .with(Column::left("INSIDE"), |service| {
             format!("{} of {}", service.ready_inside, service.ready_endpoints)
         })
-        .with(Column::left("BUSIEST OUT"), |service| {
-            load(service.now.overload_outside, service.after.overload_outside)
+        .with(Column::left("BUSIEST OUT"), |it| {
+            change(it.now.overload_outside, it.after.overload_outside, signed)
         })
-        .with(Column::left("BUSIEST IN"), |service| {
-            load(service.now.overload_inside, service.after.overload_inside)
+        .with(Column::left("BUSIEST IN"), |it| {
+            change(it.now.overload_inside, it.after.overload_inside, signed)
         })
         .with(Column::left(heading), |service| borrowers(shown(service)))
         .print(out, UNLIMITED)
@@ -225,16 +225,6 @@ fn signed(overload: Option<f64>) -> String {
     }
     // `share` drops the sign.
     format!("-{}", words::share(overload))
-}
-
-fn load(now: Option<f64>, after: Option<f64>) -> String {
-    let now = signed(now);
-    let after = signed(after);
-    if now == after {
-        now
-    } else {
-        format!("{now} → {after}")
-    }
 }
 
 fn name(exposure: &Exposure) -> String {

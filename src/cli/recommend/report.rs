@@ -179,12 +179,8 @@ fn action_or_reason(service: &ServiceAction) -> Cell {
 
 /// From now to the end.
 fn in_zone(service: &ServiceAction) -> String {
-    let now = words::share(service.in_zone.map(|it| it.now));
-    let end = words::share(service.in_zone.map(|it| it.end));
-    if now == end {
-        return now;
-    }
-    format!("{now} → {end}")
+    let steps = service.in_zone;
+    render::change(steps.map(|it| it.now), steps.map(|it| it.end), words::share)
 }
 
 fn print_caveats(out: &mut impl Write, caveats: &[String], shown: usize) -> io::Result<()> {

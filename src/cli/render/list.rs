@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io::{self, Write};
 
 use super::measured::is_idle;
-use super::placement::sentence;
 use super::table::Overflow;
 use super::totals::headline;
 use super::{
@@ -41,7 +40,7 @@ pub(in crate::cli) fn list(
     rows(out, &report.services, nets, list_width())?;
     omitted(out, &report.totals, report.services.iter())?;
     totals(out, &report.totals, uneven, savings, list_width())?;
-    safety_net::counts(out, nets, list_width())?;
+    safety_net::counts(out, nets)?;
     ignored_hints(out, &report.services)?;
     let zones = report.capacity.zones.iter();
     let regions: BTreeSet<_> = zones.filter_map(|zone| zone.region.as_ref()).collect();
@@ -366,7 +365,7 @@ fn gain_steps(
         };
         let text = match row.overlap_command() {
             Some(_) => format!("A further change: {}{saves}.", placement.summary),
-            None => format!("{}.", sentence(placement)),
+            None => words::sentence(&placement.summary),
         };
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }

@@ -4,15 +4,8 @@ use std::io::{self, Write};
 
 use super::safety_net::is_relative;
 use super::{BOLD, CYAN, Indent, PLAIN, figures, paragraph, traffic};
-use zonewise_core::report::{FullRecord, Placement};
-use zonewise_core::words::printable;
-
-/// The summary with a capital letter.
-pub(super) fn sentence(placement: &Placement) -> String {
-    let mut letters = placement.summary.chars();
-    let first = letters.next().into_iter().flat_map(char::to_uppercase);
-    first.chain(letters).collect()
-}
+use zonewise_core::report::FullRecord;
+use zonewise_core::words::{printable, sentence};
 
 /// How a step against a load above the threshold begins.
 pub(super) fn goal(service: &FullRecord) -> &'static str {
@@ -25,7 +18,7 @@ pub(super) fn goal(service: &FullRecord) -> &'static str {
 
 pub(super) fn placement(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     if let Some(placement) = &service.row.placement {
-        let text = format!("{}.", sentence(placement));
+        let text = sentence(&placement.summary);
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
     } else if service.row.lacks_ceiling() && !service.placement_steps.is_empty() {
         let text = format!("{} move pods. These results are planned:", goal(service));

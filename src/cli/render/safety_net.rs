@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use super::{BOLD, Indent, PLAIN, RED, YELLOW, lines, paragraph};
+use super::{BOLD, Indent, PLAIN, RED, YELLOW, lines, list_width, paragraph};
 use zonewise_core::internal::{NetReport, NetReports, NetState, net_of_record};
 use zonewise_core::report::{FullRecord, ServiceRow};
 use zonewise_core::words::{busiest, share};
@@ -63,21 +63,17 @@ pub(super) fn state(out: &mut impl Write, row: &ServiceRow, net: &NetReport) -> 
 }
 
 /// Prints the counts, and the remedy for the first unprotected Service.
-pub(super) fn counts(out: &mut impl Write, nets: &NetReports, width: usize) -> io::Result<()> {
+pub(super) fn counts(out: &mut impl Write, nets: &NetReports) -> io::Result<()> {
     let Some(counts) = nets.counts() else {
         return Ok(());
     };
-    lines(
-        out,
-        BOLD,
-        &format!("Of these, under the safety net: {counts}"),
-        width,
-    )?;
+    let text = format!("Of these, under the safety net: {counts}");
+    lines(out, BOLD, &text, list_width())?;
     if let Some((service, net)) = nets.in_state(NetState::Unprotected).next()
         && let Some(remedy) = &net.remedy
     {
         let text = format!("{service} is unprotected. {} Fix: {remedy}.", net.message);
-        lines(out, YELLOW, &text, width)?;
+        lines(out, YELLOW, &text, list_width())?;
     }
     Ok(())
 }

@@ -6,8 +6,8 @@ use std::io::{self, Write};
 use super::measured::step;
 use super::stages::stages;
 use super::{
-    BOLD, Column, DIM, Figures, Indent, PLAIN, Table, YELLOW, figures, lines, paragraph, width,
-    wrapped,
+    BOLD, Column, DIM, Figures, Indent, PLAIN, Table, YELLOW, figures, lines, list_width,
+    paragraph, width, wrapped,
 };
 use zonewise_core::internal::bypass_caveat;
 use zonewise_core::report::{
@@ -269,7 +269,6 @@ pub(in crate::cli) fn method(
     out: &mut impl Write,
     totals: &TrafficTotals,
     price_source: Option<&str>,
-    width: usize,
 ) -> io::Result<()> {
     let source = match price_source {
         Some(source) => format!(" ({source})"),
@@ -299,7 +298,7 @@ pub(in crate::cli) fn method(
     }
     let is_complete = totals.without_bytes + totals.partial == 0;
     let style = if is_complete { DIM } else { YELLOW };
-    lines(out, style, &sentences.join(" "), width)
+    lines(out, style, &sentences.join(" "), list_width())
 }
 
 /// Prints the bytes, the cost and the possible saving in the long form of a Service.

@@ -168,12 +168,7 @@ impl ByteStatus {
             let names = Vec::from_iter(self.upper_monthly_cost.keys());
             render::upper_estimate(out, &figures, &names)?;
         }
-        render::traffic_method(
-            out,
-            traffic,
-            self.price_source.as_deref(),
-            render::list_width(),
-        )
+        render::traffic_method(out, traffic, self.price_source.as_deref())
     }
 
     /// Whether some Service has bytes.
