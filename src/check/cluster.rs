@@ -388,10 +388,7 @@ impl ClusterState {
             "the safety net would cover {}; their hints change if a zone needs to borrow pods",
             count_and_list(&names)
         );
-        Some(Finding {
-            services: names,
-            ..ok(message)
-        })
+        Some(ok(message).for_services(names))
     }
 
     /// Checks which opted-in Services get hints, and which slices have drifted.

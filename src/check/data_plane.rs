@@ -118,13 +118,8 @@ fn lent_pods(services: &[String]) -> Finding {
         "the data plane can drop external traffic, because Auto hints a pod only for other zones in {}",
         count_and_list(services)
     );
-    Finding {
-        services: services.to_vec(),
-        ..warning(
-            message,
-            "annotate each such Service with zonewise.dev/heuristic: Overlap",
-        )
-    }
+    let advice = "annotate each such Service with zonewise.dev/heuristic: Overlap";
+    warning(message, advice).for_services(services.to_vec())
 }
 
 /// Adds whether the data plane sees each opt-in, and whether it can lose external traffic.

@@ -103,10 +103,7 @@ fn overloads(fallbacks: &[&ServiceFallback]) -> Finding {
         "remove topology-mode: Auto and trafficDistribution from the overloaded Services, in Git too, unless ingress-nginx or Calico \
          with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints a command for each that keeps it opted in",
     );
-    Finding {
-        services,
-        ..finding
-    }
+    finding.for_services(services)
 }
 
 #[cfg(test)]

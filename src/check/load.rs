@@ -86,26 +86,21 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     // Only a pause has a known end.
     let (paused, held): (Vec<_>, Vec<_>) = load.holds.iter().partition(|hold| hold.until.is_some());
 
-    for problem in short_of_cpu(load) {
-        finding = finding.and(problem);
-    }
-    if let Some(problem) = source(load) {
-        finding = finding.and(problem);
-    }
+    let mut problems = short_of_cpu(load);
+    problems.extend(source(load));
     // A failing zone holds weights itself, so its warning replaces that of the holds.
     if let Some(problem) = failing_zone(load) {
-        finding = finding.and(problem);
+        problems.push(problem);
     } else if let Some(message) = describe(&held, "held") {
-        finding = finding.and(warning(
+        problems.push(warning(
             message,
             format!("the weights can change again once the cause ends, or after {NOT_READY_WINDOWS} windows for a NotReady zone"),
         ));
     }
     let (uneven, overloaded): (Vec<_>, Vec<_>) = load.overloaded.iter().partition(|it| it.uneven);
-    if let Some(problem) = overloads(load, &overloaded) {
-        finding = finding.and(problem);
-    }
-    if let Some(problem) = slow_cpu_targets(load) {
+    problems.extend(overloads(load, &overloaded));
+    problems.extend(slow_cpu_targets(load));
+    for problem in problems {
         finding = finding.and(problem);
     }
     if !uneven.is_empty() {
@@ -113,18 +108,14 @@ fn check(load: &LoadSummary) -> Option<Finding> {
         let remark = format!("the load is uneven, but every pod has headroom: {services}");
         finding = finding.noting(&remark);
     }
-    // A pause is the loop's normal answer to pods that differ, so it is no warning by itself.
-    if let Some(remark) = describe(&paused, "paused") {
-        finding = finding.noting(&remark);
-    }
-    for remark in [
+    let remarks = [
+        // A pause is the loop's normal answer to pods that differ, so it is no warning by itself.
+        describe(&paused, "paused"),
         unknown_capacity(load),
         slow_samples(load),
         long_samples(load),
-    ]
-    .iter()
-    .flatten()
-    {
+    ];
+    for remark in remarks.iter().flatten() {
         finding = finding.noting(remark);
     }
     Some(finding)

@@ -29,13 +29,9 @@ pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {
     };
     let why = net.message.trim_end_matches('.');
     let remedy = net.remedy.as_deref().unwrap_or_default();
-    Some(Finding {
-        services: unprotected().map(|(name, _)| name.clone()).collect(),
-        ..warning(
-            format!("{message}; the first unprotected one is {first}. {why}"),
-            remedy,
-        )
-    })
+    let message = format!("{message}; the first unprotected one is {first}. {why}");
+    let services = unprotected().map(|(name, _)| name.clone()).collect();
+    Some(warning(message, remedy).for_services(services))
 }
 
 /// The states that a replica reports under the guessed data plane. `rows` are its indexed ones.

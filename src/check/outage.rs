@@ -115,8 +115,5 @@ fn remaining_hints(plan: StripPlan) -> Finding {
             doc_url!("upgrading.md#stop-in-an-emergency")
         ),
     );
-    Finding {
-        services,
-        ..finding
-    }
+    finding.for_services(services)
 }

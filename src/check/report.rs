@@ -140,6 +140,10 @@ impl Finding {
         Self { message, ..self }
     }
 
+    pub(super) fn for_services(self, services: Vec<String>) -> Self {
+        Self { services, ..self }
+    }
+
     pub(super) fn in_outage(self, outage: Outage) -> Self {
         let outage = Some(outage);
         Self { outage, ..self }

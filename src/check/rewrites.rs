@@ -40,10 +40,7 @@ pub(super) fn check(slices: Option<u32>, fallbacks: &[ServiceFallback]) -> Findi
         );
     }
     let finding = warning(format!("{message}. {effect}"), remedies.join("; "));
-    Finding {
-        services,
-        ..finding
-    }
+    finding.for_services(services)
 }
 
 #[cfg(test)]

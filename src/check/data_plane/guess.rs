@@ -97,9 +97,6 @@ impl Needs {
             "{}; zonewise.dev/heuristic alone, a Namespace's annotations and defaultMode do not reach the data plane",
             self.advice()
         );
-        Finding {
-            services,
-            ..warning(message, advice)
-        }
+        warning(message, advice).for_services(services)
     }
 }
