@@ -114,16 +114,15 @@ async fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
     let options = args.installed.decisions.cluster_options_in(namespace);
     let mut copy = args.installed.copy(options, &detection);
     copy.load(&input);
-    let current = copy.cluster().capacity().isolation.clone();
     if args.only_shows() {
+        let current = copy.cluster().capacity().isolation.clone();
         let is_invalid = copy.cluster().invalid_isolation().is_some();
         return status::print(current, is_invalid, args.output);
     }
     if !args.end && input.objects.nodes.is_empty() {
         return Err(Failure::usage("the preview needs the Nodes"));
     }
-    let preview = copy.try_out(&args.change(), &current)?;
-    args.print_dry_run(&preview, &current)
+    args.print_dry_run(&mut copy)
 }
 
 async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
@@ -178,9 +177,7 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     copy.surveyor.set_scopes(scopes);
     copy.list(client, &args.change()).await?;
     if args.dry_run {
-        let current = copy.cluster().capacity().isolation.clone();
-        let preview = copy.try_out(&args.change(), &current)?;
-        args.print_dry_run(&preview, &current)?;
+        args.print_dry_run(&mut copy)?;
         return discovery.check_read("the preview may be wrong");
     }
 
@@ -304,10 +301,12 @@ impl IsolateArgs {
         printed.or_else(ignore_closed_pipe)
     }
 
-    fn print_dry_run(&self, preview: &Preview, current: &Isolation) -> Result<(), Failure> {
+    fn print_dry_run(&self, copy: &mut ClusterCopy<'_>) -> Result<(), Failure> {
+        let current = copy.cluster().capacity().isolation.clone();
+        let preview = copy.try_out(&self.change(), &current)?;
         match self.output {
-            Output::Table => self.print_table(&mut anstream::stdout(), preview),
-            Output::Json => self.print_json(preview, current, false),
+            Output::Table => self.print_table(&mut anstream::stdout(), &preview),
+            Output::Json => self.print_json(&preview, &current, false),
         }
     }
 

@@ -120,7 +120,8 @@ impl<'a> ClusterCopy<'a> {
             }
         };
         let names = cluster.service_names();
-        let all = names.iter().flat_map(|name| self.exposures(name, zone));
+        let survey = self.survey();
+        let all = names.iter().flat_map(|name| survey.exposures(name, zone));
         let all: Vec<_> = all.collect();
 
         let cordoned = CapacityReport::new(&cluster.capacity()).cordoned_zones;
@@ -130,7 +131,7 @@ impl<'a> ClusterCopy<'a> {
         // After a zonal shift, the zone is cordoned or has no endpoints, but hints still reserve pods elsewhere for its clients.
         if (is_cordoned || is_empty) && matches!(change, Change::Start { .. }) {
             for name in &names {
-                reservations.extend(self.survey().reservations(name, zone));
+                reservations.extend(survey.reservations(name, zone));
             }
         }
 
@@ -164,16 +165,12 @@ impl<'a> ClusterCopy<'a> {
     pub(crate) fn count_outdated(&self, pending: &mut BTreeSet<String>, zone: &str) -> usize {
         let mut total = 0;
         pending.retain(|service| {
-            let exposures = self.exposures(service, zone);
+            let exposures = self.survey().exposures(service, zone);
             let writes: usize = exposures.iter().map(|exposure| exposure.writes).sum();
             total += writes;
             writes > 0
         });
         total
-    }
-
-    fn exposures(&self, service: &str, zone: &str) -> Vec<Exposure> {
-        self.survey().exposures(service, zone)
     }
 
     fn filled_pods(&self, change: &Change) -> Vec<FilledPods> {

@@ -10,7 +10,7 @@ use super::inputs::ReportInputs;
 use super::state::StatusState;
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::internal::{DataPlane, FullRow};
+use zonewise_core::internal::FullRow;
 use zonewise_core::report::{Depth, TrafficTable};
 
 /// Each step may spend this long on rows, and as long again on loads and on gains.
@@ -202,7 +202,6 @@ impl Indexer {
         let before = self.services.get(name).cloned().unwrap_or_default();
         // The row gets the bytes that all other rows have, even if a newer read has arrived.
         let inputs = ReportInputs {
-            data_plane: DataPlane::default(),
             traffic: self.traffic.clone(),
             ..self.state.inputs()
         };

@@ -3,6 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use super::response::HttpError;
 use crate::controller::load::store::LoadStore;
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_core::cluster::store::Cluster;
@@ -45,17 +46,17 @@ impl ReportInputs<'_> {
         self.with_survey(|survey| rows.iter().map(|row| row.remeasured(&survey)).collect())
     }
 
-    /// `None` after a panic.
-    pub(super) fn records(&self, service: &str) -> Option<Vec<FullRecord>> {
+    /// Fails after a panic.
+    pub(super) fn records(&self, service: &str) -> Result<Vec<FullRecord>, HttpError> {
         let lasts = self.loads.overload_lasts(service);
-        self.report(service, |it| {
-            it.full_records(service, Depth::TradeOffs, lasts)
-        })
+        let build = |survey: Survey<'_>| survey.full_records(service, Depth::TradeOffs, lasts);
+        self.report(service, build).ok_or_else(|| panicked(service))
     }
 
-    /// `None` after a panic.
-    pub(super) fn patches(&self, service: &str) -> Option<Vec<ServicePatch>> {
-        self.report(service, |survey| survey.patches(service))
+    /// Fails after a panic.
+    pub(super) fn patches(&self, service: &str) -> Result<Vec<ServicePatch>, HttpError> {
+        let patches = self.report(service, |survey| survey.patches(service));
+        patches.ok_or_else(|| panicked(service))
     }
 
     /// `None` unless zonewise writes the hints of the Service, and after a panic.
@@ -100,4 +101,8 @@ impl ReportInputs<'_> {
             recommended: None,
         })
     }
+}
+
+fn panicked(service: &str) -> HttpError {
+    HttpError::internal(format!("deciding for Service {service} panicked"))
 }

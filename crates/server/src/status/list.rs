@@ -196,28 +196,24 @@ impl ListQuery {
         need: Option<Timestamp>,
     ) -> Result<Option<Box<RawValue>>, HttpError> {
         let is_wanted = |fresh: &ServiceRow| fresh.address_type == row.address_type;
+        let inputs = || state.inputs_for(data_plane);
         let entry = match self.detail {
             Detail::Full => {
-                let records = state.records(&row.key(), data_plane)?;
+                let records = inputs().records(&row.key())?;
                 records
                     .iter()
                     .find(|it| is_wanted(&it.row))
                     .map(to_raw_value)
             }
             Detail::Patches => {
-                let patches = state.patches(&row.key(), data_plane)?;
+                let patches = inputs().patches(&row.key())?;
                 let patch = patches.iter().find(|it| is_wanted(&it.row));
                 patch.map(to_raw_value)
             }
-            Detail::Fallbacks => state
-                .inputs_for(data_plane)
-                .fallback(&row.key())
-                .map(|it| to_raw_value(&it)),
+            Detail::Fallbacks => inputs().fallback(&row.key()).map(|it| to_raw_value(&it)),
             // The indexer has not computed this gain, so the request does.
             Detail::Gains if row.gain.is_none() || data_plane != DataPlane::default() => {
-                let rows = state
-                    .inputs_for(data_plane)
-                    .full_rows(&row.key(), Depth::Remedies);
+                let rows = inputs().full_rows(&row.key(), Depth::Remedies);
                 let fresh = rows.iter().find(|it| is_wanted(it));
                 fresh.map(|it| row_entry(it, need))
             }

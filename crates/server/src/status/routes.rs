@@ -22,7 +22,6 @@ use crate::page;
 use zonewise_client::docs::doc_link;
 use zonewise_client::samples::source::SourceError;
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::DataPlane;
 use zonewise_core::report::{CapacityReport, FullRecord};
 
 type SharedStatus = State<Arc<StatusState>>;
@@ -84,7 +83,7 @@ struct ServiceDetail<'a> {
 /// Answers with the full records of the Service `namespace/name`, its past and its failing slices.
 fn describe(state: &StatusState, name: &str) -> JsonResult {
     let index = state.synced_index()?;
-    let services = state.records(name, DataPlane::default())?;
+    let services = state.inputs().records(name)?;
     if services.is_empty() {
         return Err(HttpError(
             StatusCode::NOT_FOUND,

@@ -15,7 +15,7 @@ use crate::controller::state::ControllerState;
 use zonewise_client::status_api::traffic::TrafficState;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::internal::DataPlane;
-use zonewise_core::report::{FullRecord, ServicePatch, TrafficTable};
+use zonewise_core::report::TrafficTable;
 use zonewise_core::settings::Settings;
 
 /// How long a costly request waits for the earlier ones.
@@ -95,24 +95,6 @@ impl StatusState {
         Ok(index)
     }
 
-    pub(super) fn records(
-        &self,
-        service: &str,
-        data_plane: DataPlane,
-    ) -> Result<Vec<FullRecord>, HttpError> {
-        let records = self.inputs_for(data_plane).records(service);
-        records.ok_or_else(|| panicked(service))
-    }
-
-    pub(super) fn patches(
-        &self,
-        service: &str,
-        data_plane: DataPlane,
-    ) -> Result<Vec<ServicePatch>, HttpError> {
-        let patches = self.inputs_for(data_plane).patches(service);
-        patches.ok_or_else(|| panicked(service))
-    }
-
     /// Runs costly work on another thread, one request at a time, so that the server keeps answering.
     pub(super) async fn compute(
         self: Arc<Self>,
@@ -131,8 +113,4 @@ impl StatusState {
         });
         task.await.map_err(HttpError::internal)?
     }
-}
-
-fn panicked(service: &str) -> HttpError {
-    HttpError::internal(format!("deciding for Service {service} panicked"))
 }
