@@ -75,10 +75,9 @@ pub(crate) struct Options<'a> {
     pub pre: bool,
     /// How long to repeat the checks that fail. Even a wait of zero requires a complete rollout.
     pub wait: Option<Duration>,
-    /// Finds the Deployment.
+    /// Finds the Deployment. Its namespace is that of the dry run, and with `pre`, of the future
+    /// installation.
     pub search: &'a Search,
-    /// The namespace of the dry run, and with `pre`, of the future installation.
-    pub namespace: String,
     /// `None` selects the configuration with a webhook named `*.zonewise.dev`.
     pub webhook_configuration: Option<String>,
     pub lease_name: String,
@@ -296,38 +295,28 @@ async fn decisions(
 
     let rules = rules().await;
     let source = format!("the next checks use {}", rules.origin);
+    let namespace = &installation.namespace;
+    let selector = &installation.selector;
     // A replica may run outside the cluster, or the user may lack access to it. Neither is a problem.
-    let finding =
-        match unanswered {
-            Some(
-                ReplicaError::NoPod {
-                    namespace,
-                    selector,
-                }
-                | ReplicaError::NoneReady {
-                    namespace,
-                    selector,
-                },
-            ) if rules.is_installed => warning(
-                format!("namespace {namespace} has no ready replica, so {source}"),
-                format!("run kubectl -n {namespace} describe deployments,pods -l '{selector}'"),
-            )
-            .in_outage(Outage::Symptom("no replica answers")),
-            Some(
-                ReplicaError::NoPod { namespace, .. } | ReplicaError::NoneReady { namespace, .. },
-            ) if !has_webhook => warning(
-                format!("zonewise does not run in namespace {namespace}, so {source}"),
-                "install it, or pass the --namespace in which it runs",
-            ),
-            // The chart gives the pod of `helm test` no port-forward, so its reader has nothing to ask for.
-            Some(ReplicaError::Forbidden { .. }) if options.test_pod.is_some() => ok(source),
-            // Some proxies pass no port-forward, so only a failed list of the pods counts.
-            Some(why @ ReplicaError::Call { .. }) if installation.pods(client).await.is_err() => {
-                failed_read(why).noting(&source)
-            }
-            Some(why) => ok(format!("{source}, without asking a replica: {why}")),
-            None => ok(source),
-        };
+    let finding = match unanswered {
+        Some(ReplicaError::NoPod(_) | ReplicaError::NoneReady(_)) if rules.is_installed => warning(
+            format!("namespace {namespace} has no ready replica, so {source}"),
+            format!("run kubectl -n {namespace} describe deployments,pods -l '{selector}'"),
+        )
+        .in_outage(Outage::Symptom("no replica answers")),
+        Some(ReplicaError::NoPod(_) | ReplicaError::NoneReady(_)) if !has_webhook => warning(
+            format!("zonewise does not run in namespace {namespace}, so {source}"),
+            "install it, or pass the --namespace in which it runs",
+        ),
+        // The chart gives the pod of `helm test` no port-forward, so its reader has nothing to ask for.
+        Some(ReplicaError::Forbidden { .. }) if options.test_pod.is_some() => ok(source),
+        // Some proxies pass no port-forward, so only a failed list of the pods counts.
+        Some(why @ ReplicaError::Call { .. }) if installation.pods(client).await.is_err() => {
+            failed_read(why).noting(&source)
+        }
+        Some(why) => ok(format!("{source}, without asking a replica: {why}")),
+        None => ok(source),
+    };
     (ClusterState::read(client, rules).await, finding)
 }
 
@@ -342,7 +331,7 @@ struct Essentials {
 impl Essentials {
     /// Runs these checks once. Fails only if the API server does not report its version.
     async fn check(connected: &ApiConnection, options: &Options<'_>) -> Result<Self, VersionError> {
-        let namespace = &options.namespace;
+        let namespace = &options.search.installation.namespace;
         let client = &connected.client;
         let version = connected.server_version().await?;
         let mut checks = vec![(

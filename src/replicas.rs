@@ -54,17 +54,20 @@ pub(crate) enum ReplicaError {
     #[error("can't {action}: {source}")]
     Call { action: String, source: ApiError },
     #[error(
-        "namespace {namespace} has no pod with {selector}; pass --zonewise-namespace or --zonewise-selector"
+        "namespace {namespace} has no pod with {selector}; pass --zonewise-namespace or --zonewise-selector",
+        namespace = .0.namespace, selector = .0.selector
     )]
-    NoPod { namespace: String, selector: String },
+    NoPod(Installation),
     #[error(
-        "namespace {namespace} has no ready replica; run kubectl -n {namespace} describe pods -l '{selector}'"
+        "namespace {namespace} has no ready replica; run kubectl -n {namespace} describe pods -l '{selector}'",
+        namespace = .0.namespace, selector = .0.selector
     )]
-    NoneReady { namespace: String, selector: String },
+    NoneReady(Installation),
     #[error(
-        "namespace {namespace} has several installations; pass --zonewise-selector {selector},{INSTANCE_LABEL}=RELEASE"
+        "namespace {namespace} has several installations; pass --zonewise-selector {selector},{INSTANCE_LABEL}=RELEASE",
+        namespace = .0.namespace, selector = .0.selector
     )]
-    Several { namespace: String, selector: String },
+    Several(Installation),
     #[error(
         "pod {pod} does not answer on port {port}: {}; check its --status-api and --status-bind-address",
         words::with_causes(.source.as_ref())
@@ -157,11 +160,7 @@ impl Installation {
 
     /// Returns at least one replica.
     pub(crate) async fn ready(&self, client: &Client) -> Result<Vec<ReplicaPod>, ReplicaError> {
-        let Self {
-            namespace,
-            selector,
-        } = self.clone();
-        let api: Api<Pod> = Api::namespaced(client.clone(), &namespace);
+        let api: Api<Pod> = Api::namespaced(client.clone(), &self.namespace);
         let pods = self.pods(client).await?;
 
         // Helm sets this label to the name of the release, so each value is one installation.
@@ -174,19 +173,10 @@ impl Installation {
             .filter_map(|pod| ReplicaPod::if_ready(&api, pod));
         let ready: Vec<_> = ready.collect();
         match releases.len() {
-            0 => Err(ReplicaError::NoPod {
-                namespace,
-                selector,
-            }),
-            1 if ready.is_empty() => Err(ReplicaError::NoneReady {
-                namespace,
-                selector,
-            }),
+            0 => Err(ReplicaError::NoPod(self.clone())),
+            1 if ready.is_empty() => Err(ReplicaError::NoneReady(self.clone())),
             1 => Ok(ready),
-            _ => Err(ReplicaError::Several {
-                namespace,
-                selector,
-            }),
+            _ => Err(ReplicaError::Several(self.clone())),
         }
     }
 }

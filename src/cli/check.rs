@@ -120,7 +120,6 @@ async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
         pre: args.pre,
         wait: args.wait,
         search: &search,
-        namespace: namespace.clone(),
         webhook_configuration: args.webhook_configuration.clone(),
         lease_name: args.lease_name.clone(),
         is_lease_name_given: is_given("lease_name"),
