@@ -230,9 +230,8 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
 
     // 1. Select the Services.
     let known = view.surveyor.cluster.service_names();
-    let filter = args
-        .services
-        .filter(view.default_namespace(), Some(&known))?;
+    let namespace = view.connection().map(|it| it.namespace.clone());
+    let filter = args.services.filter(namespace, Some(&known))?;
     let input = view.announce_input(&filter);
     // Manifests need no Service, even in the namespace of `-n`.
     let are_manifests = view.files().is_some() && args.retention() == Retention::Manifests;
@@ -264,7 +263,7 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     }
     let mut bytes = None;
     if shows_rows {
-        bytes = view.read_bytes(args.price.price()).await;
+        bytes = view.read_bytes(args.price.price_per_gb).await;
     }
 
     // 3. Decide and print.

@@ -51,9 +51,8 @@ pub(super) fn find<'a>(
         }
     }
 
-    let names = cluster.service_names();
-    let selected = names.iter().filter(|name| filter.selects(cluster, name));
-    let inheriting: HashSet<_> = selected.map(|name| split(name).0).collect();
+    let selected = filter.services(cluster);
+    let inheriting: HashSet<_> = selected.iter().map(|name| split(name).0).collect();
     for namespace in namespaces {
         let name = namespace.full_name();
         let metadata = namespace.metadata();

@@ -9,13 +9,7 @@ pub(super) struct PriceArgs {
     /// Dollars for a GB (10^9 bytes) that crosses zones, both directions together. By default, the list price of the nodes'
     /// cloud, or else 0.02
     #[arg(long, value_parser = parse, allow_negative_numbers = true, value_name = "DOLLARS")]
-    price_per_gb: Option<Price>,
-}
-
-impl PriceArgs {
-    pub(super) fn price(&self) -> Option<Price> {
-        self.price_per_gb
-    }
+    pub price_per_gb: Option<Price>,
 }
 
 fn parse(text: &str) -> anyhow::Result<Price> {

@@ -226,7 +226,7 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
         .await;
     view.read_peaks(&filter).await;
     check_peaks(args.output, &view.surveyor.peaks)?;
-    view.read_bytes(args.price.price()).await;
+    view.read_bytes(args.price.price_per_gb).await;
     view.surveyor.measure(&filter);
 
     // 3. Choose the actions.

@@ -269,7 +269,7 @@ impl ServeArgs {
         let source = self.source(prometheus.as_ref()).await?;
         let traffic = prometheus.map(|sources| Refresher {
             source: sources.traffic,
-            price: self.traffic.price.price(),
+            price: self.traffic.price.price_per_gb,
             interval: self.traffic.prometheus_interval,
         });
         Ok(Config {

@@ -233,20 +233,10 @@ impl View {
         }
     }
 
-    /// That of the kubeconfig's context. Files have none.
-    pub(super) fn default_namespace(&self) -> Option<String> {
+    /// Files have none.
+    pub(super) fn connection(&self) -> Option<&ApiConnection> {
         match &self.origin {
-            Origin::Cluster(listed) => Some(listed.connection.namespace.clone()),
-            Origin::Files(_) => None,
-        }
-    }
-
-    /// The context of the kubeconfig from which the objects were read, if any.
-    pub(super) fn kube_context(&self) -> Option<&str> {
-        match &self.origin {
-            Origin::Cluster(listed) => {
-                Some(&*listed.connection.context).filter(|it| !it.is_empty())
-            }
+            Origin::Cluster(listed) => Some(&listed.connection),
             Origin::Files(_) => None,
         }
     }
@@ -276,10 +266,7 @@ impl View {
         {
             return Some(Box::new(query));
         }
-        let Origin::Cluster(listed) = &self.origin else {
-            return None;
-        };
-        let api = MetricsApi::new(listed.connection.client.clone(), timeout);
+        let api = MetricsApi::new(self.connection()?.client.clone(), timeout);
         let api = api.with_timeout_flag("--metrics-timeout");
         Some(Box::new(api.with_signs()))
     }

@@ -21,7 +21,7 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
         Ok(false) => return None,
         Ok(true) => {
             let mut guess = if is_recent {
-                recent()
+                Guess::new(ok(format!("{SERVED} follows zone hints")).noting(PARTIAL_HINTS))
             } else {
                 outdated(version)
             };
@@ -37,10 +37,6 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
             .about("Calico may ignore zone hints, or break open connections when they change, if it uses eBPF")
     };
     Some(Guess::new(finding).with_unread(Some(error)))
-}
-
-fn recent() -> Guess {
-    Guess::new(ok(format!("{SERVED} follows zone hints")).noting(PARTIAL_HINTS))
 }
 
 /// Versions 3.31.0 to 3.31.4 ignore hints, later ones of 3.31 break connections, and older ones need an annotation.

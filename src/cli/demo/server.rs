@@ -144,7 +144,9 @@ impl DemoServer {
                 "{error}; set TMPDIR to a folder that you may write to"
             ))
         })?;
-        write_files(dir.path(), &self.ca, slice)?;
+        let review = review(slice.unwrap_or(&Value::Null));
+        std::fs::write(dir.path().join("ca.crt"), &self.ca)?;
+        std::fs::write(dir.path().join("review.json"), review.to_string())?;
         let text = self.instructions(dir.path());
         writeln!(std::io::stdout(), "{text}\n{links}").or_else(ignore_closed_pipe)?;
         signals.next().await;
@@ -202,11 +204,4 @@ fn review(slice: &Value) -> Value {
             "dryRun": false,
         },
     })
-}
-
-/// Writes the files for the curl example.
-fn write_files(dir: &Path, ca: &str, slice: Option<&Value>) -> std::io::Result<()> {
-    std::fs::write(dir.join("ca.crt"), ca)?;
-    let review = review(slice.unwrap_or(&Value::Null));
-    std::fs::write(dir.join("review.json"), review.to_string())
 }

@@ -110,7 +110,7 @@ impl Forecast {
         // These are the steps of the patch in its order, so its `--limit` selects the Services that are counted here.
         let mut steps: Vec<&ServiceRow> = rows.iter().map(|full| &full.row).collect();
         steps.retain(|row| is_safe_step(row));
-        let table = bytes.and_then(ByteStatus::table);
+        let table = bytes.and_then(|it| it.table.as_deref());
         steps.sort_by(|a, b| Sort::Gain.compare_with(table, a, b));
         let mut seen = HashSet::new();
         steps.retain(|row| seen.insert(row.key()));

@@ -23,8 +23,10 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
     // The script must reach the cluster that it was written for, also after the current context
     // has changed.
     let mut invocation = answer.invocation.clone();
-    if let Some(context) = view.kube_context() {
-        invocation.set_context(context);
+    if let Some(connection) = view.connection()
+        && !connection.context.is_empty()
+    {
+        invocation.set_context(&connection.context);
     }
     let flags = invocation.kubectl_flags();
     let mut suffix = String::new();

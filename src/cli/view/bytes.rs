@@ -73,7 +73,7 @@ pub(in crate::cli) struct ByteStatus {
     baseline: Baseline,
     /// A replica sends none.
     #[serde(skip)]
-    pub(super) table: Option<Arc<TrafficTable>>,
+    pub table: Option<Arc<TrafficTable>>,
 }
 
 /// The data from which the saving against Kubernetes' own hints is computed.
@@ -145,7 +145,7 @@ impl ByteStatus {
     fn add_upper_estimates<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow>) {
         let mut all = Vec::new();
         for row in rows {
-            let upper = self.table().and_then(|it| it.at_upper_estimate(row));
+            let upper = self.table.as_ref().and_then(|it| it.at_upper_estimate(row));
             if let Some(traffic) = upper.as_ref().and_then(|it| it.traffic.as_ref()) {
                 self.upper_monthly_cost
                     .insert(row.key(), traffic.monthly_cost);
@@ -153,10 +153,6 @@ impl ByteStatus {
             all.push(upper.unwrap_or_else(|| row.clone()));
         }
         self.upper_totals = command_totals(all.iter()).traffic;
-    }
-
-    pub(in crate::cli) fn table(&self) -> Option<&TrafficTable> {
-        self.table.as_deref()
     }
 
     /// Says how the bytes and dollars come about.

@@ -74,14 +74,13 @@ impl Candidates<'_> {
         let chosen = &all[..limit.min(all.len())];
         self.explain_patch(chosen);
 
+        let field = self.view.surveyor.platform.field;
         let mut entries = Vec::new();
         for candidate in chosen {
-            let comment = format!("in zone {}", in_zone(candidate));
-            entries.push((
-                &candidate.service,
-                comment,
-                self.view.surveyor.platform.field,
-            ));
+            let now = words::share(Some(candidate.gain.in_zone_now));
+            let after = words::share(Some(candidate.gain.in_zone_after));
+            let comment = format!("in zone {now} → {after}");
+            entries.push((&candidate.service, comment, field));
         }
         // The file replaces an earlier one, so it must not drop the field where that has set it.
         let cluster = self.survey.cluster;
@@ -200,10 +199,4 @@ impl Candidates<'_> {
         let policy = switch.policy(name, &service, namespace.as_deref(), &settings);
         switch == NetSwitch::On && policy.mode == Mode::Active
     }
-}
-
-fn in_zone(candidate: &Candidate) -> String {
-    let now = words::share(Some(candidate.gain.in_zone_now));
-    let after = words::share(Some(candidate.gain.in_zone_after));
-    format!("{now} → {after}")
 }

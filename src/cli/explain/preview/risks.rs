@@ -1,8 +1,7 @@
 //! The preview's answer for the Services with `PreferSameZone`: a headline, a table, and notes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{self, Write};
-use std::sync::Arc;
 
 use super::by_text;
 use crate::cli::render::{self, Cell, Column, Table};
@@ -86,17 +85,15 @@ fn uncovered(preview: &NetPreview) -> usize {
     named.filter(|name| !covered.contains(name)).count()
 }
 
-/// As in `3/2/2`.
-pub(super) fn pods(by_zone: &BTreeMap<Arc<str>, usize>) -> String {
-    let counts: Vec<String> = by_zone.values().map(usize::to_string).collect();
-    counts.join("/")
-}
-
 fn print_table(out: &mut impl Write, rows: &[LossForecast], has_history: bool) -> io::Result<()> {
     let share = |share| words::share(Some(share));
     let mut table = Table::of(rows)
         .with(Column::left("NAMESPACE/NAME"), |row| &*row.service)
-        .with(Column::left("PODS"), |row| pods(&row.pods))
+        .with(Column::left("PODS"), |row| {
+            // As in `3/2/2`.
+            let counts: Vec<String> = row.pods.values().map(usize::to_string).collect();
+            counts.join("/")
+        })
         .with(Column::left("FULLEST NOW"), |row| {
             let mark = if row.capacity_assumed { "*" } else { "" };
             format!("{}{mark}", share(row.fullest_now))
