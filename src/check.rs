@@ -43,7 +43,6 @@ use self::report::{
     not_checked, ok, warning,
 };
 use self::served::{Handshakes, TlsCheck};
-use self::target::Target;
 use self::trust::CaBundle;
 use self::versions::Version;
 use crate::replicas::installed::{Installed, Search};
@@ -378,8 +377,7 @@ async fn webhook(
     let webhook = ours.webhook();
     let now = OffsetDateTime::now_utc();
     let mut handshakes = Handshakes::default();
-    let target = Target(webhook);
-    let (service, has_endpoints) = target.check(client).await;
+    let (service, has_endpoints) = target::check(client, webhook).await;
     let bundle = CaBundle::of(webhook, now);
     let outcome = probe::send(client, namespace, webhook).await;
     let served = TlsCheck::check(&mut handshakes, &bundle, webhook, now).await;
@@ -393,7 +391,7 @@ async fn webhook(
         served: &served,
         // Only an unanswered probe needs this clue.
         readyz: match &outcome {
-            ProbeOutcome::Unanswered => target.readyz(client).await,
+            ProbeOutcome::Unanswered => target::readyz(client, webhook).await,
             _ => None,
         },
     };

@@ -15,7 +15,7 @@ use tokio_rustls::TlsConnector;
 use super::report::{Finding, Status, failure, ok, warning};
 use super::trust::{CaBundle, describe_expiry, expires_soon, validity_failure};
 use zonewise_client::certs::read::Certificate;
-use zonewise_client::certs::{self, signatures};
+use zonewise_client::certs::{self, signatures, trust};
 use zonewise_client::webhook_configuration::{TlsAddress, Webhook};
 use zonewise_core::words::with_causes;
 
@@ -121,7 +121,7 @@ fn verify(
 ) -> Finding {
     let leaf = chain.first().and_then(|leaf| Certificate::read(leaf).ok());
     let valid = leaf.map(|leaf| leaf.validity);
-    let trusted = bundle.check(chain, host, now);
+    let trusted = trust::verify_chain(chain, &bundle.cas, host, now);
     match (trusted, valid) {
         (Ok(()), Some(valid)) => {
             let until = describe_expiry(valid, now);

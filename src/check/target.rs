@@ -27,9 +27,6 @@ pub(super) fn pods_advice(namespace: &str) -> String {
     )
 }
 
-/// The server that a webhook's configuration names.
-pub(super) struct Target<'a>(pub &'a Webhook);
-
 /// The result of requesting the webhook's `/readyz` through the API server's proxy.
 pub(super) enum Readyz {
     Ready,
@@ -67,38 +64,36 @@ impl Readyz {
     }
 }
 
-impl Target<'_> {
-    /// Checks the target. Also returns whether it has ready endpoints, if that is known.
-    pub(super) async fn check(&self, client: &Client) -> (Finding, Option<bool>) {
-        let config = &self.0.client_config;
-        match (&config.service, &config.url) {
-            (Some(service), _) => check_service(client, service).await,
-            (None, Some(url)) => (ok(format!("{url}, which only the probe tests")), None),
-            (None, None) => {
-                let problem = "clientConfig has neither a service nor a url";
-                (failure(problem, REAPPLY_ADVICE), None)
-            }
+/// Checks the target. Also returns whether it has ready endpoints, if that is known.
+pub(super) async fn check(client: &Client, webhook: &Webhook) -> (Finding, Option<bool>) {
+    let config = &webhook.client_config;
+    match (&config.service, &config.url) {
+        (Some(service), _) => check_service(client, service).await,
+        (None, Some(url)) => (ok(format!("{url}, which only the probe tests")), None),
+        (None, None) => {
+            let problem = "clientConfig has neither a service nor a url";
+            (failure(problem, REAPPLY_ADVICE), None)
         }
     }
+}
 
-    /// Requests `/readyz` through the API server's proxy, which does not verify the certificate.
-    pub(super) async fn readyz(&self, client: &Client) -> Option<Readyz> {
-        let service = self.0.client_config.service.as_ref()?;
-        let ServiceReference {
-            name, namespace, ..
-        } = service;
-        let port = service.port.unwrap_or(DEFAULT_PORT.into());
-        let services = Service::url_path(&(), Some(namespace));
-        let path = format!("{services}/https:{name}:{port}/proxy/readyz");
-        let request = hyper::Request::get(path).body(Body::empty()).ok()?;
-        let sent = async {
-            let (head, body) = client.send(request).await?.into_parts();
-            Ok((head.status, body.collect().await?.to_bytes()))
-        };
-        match call(sent).await {
-            Ok((code, body)) => Some(Readyz::of_response(code, &String::from_utf8_lossy(&body))),
-            Err(error) => Some(Readyz::NotReached(error.to_string())),
-        }
+/// Requests `/readyz` through the API server's proxy, which does not verify the certificate.
+pub(super) async fn readyz(client: &Client, webhook: &Webhook) -> Option<Readyz> {
+    let service = webhook.client_config.service.as_ref()?;
+    let ServiceReference {
+        name, namespace, ..
+    } = service;
+    let port = service.port.unwrap_or(DEFAULT_PORT.into());
+    let services = Service::url_path(&(), Some(namespace));
+    let path = format!("{services}/https:{name}:{port}/proxy/readyz");
+    let request = hyper::Request::get(path).body(Body::empty()).ok()?;
+    let sent = async {
+        let (head, body) = client.send(request).await?.into_parts();
+        Ok((head.status, body.collect().await?.to_bytes()))
+    };
+    match call(sent).await {
+        Ok((code, body)) => Some(Readyz::of_response(code, &String::from_utf8_lossy(&body))),
+        Err(error) => Some(Readyz::NotReached(error.to_string())),
     }
 }
 

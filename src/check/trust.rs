@@ -1,12 +1,11 @@
 //! Checks a webhook's CA bundle.
 
 use jiff::{SignedDuration, Timestamp};
-use rustls_pki_types::CertificateDer;
 use time::OffsetDateTime;
 
 use super::report::{Finding, Outage, Status, failure, ok, warning};
+use zonewise_client::certs::Validity;
 use zonewise_client::certs::read::{self, Certificate};
-use zonewise_client::certs::{Validity, trust};
 use zonewise_client::webhook_configuration::Webhook;
 use zonewise_core::words;
 
@@ -69,7 +68,7 @@ pub(super) fn format_duration(duration: SignedDuration) -> String {
 /// The CA bundle of a webhook.
 pub(super) struct CaBundle {
     pub finding: Finding,
-    cas: Vec<Certificate>,
+    pub cas: Vec<Certificate>,
 }
 
 const RENEW_ADVICE: &str = "self-managed: check that a replica leads and may patch the webhook configuration; \
@@ -110,16 +109,6 @@ impl CaBundle {
     /// Whether the API server can't trust any certificate with this bundle.
     pub(super) fn is_broken(&self) -> bool {
         self.finding.status == Status::Failure
-    }
-
-    /// Verifies a chain, leaf first, for `host`.
-    pub(super) fn check(
-        &self,
-        chain: &[CertificateDer<'_>],
-        host: &str,
-        now: OffsetDateTime,
-    ) -> Result<(), trust::TrustError> {
-        trust::verify_chain(chain, &self.cas, host, now)
     }
 
     pub(super) fn has_valid_ca(&self, now: OffsetDateTime) -> bool {

@@ -121,8 +121,7 @@ impl<A: Args> Discovery<A> {
         Self {
             found: Some((installed, args)),
             problem,
-            is_elsewhere: false,
-            has_failed_read: false,
+            ..Self::absent()
         }
     }
 

@@ -32,7 +32,7 @@ use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
 use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::{Cluster, Writer};
+use zonewise_core::cluster::store::Writer;
 use zonewise_core::files::{Input, Objects, Retention};
 use zonewise_core::internal::{NetInstallation, Recommendation};
 use zonewise_core::report::{Filter, Price, SourceObjects};
@@ -158,21 +158,10 @@ impl View {
         let options = discovery.options(decisions, &request.replicas.zonewise_namespace);
         let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
 
-        // A list keeps no whole slice in memory. If the filter is invalid, the command says so
-        // later.
-        let shown = |cluster: &Cluster| {
-            let namespace = connection.namespace.clone();
-            match selection.filter(Some(namespace), Some(&cluster.service_names())) {
-                Ok(filter) if request.shows_slices => Some(filter),
-                _ => None,
-            }
-        };
         let mut writer = Writer::with_options(options);
         let only_namespace = selection.only_namespace(&connection.namespace);
         let only_namespace = only_namespace.as_deref();
-        let retention = request.retention;
-        let listing =
-            Listing::read(&connection, only_namespace, &mut writer, retention, shown).await?;
+        let listing = Listing::read(&connection, only_namespace, &mut writer, request).await?;
         let cluster = writer.cluster();
         drop(writer);
         let namespace = only_namespace.unwrap_or(&connection.namespace);

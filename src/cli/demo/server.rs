@@ -107,7 +107,13 @@ impl DemoServer {
 
     /// Sends an AdmissionReview, and returns the patch of the response.
     pub(super) async fn send(&self, review: &Value) -> Result<Patch, Failure> {
-        let answer = self.post(review).await?;
+        let request = Request::post("/mutate?timeout=1s")
+            .header(header::CONTENT_TYPE, "application/json")
+            .body(review.to_string().into_bytes())?;
+        let answer: Value = self.client.request(request).await.map_err(|error| {
+            let why = with_causes(&error);
+            Failure::usage(format!("calling the webhook failed: {why}"))
+        })?;
         let response = &answer["response"];
         if response["allowed"] != true {
             let name = slice_name(&review["request"]["object"]);
@@ -117,18 +123,6 @@ impl DemoServer {
             return Ok(Patch::default());
         };
         Ok(serde_json::from_slice(&STANDARD.decode(patch)?)?)
-    }
-
-    async fn post(&self, review: &Value) -> Result<Value, Failure> {
-        let request = Request::post("/mutate?timeout=1s")
-            .header(header::CONTENT_TYPE, "application/json")
-            .body(review.to_string().into_bytes())?;
-        self.client.request(request).await.map_err(|error| {
-            Failure::usage(format!(
-                "calling the webhook failed: {}",
-                with_causes(&error)
-            ))
-        })
     }
 
     /// Prints how to send `slice` with curl and the `links`, then waits for Ctrl-C or SIGTERM.

@@ -161,7 +161,7 @@ impl ByteStatus {
             return Ok(());
         };
         if let Some(figures) = self.upper_totals.as_ref().and_then(render::upper_costs) {
-            let names = Vec::from_iter(self.upper_monthly_cost.keys());
+            let names: Vec<_> = self.upper_monthly_cost.keys().collect();
             render::upper_estimate(out, &figures, &names)?;
         }
         render::traffic_method(out, traffic, self.price_source.as_deref())
@@ -170,16 +170,6 @@ impl ByteStatus {
     /// Whether some Service has bytes.
     pub(in crate::cli) fn has_bytes(&self) -> bool {
         matches!(self.state, TrafficState::Ok | TrafficState::Partial)
-    }
-
-    fn failing(problem: SourceError, warnings: Vec<SourceError>) -> Self {
-        warn(&format!("no bytes are measured: {problem}"));
-        Self {
-            state: TrafficState::Failing,
-            problem: Some(problem),
-            warnings,
-            ..Self::default()
-        }
     }
 }
 
@@ -190,7 +180,15 @@ pub(super) async fn read(
     settings: &Settings,
     price: Option<Price>,
 ) -> Option<ByteStatus> {
-    let failing = |problem, warnings| Some(ByteStatus::failing(problem, warnings));
+    let failing = |problem: SourceError, warnings| {
+        warn(&format!("no bytes are measured: {problem}"));
+        Some(ByteStatus {
+            state: TrafficState::Failing,
+            problem: Some(problem),
+            warnings,
+            ..ByteStatus::default()
+        })
+    };
     let source = match sources {
         Ok(Some(sources)) => &sources.traffic,
         Ok(None) => return None,

@@ -7,6 +7,7 @@ use kube::api::ApiResource;
 use kube::{Api, Client};
 use serde_json::{Value, json};
 
+use super::Request;
 use super::refusals::Refusals;
 use crate::check::versions::{Version, kubelet};
 use crate::cli::connect::{ApiConnection, list_failure};
@@ -15,11 +16,10 @@ use zonewise_client::api::loader::{Listed, load};
 use zonewise_client::api::{ApiError, call};
 use zonewise_core::cluster::sampling::SteadySlice;
 use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::cluster::store::{Cluster, Resource, Writer};
+use zonewise_core::cluster::store::{Resource, Writer};
 use zonewise_core::cluster::wire::{Namespace, Wire as _};
 use zonewise_core::files::{Objects, Retention, is_read_by_lists};
 use zonewise_core::planner::capacity::ZONE_LABEL;
-use zonewise_core::report::Filter;
 
 /// The wire type of a Namespace has only metadata, so it fits every kind.
 type MetadataOnly = Namespace<Box<str>>;
@@ -36,23 +36,26 @@ pub(super) struct Listing {
 }
 
 impl Listing {
-    /// Once the Services are listed, `shown` selects those whose slices the output shows. What the user may not list in
-    /// the whole cluster is read in `namespace`, if all selected Services are in one.
+    /// What the user may not list in the whole cluster is read in `namespace`, if all selected
+    /// Services are in one.
     pub(super) async fn read(
         connection: &ApiConnection,
         namespace: Option<&str>,
         writer: &mut Writer,
-        retention: Retention,
-        shown: impl Fn(&Cluster) -> Option<Filter>,
+        request: &Request<'_>,
     ) -> Result<Self, Failure> {
         let mut listing = Self::default();
         let cluster = writer.cluster();
+        let retention = request.retention;
         for resource in Resource::ALL {
-            let filter = if resource == Resource::EndpointSlices {
-                shown(&cluster)
-            } else {
-                None
-            };
+            // A list keeps no whole slice in memory. If the filter is invalid, the command says so
+            // later.
+            let mut filter = None;
+            if resource == Resource::EndpointSlices && request.shows_slices {
+                let default = Some(connection.namespace.clone());
+                let known = cluster.service_names();
+                filter = request.selection.filter(default, Some(&known)).ok();
+            }
             let is_shown = |name: &str| {
                 filter
                     .as_ref()
