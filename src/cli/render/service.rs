@@ -345,7 +345,7 @@ fn advised(service: &FullRecord) -> impl Iterator<Item = &RemedyReport> {
     service.remedies.iter().filter(move |remedy| match remedy {
         RemedyReport::Threshold { .. } => !is_omitted,
         RemedyReport::Overlap { .. } => recommended_of_record(service).is_none(),
-        _ => true,
+        RemedyReport::Endpoints { .. } => true,
     })
 }
 

@@ -265,7 +265,7 @@ fn large_answers_get_an_upper_estimate_and_keep_their_rank() {
     let upper = report.json["traffic"]["upperMonthlyCost"]
         .as_object()
         .unwrap();
-    assert_eq!(Vec::from_iter(upper.keys()), ["shop/api0"]);
+    assert_eq!(upper.keys().collect::<Vec<_>>(), ["shop/api0"]);
     let upper = upper["shop/api0"]["now"].as_f64().unwrap();
     assert!((upper - half_of_truth).abs() < 5.0, "{upper}");
 

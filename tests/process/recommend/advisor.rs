@@ -99,7 +99,7 @@ fn the_commands_agree_on_random_clusters() {
         }));
     }
     assert_eq!(
-        Vec::from_iter(actions),
+        actions.into_iter().collect::<Vec<_>>(),
         ["None", "Overlap", "PreferSameZone"]
     );
 }
@@ -125,7 +125,10 @@ async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() 
         };
         let check = move || {
             if count == 2 {
-                assert_eq!(Vec::from_iter(compare(run)), ["Overlap", "PreferSameZone"]);
+                assert_eq!(
+                    compare(run).into_iter().collect::<Vec<_>>(),
+                    ["Overlap", "PreferSameZone"]
+                );
                 return;
             }
             let list = run("explain -A");

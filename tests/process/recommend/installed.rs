@@ -10,9 +10,8 @@ use crate::dumps::raw;
 const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/zonewise/deployments";
 
 pub(super) fn serving(workloads: &[Workload]) -> FixedServer {
-    serving_objects(&Vec::from_iter(
-        workloads.iter().flat_map(Workload::objects),
-    ))
+    let objects: Vec<Value> = workloads.iter().flat_map(Workload::objects).collect();
+    serving_objects(&objects)
 }
 
 pub(super) fn serving_objects(objects: &[Value]) -> FixedServer {

@@ -54,11 +54,12 @@ impl Losses<'_> {
         let dead = dead_pods(&self.snapshot);
         let losses = self.lose_a_pod_in_each(&zones, &dead, is_protected)?;
         // Of equal losses, the last one is named.
-        let worse = |worst: &Loss, next: &Loss| next.alone > worst.alone - ROUNDING;
-        let worst = losses
-            .iter()
-            .reduce(|worst, next| if worse(worst, next) { next } else { worst });
-        let worst = worst.ok_or(Silence::UncountedZone)?;
+        let mut worst = losses.first().ok_or(Silence::UncountedZone)?;
+        for loss in &losses {
+            if loss.alone > worst.alone - ROUNDING {
+                worst = loss;
+            }
+        }
         let helped = losses.iter().map(|it| it.helped).fold(0.0, f64::max);
 
         // The figures so far take pods with the same hints for equal. But a loss relieves no pod,
