@@ -65,18 +65,6 @@ pub struct CallerReport {
     pub on_windows: u32,
 }
 
-/// Whether the decision plans with weights that the load loop has learned.
-pub(in crate::report) fn uses_learned_weights(run: &DryRun<'_>) -> bool {
-    let state = run.snapshot.service();
-    match (
-        &run.overall.params,
-        state.and_then(|it| it.stored_weights()),
-    ) {
-        (Some(params), Some(stored)) => params.has_learned(&stored),
-        _ => false,
-    }
-}
-
 impl WeightsReport {
     /// Finds the source of the weights in the decision. Stored weights override the callers' current counts.
     pub(in crate::report) fn new(run: &DryRun<'_>) -> Self {

@@ -9,10 +9,7 @@
 
 use std::sync::Arc;
 
-use crate::cluster::rewrites::rewritten;
-use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::SliceRecord;
-use crate::cluster::slices::Slices;
 use crate::decide::opt_in::AnnotationChange;
 use crate::decide::start::would_start;
 use crate::decide::traffic::{PortTraffic, by_port};
@@ -72,11 +69,8 @@ impl OverlapPlan {
         let slices: Vec<&SliceRecord> = settled.slices.iter().map(Arc::as_ref).collect();
         let ports = by_port(&snapshot, &slices, &trial.weights(&params));
 
-        let capacity = run.cluster.kubernetes_capacity();
-        let rewrites = |service: &ServiceRecord, slices: &[Arc<SliceRecord>]| {
-            let slices = Slices::from(slices.to_vec());
-            i64::try_from(rewritten(service, &slices, &capacity).len()).unwrap_or(i64::MAX)
-        };
+        let count = run.rewrite_counter();
+        let rewrites = |service, slices| i64::try_from(count(service, slices)).unwrap_or(i64::MAX);
         let service = run.record()?;
         let opt_in = run.opt_in(Heuristic::Overlap);
         let mut opted_in = service.clone();

@@ -2,15 +2,9 @@
 //!
 //! A new fact is a field of [`RowFacts`]. It then reaches the status API's list, and `explain` with or without `--live`.
 
-use std::sync::Arc;
-
 use serde::{Deserialize, Serialize};
 
 use super::row::Category;
-use crate::cluster::rewrites::rewritten;
-use crate::cluster::service::ServiceRecord;
-use crate::cluster::slice::SliceRecord;
-use crate::cluster::slices::Slices;
 use crate::cluster::utilization::Pressure;
 use crate::load::judge::overload_limit::has_headroom;
 use crate::planner::reason::Reason;
@@ -133,11 +127,8 @@ impl AddedRewrites {
             return None;
         }
 
-        let capacity = run.cluster.kubernetes_capacity();
-        let count = |service: &ServiceRecord, slices: &[Arc<SliceRecord>]| {
-            let slices = Slices::from(slices.to_vec());
-            i16::try_from(rewritten(service, &slices, &capacity).len()).unwrap_or(i16::MAX)
-        };
+        let counter = run.rewrite_counter();
+        let count = |service, slices| i16::try_from(counter(service, slices)).unwrap_or(i16::MAX);
         let decided = count(service, &run.after);
         let mut added = Self {
             by_decision: decided - count(service, &run.before),

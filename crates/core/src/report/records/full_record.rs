@@ -51,7 +51,7 @@ impl Survey<'_> {
                 record.notes.extend(spread.sentences(&record));
             }
             if let Some(source) = self.source {
-                source.complete(&mut record, run, self.cluster);
+                source.complete(&mut record, run);
             }
             FullRecord {
                 omits_threshold: omits_threshold(&record, safety_net.as_deref()),

@@ -15,7 +15,6 @@ use crate::report::advice::Advice;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::{DoubtReport, Gain, Placement};
 use crate::report::facts::measured::MeasuredReport;
-use crate::report::facts::weights::uses_learned_weights;
 use crate::report::input::recommended::Recommended;
 use crate::report::input::survey::Depth;
 use crate::report::input::traffic::TrafficReport;
@@ -498,7 +497,7 @@ fn why(
     parts.extend(action.as_deref());
     if parts.is_empty() && run.has_raised_threshold() {
         parts.push("threshold raised for spare CPU");
-    } else if parts.is_empty() && uses_learned_weights(run) {
+    } else if parts.is_empty() && run.learned_weights().is_some() {
         parts.push("weights learned from load");
     }
     parts.join("; ")

@@ -53,13 +53,10 @@ impl SpreadReport {
         if run.gap.is_some() {
             return None;
         }
-        let params = run.overall.params.as_ref()?;
+        run.overall.params.as_ref()?;
+        run.snapshot.service()?;
         let fixed = run.fixed_spread();
-        let stored = run.snapshot.service()?.stored_weights();
-        let of_loop = match stored {
-            Some(stored) if params.has_learned(&stored) => stored.tuning().spread,
-            _ => 0,
-        };
+        let of_loop = run.learned_weights().map_or(0, |it| it.tuning().spread);
         Some(Self {
             percent: fixed.max(of_loop),
             fixed,

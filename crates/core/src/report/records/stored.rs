@@ -6,7 +6,6 @@ use serde_json::Value;
 use super::service::ServiceReport;
 use crate::cluster::annotations::misplaced_on_service;
 use crate::cluster::split;
-use crate::cluster::store::Cluster;
 use crate::cluster::wire::Service;
 use crate::files::{Problem, written_address};
 use crate::report::facts::notes;
@@ -16,12 +15,7 @@ use crate::report::trials::dry_run::DryRun;
 
 impl SourceObjects<'_> {
     /// Adds what the cache does not keep: the slices as they would be stored, their patches, and notes on the objects.
-    pub(in crate::report) fn complete(
-        &self,
-        report: &mut ServiceReport,
-        run: &DryRun<'_>,
-        cluster: &Cluster,
-    ) {
+    pub(in crate::report) fn complete(&self, report: &mut ServiceReport, run: &DryRun<'_>) {
         let (namespace, _) = split(run.service);
         for (slice, decision) in report.slices.iter_mut().zip(&run.applied) {
             let key = match run.service {
@@ -56,7 +50,7 @@ impl SourceObjects<'_> {
 
         report
             .notes
-            .extend(notes::for_slices(cluster, &report.stored));
+            .extend(notes::for_slices(run.cluster, &report.stored));
         if let Some(service) = self.packed.and_then(|packed| packed.service(run.service))
             && let Ok(service) = Service::<Box<str>>::deserialize(&service)
         {

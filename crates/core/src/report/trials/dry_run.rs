@@ -7,10 +7,13 @@ use jiff::Timestamp;
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
 use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
+use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, SliceRecord};
+use crate::cluster::slices::Slices;
 use crate::cluster::store::Cluster;
 use crate::cluster::utilization::ServiceCpu;
+use crate::cluster::weights::StoredWeights;
 use crate::decide::drift::SliceWrite;
 use crate::decide::opt_in::OptInChange;
 use crate::decide::policy::{
@@ -22,29 +25,8 @@ use crate::files::Problem;
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
-use crate::report::input::survey::Survey;
+use crate::report::input::survey::{Loads, Survey};
 use crate::settings::Settings;
-
-/// What a survey knows about one Service. [`DryRun`] describes the fields.
-pub(in crate::report) struct RunInput<'a> {
-    pub service: &'a str,
-    pub settings: &'a Settings,
-    pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
-    pub data_plane: DataPlane,
-    pub cpu: ServiceCpu,
-}
-
-impl<'a> Survey<'a> {
-    pub(in crate::report) fn run_input(&self, service: &'a str) -> RunInput<'a> {
-        RunInput {
-            service,
-            settings: self.settings,
-            excludes: self.excludes,
-            data_plane: self.data_plane,
-            cpu: self.loads.cpu(service),
-        }
-    }
-}
 
 /// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -52,8 +34,7 @@ pub(in crate::report) struct DryRun<'a> {
     pub cluster: &'a Cluster,
     pub snapshot: &'a Snapshot<'a>,
     pub settings: &'a Settings,
-    /// Whether the webhook's selectors exclude a slice.
-    excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
+    survey: &'a Survey<'a>,
     /// Its requirement is what remains for the annotations of this Service.
     pub data_plane: DataPlane,
     pub cpu: ServiceCpu,
@@ -88,7 +69,8 @@ pub(in crate::report) struct DryRun<'a> {
 impl<'a> DryRun<'a> {
     /// Decides the slices of one address type, and applies the decisions until they stop changing.
     pub fn new(
-        input: RunInput<'a>,
+        survey: &'a Survey<'a>,
+        service: &'a str,
         snapshot: &'a Snapshot<'a>,
         (address_type, before): (AddressType, Vec<Arc<SliceRecord>>),
     ) -> Self {
@@ -97,18 +79,18 @@ impl<'a> DryRun<'a> {
             action: Action::Leave,
             ..Decision::bare(Reason::NotSynced)
         };
-        let service = input.service;
-        let mut data_plane = input.data_plane;
+        let settings = survey.settings;
+        let mut data_plane = survey.data_plane;
         if let Some(state) = snapshot.service() {
             data_plane.requirement = data_plane.requirement.for_annotations(state);
         }
         let mut run = Self {
             cluster: snapshot.cluster,
             snapshot,
-            settings: input.settings,
-            excludes: input.excludes,
+            settings,
+            survey,
             data_plane,
-            cpu: input.cpu,
+            cpu: survey.loads.cpu(service),
             service,
             address_type,
             applied: vec![Some(unchanged.clone()); before.len()],
@@ -129,7 +111,6 @@ impl<'a> DryRun<'a> {
         } else {
             Some(service)
         };
-        let settings = run.settings;
         let slices = run.before.clone();
         let replay = Replay::run(
             snapshot,
@@ -158,15 +139,13 @@ impl<'a> DryRun<'a> {
         let isolation = capacity.isolation.clone().with(name, Timestamp::MAX);
         let capacity = Arc::new(capacity.with_isolation(isolation));
         let snapshot = self.snapshot.with_capacity(capacity);
-        let input = RunInput {
-            service: self.service,
-            settings: self.settings,
-            excludes: self.excludes,
+        let survey = Survey {
             data_plane: self.data_plane,
-            cpu: ServiceCpu::default(),
+            loads: Loads::Unknown,
+            ..*self.survey
         };
         let slices = (self.address_type, self.before.clone());
-        read(&DryRun::new(input, &snapshot, slices))
+        read(&DryRun::new(&survey, self.service, &snapshot, slices))
     }
 
     /// The parameters that the Service would have with Overlap.
@@ -188,7 +167,7 @@ impl<'a> DryRun<'a> {
         slice: &SliceRecord,
         decision: &Decision,
     ) -> Step {
-        if (self.excludes)(self.service, slice) {
+        if (self.survey.excludes)(self.service, slice) {
             // An ignored slice would not change anyway, so its exclusion is no problem.
             self.is_excluded |= !is_ignored(slice, self.settings);
             return Step::Skip;
@@ -321,6 +300,20 @@ impl<'a> DryRun<'a> {
             && !stored.any(is_hinted_elsewhere)
     }
 
+    /// Counts the slices that Kubernetes' controller would rewrite for a version of the Service.
+    /// All counts see the same nodes.
+    pub fn rewrite_counter(&self) -> impl Fn(&ServiceRecord, &[Arc<SliceRecord>]) -> usize {
+        let capacity = self.cluster.kubernetes_capacity();
+        move |service, slices| rewritten(service, &Slices::from(slices.to_vec()), &capacity).len()
+    }
+
+    /// The stored weights, if the load loop has learned them and the decision plans with them.
+    pub fn learned_weights(&self) -> Option<StoredWeights> {
+        let params = self.overall.params.as_ref()?;
+        let stored = self.snapshot.service()?.stored_weights();
+        stored.filter(|it| params.has_learned(it))
+    }
+
     /// Whether the load loop has raised the threshold.
     pub fn has_raised_threshold(&self) -> bool {
         self.threshold() > configured_threshold(self.snapshot, self.settings)
@@ -363,11 +356,7 @@ mod tests {
         let survey = Survey::from(Reporter::new(&cluster, &settings, Depth::Remedies));
         let snapshot = Snapshot::take(&cluster, None);
         for is_settled in [true, false] {
-            let mut run = DryRun::new(
-                survey.run_input(""),
-                &snapshot,
-                (AddressType::Ipv4, Vec::new()),
-            );
+            let mut run = DryRun::new(&survey, "", &snapshot, (AddressType::Ipv4, Vec::new()));
             assert!(run.is_settled);
             run.is_settled = is_settled;
             let report = survey

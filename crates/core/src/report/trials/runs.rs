@@ -33,7 +33,7 @@ impl Survey<'_> {
 
         let mut results = Vec::new();
         for group in groups {
-            let mut run = DryRun::new(self.run_input(service), &snapshot, group);
+            let mut run = DryRun::new(self, service, &snapshot, group);
             if let Some(source) = self.source {
                 source.gaps.withdraw_decision(&mut run);
             }

@@ -14,7 +14,6 @@ use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::Reason;
 use crate::report::facts::slow_samples::SlowSamples;
-use crate::report::facts::weights::uses_learned_weights;
 use crate::report::trials::dry_run::DryRun;
 use crate::words::{at_least_of_pods, busiest, share};
 
@@ -99,7 +98,7 @@ pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
 
 /// Learned weights may be wrong about two zones that use the same pods, and so would advice be that relies on them.
 pub(super) fn same_pods(advice: &Advice<'_>) -> Option<String> {
-    if !uses_learned_weights(advice.run) || !has_twin_zones(advice.run.snapshot) {
+    if advice.run.learned_weights().is_none() || !has_twin_zones(advice.run.snapshot) {
         return None;
     }
     let message = "Two zones use the same pods, so the load does not show which of them sends more. The learned weights may be \
