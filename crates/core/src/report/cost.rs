@@ -10,6 +10,7 @@ pub use self::totals::{Savings, TrafficTotals};
 use super::advice::output::DoubtReport;
 use super::input::traffic::{Price, ServiceBytes, Stages, TrafficReport, TrafficTable};
 use super::records::row::ServiceRow;
+use crate::report::advice::findings::METRICS_PORTS;
 
 impl Stages {
     /// The share of a row's traffic that crosses zones. `None` if it has no cost to show.
@@ -131,8 +132,7 @@ impl ServiceRow {
     /// The estimated monthly cost if the traffic followed the hints. `None` unless the row has a cost, and
     /// [may bypass hints](Self::may_bypass_hints). A Service with only metrics ports has none: its pods' bytes do not pass it.
     pub fn cost_if_followed(&self) -> Option<Stages> {
-        let is_for_metrics = self.doubts.iter().any(DoubtReport::is_about_metrics_ports);
-        if !self.may_bypass_hints() || is_for_metrics {
+        if !self.may_bypass_hints() || self.caveat(METRICS_PORTS).is_some() {
             return None;
         }
 

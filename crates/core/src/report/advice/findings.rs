@@ -55,6 +55,7 @@ use crate::cluster::annotations::{CALLERS, HEURISTIC, TOPOLOGY_MODE, TopologyMod
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::signs::PodSign;
+use crate::cluster::store::Bypass as Sign;
 use crate::decide::policy::OptInSource;
 use crate::load::is_overload;
 use crate::planner::heuristic::Heuristic;
@@ -127,7 +128,7 @@ pub(super) fn severity(code: &str) -> Option<Severity> {
     rules.find(|it| it.code == code).map(|it| it.severity)
 }
 
-pub(super) const FAILING_ZONE: &str = "FailingZone";
+pub(in crate::report) const FAILING_ZONE: &str = "FailingZone";
 pub(in crate::report) const DATA_PLANE: &str = "DataPlane";
 pub(in crate::report) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
 pub(in crate::report) const LENT_POD: &str = "LentPod";
@@ -139,10 +140,10 @@ pub(super) const HEADLESS_TWIN: &str = "HeadlessTwin";
 pub(super) const TWIN: &str = "Twin";
 pub(super) const ACCELERATOR: &str = "Accelerator";
 pub(super) const RESOURCE_CLAIM: &str = "ResourceClaim";
-pub(super) const ONE_MORE_POD: &str = "OneMorePod";
-pub(super) const OPEN_CONNECTIONS: &str = "OpenConnections";
-pub(super) const BUSY_GAIN: &str = "BusyGain";
-pub(super) const METRICS_PORTS: &str = "MetricsPorts";
+pub(in crate::report) const ONE_MORE_POD: &str = "OneMorePod";
+pub(in crate::report) const OPEN_CONNECTIONS: &str = "OpenConnections";
+pub(in crate::report) const BUSY_GAIN: &str = "BusyGain";
+pub(in crate::report) const METRICS_PORTS: &str = "MetricsPorts";
 pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
 pub(in crate::report) const STAY_OPEN: &str =
@@ -213,12 +214,12 @@ pub(super) static RULES: &[Rule] = {
     rule(Caveat, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_without_demand),
     rule(Caveat, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
     rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::would_need_auto),
-    rule(Bypass, "PodTargets", "the load balancer targets pods", bypass::pod_targets),
+    rule(Bypass, "PodTargets", "the load balancer targets pods", |it| bypass::if_sign(it, &Sign::PodTargets)),
     rule(Bypass, ROUTE_BACKEND, "a proxy or a load balancer may pick pods itself", bypass::route_backend),
-    rule(Bypass, "KnativeRevision", "Knative picks pods itself", bypass::knative_revision),
-    rule(Bypass, "ExternalPolicyLocal", "external traffic stays on its node", bypass::external_policy_local),
-    rule(Bypass, "InternalPolicyLocal", "internal traffic stays on its node", bypass::internal_policy_local),
-    rule(Bypass, METRICS_PORTS, "only metrics ports", bypass::metrics_ports),
+    rule(Bypass, "KnativeRevision", "Knative picks pods itself", |it| bypass::if_sign(it, &Sign::Knative)),
+    rule(Bypass, "ExternalPolicyLocal", "external traffic stays on its node", |it| bypass::if_sign(it, &Sign::ExternalLocal)),
+    rule(Bypass, "InternalPolicyLocal", "internal traffic stays on its node", |it| bypass::if_sign(it, &Sign::InternalLocal)),
+    rule(Bypass, METRICS_PORTS, "only metrics ports", |it| bypass::if_sign(it, &Sign::MetricsPorts)),
     rule(Bypass, HEADLESS_TWIN, "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
     rule(Caveat, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),

@@ -253,38 +253,12 @@ pub struct DoubtReport {
 impl DoubtReport {
     /// Whether the data plane ignores the hints of this Service.
     pub(in crate::report) fn is_about_ignored_hints(&self) -> bool {
-        self.kind == findings::DATA_PLANE || self.is_about_unseen_opt_in()
-    }
-
-    pub(in crate::report) fn is_about_unseen_opt_in(&self) -> bool {
-        self.kind == findings::UNSEEN_OPT_IN
-    }
-
-    /// Whether the plan of Overlap would make a pod busy.
-    pub(in crate::report) fn is_about_busy_gain(&self) -> bool {
-        self.kind == findings::BUSY_GAIN
+        self.kind == findings::DATA_PLANE || self.kind == findings::UNSEEN_OPT_IN
     }
 
     /// Whether hints can't help the Service with its present pods.
     pub(in crate::report) fn is_futile(&self) -> bool {
         findings::severity(&self.kind) == Some(Severity::Futile)
-    }
-
-    /// Whether Overlap would gain with one more pod.
-    pub(in crate::report) fn is_about_one_more_pod(&self) -> bool {
-        self.kind == findings::ONE_MORE_POD
-    }
-
-    pub(in crate::report) fn is_about_open_connections(&self) -> bool {
-        self.kind == findings::OPEN_CONNECTIONS
-    }
-
-    pub(in crate::report) fn is_about_failing_zone(&self) -> bool {
-        self.kind == findings::FAILING_ZONE
-    }
-
-    pub(in crate::report) fn is_about_metrics_ports(&self) -> bool {
-        self.kind == findings::METRICS_PORTS
     }
 
     pub(in crate::report) fn is_about_bypass(&self) -> bool {

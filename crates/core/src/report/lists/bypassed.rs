@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use super::list::Totals;
+use crate::report::advice::findings::METRICS_PORTS;
 use crate::report::advice::output::DoubtReport;
 use crate::report::records::row::ServiceRow;
 
@@ -42,7 +43,7 @@ fn without_signs(row: &ServiceRow) -> ServiceRow {
     if bypass_caveat(&row).is_some() {
         let mut doubts = row.doubts.to_vec();
         doubts.retain(|it| {
-            !it.is_sign_of_bypass() || it.is_about_metrics_ports() || it.withholds_advice
+            !it.is_sign_of_bypass() || it.kind == METRICS_PORTS || it.withholds_advice
         });
         Arc::make_mut(&mut row.details).doubts = doubts.into();
     }

@@ -31,6 +31,7 @@ use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::ReasonName;
 use crate::planner::zone_set::ZoneSet;
+use crate::report::advice::findings::UNSEEN_OPT_IN;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
 use crate::report::input::observer::Health;
@@ -576,7 +577,7 @@ impl Subject<'_> {
         }
         for caveat in &self.row.doubts {
             // The opt-in is what makes the data plane see the hints that the owner has asked for.
-            if caveat.is_about_unseen_opt_in() && has_unseen_opt_in(self.row) {
+            if caveat.kind == UNSEEN_OPT_IN && has_unseen_opt_in(self.row) {
                 continue;
             }
             let message = sentence(&caveat.summary);

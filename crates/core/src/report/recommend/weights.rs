@@ -10,7 +10,7 @@ use crate::cluster::pod_id::PodId;
 use crate::cluster::routed::routed_endpoints;
 use crate::cluster::sampling::Sampling;
 use crate::planner::counts::ratio;
-use crate::report::advice::output::DoubtReport;
+use crate::report::advice::findings::METRICS_PORTS;
 use crate::report::input::survey::Survey;
 
 /// What stands for the traffic of a Service.
@@ -137,13 +137,7 @@ fn cores_of(sampling: Option<&Sampling>, (namespace, pod): &Pod) -> Option<f64> 
 /// The cores of each Service's ready pods. Services that have the same pod divide its CPU evenly,
 /// but one with only metrics ports takes no part from the others.
 fn cores(survey: &Survey<'_>, choices: &[&Choice]) -> Vec<f64> {
-    let is_for_metrics = |choice: &Choice| {
-        choice
-            .row
-            .doubts
-            .iter()
-            .any(DoubtReport::is_about_metrics_ports)
-    };
+    let is_for_metrics = |choice: &Choice| choice.row.caveat(METRICS_PORTS).is_some();
     let others = choices.iter().filter(|it| !is_for_metrics(it));
     let served: BTreeSet<Pod> = others.flat_map(|it| ready_pods(survey, it)).collect();
     let mut pods_of = Vec::new();

@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::facts::RowFacts;
 use super::row::{Category, ServiceRow};
-use crate::report::advice::findings::{DATA_PLANE, LENT_POD, UNSEEN_OPT_IN};
+use crate::report::advice::findings::{
+    BUSY_GAIN, DATA_PLANE, LENT_POD, ONE_MORE_POD, OPEN_CONNECTIONS, UNSEEN_OPT_IN,
+};
 use crate::report::advice::output::DoubtReport;
 use crate::settings::Mode;
 
@@ -46,7 +48,7 @@ pub fn rewrites_when_decided<'a>(stored: u32, rows: impl IntoIterator<Item = &'a
 impl FullRow {
     /// The caveat that says that Overlap would gain with one more pod.
     pub fn one_more_pod(&self) -> Option<&DoubtReport> {
-        self.doubts.iter().find(|it| it.is_about_one_more_pod())
+        self.caveat(ONE_MORE_POD)
     }
 }
 
@@ -58,15 +60,14 @@ pub fn has_uncertain_gain(row: &ServiceRow) -> bool {
             return false;
         }
         caveat.is_about_bypass()
-            || caveat.is_about_open_connections()
-            || caveat.is_about_busy_gain()
             || caveat.is_about_device()
+            || [OPEN_CONNECTIONS, BUSY_GAIN].contains(&&*caveat.kind)
     })
 }
 
 /// Whether the row's gain would make a pod busy.
 pub fn has_busy_gain(row: &ServiceRow) -> bool {
-    row.doubts.iter().any(DoubtReport::is_about_busy_gain)
+    row.caveat(BUSY_GAIN).is_some()
 }
 
 /// Whether something other than CPU may limit the row's pods.
@@ -76,7 +77,7 @@ pub fn has_device(row: &ServiceRow) -> bool {
 
 /// Whether the Service asks for hints in a way that the data plane does not see.
 pub fn has_unseen_opt_in(row: &ServiceRow) -> bool {
-    row.category != Category::NotOptedIn && row.doubts.iter().any(|it| it.kind == UNSEEN_OPT_IN)
+    row.category != Category::NotOptedIn && row.caveat(UNSEEN_OPT_IN).is_some()
 }
 
 /// The caveat that says that the data plane ignores the hints of this Service.
@@ -91,7 +92,7 @@ pub fn is_about_data_plane(caveat: &DoubtReport) -> bool {
 
 /// Whether Auto hints a pod behind a node port only for other zones, so that some data planes drop external traffic.
 pub fn lends_a_pod(row: &ServiceRow) -> bool {
-    row.doubts.iter().any(|it| it.kind == LENT_POD)
+    row.caveat(LENT_POD).is_some()
 }
 
 /// The `namespace/name` of the Services whose load is only uneven.

@@ -12,6 +12,7 @@ use crate::cluster::utilization::Pressure;
 use crate::decide::{Decision, Verdict};
 use crate::planner::reason::{Reason, ReasonName};
 use crate::report::advice::Advice;
+use crate::report::advice::findings::FAILING_ZONE;
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::{DoubtReport, Gain, Placement};
 use crate::report::facts::measured::MeasuredReport;
@@ -360,7 +361,7 @@ impl ServiceRow {
         let new = next.unwrap_or(&unmeasured);
 
         // In these states, advice reads figures that a row does not keep, such as the overload of each zone.
-        let had_failing_zone = self.doubts.iter().any(DoubtReport::is_about_failing_zone);
+        let had_failing_zone = self.caveat(FAILING_ZONE).is_some();
         if old.overloaded || new.overloaded || had_failing_zone {
             return false;
         }
@@ -375,6 +376,11 @@ impl ServiceRow {
             return false;
         }
         old.weights == new.weights
+    }
+
+    /// The caveat with this `code`, if the row has it.
+    pub(in crate::report) fn caveat(&self, code: &str) -> Option<&DoubtReport> {
+        self.doubts.iter().find(|it| it.kind == code)
     }
 
     /// Whether the in-zone share is known both with the stored and with the decided hints.

@@ -65,14 +65,6 @@ fn has_both_local(advice: &Advice<'_>) -> bool {
     policies.is_some_and(|it| it.internal_local && it.external_local)
 }
 
-pub(super) fn pod_targets(advice: &Advice<'_>) -> Option<String> {
-    if_sign(
-        advice,
-        &Bypass::PodTargets,
-        "A load balancer sends traffic straight to the pods, and ignores hints. The figures hold only for clients in the cluster.",
-    )
-}
-
 pub(super) fn route_backend(advice: &Advice<'_>) -> Option<String> {
     let Some(Bypass::Route(kind)) = &advice.bypass else {
         return None;
@@ -81,42 +73,6 @@ pub(super) fn route_backend(advice: &Advice<'_>) -> Option<String> {
         "This Service is a backend of at least one {kind}, and most proxies pick its pods themselves. The figures hold only \
          for clients of the cluster IP."
     ))
-}
-
-pub(super) fn knative_revision(advice: &Advice<'_>) -> Option<String> {
-    if_sign(
-        advice,
-        &Bypass::Knative,
-        "This is the private Service of a Knative revision. Knative sends requests to the pods' addresses, and ignores hints. \
-         The figures hold only for clients of this Service's cluster IP.",
-    )
-}
-
-pub(super) fn external_policy_local(advice: &Advice<'_>) -> Option<String> {
-    if_sign(
-        advice,
-        &Bypass::ExternalLocal,
-        "externalTrafficPolicy is Local, so traffic through the load balancer or a node port stays on its node and gains \
-         nothing from hints. The figures hold only for clients in the cluster.",
-    )
-}
-
-pub(super) fn internal_policy_local(advice: &Advice<'_>) -> Option<String> {
-    if_sign(
-        advice,
-        &Bypass::InternalLocal,
-        "internalTrafficPolicy is Local, so traffic to the cluster IP stays on its node and gains nothing from hints. The \
-         figures hold only for external traffic.",
-    )
-}
-
-pub(super) fn metrics_ports(advice: &Advice<'_>) -> Option<String> {
-    if_sign(
-        advice,
-        &Bypass::MetricsPorts,
-        "Every port is for metrics. Prometheus scrapes them pod by pod, and ignores hints. The figures hold only for clients of \
-         the cluster IP.",
-    )
 }
 
 pub(super) fn headless_twin(advice: &Advice<'_>) -> Option<String> {
@@ -139,11 +95,36 @@ pub(super) fn twin(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
-/// `sentence`, if the Service shows this `sign`.
-fn if_sign(advice: &Advice<'_>, sign: &Bypass, sentence: &str) -> Option<String> {
+/// The sentence about a `sign` that names no other object, if the Service shows that sign.
+pub(super) fn if_sign(advice: &Advice<'_>, sign: &Bypass) -> Option<String> {
     // With both policies Local, the figures hold for no clients, and `both_policies_local` says so.
     if advice.bypass.as_ref() != Some(sign) || has_both_local(advice) {
         return None;
     }
+    let sentence = match sign {
+        Bypass::PodTargets => {
+            "A load balancer sends traffic straight to the pods, and ignores hints. The figures \
+             hold only for clients in the cluster."
+        }
+        Bypass::Knative => {
+            "This is the private Service of a Knative revision. Knative sends requests to the \
+             pods' addresses, and ignores hints. The figures hold only for clients of this \
+             Service's cluster IP."
+        }
+        Bypass::ExternalLocal => {
+            "externalTrafficPolicy is Local, so traffic through the load balancer or a node port \
+             stays on its node and gains nothing from hints. The figures hold only for clients in \
+             the cluster."
+        }
+        Bypass::InternalLocal => {
+            "internalTrafficPolicy is Local, so traffic to the cluster IP stays on its node and \
+             gains nothing from hints. The figures hold only for external traffic."
+        }
+        Bypass::MetricsPorts => {
+            "Every port is for metrics. Prometheus scrapes them pod by pod, and ignores hints. The \
+             figures hold only for clients of the cluster IP."
+        }
+        Bypass::Route(_) | Bypass::HeadlessTwin(_) | Bypass::Twin(_) => return None,
+    };
     Some(sentence.into())
 }
