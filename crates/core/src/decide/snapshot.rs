@@ -148,6 +148,11 @@ impl<'a> Snapshot<'a> {
         self.service.as_ref()
     }
 
+    /// The Service's slices of all address types.
+    pub(crate) fn slices(&self) -> impl Iterator<Item = &Arc<SliceRecord>> {
+        self.service().into_iter().flat_map(|it| it.slices.iter())
+    }
+
     /// What is stored beside the weights.
     pub(crate) fn tuning(&self) -> Tuning {
         let weights = self.weights.as_ref();

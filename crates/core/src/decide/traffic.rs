@@ -54,6 +54,15 @@ impl PortTraffic {
         loads_under(demand, &serving, hints)
     }
 
+    /// The number of endpoints in each of so many `zones`.
+    pub(crate) fn located(&self, zones: usize) -> Vec<usize> {
+        let mut located = vec![0; zones];
+        for zone in self.endpoints.iter().filter_map(|endpoint| endpoint.zone) {
+            located[zone] += 1;
+        }
+        located
+    }
+
     /// A pod's load as a multiple of the average, if all clients are in the zone that uses the
     /// fewest pods.
     pub(crate) fn crowding(&self) -> f64 {

@@ -254,6 +254,12 @@ impl NetReport {
         Some(report)
     }
 
+    /// The message of an unprotected Service, followed by its remedy.
+    pub(in crate::report) fn message_with_remedy(&self) -> String {
+        let remedy = self.remedy.as_deref().unwrap_or_default();
+        format!("{} Fix: {remedy}.", self.message)
+    }
+
     /// The state in a few words, for a row.
     pub(super) fn brief(&self) -> String {
         match (self.state, &self.cause, &self.borrowing) {

@@ -163,7 +163,7 @@ impl Losses<'_> {
     fn decided<'a>(&self, snapshot: &Snapshot<'a>) -> Snapshot<'a> {
         let decisions = decide_all(snapshot, Some(self.name), self.settings);
         let mut planned = Vec::new();
-        for (slice, decision) in slices(snapshot).zip(decisions) {
+        for (slice, decision) in snapshot.slices().zip(decisions) {
             planned.push(Arc::new(decision.apply(&with_kubernetes_hints(slice))));
         }
         snapshot.with_slices(planned)
@@ -221,15 +221,8 @@ impl ZonePods {
     }
 }
 
-fn slices<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a Arc<SliceRecord>> {
-    snapshot
-        .service()
-        .into_iter()
-        .flat_map(|it| it.slices.iter())
-}
-
 fn dead_pods(snapshot: &Snapshot<'_>) -> BTreeSet<PodId> {
-    let slices: Vec<&SliceRecord> = slices(snapshot).map(Arc::as_ref).collect();
+    let slices: Vec<&SliceRecord> = snapshot.slices().map(Arc::as_ref).collect();
     match DeadPods::among(snapshot, &slices) {
         Some(pods) => pods.dead().filter_map(|it| it.pod).collect(),
         None => BTreeSet::new(),
@@ -239,7 +232,7 @@ fn dead_pods(snapshot: &Snapshot<'_>) -> BTreeSet<PodId> {
 /// The Service as Kubernetes writes it once the `lost` pods are gone.
 fn without_pods<'a>(snapshot: &Snapshot<'a>, lost: &[PodId]) -> Snapshot<'a> {
     let mut sent = Vec::new();
-    for slice in slices(snapshot) {
+    for slice in snapshot.slices() {
         let mut slice = with_kubernetes_hints(slice);
         let all = slice.endpoints.iter();
         let others = all.filter(|it| it.pod.is_none_or(|pod| !lost.contains(&pod)));
@@ -251,7 +244,7 @@ fn without_pods<'a>(snapshot: &Snapshot<'a>, lost: &[PodId]) -> Snapshot<'a> {
 
 /// Whether a ready endpoint has another hint than Kubernetes would give it, or lacks that one.
 fn differs_from_fallback(snapshot: &Snapshot<'_>) -> bool {
-    slices(snapshot).any(|slice| {
+    snapshot.slices().any(|slice| {
         let own = with_kubernetes_hints(slice);
         let mut endpoints = own.endpoints.iter().zip(&slice.endpoints);
         endpoints.any(|(own, planned)| own.ready && own.hints != planned.hints)

@@ -90,10 +90,7 @@ fn protection(rows: &[FullRow]) -> Protection {
             // Whoever observes wants to know what mode Active would do.
             None | Some(Effect::OnlyObserved) => {}
             Some(Effect::IgnoredHints) => return Protection::IgnoredHints,
-            Some(Effect::NoHelp) => {
-                let remedy = net.remedy.as_deref().unwrap_or_default();
-                return Protection::Prevented(format!("{} Fix: {remedy}.", net.message));
-            }
+            Some(Effect::NoHelp) => return Protection::Prevented(net.message_with_remedy()),
         }
     }
     Protection::Possible

@@ -49,11 +49,7 @@ impl PeakLoad {
     /// For the Service `namespace/name`.
     pub(crate) fn measure(survey: &Survey<'_>, name: &Arc<str>) -> Result<Self, NoForecast> {
         let snapshot = Snapshot::take(survey.cluster, Some(name));
-        let mut slices = snapshot
-            .service()
-            .into_iter()
-            .flat_map(|it| it.slices.iter());
-        let has_hints = slices.any(|it| it.has_zone_hints());
+        let has_hints = snapshot.slices().any(|it| it.has_zone_hints());
         let measure = |survey: &Survey<'_>| Self::under_hints(survey, name, has_hints);
         if Cover::of(&snapshot, name, survey.settings).is_some() {
             return measure(survey);

@@ -135,10 +135,7 @@ impl Subject<'_> {
             return ActionVerdict::none("CPU may not be its limit", message);
         }
         if self.uses_overlap() && self.has_busy_pod() {
-            let message = format!(
-                "A pod is nearly full. If that lasts, add pods or CPU. zonewise explain {} says more.",
-                self.name
-            );
+            let message = self.see_explain("A pod is nearly full. If that lasts, add pods or CPU.");
             return ActionVerdict::none(TOO_BUSY, message);
         }
         if self.uses_overlap()
@@ -219,6 +216,10 @@ impl Subject<'_> {
 
     fn measure(&self) -> Result<PeakLoad, NoForecast> {
         PeakLoad::measure(self.survey, self.name)
+    }
+
+    fn see_explain(&self, sentences: &str) -> String {
+        format!("{sentences} zonewise explain {} says more.", self.name)
     }
 
     fn lacks_data(&self, unknown: &NoForecast) -> ActionVerdict {
@@ -308,21 +309,20 @@ impl Subject<'_> {
 
     /// The verdict on a Service that has a heuristic, and that no action would help.
     fn as_it_is(&self) -> ActionVerdict {
-        let more = format!("zonewise explain {} says more.", self.name);
         let is_only_uneven = self.row.facts.uneven && !self.row.facts.has_hint_problem;
         if self.row.changes || self.row.category == Category::Excluded {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
             ActionVerdict::hindered(WhyNoAction::Waits, "waits for its hints", message)
         } else if self.row.category == Category::Hinted && !self.row.problem {
-            ActionVerdict::none(FINE, format!("Its slices have the planned hints. {more}"))
+            ActionVerdict::none(FINE, self.see_explain("Its slices have the planned hints."))
         } else if self.row.category == Category::Hinted && is_only_uneven {
-            let message = format!("Its load is uneven, but every pod has headroom. {more}");
+            let message = self.see_explain("Its load is uneven, but every pod has headroom.");
             ActionVerdict::none(FINE, message)
         } else if self.row.category == Category::Hinted {
-            let message = format!("It has hints, but they do not solve its problem. {more}");
+            let message = self.see_explain("It has hints, but they do not solve its problem.");
             ActionVerdict::none("see zonewise explain", message)
         } else {
-            ActionVerdict::none("no hints are safe", format!("It gets no hints. {more}"))
+            ActionVerdict::none("no hints are safe", self.see_explain("It gets no hints."))
         }
     }
 
@@ -370,12 +370,8 @@ impl Subject<'_> {
 
     fn under_net(&self, net: &NetReport) -> ActionVerdict {
         if net.state == NetState::Unprotected {
-            let remedy = net.remedy.as_deref().unwrap_or_default();
-            return ActionVerdict::hindered(
-                WhyNoAction::Waits,
-                UNPROTECTED,
-                format!("{} Fix: {remedy}.", net.message),
-            );
+            let message = net.message_with_remedy();
+            return ActionVerdict::hindered(WhyNoAction::Waits, UNPROTECTED, message);
         }
         let silence = self
             .row
@@ -554,10 +550,7 @@ impl Subject<'_> {
             return self.start_overlap(&plan, "it would gain");
         }
 
-        let message = format!(
-            "Overlap would keep no more in zone. zonewise explain {} says more.",
-            self.name
-        );
+        let message = self.see_explain("Overlap would keep no more in zone.");
         let lacks_pods = self.row.doubts.iter().any(DoubtReport::is_futile)
             || self.row.one_more_pod().is_some()
             || self.row.placement.is_some();
@@ -585,7 +578,7 @@ impl Subject<'_> {
                 return Some(ActionVerdict::none(IGNORED, message));
             }
             if caveat.withholds_advice || caveat.is_about_bypass() {
-                let message = format!("{message} zonewise explain {} says more.", self.name);
+                let message = self.see_explain(&message);
                 return Some(ActionVerdict::none(caveat.summary.clone(), message));
             }
         }

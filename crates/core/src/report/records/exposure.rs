@@ -14,7 +14,7 @@ use crate::planner::kube_proxy::RoutedEndpoint;
 use crate::planner::reason::Reason;
 use crate::report::input::survey::{Depth, Survey};
 use crate::report::outages::dependence::Dependence;
-use crate::report::trials::command::{annotate, quoted, weights_value};
+use crate::report::trials::command::{annotate, arguments, weights_value};
 use crate::report::trials::dry_run::DryRun;
 use crate::report::trials::figures::ServiceFigures;
 use crate::settings::Mode;
@@ -122,22 +122,17 @@ impl Reservation {
         }
         let zone_weights = weights_value(&other_weights);
 
-        let set_to =
-            |weights: &str| annotate(run.service, &quoted(&format!("{ZONE_WEIGHTS}={weights}")));
-        let undo_command = if let Some(service) = run.record()
-            && let Some(Ok(own)) = &service.annotations.zone_weights
-        {
-            set_to(&own.to_string())
-        } else {
-            annotate(run.service, &format!("{ZONE_WEIGHTS}-"))
-        };
+        let set_to = |weights| annotate(run.service, &arguments(&[(ZONE_WEIGHTS, weights)]));
+        let own = run
+            .record()
+            .and_then(|it| it.annotations.zone_weights.clone()?.ok());
         Some(Self {
             service: run.service.to_owned(),
             address_type: run.address_type.as_str().into(),
             ready_endpoints,
             reserved_endpoints,
-            command: set_to(&zone_weights),
-            undo_command,
+            command: set_to(Some(zone_weights.clone())),
+            undo_command: set_to(own.map(|it| it.to_string())),
             zone_weights,
         })
     }

@@ -28,6 +28,15 @@ pub(in crate::report) enum Effect {
 }
 
 impl NetObstacle {
+    fn no_help(name: &'static str, cause: &'static str, remedy: &'static str) -> Self {
+        Self {
+            name,
+            cause,
+            remedy,
+            effect: Effect::NoHelp,
+        }
+    }
+
     pub fn of(
         run: &DryRun<'_>,
         cover: Cover,
@@ -35,12 +44,7 @@ impl NetObstacle {
         facts: ReplicaFacts,
     ) -> Option<Self> {
         if let Cover::Unprotected(gap) = cover {
-            return Some(Self {
-                name: gap.into(),
-                cause: gap.cause(),
-                remedy: gap.remedy(),
-                effect: Effect::NoHelp,
-            });
+            return Some(Self::no_help(gap.into(), gap.cause(), gap.remedy()));
         }
         Self::in_installation(run)
             .or_else(|| Self::in_data_plane(run, mesh))
@@ -109,12 +113,7 @@ impl NetObstacle {
                  zonewise check tests the webhook",
             ),
         };
-        Some(Self {
-            name,
-            cause,
-            remedy,
-            effect: Effect::NoHelp,
-        })
+        Some(Self::no_help(name, cause, remedy))
     }
 
     /// The preview looks past mode Observe, so the mode must not hide another setting.
@@ -128,22 +127,20 @@ impl NetObstacle {
             settings.mode = installed;
             mode = Policy::of(run.snapshot, run.service, &settings).mode;
         }
-        if mode != Mode::Active {
-            let (name, cause, effect) = match mode {
-                Mode::Off => ("ModeOff", "the mode is Off", Effect::NoHelp),
-                _ => ("ModeObserve", "the mode is Observe", Effect::OnlyObserved),
-            };
-            let remedy = "set the chart value mode to Active, and also the Namespace's \
-                          zonewise.dev/mode if it has one; zonewise explain -A --safety-net shows \
-                          what the net would do";
-            return Some(Self {
-                name,
-                cause,
-                remedy,
-                effect,
-            });
-        }
-        None
+        let (name, cause, effect) = match mode {
+            Mode::Active => return None,
+            Mode::Off => ("ModeOff", "the mode is Off", Effect::NoHelp),
+            Mode::Observe => ("ModeObserve", "the mode is Observe", Effect::OnlyObserved),
+        };
+        let remedy = "set the chart value mode to Active, and also the Namespace's \
+                      zonewise.dev/mode if it has one; zonewise explain -A --safety-net shows \
+                      what the net would do";
+        Some(Self {
+            name,
+            cause,
+            remedy,
+            effect,
+        })
     }
 
     fn in_installation(run: &DryRun<'_>) -> Option<Self> {
@@ -157,19 +154,10 @@ impl NetObstacle {
                 effect: Effect::NoHelp,
             });
         }
-        if run
-            .snapshot
-            .capacity()
-            .capacity
-            .obstacle_to_help()
-            .is_some()
-        {
-            return Some(Self {
-                name: "Nodes",
-                cause: "the nodes allow no plan",
-                remedy: "follow what zonewise check says about the nodes",
-                effect: Effect::NoHelp,
-            });
+        let capacity = &run.snapshot.capacity().capacity;
+        if capacity.obstacle_to_help().is_some() {
+            let remedy = "follow what zonewise check says about the nodes";
+            return Some(Self::no_help("Nodes", "the nodes allow no plan", remedy));
         }
         None
     }
@@ -225,11 +213,6 @@ impl NetObstacle {
                 "move those pods, or let their nodes count",
             ),
         };
-        Self {
-            name: lack.into(),
-            cause,
-            remedy,
-            effect: Effect::NoHelp,
-        }
+        Self::no_help(lack.into(), cause, remedy)
     }
 }

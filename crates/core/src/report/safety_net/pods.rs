@@ -15,14 +15,10 @@ pub(in crate::report) struct Pods<'a> {
 
 impl<'a> Pods<'a> {
     pub fn new(port: &'a PortTraffic, zones: &'a [Zone]) -> Self {
-        let mut by_zone = vec![0; zones.len()];
-        for zone in port.endpoints.iter().filter_map(|pod| pod.zone) {
-            by_zone[zone] += 1;
-        }
         Self {
             port,
             zones,
-            by_zone,
+            by_zone: port.located(zones.len()),
         }
     }
 

@@ -8,13 +8,9 @@ use crate::words::printable;
 
 /// The command that changes annotations of the Service `namespace/name`.
 pub(in crate::report) fn annotate(service: &str, arguments: &str) -> String {
-    let (namespace, name) = split(service);
-    let namespace = quoted(namespace);
-    let name = quoted(name);
+    let target = target(service);
     // At each sync, Flux removes the fields that kubectl's own managers hold.
-    format!(
-        "kubectl annotate --overwrite --field-manager=zonewise -n {namespace} svc/{name} {arguments}"
-    )
+    format!("kubectl annotate --overwrite --field-manager=zonewise {target} {arguments}")
 }
 
 /// The arguments of [`annotate`] that make these changes.
@@ -31,19 +27,21 @@ pub(in crate::report) fn arguments(changes: &[AnnotationChange]) -> String {
 
 /// The command that applies a merge patch to the Service `namespace/name`.
 pub(in crate::report) fn patch(service: &str, patch: &serde_json::Value) -> String {
-    let (namespace, name) = split(service);
-    let namespace = quoted(namespace);
-    let name = quoted(name);
+    let target = target(service);
     let patch = quoted(&patch.to_string());
-    format!("kubectl patch -n {namespace} svc/{name} --field-manager=zonewise -p {patch}")
+    format!("kubectl patch {target} --field-manager=zonewise -p {patch}")
 }
 
 /// The command that prints the name of the Service `namespace/name`, or nothing if it is gone.
 pub(in crate::report) fn find(service: &str) -> String {
+    let target = target(service);
+    format!("kubectl get {target} --ignore-not-found -o name")
+}
+
+/// The arguments of kubectl that select the Service `namespace/name`.
+fn target(service: &str) -> String {
     let (namespace, name) = split(service);
-    let namespace = quoted(namespace);
-    let name = quoted(name);
-    format!("kubectl get -n {namespace} svc/{name} --ignore-not-found -o name")
+    format!("-n {} svc/{}", quoted(namespace), quoted(name))
 }
 
 /// Quotes a word for a POSIX shell. Valid names, percentages, and annotations made of them need no quotes.

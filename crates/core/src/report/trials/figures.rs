@@ -253,7 +253,8 @@ impl ServiceFigures {
             let local = |(weight, count): (&u64, usize)| {
                 ratio(*weight, total) * ratio(count as u64, port.endpoints.len() as u64)
             };
-            self.weights.iter().zip(self.located(port)).map(local).sum()
+            let located = port.located(self.weights.len());
+            self.weights.iter().zip(located).map(local).sum()
         };
         let used = self
             .all_ready()
@@ -263,15 +264,6 @@ impl ServiceFigures {
             worst_overload: 0.0,
             in_zone: used.map(in_zone).reduce(f64::min)?,
         })
-    }
-
-    /// The number of endpoints in each zone.
-    fn located(&self, port: &PortTraffic) -> Vec<usize> {
-        let mut located = vec![0; self.weights.len()];
-        for zone in port.endpoints.iter().filter_map(|endpoint| endpoint.zone) {
-            located[zone] += 1;
-        }
-        located
     }
 
     pub fn least_threshold(&self) -> Option<f64> {
@@ -317,7 +309,7 @@ impl ServiceFigures {
     /// The figures of each zone with capacity, for one port group.
     fn zones(&self, port: &PortTraffic, all: &PortTraffic) -> Vec<ZoneReport> {
         let total: u64 = self.weights.iter().sum();
-        let located = self.located(all);
+        let located = all.located(self.weights.len());
         let mut hinted = vec![0; self.weights.len()];
         for endpoint in &all.endpoints {
             for zone in endpoint.distinct_hints() {

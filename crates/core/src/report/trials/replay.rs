@@ -54,9 +54,7 @@ impl Replay {
 
             replay.overall = None;
             // `decide_all` answers in the order of the cache.
-            let state = current.service().into_iter();
-            let cached = state.flat_map(|state| state.slices.iter());
-            let names = cached.map(|slice| &*slice.name);
+            let names = current.slices().map(|slice| &*slice.name);
             let mut decisions: BTreeMap<_, _> =
                 names.zip(decide_all(&current, service, settings)).collect();
 
@@ -93,8 +91,7 @@ impl Replay {
 
 /// Replaces the slices of one address type. The others stay, because decisions also read them.
 fn with_address_type<'a>(snapshot: &Snapshot<'a>, slices: &[Arc<SliceRecord>]) -> Snapshot<'a> {
-    let all = snapshot.service().into_iter();
-    let all = all.flat_map(|state| state.slices.iter());
+    let all = snapshot.slices();
     let others = all.filter(|other| other.address_type != slices[0].address_type);
     snapshot.with_slices(others.chain(slices).cloned().collect())
 }
