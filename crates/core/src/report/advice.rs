@@ -61,6 +61,7 @@ use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
+use crate::words::count;
 use crate::words::share;
 
 /// What is known about a Service beyond the cache.
@@ -423,14 +424,16 @@ impl<'a> Advice<'a> {
             (Overload::Planned, _)
                 if !is_overload(proposer.decided.worst_overload, self.run.threshold()) =>
             {
-                vec![Step::decision()]
+                // The stored hints overload a pod by the weights, while the decided ones do not.
+                let message = "The stored hints are outdated. The pending ones keep the ceiling, once they are written.";
+                vec![Step::new("Decision", message)]
             }
             (Overload::Unexplained, Some(load)) => {
                 let mut steps = Vec::from_iter(proposer.follow_load(load, self.is_one_sample));
                 steps.extend(proposer.list_callers(load));
                 // One sample can come from failing pods or one busy connection, so more pods and fixed weights wait until the
                 // overload lasts.
-                if lasts && self.may_add_pods() {
+                if lasts && !findings::is_daemon_set(self) {
                     steps.extend(proposer.add_pods(load));
                 }
                 if lasts && load.differs {
@@ -444,7 +447,7 @@ impl<'a> Advice<'a> {
 
     fn pods_by_bytes(&self, proposer: &Proposer<'_>) -> Option<Step> {
         let bytes = self.bytes()?;
-        if !bytes.differs || !self.may_add_pods() {
+        if !bytes.differs || findings::is_daemon_set(self) {
             return None;
         }
         proposer.add_pods(bytes)
@@ -469,10 +472,6 @@ impl<'a> Advice<'a> {
         self.load.iter().chain(self.bytes()).collect()
     }
 
-    fn may_add_pods(&self) -> bool {
-        !findings::is_daemon_set(self)
-    }
-
     fn suggestion(&self, kind: Kind) -> Option<&Suggestion> {
         self.suggestions.iter().find(|it| it.kind == kind)
     }
@@ -492,10 +491,6 @@ impl<'a> Advice<'a> {
 
     fn has_advice(&self) -> bool {
         self.suggestions.iter().any(|it| self.is_advised(it))
-    }
-
-    fn is_withheld(&self) -> bool {
-        self.findings.iter().any(|it| it.withholds_all)
     }
 
     /// The suggestions that move no pods.
@@ -524,7 +519,8 @@ impl<'a> Advice<'a> {
 
     /// The proposer, unless a caveat or a measurement speaks against all planned figures.
     fn trusted_proposer(&self) -> Option<&Proposer<'a>> {
-        if self.is_withheld() || self.overload == Overload::Unexplained {
+        let is_withheld = self.findings.iter().any(|it| it.withholds_all);
+        if is_withheld || self.overload == Overload::Unexplained {
             return None;
         }
         self.proposer.as_ref()
@@ -597,8 +593,9 @@ impl<'a> Advice<'a> {
         state.is_some_and(|it| it.facts.follows_hints)
     }
 
+    /// Whether the decided hints lend a pod. Only those of Auto can.
     pub fn lends_a_pod(&self) -> bool {
-        lending::lends_a_pod(self.run)
+        lending::lent(self.run, &self.run.after).is_some()
     }
 
     /// The most important finding in a few words.
@@ -666,6 +663,12 @@ impl<'a> Advice<'a> {
 
     /// The sentence about a region that has too few pods.
     pub fn about_region(&self) -> Option<String> {
-        findings::overloaded_region(self)
+        let region = self.overloaded_region.as_ref()?;
+        Some(format!(
+            "Region {} has {}, with {:.1} times the average load of all pods.",
+            region.name,
+            count(region.endpoints as usize, "ready pod"),
+            region.average()?
+        ))
     }
 }

@@ -17,7 +17,7 @@ use crate::planner::counts::{ROUNDING, ratio};
 use crate::planner::keep::Quality;
 use crate::planner::zone_weights::ZoneWeights;
 use crate::report::trials::dry_run::DryRun;
-use crate::report::trials::figures::shares_differ;
+use crate::report::trials::figures::{fractions, shares_differ};
 
 /// Pods with less than this fraction of the average load do little work.
 const LITTLE_WORK: f64 = 0.5;
@@ -172,11 +172,6 @@ impl AssumedDemand {
     pub fn weights(&self) -> Arc<ZoneWeights> {
         Arc::new(suggested_weights(&self.shares, &self.capacity))
     }
-}
-
-pub(super) fn fractions(weights: &[u64]) -> Vec<f64> {
-    let total = weights.iter().sum();
-    weights.iter().map(|weight| ratio(*weight, total)).collect()
 }
 
 /// The zones that a Service's bytes come from.

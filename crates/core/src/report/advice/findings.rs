@@ -58,13 +58,15 @@ use crate::cluster::signs::PodSign;
 use crate::cluster::store::Bypass as Sign;
 use crate::decide::policy::OptInSource;
 use crate::load::is_overload;
+use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
+use crate::planner::reason::percent;
 use crate::report::facts::notes;
 use crate::report::trials::command::quoted;
 use crate::settings::WeightsFrom;
-use crate::words::{busiest, count, share};
+use crate::words::{busiest, share};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Severity {
@@ -447,16 +449,6 @@ fn loop_off(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
-pub(super) fn overloaded_region(advice: &Advice<'_>) -> Option<String> {
-    let region = advice.overloaded_region.as_ref()?;
-    Some(format!(
-        "Region {} has {}, with {:.1} times the average load of all pods.",
-        region.name,
-        count(region.endpoints as usize, "ready pod"),
-        region.average()?
-    ))
-}
-
 /// An invalid annotation that would keep the Service from getting hints once it opts in. A Service that is opted in
 /// needs no finding, because this is the reason of its decision.
 fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
@@ -481,11 +473,19 @@ fn high_threshold_without_endpoints(advice: &Advice<'_>) -> Option<String> {
     high_threshold(advice)
 }
 
+/// Reports a threshold that may be a percentage without its sign.
 fn high_threshold(advice: &Advice<'_>) -> Option<String> {
-    if advice.run.has_raised_threshold() {
+    // This is 200%, which an annotation with the value `2` sets.
+    const DOUBTFUL: Threshold = Threshold::from_millionths(2_000_000);
+    let threshold = advice.run.threshold();
+    if advice.run.has_raised_threshold() || threshold < DOUBTFUL {
         return None;
     }
-    notes::high_threshold(advice.run.threshold())
+    let number = threshold.as_fraction();
+    Some(format!(
+        "The overload threshold {number} allows {} above the average load. If you mean {number} percent, write {number}%.",
+        percent(threshold)
+    ))
 }
 
 /// Whether the nodes allow hints. If they do not, that is the cause to name, and not the pods.

@@ -13,11 +13,6 @@ pub(super) fn would_lend(run: &DryRun<'_>, hints: &Settled) -> bool {
     lent(run, &hints.slices).is_some()
 }
 
-/// Whether the decided hints lend a pod. Only those of Auto can.
-pub(super) fn lends_a_pod(run: &DryRun<'_>) -> bool {
-    lent(run, &run.after).is_some()
-}
-
 pub(super) fn lent(run: &DryRun<'_>, slices: &[Arc<SliceRecord>]) -> Option<Address> {
     // Without a decision for each slice, the stored hints stay, and another heuristic would not change that.
     if run.is_excluded || matches!(run.overall.verdict(), Verdict::Kept | Verdict::Untouched) {

@@ -548,27 +548,19 @@ impl Advice<'_> {
             share: demand.map(|demand| demand.shares[index]),
             planned_share: ratio(weights[index], weights.iter().sum()),
         });
-        let mut report = DemandReport {
+        let outcome = |slices: &[_]| demand?.outcome(run, slices);
+        let overlap = self.overlap.as_ref();
+        let overlap = overlap.filter(|it| it.planned.beats_decision());
+        Some(DemandReport {
             zones: zones.collect(),
             coverage: clients.coverage,
             unknown_zones: clients.unknown_zones.clone(),
-            now: QualityReport::default(),
-            after: QualityReport::default(),
-            with_overlap: QualityReport::default(),
+            now: demand.and_then(|it| it.now).into(),
+            after: outcome(&run.as_seen(&run.after)).into(),
+            with_overlap: overlap.and_then(|it| outcome(&it.hints.slices)).into(),
             message: left_out(clients),
             remedy: self.step_by_bytes.as_ref().map(|it| self.load_remedy(it)),
-        };
-
-        if let Some(demand) = demand {
-            report.now = demand.now.into();
-            report.after = demand.outcome(run, &run.as_seen(&run.after)).into();
-            if let Some(overlap) = &self.overlap
-                && overlap.planned.beats_decision()
-            {
-                report.with_overlap = demand.outcome(run, &overlap.hints.slices).into();
-            }
-        }
-        Some(report)
+        })
     }
 }
 

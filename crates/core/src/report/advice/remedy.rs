@@ -85,16 +85,13 @@ impl Remedy {
     /// Applies the remedy to `trial` and returns the remedy with the resulting quality. Returns `None` if the slices
     /// get no hints.
     fn verify(&self, trial: &Trial<'_>) -> Option<Self> {
-        let changed = match self {
-            Self::Endpoints(more) => trial.with_endpoints(more),
-            Self::Threshold(threshold, _) => trial.with_threshold(*threshold),
-            Self::Overlap(_) => trial.with_heuristic(Heuristic::Overlap),
-        };
-        let quality = changed.quality()?;
-        Some(match self {
-            Self::Endpoints(more) => Self::Endpoints(more.clone()),
-            Self::Threshold(threshold, _) => Self::Threshold(*threshold, quality),
-            Self::Overlap(_) => Self::Overlap(quality),
+        Some(match *self {
+            Self::Endpoints(ref more) => {
+                trial.with_endpoints(more).quality()?;
+                self.clone()
+            }
+            Self::Threshold(it, _) => Self::Threshold(it, trial.with_threshold(it).quality()?),
+            Self::Overlap(_) => Self::Overlap(trial.with_heuristic(Heuristic::Overlap).quality()?),
         })
     }
 }
@@ -172,8 +169,9 @@ impl RemedySearch<'_> {
             if trial.quality().is_some() {
                 more.push(vec![0; self.weights.len()]);
             } else {
-                let enough = self.more_for_port_set(&trial)?;
-                more.push(self.in_best_zones(&trial, enough));
+                let own = trial.ready_in_zones(trial.port_sets().next()?);
+                let enough = self.more_for_port_set(&trial, &own)?;
+                more.push(self.in_best_zones(&trial, &own, enough));
             }
         }
         Some(Remedy::Endpoints(more))
@@ -181,8 +179,7 @@ impl RemedySearch<'_> {
 
     /// Finds the endpoints to add to a trial with one port set. First tries a single endpoint, in one zone after
     /// another. Then tries several endpoints, spread over all zones or only over zones that already have endpoints.
-    fn more_for_port_set(&self, trial: &Trial<'_>) -> Option<Vec<u32>> {
-        let own = trial.ready_in_zones(trial.port_sets().next()?);
+    fn more_for_port_set(&self, trial: &Trial<'_>, own: &[u32]) -> Option<Vec<u32>> {
         // Only for Auto in one region can the number be calculated.
         let fewest = match self.heuristic {
             Heuristic::Auto if !trial.has_regions() => {
@@ -191,7 +188,7 @@ impl RemedySearch<'_> {
             Heuristic::Auto | Heuristic::Overlap | Heuristic::PreferZone => 1,
         };
         if fewest == 1
-            && let Some(one) = self.one_more(trial, &own)
+            && let Some(one) = self.one_more(trial, own)
         {
             return Some(one);
         }
@@ -200,7 +197,7 @@ impl RemedySearch<'_> {
             Heuristic::Overlap => MAX_ADDED_OVERLAP,
             Heuristic::Auto | Heuristic::PreferZone => MAX_ADDED,
         };
-        let anywhere = several_more(trial, &self.weights, &own, fewest..=max);
+        let anywhere = several_more(trial, &self.weights, own, fewest..=max);
         // The second search is of use only if it needs fewer endpoints than the first.
         let fewer = match &anywhere {
             Some(more) => more.iter().sum::<u32>() - 1,
@@ -209,22 +206,20 @@ impl RemedySearch<'_> {
 
         // Also try leaving empty zones empty. Their traffic is spread over all endpoints, but a first endpoint there
         // would receive all of it.
-        let occupied = self.weights.iter().zip(&own);
+        let occupied = self.weights.iter().zip(own);
         let occupied: Vec<u64> = occupied
             .map(|(&weight, &own)| if own > 0 { weight } else { 0 })
             .collect();
-        several_more(trial, &occupied, &own, fewest..=fewer).or(anywhere)
+        several_more(trial, &occupied, own, fewest..=fewer).or(anywhere)
     }
 
     /// Moves the added endpoints, one at a time, while that keeps more traffic in its zone. For weights 2/1/1 and pods
     /// 2/2/1, adding 2/0/0 gives 88%, and adding 1/0/1 gives 100%.
-    fn in_best_zones(&self, trial: &Trial<'_>, mut more: Vec<u32>) -> Vec<u32> {
-        let own = trial.port_sets().next().map(|it| trial.ready_in_zones(it));
-        let own = own.unwrap_or_default();
+    fn in_best_zones(&self, trial: &Trial<'_>, own: &[u32], mut more: Vec<u32>) -> Vec<u32> {
         let in_zone = |more: &[u32]| quality_with(trial, more).map_or(0.0, |it| it.in_zone);
 
         let mut best = in_zone(&more);
-        let mut untried = self.possible_moves(trial, &own, &more).into_iter();
+        let mut untried = self.possible_moves(trial, own, &more).into_iter();
         for _ in 0..MAX_MOVES_TRIED {
             // All traffic stays in its zone, so no move can do better.
             if best >= 1.0 - ROUNDING {
@@ -240,7 +235,7 @@ impl RemedySearch<'_> {
             if share > best + ROUNDING {
                 best = share;
                 more = next;
-                untried = self.possible_moves(trial, &own, &more).into_iter();
+                untried = self.possible_moves(trial, own, &more).into_iter();
             }
         }
         more
@@ -274,7 +269,7 @@ impl RemedySearch<'_> {
             weights[zone] = 0;
             let mut more = vec![0; own.len()];
             more[zone] = 1;
-            if gets_hints_with(trial, &more) {
+            if quality_with(trial, &more).is_some() {
                 return Some(more);
             }
         }
@@ -296,7 +291,10 @@ impl RemedySearch<'_> {
                 return Some(remedy);
             }
         }
-        self.by_percent()
+        let range = self.threshold.millionths() / PERCENT..Threshold::MAX.millionths() / PERCENT;
+        bisect(range, |percent| {
+            self.at(Threshold::from_millionths(percent * PERCENT))
+        })
     }
 
     fn at(&self, threshold: Threshold) -> Option<Remedy> {
@@ -324,13 +322,6 @@ impl RemedySearch<'_> {
         let near = [overload - ROUNDING, overload + ROUNDING].into_iter();
         near.filter_map(Threshold::at_least).collect()
     }
-
-    fn by_percent(&self) -> Option<Remedy> {
-        let range = self.threshold.millionths() / PERCENT..Threshold::MAX.millionths() / PERCENT;
-        bisect(range, |percent| {
-            self.at(Threshold::from_millionths(percent * PERCENT))
-        })
-    }
 }
 
 /// Finds the fewest new endpoints, within the range `counts`, that give the Service hints. Each goes to the zone with
@@ -347,15 +338,11 @@ fn several_more(
     let mut more = vec![0; own.len()];
     for (count, zone) in (1..=*counts.end()).zip(neediest_zones(weights, own)) {
         more[zone] += 1;
-        if counts.contains(&count) && gets_hints_with(trial, &more) {
+        if counts.contains(&count) && quality_with(trial, &more).is_some() {
             return Some(more);
         }
     }
     None
-}
-
-fn gets_hints_with(trial: &Trial<'_>, more: &[u32]) -> bool {
-    quality_with(trial, more).is_some()
 }
 
 fn quality_with(trial: &Trial<'_>, more: &[u32]) -> Option<Quality> {

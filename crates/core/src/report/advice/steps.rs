@@ -6,7 +6,7 @@
 
 use jiff::Timestamp;
 
-use super::demand::{AssumedDemand, fractions};
+use super::demand::AssumedDemand;
 use super::lending::would_lend;
 use super::placement::more_for_own_zones;
 use super::propose::Proposer;
@@ -16,6 +16,7 @@ use crate::decide::policy::PlanParams;
 use crate::load::{TOLERANCE, is_overload, learnable, learned_weights};
 use crate::planner::keep::Quality;
 use crate::report::trials::command::quoted;
+use crate::report::trials::figures::fractions;
 use crate::settings::WeightsFrom;
 
 // `concat!` takes only literals, so a constant can't be a part of another constant text.
@@ -53,7 +54,7 @@ pub(super) struct Step {
 }
 
 impl Step {
-    fn new(kind: &'static str, message: impl Into<String>) -> Self {
+    pub fn new(kind: &'static str, message: impl Into<String>) -> Self {
         Self {
             kind,
             message: message.into(),
@@ -61,12 +62,6 @@ impl Step {
             upgrade: None,
             result: None,
         }
-    }
-
-    /// For stored hints that overload a pod by the weights, while the decided ones do not.
-    pub fn decision() -> Self {
-        let message = "The stored hints are outdated. The pending ones keep the ceiling, once they are written.";
-        Self::new("Decision", message)
     }
 }
 

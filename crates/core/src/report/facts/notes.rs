@@ -12,10 +12,8 @@ use crate::cluster::wire::{Endpoint, EndpointSlice};
 use crate::decide::rounds::Unsettled;
 use crate::decide::{Verdict, is_ignored};
 use crate::files::{has_empty_zone, typed_slice};
-use crate::planner::allocation::Threshold;
 use crate::planner::capacity::{ZONE_LABEL, Zone};
 use crate::planner::counts::ratio;
-use crate::planner::reason::percent;
 use crate::report::trials::dry_run::DryRun;
 use crate::report::trials::figures::ServiceFigures;
 use crate::report::trials::summary::port_list;
@@ -26,11 +24,6 @@ use crate::words;
 pub(in crate::report) fn for_zones(capacity: &MeasuredCapacity) -> Vec<String> {
     let similar = similar(&capacity.capacity.zones);
     mixed_regions(capacity).into_iter().chain(similar).collect()
-}
-
-fn name(object: &Value) -> &str {
-    let name = object.pointer("/metadata/name").and_then(Value::as_str);
-    name.unwrap_or_default()
 }
 
 /// Reports the zones whose nodes have different region labels.
@@ -52,7 +45,8 @@ fn mixed_regions(capacity: &MeasuredCapacity) -> Option<String> {
 
 pub(in crate::report) fn empty_labels(nodes: &[Value]) -> Option<String> {
     let empty = nodes.iter().filter(|node| has_empty_zone(node));
-    let names: Vec<&str> = empty.map(name).collect();
+    let names = empty.map(|node| node["metadata"]["name"].as_str());
+    let names: Vec<&str> = names.map(Option::unwrap_or_default).collect();
     if names.is_empty() {
         return None;
     }
@@ -122,21 +116,6 @@ pub(in crate::report) fn dead_pods(run: &DryRun<'_>, figures: &ServiceFigures) -
         notes.push(note);
     }
     notes
-}
-
-/// Reports a threshold that may be a percentage without its sign.
-pub(in crate::report) fn high_threshold(threshold: Threshold) -> Option<String> {
-    // This is 200%, which an annotation with the value `2` sets.
-    const DOUBTFUL: Threshold = Threshold::from_millionths(2_000_000);
-    if threshold < DOUBTFUL {
-        return None;
-    }
-
-    let number = threshold.as_fraction();
-    Some(format!(
-        "The overload threshold {number} allows {} above the average load. If you mean {number} percent, write {number}%.",
-        percent(threshold)
-    ))
 }
 
 /// Reports endpoints whose zone is probably wrong.

@@ -110,22 +110,17 @@ impl WeightsReport {
         }
     }
 
-    fn is_confirmed(&self) -> bool {
-        let stored = self.stored.as_deref().and_then(StoredWeights::parse);
-        stored.is_some_and(|stored| stored.is_confirmed())
-    }
-
     /// One sentence for the source and one for each caller; empty unless the weights follow callers or load.
     pub fn sentences(&self) -> Vec<String> {
+        let parsed = self.stored.as_deref().and_then(StoredWeights::parse);
         let source = match (self.source, &self.stored) {
-            (WeightsSource::Stored, Some(stored)) if self.learns => {
-                let stored = StoredWeights::parse(stored);
-                let shares = rounded_weights(stored.iter().flat_map(StoredWeights::zones));
+            (WeightsSource::Stored, Some(_)) if self.learns => {
+                let shares = rounded_weights(parsed.iter().flat_map(StoredWeights::zones));
                 format!("the measured load, by the learned weights {shares}")
             }
             (source, _) if self.learns => {
                 let start = match source {
-                    WeightsSource::Capacity if self.is_confirmed() => {
+                    WeightsSource::Capacity if parsed.is_some_and(|it| it.is_confirmed()) => {
                         "the capacity that the load has confirmed"
                     }
                     WeightsSource::Capacity => "capacity",

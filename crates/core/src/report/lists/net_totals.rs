@@ -88,22 +88,16 @@ impl NetCounts {
 
 impl fmt::Display for NetCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self {
-            watching,
-            borrowing,
-            unprotected,
-            unknown,
-            unprotected_borrowing,
-        } = self;
         write!(
             f,
-            "{watching} watching, {borrowing} borrowing, {unprotected} unprotected"
+            "{} watching, {} borrowing, {} unprotected",
+            self.watching, self.borrowing, self.unprotected
         )?;
-        if *unprotected_borrowing > 0 {
-            write!(f, " ({unprotected_borrowing} of them borrowing)")?;
+        if self.unprotected_borrowing > 0 {
+            write!(f, " ({} of them borrowing)", self.unprotected_borrowing)?;
         }
-        if *unknown > 0 {
-            write!(f, ", {unknown} unknown")?;
+        if self.unknown > 0 {
+            write!(f, ", {} unknown", self.unknown)?;
         }
         Ok(())
     }

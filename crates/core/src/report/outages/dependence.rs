@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::planner::counts::ratio;
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::report::trials::dry_run::DryRun;
-use crate::report::trials::figures::ServiceFigures;
+use crate::report::trials::figures::{ServiceFigures, fractions};
 use crate::settings::Mode;
 
 /// The traffic under one set of hints. Each figure is that of the worst port.
@@ -69,7 +69,7 @@ impl Dependence {
         is_inside: impl Fn(&RoutedEndpoint) -> bool,
     ) -> Self {
         let mut result = Self::default();
-        let total = figures.weights.iter().sum();
+        let weights = fractions(&figures.weights);
         // For each zone, the largest fraction of its connections that one port sends into `zone`.
         let mut shares = vec![0.0_f64; figures.weights.len()];
         let is_proxied = figures.proxied && !run.has_ignored_hints();
@@ -87,11 +87,7 @@ impl Dependence {
 
             // Under this demand, a load of 1 is the average.
             let endpoints = ratio(port.endpoints.len() as u64, 1);
-            let demand: Vec<f64> = figures
-                .weights
-                .iter()
-                .map(|it| ratio(*it, total) * endpoints)
-                .collect();
+            let demand: Vec<f64> = weights.iter().map(|it| it * endpoints).collect();
             for (endpoint, load) in port
                 .endpoints
                 .iter()

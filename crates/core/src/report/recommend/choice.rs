@@ -89,6 +89,10 @@ fn judge(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
         state,
         record: state.service.as_deref()?,
         row: &row,
+        trial: OverlapTrial {
+            survey,
+            service: name,
+        },
     };
     Some(Choice {
         service: name.clone(),
@@ -107,6 +111,7 @@ struct Subject<'a> {
     state: &'a ServiceState,
     record: &'a ServiceRecord,
     row: &'a FullRow,
+    trial: OverlapTrial<'a>,
 }
 
 impl Subject<'_> {
@@ -134,7 +139,7 @@ impl Subject<'_> {
             let message = format!("{summary} So their CPU does not show that hints are safe.");
             return ActionVerdict::none("CPU may not be its limit", message);
         }
-        if self.uses_overlap() && self.has_busy_pod() {
+        if self.uses_overlap() && self.row.facts.pressure.is_some() {
             let message = self.see_explain("A pod is nearly full. If that lasts, add pods or CPU.");
             return ActionVerdict::none(TOO_BUSY, message);
         }
@@ -205,15 +210,6 @@ impl Subject<'_> {
         heuristic == Some(Heuristic::Overlap.as_str()) && self.row.facts.safety_net.is_none()
     }
 
-    fn has_busy_pod(&self) -> bool {
-        let pods = self.survey.loads.cpu(self.name).pods;
-        pods.is_some_and(|it| it.pressure.is_some())
-    }
-
-    fn trial(&self) -> OverlapTrial<'_> {
-        OverlapTrial::new(self.survey, self.name)
-    }
-
     fn measure(&self) -> Result<PeakLoad, NoForecast> {
         PeakLoad::measure(self.survey, self.name)
     }
@@ -268,7 +264,7 @@ impl Subject<'_> {
 
     /// The traffic in zone once the load loop has narrowed its spread to the fixed `spread`.
     fn in_zone_once_narrowed(&self, spread: u8) -> Option<f64> {
-        self.trial().plan(spread)?.in_zone_at(self.mean_for_loop())
+        self.trial.plan(spread)?.in_zone_at(self.mean_for_loop())
     }
 
     /// The average pod's share of the capacity that the load loop gives it, or else 0.
@@ -287,7 +283,7 @@ impl Subject<'_> {
     ) -> bool {
         // For pods without a limit, the loop guesses a smaller capacity than the safety net does.
         let mean = load.mean.max(self.mean_for_loop());
-        let in_zone = self.trial().in_zone_after(even, self.own_spread(), mean);
+        let in_zone = self.trial.in_zone_after(even, self.own_spread(), mean);
         // The loop needs no further action, so the first step leads all the way.
         verdict.first_step = in_zone.or(Some(even.quality.in_zone));
         verdict.end = verdict.first_step;
@@ -400,7 +396,7 @@ impl Subject<'_> {
         }
 
         let now = self.row.now.in_zone_share.unwrap_or(1.0);
-        let plan = self.trial().plan(0);
+        let plan = self.trial.plan(0);
         // Without the load loop, Overlap would forget where the clients are.
         let plan = plan.filter(|it| it.learns && it.quality.in_zone - now >= CLEARLY_MORE);
         let Some(plan) = plan else {
@@ -459,7 +455,7 @@ impl Subject<'_> {
         verdict.needs_safe_start = starts;
         if (starts || spread == EVEN)
             && let Ok(load) = self.measure()
-            && let Some(even) = self.trial().plan(EVEN)
+            && let Some(even) = self.trial.plan(EVEN)
             && !self.forecast_steps(&mut verdict, &even, &load)
         {
             verdict.reason = NO_STEP.into();
@@ -480,15 +476,15 @@ impl Subject<'_> {
             return None;
         }
         let load = self.measure().ok()?;
-        if self.uses_overlap() && self.trial().safe_start(&load).is_some() {
+        if self.uses_overlap() && self.trial.safe_start(&load).is_some() {
             return None;
         }
-        let fullest = load.mean * self.trial().decided_crowding();
+        let fullest = load.mean * self.trial.decided_crowding();
         if fullest < FULL {
             return None;
         }
         let remedy = if self.uses_overlap() {
-            let safe = self.trial().least_safe_spread(&load);
+            let safe = self.trial.least_safe_spread(&load);
             format!("set {SPREAD}={}%", safe.map_or(EVEN, |(spread, _)| spread))
         } else {
             // The other heuristics follow only a spread of 100 %.
@@ -545,7 +541,7 @@ impl Subject<'_> {
             return verdict;
         }
         if self.row.overlap_command().is_some()
-            && let Some(plan) = self.trial().plan(self.own_spread())
+            && let Some(plan) = self.trial.plan(self.own_spread())
         {
             return self.start_overlap(&plan, "it would gain");
         }
@@ -608,7 +604,7 @@ impl Subject<'_> {
         if let Some(caveat) = load.caveat {
             return ActionVerdict::hindered(WhyNoAction::NoData, NO_DATA, caveat);
         }
-        let verdict = match self.trial().safe_start(&load) {
+        let verdict = match self.trial.safe_start(&load) {
             Some(even) => self.in_one_step(plan, &even, &load, reason),
             None => self.with_starting_spread(plan, &load, reason),
         };
@@ -664,7 +660,7 @@ impl Subject<'_> {
         let mut spread = None;
         let mut first = plan.clone();
         if !plan.is_safe(load) {
-            let Some((least, spread_plan)) = self.trial().least_safe_spread(load) else {
+            let Some((least, spread_plan)) = self.trial.least_safe_spread(load) else {
                 return too_busy();
             };
             // A starting spread would replace the owner's, and the second step would remove it.

@@ -115,15 +115,11 @@ fn is_safe(load: &PeakLoad, crowding: f64) -> bool {
 
 /// Plans one Service with Overlap.
 pub(super) struct OverlapTrial<'a> {
-    survey: &'a Survey<'a>,
-    service: &'a str,
+    pub survey: &'a Survey<'a>,
+    pub service: &'a str,
 }
 
-impl<'a> OverlapTrial<'a> {
-    pub(super) fn new(survey: &'a Survey<'a>, service: &'a str) -> Self {
-        Self { survey, service }
-    }
-
+impl OverlapTrial<'_> {
     /// The plan under a `spread` in percent, once the load loop adds none of its own.
     pub(super) fn plan(&self, spread: u8) -> Option<OverlapPlan> {
         let plan = |run: &DryRun<'_>| OverlapPlan::of(run, spread);

@@ -10,7 +10,7 @@ use crate::report::input::survey::Survey;
 use crate::report::input::traffic::Price;
 
 /// The result for all selected Services.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StepTotals {
     /// What the shares are shares of.
@@ -36,13 +36,7 @@ impl StepTotals {
     pub(super) fn of(survey: &Survey<'_>, weights: &Weights, choices: &[Choice]) -> Self {
         let mut totals = Self {
             weighed_by: weights.weighing,
-            in_zone: None,
-            in_zone_if_followed: None,
-            monthly_cost: None,
-            upper_monthly_cost: None,
-            upper_in_zone: None,
-            knows_some_clients: false,
-            actions: BTreeMap::new(),
+            ..Self::default()
         };
         let mut upper_bytes = 0.0;
         let mut upper_in_zone = Steps::default();

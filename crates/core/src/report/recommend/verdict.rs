@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde::Serialize;
+use strum::Display;
 
 use super::change::ServiceChange;
 use crate::report::lists::bypassed::bypass_caveat;
@@ -11,7 +12,7 @@ use crate::report::records::full_row::{FullRow, ignored_hints_caveat};
 use crate::words::Keyword;
 
 /// What to change on a Service.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Display)]
 pub enum Action {
     /// Set `trafficDistribution`, and turn the safety net on.
     PreferSameZone,
@@ -22,6 +23,7 @@ pub enum Action {
     /// Turn the safety net on.
     SafetyNet,
     /// Change nothing.
+    #[default]
     None,
 }
 
@@ -41,6 +43,7 @@ pub enum WhyNoAction {
 }
 
 /// An action, with its reason and its result.
+#[derive(Default)]
 pub(super) struct ActionVerdict {
     pub action: Action,
     pub reason: Keyword,
@@ -61,18 +64,9 @@ pub(super) struct ActionVerdict {
 impl ActionVerdict {
     pub(super) fn none(reason: impl Into<Keyword>, message: impl Into<String>) -> Self {
         Self {
-            action: Action::None,
             reason: reason.into(),
             message: message.into(),
-            change: ServiceChange::default(),
-            added_rewrites: 0,
-            why_no_action: None,
-            load: None,
-            assumes_one_thread: false,
-            needs_safe_start: false,
-            overrules_guess: false,
-            first_step: None,
-            end: None,
+            ..Self::default()
         }
     }
 

@@ -14,13 +14,14 @@ use crate::report::advice::findings::METRICS_PORTS;
 use crate::report::input::survey::Survey;
 
 /// What stands for the traffic of a Service.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub enum Weighing {
     /// The bytes from Prometheus.
     Bytes,
     /// The CPU of its pods.
     Cpu,
     /// Its ready pods, because nothing is measured.
+    #[default]
     Pods,
 }
 

@@ -36,8 +36,9 @@ impl Survey<'_> {
             if run.overall.mode != Mode::Active || run.is_excluded {
                 return None;
             }
-            let analysis = self.analyze(run, Depth::Decisions);
-            Some(analysis.fallback(run, self.loads.are_outdated(service)))
+            let measured = self.analyze(run, Depth::Decisions).measured_weights();
+            let is_outdated = self.loads.are_outdated(service);
+            Some(ServiceFallback::of(run, &measured, is_outdated))
         });
         let all = all.into_iter().flatten();
         all.reduce(|one, other| one.or_worse(&other))
@@ -72,9 +73,9 @@ impl Survey<'_> {
             measurements.signs = source.signs.of(run.cluster, run.service, &run.before);
         }
         if let Some(table) = self.traffic {
-            let bytes = table.get(run.service);
+            let bytes = table.bytes(run.service);
             // Only bytes that are summed from pods have a pod count.
-            measurements.has_own_bytes = bytes.is_some_and(|bytes| bytes.pods.is_none());
+            measurements.has_own_bytes = bytes.is_some_and(|it| it.report.pods.is_none());
             measurements.clients = table.clients(run.service);
         }
         measurements.recommended = self.recommended.and_then(|it| it.get(run.service));

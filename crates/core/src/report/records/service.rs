@@ -23,7 +23,7 @@ use crate::report::facts::weights::WeightsReport;
 use crate::report::facts::{node_notes, notes, unfit_nodes};
 use crate::report::input::survey::Depth;
 use crate::report::input::traffic::TrafficTable;
-use crate::report::outages::outage::{OutageReport, ServiceFallback};
+use crate::report::outages::outage::OutageReport;
 use crate::report::safety_net::{Evidence, NetReport};
 use crate::report::trials::dry_run::DryRun;
 use crate::report::trials::figures::{PortsReport, ServiceFigures, ZoneReport};
@@ -189,10 +189,6 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
-    pub fn fallback(&self, run: &DryRun<'_>, is_outdated: bool) -> ServiceFallback {
-        ServiceFallback::of(run, &self.measured_weights(), is_outdated)
-    }
-
     pub fn measured_weights(&self) -> Vec<Vec<u64>> {
         self.advice.measured_weights(self.fit.as_ref())
     }
@@ -220,12 +216,12 @@ impl<'a> ServiceAnalysis<'a> {
                 (NO_PORT.to_owned(), NO_PORT.to_owned())
             }
             (None, None) => {
+                let summarize = |ending| {
+                    summary::summarize(&after.ports, &after.weights, &after.capacity, ending)
+                };
                 match summary::as_kubernetes(&run.overall, run.after.iter().map(Arc::as_ref)) {
                     Some(sentence) => (sentence.clone(), sentence),
-                    None => (
-                        after.summary(summary::loads),
-                        after.summary(|_| String::new()),
-                    ),
+                    None => (summarize(summary::loads), summarize(|_| String::new())),
                 }
             }
             (None, Some(reason)) => self.describe(run, reason),
@@ -256,7 +252,7 @@ impl<'a> ServiceAnalysis<'a> {
             weights: WeightsReport::new(run),
             message,
             cause,
-            ports_differ: after.ports_differ(),
+            ports_differ: after.ports.len() > 1,
             worst_overload: self.row.after.worst_overload,
             in_zone_share: self.row.after.in_zone_share,
             least_threshold: after.least_threshold(),

@@ -16,7 +16,7 @@ use crate::decide::policy::Policy;
 use crate::decide::removal::is_hinted_elsewhere;
 use crate::decide::safety_net::is_split_by_isolation;
 use crate::decide::traffic::by_port;
-use crate::planner::counts::ratio;
+use crate::report::trials::figures::fractions;
 use crate::settings::Settings;
 use crate::words::{count, share, short_list};
 
@@ -95,9 +95,7 @@ impl Borrowing {
         let loads = if let Some(demand) = newest {
             pods.measured_without_help(demand)
         } else {
-            let total = weights.iter().sum();
-            let shares = weights.iter().map(|weight| ratio(*weight, total));
-            pods.without_help(&shares.collect::<Vec<_>>())
+            pods.without_help(&fractions(&weights))
         };
         let zone = pods
             .borrowers()

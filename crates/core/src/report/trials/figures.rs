@@ -6,8 +6,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::dry_run::DryRun;
+use super::endpoint_loads;
 use super::regions::RegionalReport;
-use super::{endpoint_loads, summary};
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::MeasuredCapacity;
 use crate::decide::dead_pods::DeadPods;
@@ -190,10 +190,6 @@ impl ServiceFigures {
         &self.with_dead
     }
 
-    pub fn ports_differ(&self) -> bool {
-        self.ports.len() > 1
-    }
-
     /// The overload and in-zone share on the worst port.
     pub fn quality(&self) -> Option<Quality> {
         if !self.proxied {
@@ -248,13 +244,13 @@ impl ServiceFigures {
         }
 
         // A zone keeps as much of its traffic as it has of the endpoints.
-        let total = self.weights.iter().sum();
+        let shares = fractions(&self.weights);
         let in_zone = |port: &PortTraffic| {
-            let local = |(weight, count): (&u64, usize)| {
-                ratio(*weight, total) * ratio(count as u64, port.endpoints.len() as u64)
-            };
-            let located = port.located(self.weights.len());
-            self.weights.iter().zip(located).map(local).sum()
+            let all = port.endpoints.len() as u64;
+            let zones = shares.iter().zip(port.located(shares.len()));
+            zones
+                .map(|(share, own)| share * ratio(own as u64, all))
+                .sum()
         };
         let used = self
             .all_ready()
@@ -343,11 +339,6 @@ impl ServiceFigures {
         let zones = self.capacity.capacity.zones.iter();
         zones.enumerate().map(zone).collect()
     }
-
-    /// Describes the hints. `ending` completes the sentence of each port group.
-    pub fn summary(&self, ending: fn(&PortTraffic) -> String) -> String {
-        summary::summarize(&self.ports, &self.weights, &self.capacity, ending)
-    }
 }
 
 /// Whether a zone's share of the `other` weights is over a tenth, and over one percentage point, above its `planned` one:
@@ -368,6 +359,12 @@ pub(in crate::report) fn shares_differ(
         let rise = ratio(*weight, other_total) - planned_share;
         rise > (planned_share / 10.0).max(0.01)
     })
+}
+
+/// Each weight as a share of their sum.
+pub(in crate::report) fn fractions(weights: &[u64]) -> Vec<f64> {
+    let total = weights.iter().sum();
+    weights.iter().map(|weight| ratio(*weight, total)).collect()
 }
 
 fn count(endpoints: usize) -> u32 {

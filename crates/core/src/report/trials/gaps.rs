@@ -50,16 +50,12 @@ impl<'a> Gaps<'a> {
         } else if run.before.is_empty() && expects_slices {
             Some(Problem::NoSlices)
         } else if self.lacks_caller(run) {
-            Some(self.gap_of_callers())
+            match self.only_namespace {
+                Some(_) => Some(Problem::ForbiddenCaller),
+                None => Some(Problem::NoCallerSlices),
+            }
         } else {
             None
-        }
-    }
-
-    fn gap_of_callers(&self) -> Problem {
-        match self.only_namespace {
-            Some(_) => Problem::ForbiddenCaller,
-            None => Problem::NoCallerSlices,
         }
     }
 
@@ -86,11 +82,8 @@ impl<'a> Gaps<'a> {
         let Some(callers) = run.overall.callers() else {
             return false;
         };
-        if run
-            .snapshot
-            .service()
-            .is_some_and(|state| state.stored_weights().is_some())
-        {
+        let state = run.snapshot.service();
+        if state.is_some_and(|it| it.stored_weights().is_some()) {
             return false;
         }
 

@@ -1,7 +1,7 @@
 //! The findings about a pod behind a node port that is hinted only for other zones. `decide/own_zone.rs` has the rule.
 
 use crate::report::advice::Advice;
-use crate::report::advice::lending::{lends_a_pod, lent, would_lend};
+use crate::report::advice::lending::{lent, would_lend};
 use crate::report::advice::suggestion::Kind;
 
 const RISK: &str = "With Calico's eBPF mode or Cilium before 1.20, its node can then drop the traffic of a node port, a load \
@@ -19,7 +19,7 @@ pub(super) fn lent_pod(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn stored_lent_pod(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    if lends_a_pod(run) {
+    if advice.lends_a_pod() {
         return None;
     }
     let address = lent(run, &run.before)?;
@@ -33,7 +33,7 @@ pub(super) fn lending_remedy(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let mut suggestions = advice.suggestions.iter();
     let lending = suggestions.find(|it| would_lend(run, &it.hints))?;
-    if lends_a_pod(run) {
+    if advice.lends_a_pod() {
         return None;
     }
     let change = match lending.kind {

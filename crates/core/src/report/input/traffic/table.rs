@@ -113,10 +113,6 @@ impl TrafficTable {
         self.services.is_empty()
     }
 
-    pub(in crate::report) fn get(&self, service: &str) -> Option<&TrafficReport> {
-        Some(&self.bytes(service)?.report)
-    }
-
     pub(in crate::report) fn bytes(&self, service: &str) -> Option<&ServiceBytes> {
         self.services.get(service)
     }
