@@ -26,13 +26,14 @@ use std::sync::{Arc, LazyLock};
 use jiff::Timestamp;
 use serde::{Serialize, Serializer};
 
-pub use self::candidates::{Candidate, InZoneGain, may_be_candidate, traffic_distribution};
+pub use self::candidates::{Candidate, may_be_candidate, traffic_distribution};
 pub use self::caveats::Caveat;
 use self::caveats::PodCaveat;
 use self::demand::Demand;
 use self::history::Week;
 pub use self::history::WithoutHistory;
 use self::loss::Losses;
+pub use self::outlook::InZoneGain;
 use self::outlook::outlook;
 pub(crate) use self::peak_load::PeakLoad;
 use super::input::filter::Filter;

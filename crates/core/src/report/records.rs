@@ -1,6 +1,7 @@
 //! What is built for one Service: its rows, its full records, its patch and its exposures.
 
 pub(super) mod build;
+pub(super) mod category;
 pub(super) mod exposure;
 pub(crate) mod facts;
 pub(crate) mod filled_pods;

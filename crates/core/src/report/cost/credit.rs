@@ -6,7 +6,8 @@ use crate::cluster::store::Cluster;
 use crate::decide::fallback::Fallback;
 use crate::decide::traffic::quality;
 use crate::decide::{Snapshot, params_for};
-use crate::report::records::row::{Category, ServiceRow};
+use crate::report::records::category::Category;
+use crate::report::records::row::ServiceRow;
 use crate::settings::Settings;
 
 /// The in-zone share that the opted-in Service `namespace/name` would have without zonewise, under the same weights. `None`

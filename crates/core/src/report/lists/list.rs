@@ -10,8 +10,9 @@ use crate::planner::counts::ratio;
 use crate::report::cost::TrafficTotals;
 use crate::report::input::filter::Filter;
 use crate::report::input::traffic::TrafficTable;
+use crate::report::records::category::Category;
 use crate::report::records::full_row::has_uncertain_gain;
-use crate::report::records::row::{Category, ServiceRow};
+use crate::report::records::row::ServiceRow;
 use crate::report::trials::figures::QualityReport;
 use crate::words::in_percent;
 

@@ -14,7 +14,7 @@ use super::assumption::with_field;
 use super::demand::{Container, Demand};
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
-use super::outlook::{Protection, outlook};
+use super::outlook::{InZoneGain, Protection, outlook};
 use super::peak_load::{Fullness, usable_cores};
 use super::zoneless::require_zones;
 use super::{FULL, NetPreview, NoForecast, WithoutForecast, caveats};
@@ -43,16 +43,6 @@ pub struct Candidate {
     /// What the field would gain.
     #[serde(flatten)]
     pub gain: InZoneGain,
-}
-
-/// The share of the traffic that stays in its zone, if the zones send in proportion to their nodes.
-#[derive(Debug, Clone, Copy, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct InZoneGain {
-    /// Without hints.
-    pub in_zone_now: f64,
-    /// With `PreferSameZone`.
-    pub in_zone_after: f64,
 }
 
 /// Whether the Service `namespace/name` has pods in several zones, and neither hints nor a setting

@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use super::candidates::InZoneGain;
+use serde::Serialize;
+
 use crate::cluster::store::ServiceState;
 use crate::report::advice::findings::STAY_OPEN;
 use crate::report::advice::judge::MIN_CHANGE;
@@ -21,6 +22,16 @@ pub(in crate::report) struct Outlook {
     pub traffic_caveats: Vec<Cow<'static, str>>,
     /// Against no hints. `None` without a gain, or if no advice can be trusted.
     pub gain: Option<InZoneGain>,
+}
+
+/// The share of the traffic that stays in its zone, if the zones send in proportion to their nodes.
+#[derive(Debug, Clone, Copy, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct InZoneGain {
+    /// Without hints.
+    pub in_zone_now: f64,
+    /// With `PreferSameZone`.
+    pub in_zone_after: f64,
 }
 
 /// Whether the hints of the safety net would reach a Service's clients.

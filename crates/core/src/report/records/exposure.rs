@@ -5,7 +5,7 @@
 
 use serde::Serialize;
 
-use super::row::Category;
+use super::category::Category;
 use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{Location, SliceRecord};

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::row::Category;
+use super::category::Category;
 use crate::cluster::utilization::Pressure;
 use crate::load::judge::overload_limit::has_headroom;
 use crate::planner::reason::Reason;

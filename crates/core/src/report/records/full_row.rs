@@ -5,8 +5,9 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
+use super::category::Category;
 use super::facts::RowFacts;
-use super::row::{Category, ServiceRow};
+use super::row::ServiceRow;
 use crate::report::advice::findings::{
     BUSY_GAIN, DATA_PLANE, LENT_POD, ONE_MORE_POD, OPEN_CONNECTIONS, UNSEEN_OPT_IN,
 };

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::category::Category;
 use super::facts::{Labels, RowFacts};
 use super::full_row::FullRow;
 use super::patch::{ServicePatch, own_opt_in};
-use super::row::{Category, ServiceRow};
+use super::row::ServiceRow;
 use crate::decide::opt_in::OptInChange;
 use crate::load::Fit;
 use crate::planner::heuristic::Heuristic;
