@@ -301,6 +301,14 @@ fn an_ineligible_service_takes_nothing_from_its_neighbour() {
     let mut objects = cluster(&[("peers", &PODS), ("web", &PODS)]);
     objects.services[0]["spec"] = spec;
     let peers = json!({"bytesPerSecond": 6e6, "monthlySaving": 0, "monthlyCost": {"now": null}});
+    // The bytes of the shared pods may all pass the other Service, so the totals promise nothing.
+    assert_has(
+        &traffic(&objects, &six()),
+        &json!({"rows": [peers, alone["rows"][0]], "totals": {"monthlySaving": 0}}),
+    );
+
+    let follows_hints = json!({"recommend.zonewise.dev/follows-hints": "true"});
+    objects.services[1]["metadata"]["annotations"] = follows_hints;
     assert_has(
         &traffic(&objects, &six()),
         &json!({"rows": [peers, alone["rows"][0]], "totals": alone["totals"]}),
