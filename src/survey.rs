@@ -1,4 +1,4 @@
-//! The one reader of the commands. It collects the facts that a [`Survey`] refers to.
+//! Collects and owns the facts that a command's [`Survey`] refers to.
 //!
 //! A command reads what it needs and may read. Any other fact stays unknown.
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::{Args as _, FromArgMatches as _};
 
+use super::given::is_given;
 use super::traffic_distribution::TrafficDistribution;
 use super::values;
 use crate::strip::opt_ins::OptInFlags;
@@ -153,6 +154,13 @@ impl OptInArgs {
 }
 
 impl DecisionArgs {
+    /// Whether the user has set any of these flags.
+    pub(super) fn is_any_given() -> bool {
+        let command = Self::augment_args(clap::Command::new("decisions"));
+        let mut flags = command.get_arguments();
+        flags.any(|flag| is_given(flag.get_id().as_str()))
+    }
+
     /// As the chart sets them by default.
     pub(super) fn of_chart() -> Self {
         let command = Self::augment_args(clap::Command::new("chart"));

@@ -115,6 +115,20 @@ pub(super) struct ExplainArgs {
     price: PriceArgs,
     #[arg(skip)]
     invocation: Invocation,
+    #[arg(skip)]
+    given: GivenFlags,
+}
+
+/// Which flags the user has set, as opposed to their defaults.
+#[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
+struct GivenFlags {
+    safety_net: bool,
+    /// `--traffic-distribution` or `--target-cpu-utilization`.
+    target: bool,
+    weights_from: bool,
+    /// Any flag that changes a decision. `recommend` has none of these.
+    decisions: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
@@ -195,8 +209,14 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     let names = args.files.take_names(selection::is_name);
     args.invocation = Invocation::read(matches, &names);
     args.services.selection.add_names(names);
+    args.given = GivenFlags {
+        safety_net: is_given("safety_net"),
+        target: is_given("traffic_distribution") || is_given("target_cpu_utilization"),
+        weights_from: is_given("weights_from"),
+        decisions: DecisionArgs::is_any_given(),
+    };
     // The preview has no answer without metrics, so it waits as long as for any other list.
-    if is_given("safety_net") && !is_given("metrics_timeout") {
+    if args.given.safety_net && !is_given("metrics_timeout") {
         args.metrics_timeout = PAGE_TIMEOUT;
     }
     let args = &args;
@@ -256,6 +276,7 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let shows_rows = !args.wants_only_preview(&filter);
     let shows_actions = shows_rows
         && !filter.gains
+        && !args.given.decisions
         && !matches!(args.output, ExplainOutput::Patch | ExplainOutput::Slices)
         && view.can_recommend(&filter);
     if is_preview || shows_actions {

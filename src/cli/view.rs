@@ -26,6 +26,7 @@ use super::selection::SelectionArgs;
 use crate::check::data_plane::Detection;
 use crate::survey::Surveyor;
 use crate::survey::metrics::{Purpose, reads_all_limits};
+use crate::warning::warn;
 use zonewise_client::api::Progress;
 use zonewise_client::prometheus::peaks::{self, Peaks};
 use zonewise_client::samples::metrics_api::MetricsApi;
@@ -34,8 +35,8 @@ use zonewise_core::cluster::signs::ProxiedServices;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Writer;
 use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{NetInstallation, Recommendation};
-use zonewise_core::report::{Filter, Price, SourceObjects};
+use zonewise_core::internal::{NetInstallation, Recommendation, Recommended};
+use zonewise_core::report::{Category, Depth, Filter, Price, SourceObjects};
 
 /// The arguments that say what to read.
 pub(super) struct Request<'a> {
@@ -265,14 +266,22 @@ impl View {
         self.surveyor.peaks = self.peaks(filter).await.into();
     }
 
-    /// Whether the samples are those that `recommend` would have for the selected Services.
+    /// Whether a selected Service may lack hints, and the samples are those of `recommend`.
     pub(super) fn can_recommend(&self, filter: &Filter) -> bool {
-        let has_limits = self.files().is_some() || reads_all_limits(&self.surveyor.cluster, filter);
-        self.surveyor.sampling.is_some() && has_limits
+        let survey = self.surveyor.survey(None);
+        let has_limits = self.files().is_some() || reads_all_limits(survey.cluster, filter);
+        if survey.sampling.is_none() || !has_limits {
+            return false;
+        }
+        let selected = filter.services(survey.cluster).into_iter();
+        let mut rows = selected.flat_map(|name| survey.rows(&name, Depth::Decisions));
+        rows.any(|it| {
+            it.changes || matches!(it.category, Category::NotOptedIn | Category::Stripped)
+        })
     }
 
     /// Lets the reports repeat what `recommend` says. Without an installation, that command assumes
-    /// the chart's defaults, whatever the flags of this one are.
+    /// the chart's defaults.
     pub(super) fn ask_recommend(&mut self, filter: &Filter) {
         let mut advisor = self.surveyor.clone();
         if self.installed.is_none() {
@@ -285,6 +294,11 @@ impl View {
         }
         advisor.measure(filter);
         let actions = Recommendation::without_names(&advisor.survey(Some(&self.source())), filter);
+        if let Some(problem) = advisor.peaks.problem()
+            && actions.values().any(Recommended::has_action)
+        {
+            warn(&format!("the actions may miss the week's peak: {problem}"));
+        }
         self.surveyor.recommended = Some(actions);
     }
 

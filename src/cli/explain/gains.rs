@@ -94,7 +94,7 @@ impl ExplainArgs {
         let is_uncertain =
             |row: &FullRow| row.overlap_command().is_some() && has_uncertain_gain(row);
         if selected.iter().any(is_uncertain) {
-            let text = "A patch leaves out the Services whose traffic may not follow hints, whose connections stay open, or \
+            let text = "A patch leaves out the Services whose own traffic may not follow hints, whose connections stay open, or \
                         whose pods would be busy.";
             render::wrapped(out, render::DIM, text)?;
         }

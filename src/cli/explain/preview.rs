@@ -10,10 +10,9 @@ use std::io::{self, Write};
 
 pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
-use crate::cli::given::is_given;
 use crate::cli::render::{self, by_text};
 use crate::cli::view::View;
-use zonewise_core::internal::{NetInstallation, NetPreview, WithoutForecast};
+use zonewise_core::internal::{NetInstallation, NetPreview, Survey, WithoutForecast};
 use zonewise_core::report::Filter;
 use zonewise_core::settings::WeightsFrom;
 use zonewise_core::words;
@@ -29,18 +28,16 @@ const BY_SAMPLE: &str = "Headroom is that in one sample, so take it at the peak.
 impl ExplainArgs {
     /// Whether the user asks what the safety net would do, and not what an installation does.
     fn has_net_flag(&self) -> bool {
-        is_given("safety_net") && self.decisions.cluster_options().safety_net
+        self.given.safety_net && self.decisions.cluster_options().safety_net
     }
 
     /// Returns whether the flags ask for a preview, and gives the `view` what that assumes.
     pub(super) fn prepare_preview(&self, view: &mut View) -> bool {
         let surveyor = &mut view.surveyor;
-        let has_target_flag =
-            is_given("traffic_distribution") || is_given("target_cpu_utilization");
-        let by_target = has_target_flag && surveyor.settings.traffic_distribution.is_some();
+        let by_target = self.given.target && surveyor.settings.traffic_distribution.is_some();
         let has_target = surveyor.cluster.options().cpu_target.share().is_some();
         // A CPU target needs the load loop, which the chart turns on.
-        if by_target && has_target && !is_given("weights_from") && view.installed.is_none() {
+        if by_target && has_target && !self.given.weights_from && view.installed.is_none() {
             surveyor.settings.weights_from = WeightsFrom::Load;
         }
         let is_asked = by_target || self.has_net_flag();
@@ -54,11 +51,13 @@ impl ExplainArgs {
     /// leader would have stored.
     pub(super) fn preview(&self, view: &mut View, filter: &Filter) -> NetPreview {
         let seeks_candidates = self.has_net_flag() && view.surveyor.platform.field.is_some();
-        let mut preview = NetPreview::new(
-            &view.surveyor.survey(Some(&view.source())),
-            filter,
-            seeks_candidates,
-        );
+        // The preview is the same whether or not the output shows bytes.
+        let source = view.source();
+        let survey = Survey {
+            traffic: None,
+            ..view.surveyor.survey(Some(&source))
+        };
+        let mut preview = NetPreview::new(&survey, filter, seeks_candidates);
         preview.history_problem = view.surveyor.peaks.problem().map(ToString::to_string);
         view.surveyor.cluster = preview.after_window(&view.surveyor.cluster).into();
         preview

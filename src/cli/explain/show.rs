@@ -14,9 +14,10 @@ use crate::cli::view::bytes::ByteStatus;
 use crate::cli::view::input::InputReport;
 use crate::cli::{Failure, ignore_closed_pipe, render};
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::{FullRow, NetPreview, Survey, command_totals};
+use zonewise_core::internal::{FullRow, NetPreview, Survey, command_totals, recommended_of_record};
 use zonewise_core::report::{
-    CapacityReport, Depth, Filter, FullRecord, Report, ServicePatch, ServiceRow, Sort, Totals,
+    CapacityReport, Category, Depth, Filter, FullRecord, Report, ServicePatch, ServiceRow, Sort,
+    Totals,
 };
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -272,6 +273,9 @@ impl ExplainArgs {
         if basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {
             render::without_bytes(out, &report.services)?;
         }
+        if report.services.iter().any(may_get_action) {
+            self.point_to_recommend(out)?;
+        }
         Ok(())
     }
 
@@ -280,6 +284,16 @@ impl ExplainArgs {
             Some(sort) => sort,
             None if self.is_text() => Sort::Problems,
             None => Sort::Name,
+        }
+    }
+}
+
+/// Whether `recommend` has an action for the Service, or may have one with metrics.
+fn may_get_action(record: &FullRecord) -> bool {
+    match recommended_of_record(record) {
+        Some(recommended) => recommended.has_action(),
+        None => {
+            record.row.category == Category::NotOptedIn && record.row.opt_in_command().is_some()
         }
     }
 }

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use super::safety_net::is_relative;
 use super::{BOLD, CYAN, Indent, PLAIN, figures, paragraph, traffic};
+use zonewise_core::internal::recommended_of_record;
 use zonewise_core::report::FullRecord;
 use zonewise_core::words::{printable, sentence};
 
@@ -18,6 +19,10 @@ pub(super) fn goal(service: &FullRecord) -> &'static str {
 
 pub(super) fn placement(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     if let Some(placement) = &service.row.placement {
+        // Once `recommend` has answered, the report names no other mode.
+        if placement.needs_overlap && recommended_of_record(service).is_some() {
+            return Ok(());
+        }
         let text = sentence(&placement.summary);
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
     } else if service.row.lacks_ceiling() && !service.placement_steps.is_empty() {

@@ -10,7 +10,6 @@ use super::{
     decision_style, exact_share, figures, heuristic, length, notes, paragraph, safety_net,
     service_name, traffic, width,
 };
-use crate::cli::shell_line;
 use zonewise_core::decide::Verdict;
 use zonewise_core::internal::{
     has_unseen_opt_in, ignored_hints_caveat, lends_a_pod, net_of_record, omits_threshold,
@@ -88,14 +87,22 @@ fn cause_and_figures(out: &mut impl Write, service: &FullRecord) -> io::Result<(
 }
 
 fn advice(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
-    let recommended = recommended_of_record(service);
-    if let Some(recommended) = recommended {
+    let mut is_answered = false;
+    if let Some(recommended) = recommended_of_record(service) {
         let text = format!("zonewise {}. {}", recommended.brief(), recommended.message);
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
-        if recommended.has_action() {
-            return point_to_recommend(out, service, "To get the change and its caveats, run:");
-        }
+        is_answered = recommended.has_action() || recommended.is_warning;
     }
+    if !is_answered {
+        changes(out, service)?;
+    }
+    if let Some(demand) = &service.demand {
+        traffic::demand(out, demand)?;
+    }
+    Ok(())
+}
+
+fn changes(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
     let placement_first = service.row.lacks_ceiling();
     if placement_first {
@@ -108,26 +115,7 @@ fn advice(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     if !placement_first {
         placement(out, service)?;
     }
-    if let Some(demand) = &service.demand {
-        traffic::demand(out, demand)?;
-    }
-    if recommended.is_none()
-        && service.row.opt_in_command().is_some()
-        && service.row.category == Category::NotOptedIn
-    {
-        point_to_recommend(
-            out,
-            service,
-            "With metrics, this chooses the best safe mode:",
-        )?;
-    }
     Ok(())
-}
-
-fn point_to_recommend(out: &mut impl Write, service: &FullRecord, text: &str) -> io::Result<()> {
-    paragraph(out, PLAIN, Indent::BLOCK, text)?;
-    let line = shell_line(&["zonewise", "recommend", &service.row.key()]);
-    command(out, "    ", &line, width())
 }
 
 /// Prints the measured load, the effect of the decision, the opt-in, and whether the decision is applied.

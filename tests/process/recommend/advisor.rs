@@ -14,16 +14,17 @@ fn compare(run: impl Fn(&str) -> String) -> BTreeSet<String> {
     let list = run("explain -A");
     let mut actions = BTreeSet::new();
     for record in records["services"].as_array().unwrap() {
-        if record["reason"] != "NotOptedIn" && record["category"] != "Stripped" {
-            assert!(record["recommended"].is_null(), "{record}");
-            continue;
-        }
         let [namespace, name] = ["namespace", "name"].map(|key| record[key].as_str().unwrap());
         let mut entries = advice["services"].as_array().unwrap().iter();
         let entry = entries
             .find(|it| it["namespace"] == namespace && it["name"] == name)
             .unwrap();
-        if record["recommended"].is_null() {
+        let is_warning = entry["reason"] == "set a spread first";
+        if record["reason"] != "NotOptedIn" && record["category"] != "Stripped" && !is_warning {
+            assert!(record["recommended"].is_null(), "{record}");
+            continue;
+        }
+        if record["recommended"].is_null() && !is_warning {
             // It has chosen its heuristic, and neither command suggests another.
             assert_eq!(
                 [&record["category"], &entry["action"]],
@@ -49,7 +50,9 @@ fn compare(run: impl Fn(&str) -> String) -> BTreeSet<String> {
             "{row}\n{long}"
         );
         assert_eq!(row.contains("Overlap"), action == "Overlap", "{row}");
-        assert!(!long.contains("use Overlap"), "{long}");
+        for other_advice in ["use Overlap", "Overlap would take", "with Overlap would"] {
+            assert!(!long.contains(other_advice), "{long}");
+        }
         actions.insert(action.to_owned());
     }
     actions
@@ -150,7 +153,28 @@ fn without_a_sample_the_long_form_keeps_its_command_and_names_recommend() {
     assert!(stdout(&list).contains("100% in zone is possible: zonewise recommend shop/web"));
     assert!(!stdout(&list).contains("Overlap"), "{list:?}");
     let long = folder.run("explain shop/web -f a");
-    for command in ["kubectl annotate", "zonewise recommend shop/web"] {
+    for command in ["kubectl annotate", "zonewise recommend -f a shop/web"] {
         assert!(stdout(&long).contains(command), "{long:?}");
+    }
+}
+
+#[test]
+fn explain_repeats_the_warning_about_unsafe_first_hints() {
+    let auto = Workload::new("shop/web", [2, 2, 2], 600).annotated(TOPOLOGY_MODE, "Auto");
+    let folder = cluster(&[], &[auto]);
+    for line in ["explain -A -f a", "explain shop/web -f a"] {
+        let output = folder.run(line);
+        let warning = "recommend: no action (set a spread first)";
+        assert!(stdout(&output).contains(warning), "{output:?}");
+    }
+}
+
+#[test]
+fn flags_that_recommend_lacks_leave_the_choice_to_that_command() {
+    let folder = cluster(&[], &[quiet("shop/web")]);
+    for flag in ["--mode=Observe", "--threshold=50%"] {
+        let list = folder.run(&format!("explain -A -f a {flag}"));
+        let pointer = "is possible: zonewise recommend shop/web";
+        assert!(stdout(&list).contains(pointer), "{list:?}");
     }
 }

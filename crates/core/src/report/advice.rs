@@ -35,7 +35,7 @@ mod suggestion;
 use std::sync::Arc;
 
 use self::demand::{AssumedDemand, Clients, MIN_COVERAGE};
-use self::findings::{DATA_PLANE, Finding, RULES, Severity};
+use self::findings::{BUSY_GAIN, DATA_PLANE, Finding, RULES, Severity};
 use self::judge::{ChangeVerdict, Source};
 use self::overload::{Overload, overloaded_region};
 use self::propose::{Proposer, may_have_remedy};
@@ -108,6 +108,8 @@ pub(super) struct Advice<'a> {
     steps: Vec<Step>,
     step_by_bytes: Option<Step>,
     findings: Vec<Finding>,
+    /// What `recommend` says, if that takes the place of the advice on the mode.
+    pub recommended: Option<&'a Recommended>,
 }
 
 impl<'a> Advice<'a> {
@@ -140,6 +142,7 @@ impl<'a> Advice<'a> {
             steps: Vec::new(),
             step_by_bytes: None,
             findings: Vec::new(),
+            recommended: None,
         };
         // With incomplete files or without a ready endpoint, there are no figures to base advice on.
         if run.gap.is_some() || measurements.lacks_slice || after.ready == 0 {
@@ -170,6 +173,18 @@ impl<'a> Advice<'a> {
             });
         }
         advice
+    }
+
+    /// Leaves the choice of the mode to `recommend` if the Service has no hints. `is_stripped` if it is opted in, and gets none.
+    pub fn defer_to(&mut self, recommended: &'a Recommended, is_stripped: bool) {
+        let lacks_mode = self.run.overall.reason == Some(Reason::NotOptedIn);
+        // A Service that has chosen its heuristic needs the action only in place of another mode.
+        let may_switch = is_stripped && (self.offers_overlap() || recommended.has_action());
+        if lacks_mode || may_switch || recommended.is_warning {
+            self.recommended = Some(recommended);
+            // The action has its own judgement of the pods' CPU.
+            self.findings.retain(|it| it.rule.code != BUSY_GAIN);
+        }
     }
 
     /// Tries the changes, and sorts them into accepted and rejected ones.
@@ -610,7 +625,8 @@ impl<'a> Advice<'a> {
 
     /// The advice in a few words. `needs_hints` if the Service is opted in and gets none. If
     /// `recommend` has chosen its mode, the advice names no other.
-    pub fn brief(&self, needs_hints: bool, is_chosen: bool) -> Option<String> {
+    pub fn brief(&self, needs_hints: bool) -> Option<String> {
+        let is_chosen = self.recommended.is_some();
         let mut advised: Vec<_> = self.for_hints().filter(|it| self.is_advised(it)).collect();
         advised.retain(|it| !is_chosen || it.kind != Kind::Overlap);
         // Any way out of an overload is worth naming, even one that keeps less traffic in its zone.

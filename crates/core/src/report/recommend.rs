@@ -164,6 +164,7 @@ impl Recommendation {
                 reason: service.reason,
                 message: service.message,
                 in_zone_share: service.in_zone.map(|it| it.end),
+                is_warning: service.why_no_action == Some(WhyNoAction::UnsafeSettings),
             };
             all.insert(key, recommended);
         }
@@ -186,7 +187,9 @@ impl Recommendation {
         // 2. Put the largest first, because those get the rewrites that the limit allows.
         let weights = Weights::of(&survey, &choices);
         weights.rank(&survey, &mut choices);
-        limit_rewrites(&mut choices, survey.rewrites_when_decided().into());
+        if choices.iter().any(|it| it.verdict.added_rewrites > 0) {
+            limit_rewrites(&mut choices, survey.rewrites_when_decided().into());
+        }
 
         Self {
             totals: StepTotals::of(&survey, &weights, &choices),

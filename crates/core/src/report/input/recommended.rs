@@ -22,6 +22,9 @@ pub struct Recommended {
     pub message: String,
     /// The traffic in zone in the end.
     pub in_zone_share: Option<f64>,
+    /// Whether it warns that the first hints of the Service's own opt-in could fill a pod.
+    #[serde(skip)]
+    pub is_warning: bool,
 }
 
 impl Recommended {

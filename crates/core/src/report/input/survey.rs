@@ -1,7 +1,7 @@
 //! The one input of every report: a cache, and all that is known about it.
 //!
 //! A new fact is a field of [`Survey`], with a value that says "unknown". The type has no default,
-//! so no caller builds until it says what it knows.
+//! so neither the commands' reader nor the server builds until it says what it knows.
 
 use std::sync::Arc;
 

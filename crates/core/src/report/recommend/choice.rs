@@ -71,7 +71,7 @@ pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, is_named: bool) -> Op
         && choice.verdict.action != Action::None
         && let Some(reason) = other_owner(name, &state)
     {
-        let message = "Its owner would revert a change. To get an action anyway, name it.";
+        let message = "Its owner would revert a change. To get an action anyway, run recommend with its name.";
         choice.verdict = ActionVerdict::hindered(WhyNoAction::OtherOwner, reason, message);
     }
     Some(choice)

@@ -38,7 +38,8 @@ impl Choice {
         }
         if !is_named {
             self.if_overruled = overruled.in_zone();
-            self.verdict.message += " That is a guess. To get an action anyway, name the Service.";
+            self.verdict.message +=
+                " That is a guess. To get an action anyway, run recommend with its name.";
             return self;
         }
         let verdict = &mut overruled.verdict;

@@ -46,17 +46,16 @@ impl Survey<'_> {
 
     /// [`rewrites_when_decided`] for the whole cluster.
     pub fn rewrites_when_decided(&self) -> u32 {
-        let names = self.cluster.service_names();
-        let rows: Vec<_> = names
-            .iter()
-            .flat_map(|it| self.rows(it, Depth::Decisions))
-            .collect();
-        rewrites_when_decided(self.cluster.all_rewrites().slices, &rows)
+        let mut total = self.cluster.all_rewrites().slices;
+        for name in self.cluster.service_names() {
+            total = rewrites_when_decided(total, &self.rows(&name, Depth::Decisions));
+        }
+        total
     }
 
     /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
     pub(in crate::report) fn analyze<'r>(
-        &self,
+        &'r self,
         run: &'r DryRun<'r>,
         depth: Depth,
     ) -> ServiceAnalysis<'r> {

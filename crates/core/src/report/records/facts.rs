@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use super::category::Category;
 use crate::cluster::utilization::Pressure;
 use crate::load::judge::overload_limit::has_headroom;
-use crate::planner::reason::Reason;
 use crate::report::advice::Advice;
 use crate::report::facts::measured::MeasuredReport;
 use crate::report::input::recommended::Recommended;
@@ -31,7 +30,7 @@ pub struct RowFacts {
     /// Whether the measured load is above the threshold, but every pod is known to have headroom.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub uneven: bool,
-    /// `None` unless the Service gets no hints, and the command has a sample.
+    /// `None` unless the advice defers to `recommend`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recommended: Option<Box<Recommended>>,
     /// For readers of the JSON.
@@ -51,16 +50,8 @@ impl RowFacts {
         advice: &Advice<'_>,
         net: Option<NetReport>,
         measured: Option<&MeasuredReport>,
-        mut recommended: Option<&Recommended>,
         category: Category,
     ) -> Self {
-        // A Service that has chosen its heuristic needs the action only in place of another mode.
-        let may_switch =
-            advice.offers_overlap() || recommended.is_some_and(Recommended::has_action);
-        let lacks_mode = run.overall.reason == Some(Reason::NotOptedIn);
-        if !(lacks_mode || category == Category::Stripped && may_switch) {
-            recommended = None;
-        }
         // In these categories, the row's reason would not name a fault in the objects.
         let hides_flaws = matches!(
             category,
@@ -76,7 +67,7 @@ impl RowFacts {
             added_rewrites: AddedRewrites::of(run, advice),
             safety_net: net.map(Box::new),
             uneven: is_above_threshold && run.cpu.pods.is_some_and(has_headroom),
-            recommended: recommended.cloned().map(Box::new),
+            recommended: advice.recommended.cloned().map(Box::new),
             labels: Labels::default(),
             pressure: run.cpu.pods.and_then(|it| it.pressure),
             has_hint_problem: has_hint_problem(run, advice, category),

@@ -78,7 +78,7 @@ pub fn net_of_record(record: &FullRecord) -> Option<&NetReport> {
     record.safety_net.as_deref()
 }
 
-/// `None` unless the Service gets no hints, and the command has a sample.
+/// `None` unless the advice defers to `recommend`.
 pub fn recommended_of_record(record: &FullRecord) -> Option<&Recommended> {
     record.recommended.as_deref()
 }

@@ -24,7 +24,7 @@ use crate::report::trials::dry_run::DryRun;
 use crate::report::trials::figures::{QualityReport, ServiceFigures};
 use crate::report::trials::gaps;
 use crate::settings::Mode;
-use crate::words::Keyword;
+use crate::words::{Keyword, count};
 
 /// The decision for a Service's endpoints of one address type, and its effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -194,7 +194,14 @@ impl ServiceRow {
             placement: advice.placement().map(Box::new),
             doubts: advice.caveats(),
         };
-        details.why = why(run, &details, facts, advice, is_overloaded);
+        details.why = why(
+            run,
+            &details,
+            facts,
+            advice,
+            is_overloaded,
+            after.dead_pods(),
+        );
 
         // The decision and its figures would rest on what the files lack.
         if let Some(gap) = run.gap {
@@ -386,6 +393,7 @@ fn why(
     facts: &RowFacts,
     advice: &Advice<'_>,
     is_overloaded: bool,
+    dead_pods: usize,
 ) -> String {
     let net = facts.safety_net.as_ref().map(|net| net.brief());
     let mut parts = Vec::from_iter(net.as_deref());
@@ -399,7 +407,7 @@ fn why(
     }
 
     let recommended = facts.recommended.as_deref();
-    let brief = advice.brief(row.category == Category::Stripped, recommended.is_some());
+    let brief = advice.brief(row.category == Category::Stripped);
     let action = recommended.map(Recommended::brief);
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
@@ -415,6 +423,10 @@ fn why(
     }
 
     parts.extend(facts.flaw.map(ObjectFault::brief));
+    let dead = count(dead_pods, "dead pod");
+    if dead_pods > 0 {
+        parts.push(&dead);
+    }
 
     if row.loses_by_decision() {
         parts.push("less stays in zone");

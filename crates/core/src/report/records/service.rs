@@ -128,28 +128,24 @@ pub(in crate::report) struct ServiceAnalysis<'a> {
 impl<'a> ServiceAnalysis<'a> {
     pub fn new(
         run: &'a DryRun<'a>,
-        measurements: Measurements<'_>,
+        measurements: Measurements<'a>,
         evidence: Evidence,
         traffic: Option<&TrafficTable>,
         depth: Depth,
     ) -> Self {
         let now = ServiceFigures::now(run);
         let after = ServiceFigures::after(run);
-        let advice = Advice::new(run, (&now, &after), &measurements, depth);
+        let mut advice = Advice::new(run, (&now, &after), &measurements, depth);
         let (measured, fit) = match measurements.load {
             Some(load) => (Some(load.report), load.fit),
             None => (None, None),
         };
         let category = Category::of(run, after.ready);
+        if let Some(recommended) = measurements.recommended {
+            advice.defer_to(recommended, category == Category::Stripped);
+        }
         let net = NetReport::of(run, now.ready, evidence, || advice.mesh());
-        let mut facts = RowFacts::of(
-            run,
-            &advice,
-            net,
-            measured.as_ref(),
-            measurements.recommended,
-            category,
-        );
+        let mut facts = RowFacts::of(run, &advice, net, measured.as_ref(), category);
         let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
         facts.labels = Labels {
             preview: row.is_preview(),

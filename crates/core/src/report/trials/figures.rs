@@ -182,6 +182,12 @@ impl ServiceFigures {
         }
     }
 
+    /// The most dead endpoints behind one port group.
+    pub fn dead_pods(&self) -> usize {
+        let counts = self.dead.iter().map(|port| port.endpoints.len());
+        counts.max().unwrap_or(0)
+    }
+
     /// The port groups as kube-proxy sees them, in the order of `ports`.
     pub fn all_ready(&self) -> &[PortTraffic] {
         if self.with_dead.is_empty() {
