@@ -143,8 +143,8 @@ pub(super) fn check<'a>(
     }
 
     // Without the pods' resources, a load above the average says nothing of the headroom that they have.
-    let unjudged = basis.preview.iter().flat_map(|it| &it.not_judged);
-    let unread = unjudged.filter(|it| it.reason == NoForecast::Resources);
+    let without_forecast = basis.preview.iter().flat_map(|it| &it.not_judged);
+    let unread = without_forecast.filter(|it| it.reason == NoForecast::Resources);
     let unread: BTreeSet<&str> = unread.map(|it| &*it.service).collect();
     let mut unchecked = BTreeSet::new();
     for row in rows.clone() {

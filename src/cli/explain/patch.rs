@@ -35,7 +35,7 @@ pub(super) struct Entry<'a> {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 enum LeftOut {
     #[strum(to_string = "Traffic may not follow hints")]
-    Doubted,
+    HasCaveat,
     #[strum(to_string = "Connections may stay open, and hints can't move them")]
     Lasting,
     #[strum(to_string = "CPU may not be what limits the pods")]
@@ -62,7 +62,7 @@ pub(super) struct PatchFile<'a> {
 }
 
 impl<'a> PatchFile<'a> {
-    /// Takes at most `limit` steps. Unless the Services `are_named`, it takes only gains that are not doubted.
+    /// Takes at most `limit` steps. Unless the Services `are_named`, it takes only gains without a caveat.
     pub(super) fn new(patches: &'a [ServicePatch], are_named: bool, limit: Option<usize>) -> Self {
         let mut file = Self::default();
         // Both address types of a Service share its annotations.
@@ -90,7 +90,7 @@ impl<'a> PatchFile<'a> {
             } else if has_device(row) {
                 file.left_out.insert((LeftOut::WithDevice, row.key()));
             } else if row.may_bypass_hints() {
-                file.left_out.insert((LeftOut::Doubted, row.key()));
+                file.left_out.insert((LeftOut::HasCaveat, row.key()));
             } else {
                 file.left_out.insert((LeftOut::Lasting, row.key()));
             }

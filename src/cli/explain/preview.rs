@@ -78,7 +78,7 @@ impl ExplainArgs {
         is_alone: bool,
     ) -> io::Result<()> {
         let preview = candidates.preview;
-        let mut warnings = unjudged(
+        let mut warnings = without_forecast(
             "Not enough data",
             &preview.not_judged,
             !self.files.is_empty(),
@@ -170,7 +170,7 @@ fn method(preview: &NetPreview) -> &'static str {
 }
 
 /// Names the Services after a `label`, in one paragraph for each cause.
-fn unjudged(label: &str, all: &[WithoutForecast], is_from_files: bool) -> Vec<String> {
+fn without_forecast(label: &str, all: &[WithoutForecast], is_from_files: bool) -> Vec<String> {
     let causes = all
         .iter()
         .map(|it| (it.reason.cause(is_from_files), &*it.service));

@@ -57,8 +57,8 @@ fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
         "opted out"
     } else if reason == Some(ReasonName::OtherHeuristic) {
         "topology-mode names another implementation"
-    } else if let Some(flaw) = row.facts.flaw {
-        flaw.brief()
+    } else if let Some(fault) = row.facts.fault {
+        fault.brief()
     } else if row.ready_endpoints == 0 {
         "no port has a ready endpoint"
     } else if !capacity.usable {

@@ -1,4 +1,4 @@
-//! How many pods the traffic of a Service needs at its CPU target, or at the safety net's mark.
+//! How many pods the traffic of a Service needs at its CPU target, or at that of the safety net.
 //!
 //! Unlike a threshold, this stays true when pods come and go. Example: the traffic needs three pods. Of six, the busiest may
 //! then be 100 % above the average, and of four, 33 %.

@@ -255,7 +255,7 @@ fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
             );
             choice.verdict = ActionVerdict {
                 assumes_one_thread: choice.verdict.assumes_one_thread,
-                ..ActionVerdict::hindered(WhyNoAction::RewriteLimit, "limit on rewrites", message)
+                ..ActionVerdict::held_back(WhyNoAction::RewriteLimit, "limit on rewrites", message)
             };
         } else {
             total += added;

@@ -104,11 +104,15 @@ impl Evidence {
                 // The leader can tell new pods from a source that fails, and `facts` has its answer.
                 Err(Silence::MissingSamples { .. } | Silence::StaleSamples) => {
                     if load.is_one_sample {
-                        facts.lack = Some(SampleProblem::NoMetrics);
+                        facts.sample_problem = Some(SampleProblem::NoMetrics);
                     }
                 }
-                Err(Silence::UnevenPorts) => facts.lack = Some(SampleProblem::UnevenPorts),
-                Err(Silence::UncountedZone) => facts.lack = Some(SampleProblem::UncountedZone),
+                Err(Silence::UnevenPorts) => {
+                    facts.sample_problem = Some(SampleProblem::UnevenPorts)
+                }
+                Err(Silence::UncountedZone) => {
+                    facts.sample_problem = Some(SampleProblem::UncountedZone)
+                }
                 Err(Silence::Idle) => is_measured = true,
                 // A command that can't read pods does not know whether the leader can.
                 Ok(_) => is_measured |= !load.is_one_sample,
@@ -211,7 +215,11 @@ impl NetReport {
             report.cause = Some(obstacle.cause.into());
             report.effect = Some(obstacle.effect);
             report.message = obstacle
-                .message(run, evidence.facts.lack, report.borrowing.as_deref())
+                .message(
+                    run,
+                    evidence.facts.sample_problem,
+                    report.borrowing.as_deref(),
+                )
                 .into();
             report.remedy = Some(obstacle.remedy.into());
         } else if ready < 2 && evidence.facts.installation.health != Health::Unknown {

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde_json::json;
 
-use super::{BY_HISTORY, BY_SAMPLE, unjudged};
+use super::{BY_HISTORY, BY_SAMPLE, without_forecast};
 use crate::cli::explain::{ExplainArgs, ExplainOutput, patch};
 use crate::cli::view::View;
 use crate::cli::{render, warn};
@@ -143,7 +143,7 @@ impl Candidates<'_> {
     fn notes(&self) -> Vec<String> {
         let preview = self.preview;
         let is_from_files = !self.args.files.is_empty();
-        let mut notes = unjudged(
+        let mut notes = without_forecast(
             "Headroom unknown",
             &preview.candidates_not_judged,
             is_from_files,

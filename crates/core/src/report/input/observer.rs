@@ -45,7 +45,7 @@ pub struct HoldReport {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ReplicaFacts {
     /// What the leader could not read in its last window.
-    pub lack: Option<SampleProblem>,
+    pub sample_problem: Option<SampleProblem>,
     /// When the replica saw the present rescue begin.
     pub borrowing_since: Option<Timestamp>,
     /// A command knows a part of this too.

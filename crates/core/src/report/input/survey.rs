@@ -137,7 +137,7 @@ impl Observer<'_> {
     pub(in crate::report) fn facts(self, service: &str) -> ReplicaFacts {
         match self {
             Self::Command(installation) => ReplicaFacts {
-                lack: None,
+                sample_problem: None,
                 borrowing_since: None,
                 installation,
             },

@@ -72,7 +72,7 @@ pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, is_named: bool) -> Op
         && let Some(reason) = other_owner(name, &state)
     {
         let message = "Its owner would revert a change. To get an action anyway, run recommend with its name.";
-        choice.verdict = ActionVerdict::hindered(WhyNoAction::OtherOwner, reason, message);
+        choice.verdict = ActionVerdict::held_back(WhyNoAction::OtherOwner, reason, message);
     }
     Some(choice)
 }
@@ -117,7 +117,7 @@ struct Subject<'a> {
 impl Subject<'_> {
     fn verdict(&self) -> ActionVerdict {
         if self.row.reason_name() == Some(ReasonName::IncompleteInput) {
-            return ActionVerdict::hindered(WhyNoAction::NoData, NO_DATA, sentence(&self.row.why));
+            return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, sentence(&self.row.why));
         }
         if !self.snapshot.capacity().isolation.is_empty() {
             let message = "The load during an isolation says nothing about the usual one.";
@@ -218,10 +218,10 @@ impl Subject<'_> {
         format!("{sentences} zonewise explain {} says more.", self.name)
     }
 
-    fn lacks_data(&self, unknown: &NoForecast) -> ActionVerdict {
-        let cause = unknown.cause(self.survey.platform.is_from_files);
+    fn lacks_data(&self, why: &NoForecast) -> ActionVerdict {
+        let cause = why.cause(self.survey.platform.is_from_files);
         let message = format!("Its headroom is unknown, because {cause}.");
-        ActionVerdict::hindered(WhyNoAction::NoData, NO_DATA, message)
+        ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, message)
     }
 
     fn second_step(&self, spread: u8) -> ActionVerdict {
@@ -256,7 +256,7 @@ impl Subject<'_> {
                 "The starting spread of {spread}% stays until the load loop runs, and \
                  has measured the Service. If that takes over five minutes, run zonewise check."
             );
-            ActionVerdict::hindered(WhyNoAction::Waits, "waits for the load loop", message)
+            ActionVerdict::held_back(WhyNoAction::Waits, "waits for the load loop", message)
         };
         verdict.end = self.in_zone_once_narrowed(0);
         verdict
@@ -308,7 +308,7 @@ impl Subject<'_> {
         let is_only_uneven = self.row.facts.uneven && !self.row.facts.has_hint_problem;
         if self.row.changes || self.row.category == Category::Excluded {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
-            ActionVerdict::hindered(WhyNoAction::Waits, "waits for its hints", message)
+            ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
         } else if self.row.category == Category::Hinted && !self.row.problem {
             ActionVerdict::none(FINE, self.see_explain("Its slices have the planned hints."))
         } else if self.row.category == Category::Hinted && is_only_uneven {
@@ -367,7 +367,7 @@ impl Subject<'_> {
     fn under_net(&self, net: &NetReport) -> ActionVerdict {
         if net.state == NetState::Unprotected {
             let message = net.message_with_remedy();
-            return ActionVerdict::hindered(WhyNoAction::Waits, UNPROTECTED, message);
+            return ActionVerdict::held_back(WhyNoAction::Waits, UNPROTECTED, message);
         }
         let silence = self
             .row
@@ -378,10 +378,10 @@ impl Subject<'_> {
         if passing.iter().any(|it| silence == Some(it.as_str())) {
             let wait = "Its pods or hints have just changed. Take another sample in two minutes.";
             let Some(borrowing) = &net.borrowing else {
-                return ActionVerdict::hindered(WhyNoAction::Waits, "waits for samples", wait);
+                return ActionVerdict::held_back(WhyNoAction::Waits, "waits for samples", wait);
             };
             let message = format!("{} {wait}", borrowing.message);
-            return ActionVerdict::hindered(WhyNoAction::Waits, BORROWS, message);
+            return ActionVerdict::held_back(WhyNoAction::Waits, BORROWS, message);
         }
         let stays = |message: String| {
             if self.row.is_overloaded() {
@@ -501,7 +501,7 @@ impl Subject<'_> {
         let verdict = ActionVerdict {
             // The totals must not count a gain that is unsafe.
             first_step: self.row.now.in_zone_share,
-            ..ActionVerdict::hindered(WhyNoAction::UnsafeSettings, "set a spread first", message)
+            ..ActionVerdict::held_back(WhyNoAction::UnsafeSettings, "set a spread first", message)
         };
         Some(verdict.noting_guess(&load))
     }
@@ -602,7 +602,7 @@ impl Subject<'_> {
             Err(unknown) => return self.lacks_data(&unknown),
         };
         if let Some(caveat) = load.caveat {
-            return ActionVerdict::hindered(WhyNoAction::NoData, NO_DATA, caveat);
+            return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, caveat);
         }
         let verdict = match self.trial.safe_start(&load) {
             Some(even) => self.in_one_step(plan, &even, &load, reason),

@@ -70,7 +70,7 @@ impl ActionVerdict {
         }
     }
 
-    pub(super) fn hindered(
+    pub(super) fn held_back(
         why_no_action: WhyNoAction,
         reason: &'static str,
         message: impl Into<String>,

@@ -19,8 +19,8 @@ use crate::report::trials::gaps;
 #[serde(default, rename_all = "camelCase")]
 pub struct RowFacts {
     /// `None` if the objects are sound, or if the row's reason names what is wrong.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub flaw: Option<ObjectFault>,
+    #[serde(rename = "flaw", skip_serializing_if = "Option::is_none")]
+    pub fault: Option<ObjectFault>,
     /// `None` if no hint changes and Overlap is not tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub added_rewrites: Option<AddedRewrites>,
@@ -53,13 +53,13 @@ impl RowFacts {
         category: Category,
     ) -> Self {
         // In these categories, the row's reason would not name a fault in the objects.
-        let hides_flaws = matches!(
+        let hides_faults = matches!(
             category,
             Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
         );
         let is_above_threshold = measured.is_some_and(|it| it.overloaded);
         Self {
-            flaw: if hides_flaws {
+            fault: if hides_faults {
                 ObjectFault::of(run)
             } else {
                 None
@@ -141,7 +141,7 @@ pub enum ObjectFault {
     SkippedObject,
     /// Endpoints are ready, but their slices have no port number.
     NoPortNumber,
-    /// An object can't be read. It also stands for a flaw that only a newer replica knows.
+    /// An object can't be read. It also stands for a fault that only a newer replica knows.
     #[serde(other)]
     MalformedObject,
 }
@@ -159,7 +159,7 @@ impl ObjectFault {
         }
     }
 
-    /// The flaw in a few words.
+    /// The fault in a few words.
     pub fn brief(self) -> &'static str {
         match self {
             Self::SkippedObject => gaps::SKIPPED,

@@ -411,7 +411,7 @@ fn why(
     let action = recommended.map(Recommended::brief);
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
-        Category::Idle if facts.flaw.is_some() => {}
+        Category::Idle if facts.fault.is_some() => {}
         Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
             parts.push(row.category.label());
         }
@@ -422,7 +422,7 @@ fn why(
         _ => parts.extend(run.overall.reason.as_ref().map(brief_reason)),
     }
 
-    parts.extend(facts.flaw.map(ObjectFault::brief));
+    parts.extend(facts.fault.map(ObjectFault::brief));
     let dead = count(dead_pods, "dead pod");
     if dead_pods > 0 {
         parts.push(&dead);

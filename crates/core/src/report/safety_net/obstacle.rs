@@ -50,7 +50,7 @@ impl NetObstacle {
             .or_else(|| Self::in_data_plane(run, mesh))
             .or_else(|| Self::in_mode(run, facts.installation))
             .or_else(|| Self::in_health(facts.installation.health))
-            .or_else(|| facts.lack.map(Self::in_samples))
+            .or_else(|| facts.sample_problem.map(Self::in_samples))
     }
 
     /// Only what keeps a real installation from acting at all.
@@ -65,11 +65,11 @@ impl NetObstacle {
     pub fn message(
         &self,
         run: &DryRun<'_>,
-        lack: Option<SampleProblem>,
+        sample_problem: Option<SampleProblem>,
         borrowing: Option<&Borrowing>,
     ) -> String {
         // The webhook plans from the stored need, and so needs no samples.
-        let lacks_only_samples = lack.map(<&str>::from) == Some(self.name);
+        let lacks_only_samples = sample_problem.map(<&str>::from) == Some(self.name);
         let effect = if lacks_only_samples && run.net() == Some(Net::Measured) {
             "A zone can still borrow if a pod is lost, but more traffic goes unnoticed"
         } else if borrowing.is_some() {
@@ -189,8 +189,8 @@ impl NetObstacle {
         })
     }
 
-    fn in_samples(lack: SampleProblem) -> Self {
-        let (cause, remedy) = match lack {
+    fn in_samples(sample_problem: SampleProblem) -> Self {
+        let (cause, remedy) = match sample_problem {
             SampleProblem::NoMetrics => (
                 "the pods have no current metrics",
                 "run metrics-server, and let zonewise read it with the chart value measureLoad=true",
@@ -213,6 +213,6 @@ impl NetObstacle {
                 "move those pods, or let their nodes count",
             ),
         };
-        Self::no_help(lack.into(), cause, remedy)
+        Self::no_help(sample_problem.into(), cause, remedy)
     }
 }

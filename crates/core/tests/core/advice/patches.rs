@@ -80,7 +80,7 @@ fn the_flaw_of_a_row_survives_the_json_of_a_list_and_of_a_patch() {
     let mut scene = annotated(json!({}));
     scene.objects.slices[0]["ports"] = json!([]);
     let row = scene.with_survey(|it| it.rows(WEB, Depth::Remedies).remove(0));
-    assert_eq!(row.facts.flaw, Some(ObjectFault::NoPortNumber));
+    assert_eq!(row.facts.fault, Some(ObjectFault::NoPortNumber));
     assert_eq!(row.flaw(), Some(ObjectFault::NoPortNumber.brief()));
 
     let read = |json: Value| serde_json::from_value::<FullRow>(json).unwrap();
@@ -92,5 +92,5 @@ fn the_flaw_of_a_row_survives_the_json_of_a_list_and_of_a_patch() {
     assert_eq!(read(json!(row.row)).facts, RowFacts::default());
     let mut newer = json!(row);
     newer["flaw"] = "Unheard".into();
-    assert!(read(newer).facts.flaw.is_some());
+    assert!(read(newer).facts.fault.is_some());
 }

@@ -101,7 +101,7 @@ impl Entry {
         self.state.as_ref()?.reason.as_ref()
     }
 
-    fn lack(&self) -> Option<SampleProblem> {
+    fn sample_problem(&self) -> Option<SampleProblem> {
         if self.lacks_samples && self.is_source_at_fault {
             return Some(SampleProblem::NoMetrics);
         }
@@ -228,9 +228,12 @@ impl LoadStore {
     /// What the state of the safety net needs beyond the load.
     pub(crate) fn facts(&self, service: &str) -> ReplicaFacts {
         let loads = self.loads();
-        let mut lack = loads.services.get(service).and_then(|entry| entry.lack());
+        let mut sample_problem = loads
+            .services
+            .get(service)
+            .and_then(|entry| entry.sample_problem());
         if loads.unavailable.is_some() {
-            lack = Some(SampleProblem::NoMetrics);
+            sample_problem = Some(SampleProblem::NoMetrics);
         }
         let health = if loads.lacks_webhook {
             Health::NoWebhook
@@ -246,7 +249,7 @@ impl LoadStore {
         };
         ReplicaFacts {
             installation: NetInstallation { mode: None, health },
-            lack,
+            sample_problem,
             borrowing_since: loads.rescues.start_of(service).map(|it| it.time),
         }
     }

@@ -280,7 +280,7 @@ async fn rows_records_and_totals_agree_after_each_measurement() {
 }
 
 #[test]
-fn a_row_notices_a_headless_twin_and_the_bytes_that_lift_that_doubt() {
+fn a_row_notices_a_headless_twin_and_the_bytes_that_lift_that_caveat() {
     let (mut writer, mut indexer) = start();
     let is_uncertain =
         |indexer: &mut Indexer| indexer.settle()["shop/web"].rows[0].may_bypass_hints();
