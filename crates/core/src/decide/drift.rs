@@ -86,10 +86,7 @@ pub fn sort_writes<T>(
     }
 
     // Each try plans the whole Service, so a large Service gets fewer.
-    let all = snapshot
-        .service()
-        .into_iter()
-        .flat_map(|state| state.slices.iter());
+    let all = snapshot.slices();
     let endpoints: usize = all.map(|slice| slice.endpoints.len()).sum();
     let tries = (MAX_TRIED_ENDPOINTS / endpoints.max(1)).min(MAX_TRIES);
     let safe = drifted[..hinted.min(tries)].iter().position(|(slice, _)| {

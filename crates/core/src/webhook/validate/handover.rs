@@ -180,10 +180,7 @@ fn is_managed(policy: &Policy) -> bool {
 
 /// Whether zonewise decides on hints under which each pod serves only its own zone.
 fn plans_own_zones(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
-    let slices = snapshot
-        .service()
-        .into_iter()
-        .flat_map(|it| it.slices.iter());
+    let slices = snapshot.slices();
     let decided = slices.zip(decide_all(snapshot, Some(name), settings));
     let planned: Vec<SliceRecord> = decided.map(|(slice, it)| it.apply(slice)).collect();
     planned.iter().any(SliceRecord::has_zone_hints) && !planned.iter().any(lends)

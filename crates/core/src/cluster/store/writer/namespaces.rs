@@ -37,11 +37,8 @@ impl Writer {
     /// Removes a Namespace.
     pub fn remove_namespace(&mut self, name: &str) {
         self.namespaces.remove(name);
-        self.cluster
-            .tables
-            .namespace_labels
-            .pin()
-            .remove(&NameHash::of(name));
+        let labels = &self.cluster.tables.namespace_labels;
+        labels.pin().remove(&NameHash::of(name));
         self.update_namespace(name, NamespaceRecord::default());
         self.update_cpu(name, CpuAnnotations::default());
         if self.is_own_namespace(name) {

@@ -55,11 +55,8 @@ impl Writer {
     /// Removes a Node.
     pub fn remove_node(&mut self, name: &str) {
         self.nodes.remove(name);
-        self.cluster
-            .tables
-            .zoned_nodes
-            .pin()
-            .remove(&NameHash::of(name));
+        let zoned = &self.cluster.tables.zoned_nodes;
+        zoned.pin().remove(&NameHash::of(name));
         self.capacity_is_stale = true;
     }
 

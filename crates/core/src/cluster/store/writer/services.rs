@@ -33,11 +33,8 @@ impl Writer {
         self.report_malformed(Resource::Services, &name, record.malformed_field);
         self.services.insert(name.clone(), ());
         let hash = NameHash::of(&name);
-        self.cluster
-            .tables
-            .service_labels
-            .pin()
-            .insert(hash, update.labels);
+        let labels = &self.cluster.tables.service_labels;
+        labels.pin().insert(hash, update.labels);
 
         let changed = self.update(&name, |state| {
             if state.service.as_ref() == Some(&record)
@@ -116,10 +113,8 @@ impl Writer {
             Some(state.with_slices(slices))
         });
         if changed {
-            self.cluster
-                .tables
-                .changes
-                .note_slice(&service, &slice_name, Some(version));
+            let changes = &self.cluster.tables.changes;
+            changes.note_slice(&service, &slice_name, Some(version));
         }
     }
 
