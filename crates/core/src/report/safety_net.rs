@@ -108,10 +108,10 @@ impl Evidence {
                     }
                 }
                 Err(Silence::UnevenPorts) => {
-                    facts.sample_problem = Some(SampleProblem::UnevenPorts)
+                    facts.sample_problem = Some(SampleProblem::UnevenPorts);
                 }
                 Err(Silence::UncountedZone) => {
-                    facts.sample_problem = Some(SampleProblem::UncountedZone)
+                    facts.sample_problem = Some(SampleProblem::UncountedZone);
                 }
                 Err(Silence::Idle) => is_measured = true,
                 // A command that can't read pods does not know whether the leader can.

@@ -25,7 +25,7 @@ use crate::cluster::utilization::Basis;
 use crate::load::sample::namespace::CachedService;
 
 /// A container above this share of a guessed capacity has disproved the guess.
-pub(crate) const DISPROVED: f64 = 1.05;
+pub(in crate::load) const DISPROVED: f64 = 1.05;
 
 /// For so many windows, the loop remembers what pods have shown of their size.
 const MEMORY_WINDOWS: usize = 60;
@@ -142,12 +142,12 @@ impl PodSize {
         }
     }
 
-    pub(crate) fn is_request_too_small(&self) -> bool {
+    pub(in crate::load) fn is_request_too_small(&self) -> bool {
         self.small_request_in.is_some()
     }
 
     /// The pod's share of the size that a CPU target refers to.
-    pub(crate) fn share_for_target(&self, cpu: &PodCpu<'_>) -> f64 {
+    pub(in crate::load) fn share_for_target(&self, cpu: &PodCpu<'_>) -> f64 {
         let cores = match cpu.size {
             Size::Annotated(cores) => cores,
             Size::Read { request, limit, .. } => match (request, limit) {

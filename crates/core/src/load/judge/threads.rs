@@ -62,7 +62,7 @@ impl Threads {
     }
 
     /// Like [`Self::observe`], if one sample is enough.
-    pub(crate) fn trust(&mut self, cores: f64, is_spread: bool, window: usize) {
+    pub(in crate::load) fn trust(&mut self, cores: f64, is_spread: bool, window: usize) {
         if cores > SEVERAL || (is_spread && self.trusted_in.is_some()) {
             self.trusted_in = Some(window);
         }
@@ -80,7 +80,7 @@ impl Threads {
     }
 
     /// A pod `asks_for_several` cores if a container's request and limit both exceed one.
-    pub(crate) fn may_be_one(&self, asks_for_several: bool) -> bool {
+    pub(in crate::load) fn may_be_one(&self, asks_for_several: bool) -> bool {
         if self.trusted_in.is_some() {
             return false;
         }

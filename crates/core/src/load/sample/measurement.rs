@@ -114,7 +114,7 @@ pub(crate) struct PodLoads<'a> {
 
 impl PodLoads<'_> {
     /// Treats this pod as an outlier. Without peers, it counts like the other pods of the Service.
-    pub(crate) fn leave_out(&mut self, id: PodId) {
+    pub(in crate::load) fn leave_out(&mut self, id: PodId) {
         let mut loads = self.by_pod.clone();
         for (load, pod) in loads.iter_mut().zip(&self.routing.pods) {
             if pod.id == Some(id) {

@@ -26,7 +26,7 @@ pub(crate) fn replace(loads: &[Option<f64>]) -> Vec<Option<f64>> {
 
 /// Whether one of two peers is busy and the other does next to nothing. Nothing then shows which is typical, and
 /// believing the idle one would erase its zone's demand.
-pub(crate) fn is_ambiguous(loads: &[Option<f64>], service_mean: f64) -> bool {
+pub(in crate::load) fn is_ambiguous(loads: &[Option<f64>], service_mean: f64) -> bool {
     let Some((outlier, others)) = find(loads) else {
         return false;
     };

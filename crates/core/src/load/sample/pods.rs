@@ -72,7 +72,7 @@ impl State {
 impl PodHistory {
     /// Compares the slices with the last look. `window` is the length of a window. `replanned_at` is when new weights were
     /// stored, if that has happened since.
-    pub(crate) fn look(
+    pub(in crate::load) fn look(
         &mut self,
         snapshot: &Snapshot<'_>,
         now: Timestamp,
@@ -132,7 +132,7 @@ impl PodHistory {
     }
 
     /// Samples arrive late, so a pod stays young for as long as its sample began while it was.
-    pub(crate) fn age(
+    pub(in crate::load) fn age(
         &mut self,
         window: SignedDuration,
         sample_start: impl Fn(PodId) -> Timestamp,
@@ -143,34 +143,37 @@ impl PodHistory {
     }
 
     /// Whether the last look saw this state of the Service.
-    pub(crate) fn has_seen(&self, state: &Arc<ServiceState>) -> bool {
+    pub(in crate::load) fn has_seen(&self, state: &Arc<ServiceState>) -> bool {
         self.seen.as_ptr() == Arc::as_ptr(state)
     }
 
-    pub(crate) fn is_young(&self, pod: PodId) -> bool {
+    pub(in crate::load) fn is_young(&self, pod: PodId) -> bool {
         self.young.contains_key(&pod)
     }
 
     /// Whether the pod is young, and came into a zone without ready pods.
-    pub(crate) fn is_first_in_zone(&self, pod: PodId) -> bool {
+    pub(in crate::load) fn is_first_in_zone(&self, pod: PodId) -> bool {
         self.young.get(&pod).is_some_and(|it| it.is_first_in_zone)
     }
 
-    pub(crate) fn has_young_pods(&self) -> bool {
+    pub(in crate::load) fn has_young_pods(&self) -> bool {
         !self.young.is_empty()
     }
 
-    pub(crate) fn has_lost_pods(&self) -> bool {
+    pub(in crate::load) fn has_lost_pods(&self) -> bool {
         !self.lost.is_empty()
     }
 
     /// Whether the pod has just lost readiness, and was still ready when `sample` began.
-    pub(crate) fn was_lost_after(&self, pod: PodId, sample: &Sample) -> bool {
+    pub(in crate::load) fn was_lost_after(&self, pod: PodId, sample: &Sample) -> bool {
         self.lost.get(&pod).is_some_and(|at| sample.from < *at)
     }
 
     /// A zone in which several pods have just lost readiness, although their nodes work.
-    pub(crate) fn zone_with_losses(&self, snapshot: &Snapshot<'_>) -> Option<EndpointZone> {
+    pub(in crate::load) fn zone_with_losses(
+        &self,
+        snapshot: &Snapshot<'_>,
+    ) -> Option<EndpointZone> {
         if self.lost.len() < 2 {
             return None;
         }

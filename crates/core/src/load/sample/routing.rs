@@ -11,7 +11,7 @@ use crate::planner::evaluation::loads_under;
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::planner::zone_set::ZoneSet;
 
-pub(crate) const ADDRESS_TYPES: [AddressType; 2] = [AddressType::Ipv4, AddressType::Ipv6];
+pub(in crate::load) const ADDRESS_TYPES: [AddressType; 2] = [AddressType::Ipv4, AddressType::Ipv6];
 
 /// The ready pods of one address type, with the zones that they serve.
 #[derive(Debug, PartialEq, Eq)]
@@ -133,7 +133,7 @@ impl Routing {
     }
 
     /// Equal for Services with the same pods, whatever their hints are.
-    pub(crate) fn pod_set(&self, namespace: &str) -> u64 {
+    pub(in crate::load) fn pod_set(&self, namespace: &str) -> u64 {
         let hash =
             |pod: &Pod| foldhash::quality::FixedState::default().hash_one((namespace, pod.id));
         // The hints decide the order of the pods, and a sum does not depend on it.

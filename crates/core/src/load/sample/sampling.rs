@@ -28,7 +28,7 @@ pub struct Moment {
 }
 
 /// The sample of each pod, if enough of them describe the present routing.
-pub(crate) fn current_samples<'a>(
+pub(in crate::load) fn current_samples<'a>(
     routing: &Routing,
     samples: &'a Samples,
     moment: Moment,
@@ -64,7 +64,7 @@ pub(crate) fn current_samples<'a>(
 
 /// Two templates can differ in their CPU for each request, which would look like a difference in demand. So only the revision
 /// with most pods counts for each workload, unless no pod with the same hints has it.
-pub(crate) fn without_canaries<'a>(
+pub(in crate::load) fn without_canaries<'a>(
     routing: &Routing,
     found: &[Option<&'a Sample>],
 ) -> Vec<Option<&'a Sample>> {
@@ -91,7 +91,7 @@ pub(crate) fn without_canaries<'a>(
 }
 
 /// Whether the sample is neither stale nor as far in the future.
-pub(crate) fn is_current(sample: &Sample, now: Timestamp) -> bool {
+pub(in crate::load) fn is_current(sample: &Sample, now: Timestamp) -> bool {
     now.duration_since(sample.to).unsigned_abs() <= Samples::MAX_AGE
 }
 

@@ -113,8 +113,10 @@ impl Writer {
             Some(state.with_slices(slices))
         });
         if changed {
-            let changes = &self.cluster.tables.changes;
-            changes.note_slice(&service, &slice_name, Some(version));
+            let tables = &self.cluster.tables;
+            tables
+                .changes
+                .note_slice(&service, &slice_name, Some(version));
         }
     }
 
