@@ -189,8 +189,8 @@ impl ExplainArgs {
         }
     }
 
-    /// Leads from this report to the advice for the same Services.
-    fn point_to_recommend(&self, out: &mut impl Write) -> io::Result<()> {
+    /// Leads from this report to the advice for the same Services, or only for the `named` ones.
+    fn point_to_recommend(&self, out: &mut impl Write, named: &[&str]) -> io::Result<()> {
         let mut omitted = vec!["all_namespaces"];
         // With -A, explain ignores -n.
         if self.services.selection.namespace().is_none() {
@@ -199,7 +199,7 @@ impl ExplainArgs {
         if let Some(note) = self.invocation.note() {
             render::wrapped(out, render::DIM, &note)?;
         }
-        let command = self.invocation.command("recommend", &omitted, &[]);
+        let command = self.invocation.command("recommend", &omitted, named);
         render::point_to_recommend(out, &command, render::list_width())
     }
 }
@@ -276,7 +276,7 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let shows_rows = !args.wants_only_preview(&filter);
     let shows_actions = shows_rows
         && !filter.gains
-        && !args.given.decisions
+        && view.decides_like_recommend(args.given.decisions)
         && !matches!(args.output, ExplainOutput::Patch | ExplainOutput::Slices)
         && view.can_recommend(&filter);
     if is_preview || shows_actions {

@@ -266,6 +266,16 @@ impl View {
         self.surveyor.peaks = self.peaks(filter).await.into();
     }
 
+    /// Whether [`Self::ask_recommend`] can leave out this command's flags for decisions.
+    pub(super) fn decides_like_recommend(&self, has_flags: bool) -> bool {
+        if self.installed.is_some() {
+            return !has_flags;
+        }
+        // The chart's defaults replace all settings but those that have shaped the cache.
+        let of_chart = DecisionArgs::of_chart().cluster_options_in(&self.own_namespace);
+        self.surveyor.cluster.options().store == of_chart.store
+    }
+
     /// Whether a selected Service may lack hints, and the samples are those of `recommend`.
     pub(super) fn can_recommend(&self, filter: &Filter) -> bool {
         let survey = self.surveyor.survey(None);

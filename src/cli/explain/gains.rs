@@ -62,7 +62,8 @@ impl ExplainArgs {
         let mut others = selected.to_vec();
         others.retain(|row| !filter.keeps(row));
         explain_absent(&others, &report.capacity, false)?;
-        self.point_to_recommend(out).or_else(ignore_closed_pipe)?;
+        self.point_to_recommend(out, &[])
+            .or_else(ignore_closed_pipe)?;
         self.print_patch_command(&forecast.budget(selected, basis.bytes.as_ref()), selected)
             .or_else(ignore_closed_pipe)
     }

@@ -109,7 +109,7 @@ impl ExplainArgs {
         let mut below = Vec::new();
         candidates.print(&mut below, is_alone)?;
         if is_alone {
-            self.point_to_recommend(&mut below)?;
+            self.point_to_recommend(&mut below, &[])?;
         }
         let with_rows = |rows| -> io::Result<String> {
             let mut text = Vec::new();

@@ -153,10 +153,10 @@ impl ExplainArgs {
         explain_absent(&others, &report.capacity, filter.gains)?;
         // Scripts take an empty standard output to mean that no Service is listed.
         if !report.services.is_empty() && !filter.problems && !self.needed_help {
-            let printed = self.point_to_recommend(&mut anstream::stdout());
+            let printed = self.point_to_recommend(&mut anstream::stdout(), &[]);
             printed.or_else(ignore_closed_pipe)?;
         } else if filter.gains {
-            let printed = self.point_to_recommend(&mut anstream::stderr());
+            let printed = self.point_to_recommend(&mut anstream::stderr(), &[]);
             printed.or_else(ignore_closed_pipe)?;
         }
         fail_on::check(&self.fail_on, listed, &basis)
@@ -273,10 +273,16 @@ impl ExplainArgs {
         if basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {
             render::without_bytes(out, &report.services)?;
         }
-        if report.services.iter().any(may_get_action) {
-            self.point_to_recommend(out)?;
+        let pending = report.services.iter().filter(|it| may_get_action(it));
+        let pending: BTreeSet<String> = pending.map(|it| it.row.key()).collect();
+        if pending.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        let mut named = Vec::new();
+        if self.services.selection.has_names() {
+            named.extend(pending.iter().map(String::as_str));
+        }
+        self.point_to_recommend(out, &named)
     }
 
     pub(super) fn sort(&self) -> Sort {

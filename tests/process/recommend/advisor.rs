@@ -129,9 +129,11 @@ async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() 
         let check = move || {
             if count == 2 {
                 assert_eq!(
-                    compare(run).into_iter().collect::<Vec<_>>(),
+                    compare(&run).into_iter().collect::<Vec<_>>(),
                     ["Overlap", "PreferSameZone"]
                 );
+                let list = run("explain -A --mode=Observe");
+                assert!(!list.contains("recommend: no action"), "{list}");
                 return;
             }
             let list = run("explain -A");
@@ -170,11 +172,17 @@ fn explain_repeats_the_warning_about_unsafe_first_hints() {
 }
 
 #[test]
-fn flags_that_recommend_lacks_leave_the_choice_to_that_command() {
+fn flags_that_recommend_lacks_never_change_its_action() {
     let folder = cluster(&[], &[quiet("shop/web")]);
-    for flag in ["--mode=Observe", "--threshold=50%"] {
+    for (flag, printed) in [
+        ("--mode=Observe", "recommend: PreferSameZone"),
+        ("--overload-threshold=0.5", "recommend: PreferSameZone"),
+        (
+            "--capacity=nodes",
+            "is possible: zonewise recommend shop/web",
+        ),
+    ] {
         let list = folder.run(&format!("explain -A -f a {flag}"));
-        let pointer = "is possible: zonewise recommend shop/web";
-        assert!(stdout(&list).contains(pointer), "{list:?}");
+        assert!(stdout(&list).contains(printed), "{list:?}");
     }
 }

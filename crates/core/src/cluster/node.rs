@@ -41,7 +41,7 @@ pub const CONTROL_PLANE_LABELS: [&str; 2] = [
 ];
 
 /// Settings that determine which nodes count toward capacity.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeRules {
     /// Labels that exclude a node, regardless of their value.
     pub excluded_labels: Vec<String>,

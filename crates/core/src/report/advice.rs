@@ -626,6 +626,9 @@ impl<'a> Advice<'a> {
     /// The advice in a few words. `needs_hints` if the Service is opted in and gets none. If
     /// `recommend` has chosen its mode, the advice names no other.
     pub fn brief(&self, needs_hints: bool) -> Option<String> {
+        if self.recommended.is_some_and(|it| it.is_warning) {
+            return None;
+        }
         let is_chosen = self.recommended.is_some();
         let mut advised: Vec<_> = self.for_hints().filter(|it| self.is_advised(it)).collect();
         advised.retain(|it| !is_chosen || it.kind != Kind::Overlap);

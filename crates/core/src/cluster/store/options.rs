@@ -35,7 +35,7 @@ impl ClusterOptions {
 }
 
 /// Settings for computing capacity.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct StoreRules {
     /// Which nodes count.
     pub nodes: NodeRules,
