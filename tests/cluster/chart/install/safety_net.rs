@@ -97,7 +97,6 @@ fn commands_of_the_notes(env: &InstallEnv) -> Vec<String> {
     let notes = env.helm(&["-n", "zonewise", "get", "notes", "zonewise"]);
     let notes = notes
         .replace("NAMESPACE", "shop")
-        .replace("SERVICE", "plain")
         .replace("CHART", "charts/zonewise");
     let lines = notes.lines().filter_map(|line| line.strip_prefix("  "));
     lines.map(str::to_owned).collect()
@@ -107,7 +106,7 @@ pub async fn the_commands_of_the_notes_work_in_their_order() {
     let mut env = start(&json!({})).await;
     roll_out(&mut env).await;
     let lines = commands_of_the_notes(&env);
-    let [rollout, test, recommend, pilot, opt_in, stop @ ..] = &lines[..] else {
+    let [rollout, test, recommend, pilot, stop @ ..] = &lines[..] else {
         panic!("commands are missing: {lines:?}");
     };
 
@@ -123,8 +122,8 @@ pub async fn the_commands_of_the_notes_work_in_their_order() {
     for node in ["node-a", "node-b", "node-c"] {
         add_pods(&env, "plain", node, 2).await;
     }
-    env.create(&service("plain", &[])).await;
-    run(&env, &[opt_in]).await;
+    let overlap = json!({}).mode("zonewise.dev/Overlap");
+    env.create(&service("plain", &[overlap])).await;
     eventually("the opted-in Service has hints", async || {
         let stored = env.slices("plain").await;
         if slices::ready_count(&stored) != 6 || slices::unhinted(&stored).is_ok() {
