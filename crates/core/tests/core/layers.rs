@@ -120,7 +120,10 @@ fn each_part_of_the_reports_uses_only_those_above_it_in_their_table() {
         .filter_map(|it| it.strip_prefix("//! | `"));
     let order: Vec<&str> = rows.map(|row| row.split('`').next().unwrap()).collect();
     let rank = |module: &Module| {
-        let part = module.get(1).filter(|_| module.starts_with(&report))?;
+        if !module.starts_with(&report) {
+            return None;
+        }
+        let part = module.get(1)?;
         let rank = order.iter().position(|it| it == part);
         Some(rank.unwrap_or_else(|| panic!("{module:?} is not in the table of report.rs")))
     };
