@@ -176,7 +176,7 @@ pub(super) fn windows_nodes(advice: &Advice<'_>) -> Option<String> {
 pub(super) fn mostly_windows(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let capacity = run.snapshot.capacity();
-    // Callers show where the clients run. Without usable zones, there is no gain to caveat.
+    // Callers show where the clients run. Without usable zones, no gain needs a caveat.
     let has_callers = run.params.as_ref().is_some_and(|it| it.callers.is_some());
     if has_callers || capacity.capacity.obstacle().is_some() {
         return None;
