@@ -8,7 +8,7 @@
 //! | `SCENES="burst/once hot"` | selects the named scenes that contain one of the words. All contain `/` |
 //! | `SCENES=random`, `RANDOM_SCENES=1000` | selects the random scenes, and sets their number |
 //! | `SCENES=random/17` | describes the random scene of this seed, and its misses |
-//! | `SCENES=random/day` | plays an ordinary day for the autoscaled Services of 100 random scenes, or of `RANDOM_SCENES` |
+//! | `SCENES=random/day` | plays an ordinary day for the autoscaled Services of 100 random scenes, or of `RANDOM_SCENES`. Without `WAY`, each gets the action of `recommend` |
 //! | `WAY=net`, `WAY=opt-in` | plays all scenes with this way in, and prints a line for each random one |
 //! | `SAMPLES=60` | selects the seconds between samples |
 //! | `SEEDS=3` | how often each named scene is played |
@@ -16,6 +16,7 @@
 //! | `TRACE=1` | prints every reading and change of a named scene's first seed, or of one random scene |
 
 mod counts;
+mod day;
 mod event;
 mod help;
 mod judge;
@@ -84,7 +85,9 @@ fn print() {
     }
     for word in random {
         if word == "random/day" {
-            print_days(sources[0]);
+            let first = number("FIRST_SEED", 1);
+            let seeds = first..first + number("RANDOM_SCENES", 100);
+            day::print(seeds, chosen_way_in(), sources[0]);
         } else {
             print_random(word, sources[0]);
         }
@@ -123,28 +126,6 @@ fn random_scene(seed: u64) -> RandomScene {
         scene.way_in = way_in;
     }
     scene
-}
-
-fn print_days(scrapes: Scrapes) {
-    let first = number("FIRST_SEED", 1);
-    let seeds = first..first + number("RANDOM_SCENES", 100);
-    println!("\nA day for each autoscaled Service of the seeds {seeds:?}.");
-    println!("Pods with room can use at least twice their request. The others are tight.");
-    println!("{}", Comparison::HEADING);
-    let mut all = Comparison::default();
-    for (name, has_room) in [("with room", true), ("tight", false)] {
-        let mut scenes: Vec<RandomScene> = seeds.clone().map(random_scene).collect();
-        scenes.retain(|it| it.is_autoscaled() && it.cpu.has_room() == has_room);
-        let label = format!("{} {name}", scenes.len());
-        let mut group = Comparison::default();
-        for scene in scenes {
-            let plays = Plays::of(scene.on_an_ordinary_day(), scrapes);
-            group.add(&plays);
-            all.add(&plays);
-        }
-        group.print(&label);
-    }
-    all.print("all");
 }
 
 fn print_random(word: &str, scrapes: Scrapes) {

@@ -12,6 +12,7 @@
 //! | `traffic.rs` | routing, connections and CPU. This is the truth, so it uses no code of zonewise |
 //! | `metrics.rs` | the samples, and the pods' resources as the leader knows them |
 //! | `leader.rs` | the clock and the source of the loop's driver |
+//! | `recommend.rs` | the action that `recommend` gives the Service |
 //! | `reports.rs` | the leader's state and rescues |
 //!
 //! Time passes in steps. In [`World::tick`], a step lasts 5 s and samples are late. `windows.rs` takes a whole window as
@@ -24,6 +25,7 @@ mod leader;
 mod metrics;
 mod outage;
 mod pod;
+mod recommend;
 mod reports;
 mod traffic;
 mod windows;

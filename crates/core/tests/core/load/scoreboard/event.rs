@@ -10,6 +10,9 @@ use crate::dice::Dice;
 /// The windows after most events. The loop needs five to learn weights.
 const AFTERMATH: usize = 7;
 
+/// In a day, the traffic rises and falls by this share of its mean.
+pub const DAILY_SWING: f64 = 0.6;
+
 #[derive(Debug)]
 pub enum Event {
     /// Its replacement takes three minutes.
@@ -217,7 +220,7 @@ impl Clients {
 
 fn add_day(mut scene: Scene) -> Scene {
     let minutes = 24 * 60;
-    let level = |minute| 1.0 + 0.6 * (TAU * float(minute) / float(minutes)).sin();
+    let level = |minute| 1.0 + DAILY_SWING * (TAU * float(minute) / float(minutes)).sin();
     for minute in 0..minutes {
         let factor = level(minute + 1) / level(minute);
         scene = scene.traffic_times(factor).wait(1);

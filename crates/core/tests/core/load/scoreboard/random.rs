@@ -160,7 +160,8 @@ impl RandomScene {
         containers
     }
 
-    pub fn scene(&self) -> Scene {
+    /// The Service and its cluster, before any time passes.
+    pub fn at_start(&self) -> Scene {
         let cores = match self.load {
             Load::Fixed(share) => share * self.cpu.full_at,
             Load::Autoscaled(share) => share * self.cpu.request.unwrap(),
@@ -181,7 +182,11 @@ impl RandomScene {
                 world.workload.autoscaler = Some(Autoscaler::alike_for_all_routers(target, least));
             });
         }
-        scene = scene.phase("at rest").wait(self.minutes_at_rest);
+        scene
+    }
+
+    pub fn scene(&self) -> Scene {
+        let mut scene = self.at_start().phase("at rest").wait(self.minutes_at_rest);
         for event in &self.events {
             scene = event.add_to(scene);
         }

@@ -60,6 +60,12 @@ impl Scene {
         play.recording.unwrap().moments
     }
 
+    /// The scored Service at the end of the scene.
+    pub fn world_after(&self, router: Router, scrapes: Scrapes, seed: u64) -> World {
+        let mut play = self.run(self.begin(router, scrapes, seed));
+        play.services.remove(0)
+    }
+
     pub fn trace(&self, scrapes: Scrapes, seed: u64) {
         println!("=== {}, seed {seed}", self.name);
         let mut play = self.begin(Router::Zonewise, scrapes, seed);
@@ -109,6 +115,12 @@ impl Scene {
 
     fn step(mut self, step: impl Fn(&mut Play) + Sync + 'static) -> Self {
         self.steps.push(Box::new(step));
+        self
+    }
+
+    /// The safe start of Overlap is a part of the scene.
+    pub fn without_warm_up(mut self) -> Self {
+        self.steps.insert(0, Box::new(|play| play.warm_up = 0));
         self
     }
 

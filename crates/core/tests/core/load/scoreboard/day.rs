@@ -1,0 +1,101 @@
+//! Plays an ordinary day for autoscaled Services, each in the mode that `recommend` gives it.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use zonewise_core::internal::{Action, ServiceAction};
+
+use super::super::world::{Router, Scrapes};
+use super::event::DAILY_SWING;
+use super::judge::Plays;
+use super::play::WayIn;
+use super::random::RandomScene;
+use super::scene::{Scene, scene};
+use super::sums::Comparison;
+
+/// The autoscaler has followed the traffic after so many minutes.
+const MINUTES_AT_PEAK: usize = 15;
+
+/// The manual asks users to run `recommend` at the peak of their traffic.
+fn ask_at_peak(service: Scene, scrapes: Scrapes, seed: u64) -> ServiceAction {
+    let at_peak = service.traffic_times(1.0 + DAILY_SWING);
+    let settled = at_peak.wait(MINUTES_AT_PEAK);
+    let world = settled.world_after(Router::NoHints, scrapes, seed);
+    world.recommendation()
+}
+
+/// `None` if the Service stays without hints.
+fn way_in_of(recommended: &ServiceAction) -> Option<WayIn> {
+    match recommended.action {
+        Action::PreferSameZone => Some(WayIn::SafetyNet),
+        Action::Overlap if recommended.needs_safe_start => Some(WayIn::OptIn),
+        Action::None => None,
+        _ => panic!("the model can't play this action: {recommended:?}"),
+    }
+}
+
+/// A Service without a `way_in` has no hints under zonewise either.
+fn play_day(service: RandomScene, way_in: Option<WayIn>, scrapes: Scrapes) -> Plays {
+    let mut day = service.on_an_ordinary_day();
+    let mut router = Router::NoHints;
+    if let Some(way_in) = way_in {
+        day.way_in = way_in;
+        router = Router::Zonewise;
+    }
+    // The day begins with the change, so the safe start counts.
+    let steps = day.scene().without_warm_up();
+    Plays {
+        zonewise: steps.record(router, scrapes, day.seed),
+        no_hints: steps.record(Router::NoHints, scrapes, day.seed),
+        same_zone: steps.record(Router::PreferSameZone, scrapes, day.seed),
+        scene: day,
+    }
+}
+
+/// A `chosen` way in replaces the actions of `recommend`.
+pub fn print(seeds: Range<u64>, chosen: Option<WayIn>, scrapes: Scrapes) {
+    println!("\nA day for each autoscaled Service of the seeds {seeds:?}.");
+    println!("Pods with room can use at least twice their request. The others are tight.");
+    println!("{}", Comparison::HEADING);
+    let mut groups: BTreeMap<String, (usize, Comparison)> = BTreeMap::new();
+    for service in seeds.map(RandomScene::draw) {
+        if !service.is_autoscaled() {
+            continue;
+        }
+        let cpu = if service.cpu.has_room() {
+            "with room"
+        } else {
+            "tight"
+        };
+        let mut names = vec!["all".to_owned(), cpu.to_owned()];
+        let mut way_in = chosen;
+        if chosen.is_none() {
+            let recommended = ask_at_peak(service.at_start(), scrapes, service.seed);
+            way_in = way_in_of(&recommended);
+            names.push(format!("{}: {}", recommended.action, recommended.reason));
+        }
+
+        let plays = play_day(service, way_in, scrapes);
+        for name in names {
+            let (count, comparison) = groups.entry(name).or_default();
+            *count += 1;
+            comparison.add(&plays);
+        }
+    }
+    for (name, (count, comparison)) in groups {
+        println!("{name}");
+        comparison.print(&format!("{count} Services"));
+    }
+}
+
+#[test]
+fn a_service_gets_the_mode_that_suits_its_peak() {
+    let way_in = |pods: &[usize], load| {
+        let service = scene("a day", pods, load);
+        way_in_of(&ask_at_peak(service, Scrapes::METRICS_SERVER, 1))
+    };
+    assert_eq!(way_in(&[2, 2, 2], 0.15), Some(WayIn::SafetyNet));
+    // One zone could carry this traffic at its mean, but not at its peak.
+    assert_eq!(way_in(&[2, 2, 2], 0.25), Some(WayIn::OptIn));
+    assert_eq!(way_in(&[1, 0, 0], 0.15), None);
+}
