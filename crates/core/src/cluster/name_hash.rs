@@ -1,7 +1,7 @@
 //! Fixed-size hashes of names.
 
 use std::fmt;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::{BuildHasher, Hasher as _, RandomState};
 use std::num::NonZeroU64;
 use std::sync::OnceLock;
 
@@ -17,8 +17,10 @@ impl NameHash {
     /// Hashes `name`.
     pub fn of(name: &str) -> Self {
         static STATE: OnceLock<RandomState> = OnceLock::new();
-        let hash = STATE.get_or_init(RandomState::new).hash_one(name);
-        Self(NonZeroU64::new(hash).unwrap_or(NonZeroU64::MIN))
+        let mut hasher = STATE.get_or_init(RandomState::new).build_hasher();
+        // Hashing a `str` would add a terminator in a second write, which a single name does not need.
+        hasher.write(name.as_bytes());
+        Self(NonZeroU64::new(hasher.finish()).unwrap_or(NonZeroU64::MIN))
     }
 
     /// Hashes `name` unless it is absent or empty.

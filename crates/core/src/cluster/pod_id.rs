@@ -26,7 +26,7 @@ impl PodId {
         let first = NonZeroU16::new(part(0)).unwrap_or(NonZeroU16::MIN);
 
         let mut last = part(32) & !(NUMBERED | HAS_TEMPLATE_HASH | FAILS_PROBES);
-        let (workload, suffix) = name.rsplit_once('-').unwrap_or_default();
+        let (workload, suffix) = split_at_last_dash(name);
         // The random suffix of other pods has five characters, which can all be digits.
         if (1..5).contains(&suffix.len()) && suffix.bytes().all(|byte| byte.is_ascii_digit()) {
             last |= NUMBERED;
@@ -83,6 +83,14 @@ impl Ord for PodId {
 impl Hash for PodId {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.identity().hash(state);
+    }
+}
+
+/// Both parts are empty without a dash. For a short suffix, this loop is faster than `rsplit_once`.
+fn split_at_last_dash(name: &str) -> (&str, &str) {
+    match name.bytes().rposition(|byte| byte == b'-') {
+        Some(dash) => (&name[..dash], &name[dash + 1..]),
+        None => ("", ""),
     }
 }
 

@@ -120,7 +120,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// If the bytes are not UTF-8.
     pub fn of_bytes(bytes: &'a [u8]) -> Result<Self> {
-        let text = std::str::from_utf8(bytes).map_err(|error| RawError {
+        let text = simdutf8::compat::from_utf8(bytes).map_err(|error| RawError {
             kind: ErrorKind::NotUtf8,
             offset: error.valid_up_to(),
         })?;
