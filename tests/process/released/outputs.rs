@@ -13,7 +13,7 @@ use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in a folder with the inputs of the release.
-const CALLS: [&str; 39] = [
+const CALLS: [&str; 41] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
     "explain -A -f cluster.yaml -o slices",
@@ -53,6 +53,8 @@ const CALLS: [&str; 39] = [
     "recommend -f demo.yaml -o kubectl",
     "recommend -f demo.yaml -n shop -o kustomize",
     "recommend -f demo.yaml shop/no-such-service",
+    "recommend -f demo.yaml --fail-on actions",
+    "explain -A -f demo.yaml -o json",
 ];
 
 #[test]

@@ -61,7 +61,7 @@ const _: fn() = || {
     variants!(ByteRates: Pods { 0: _ }, Services { 0: _ });
     let Flow { received, sent, .. } = any::<Flow>();
     items!(Flow: new both only_reads);
-    let PodFlows { serving, rest, .. } = any::<PodFlows>();
+    let PodFlows { serving, rest, rest_readers, .. } = any::<PodFlows>();
     let ServiceRate { total, by_client_zone } = any::<ServiceRate>();
 };
 
@@ -228,9 +228,9 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::cluster::signs::{PodSign, ProxiedServices, ROUTES};
-    variants!(PodSign: IstioSidecar, DaemonSet; _);
+    variants!(PodSign: IstioSidecar, DaemonSet, Ambient, NotAmbient, KumaSidecar, TargetGate, Accelerator, ResourceClaim; _);
     items!(PodSign: read);
-    items!(ProxiedServices: add_route add_service);
+    items!(ProxiedServices: add_route add_service is_empty);
 };
 
 const _: fn() = || {
@@ -263,9 +263,10 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::cluster::store::{Cluster, ClusterOptions, MeasuredCapacity, Resource, ServiceState, StoreRules, Writer};
-    items!(Cluster: options shared_name capacity invalid_isolation kubernetes_capacity rewrites service service_matches namespace
-        utilizations namespace_labels has_zone service_names zone_of_node changes has_synced all_synced unreadable_objects);
-    let ClusterOptions { store, cpu_target, lacks_cpu_samples, safety_net, .. } = any::<ClusterOptions>();
+    items!(Cluster: options shared_name capacity invalid_isolation kubernetes_capacity rewrites all_rewrites service with_options
+        service_matches namespace utilizations namespace_labels has_zone service_names zone_of_node changes has_synced all_synced
+        unreadable_objects);
+    let ClusterOptions { store, cpu_target, lacks_cpu_samples, safety_net, safe_start, .. } = any::<ClusterOptions>();
     items!(ClusterOptions: new);
     let MeasuredCapacity { capacity, weights, frozen, isolation, .. } = any::<MeasuredCapacity>();
     items!(MeasuredCapacity: with_isolation regions region_of zone_hash zone_number);
@@ -284,7 +285,7 @@ const _: fn() = || {
 
 const _: fn() = || {
     use zonewise_core::cluster::tuning::{TUNING, Tuning};
-    let Tuning { spread, threshold, .. } = any::<Tuning>();
+    let Tuning { spread, threshold, is_start, .. } = any::<Tuning>();
 };
 
 const _: fn() = || {
@@ -300,7 +301,7 @@ const _: fn() = || {
 const _: fn() = || {
     use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
     <StoredWeights>::read::<Box<str>>(any());
-    items!(StoredWeights: parse annotations tuning spared_zone as_str time zones is_confirmed);
+    items!(StoredWeights: parse annotations tuning spared_zone as_str time zones is_confirmed written_at is_first_of_start);
 };
 
 const _: fn() = || {
@@ -493,7 +494,7 @@ const _: fn() = || {
         respect_holds, windows_per_sample};
     let Change { weights, before, overload } = any::<Change>();
     variants!(ChangeCause: Overload, Move, Locality, NearStart, Pause, FailingZone, NewStart, NoPlan, Busy, Calm, SpareCpu, NoSpareCpu,
-        Unmeasured, Unready, IdlePods, LendAgain, FixedSpread, Confirmed, TooFewPods, Measured; _);
+        Unmeasured, Unready, IdlePods, LendAgain, FixedSpread, Confirmed, TooFewPods, Measured, Start; _);
     items!(ChangeCause: as_str is_bookkeeping is_help relieves_a_pod);
     let FailingZone { zone, until, services, remaining, .. } = any::<FailingZone>();
     items!(FailingZone: hold);
@@ -510,7 +511,8 @@ const _: fn() = || {
         MissingSamples { missing, pods }, StaleSamples, UnevenPeers, Idle);
     items!(Silence: as_str);
     let SpreadState { percent, since, wait, .. } = any::<SpreadState>();
-    variants!(SpreadWait: Busy, Calm { 0: _ }, Lag, Unmeasured, NoRoom, IdlePods, Hold { 0: _ }, Fixed; _);
+    variants!(SpreadWait: Busy, Calm { 0: _ }, Lag, Unmeasured, NoRoom, IdlePods, Hold { 0: _ }, Fixed, OneCore, NoGain, Traffic, Samples {
+        0: _ }; _);
     variants!(Stance: Content, Correcting, Doubting { zone, remaining, .. }, Paused { zone, remaining, windows, .. }; _);
     items!(Stance: suspicion);
     items!(Tracker: observe glance watch_pods needs_glances utilization last_trigger spread is_warming_up lasting_pressure last_cause
@@ -715,7 +717,8 @@ const _: fn() = || {
     let Exposure { service, address_type, ready_endpoints, ready_inside, now, after, writes, obstacle } = any::<Exposure>();
     items!(Exposure: is_confined is_helped);
     let Filter { namespace, names, text, selector, problems, gains } = any::<Filter>();
-    items!(Filter: selects keeps);
+    items!(Filter: selects services);
+    items!(Filter: keeps);
     let FullRecord { record, spread, uneven, .. } = any::<FullRecord>();
     let Gain { overlap, score, command } = any::<Gain>();
     let HoldReport { reason, message } = any::<HoldReport>();
@@ -745,6 +748,7 @@ const _: fn() = || {
     variants!(RemedyReport: Endpoints { endpoints, zones, behind, result }, Threshold { threshold, in_zone_share, worst_overload, command },
         Overlap { in_zone_share, worst_overload, command });
     let Report { schema_version, capacity, opted_in_services, totals, services } = any::<Report<Box<str>>>();
+    <Report<Box<str>>>::map::<Box<str>>(any(), |_| any());
     items!(Report: new);
     let Reporter { cluster, settings, depth, source, excludes, loads, traffic } = any::<Reporter<'static>>();
     items!(Reporter<'static>: remeasured);
@@ -769,15 +773,15 @@ const _: fn() = || {
         stored } = any::<ServiceReport>();
     let ServiceRow { namespace, name, details, measured, traffic } = any::<ServiceRow>();
     items!(ServiceRow: with_traffic cost_if_followed saved_bytes);
-    items!(ServiceRow: gain_annotations flaw);
     items!(ServiceRow: panicked key measured_overload is_overloaded reason_name opt_in_command overlap_command may_bypass_hints would_gain
         with_overlap first_gain possible score is_preview doubt_against_opt_in);
+    items!(ServiceRow: gain_annotations flaw);
     items!(ServingPods: of contains is_on_host);
     let SharedPods { id, bytes_per_second } = any::<SharedPods>();
     let Shares { 0: _ } = any::<Shares>();
     let SliceReport { name, endpoints, patch } = any::<SliceReport>();
     variants!(Sort: Problems, Name, InZone, Busiest, Endpoints, Gain, Overload);
-    items!(Sort: compare);
+    items!(Sort: compare_with compare);
     items!(SourceObjects<'static>: new of_files only_in with_signs);
     let SpreadReport { percent, fixed, safe, .. } = any::<SpreadReport>();
     let Stages { without_hints, now, after, with_overlap, possible } = any::<Stages>();
@@ -790,6 +794,7 @@ const _: fn() = || {
     let TrafficReport { bytes_per_second, upper_bound, price_per_gb, monthly_saving, placement_saving, monthly_cost, pods, shared_with,
         shared_pods, has_client_zones } = any::<TrafficReport>();
     items!(TrafficReport: is_partial);
+    items!(TrafficTable: at_upper_estimate);
     items!(TrafficTable: new of_pods len is_empty);
     let TrafficTotals { services, without_bytes, partial, bytes_per_second, upper_bound, price_per_gb, in_zone_share, monthly_cost,
         monthly_saved, monthly_saving, placement_saving } = any::<TrafficTotals>();
@@ -914,6 +919,6 @@ const _: fn() = || {
 };
 
 const _: fn() = || {
-    use zonewise_core::words::{MAX_LISTED, and_more, at_least_of_pods, busiest, byte_rate, count, dollars, for_log, in_percent,
+    use zonewise_core::words::{Keyword, MAX_LISTED, and_more, at_least_of_pods, busiest, byte_rate, count, dollars, for_log, in_percent,
         looks_complete, looks_even, nearest, printable, sentence, share, short_list, truncate, with_causes};
 };
