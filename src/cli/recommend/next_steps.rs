@@ -21,7 +21,9 @@ impl Answer {
             if self.filter.names.is_empty() {
                 text.push_str(" To see why for one Service, name it.");
             }
-            return render::wrapped(out, render::PLAIN, &text);
+            render::wrapped(out, render::PLAIN, &text)?;
+            // Hints that are right at present do not last without zonewise.
+            return self.report_outage(out);
         }
 
         if let Some(note) = self.invocation.note() {
@@ -35,7 +37,7 @@ impl Answer {
         if has_changes {
             self.apply(out)?;
         }
-        let mut text = "After five minutes, verify".to_owned();
+        let mut text = "After six minutes, verify".to_owned();
         if self.view.files().is_some() {
             text.push_str(" with new files");
         }
@@ -49,21 +51,11 @@ impl Answer {
     /// Prints what zonewise needs before it can act, if anything.
     fn install(&self, out: &mut impl Write) -> io::Result<()> {
         let namespace = &*self.view.own_namespace;
-        let check = |flags: &[&str]| {
-            let arguments = [flags, &["--namespace", namespace]].concat();
-            self.invocation.in_same_cluster("check", &arguments)
-        };
         let installation = self.view.surveyor.installation;
         let condition = match installation.health {
             Health::NotInstalled => "Install zonewise",
             Health::Assumed => "If zonewise is missing, install it",
-            Health::NoReplica | Health::NoWebhook => {
-                return step(
-                    out,
-                    "zonewise can't change hints. First find out why:",
-                    &[check(&[])],
-                );
-            }
+            Health::NoReplica | Health::NoWebhook => return self.report_outage(out),
             _ => {
                 let mut values = Vec::new();
                 if installation.mode.is_some_and(|it| it != Mode::Active) {
@@ -98,12 +90,27 @@ impl Answer {
             None => helm.extend(["--kube-context", "CONTEXT_OF_THIS_CLUSTER"]),
         }
         let commands = [
-            check(&pre),
+            self.check(&pre),
             "make image IMAGE=registry.example.com/zonewise IMAGE_ARGS=--push".to_owned(),
             format!("{} {values}", shell_line(&helm)),
         ];
         let text = format!("{condition} from its checkout, with your own registry:");
         step(out, &text, &commands)
+    }
+
+    /// Prints nothing unless zonewise is installed, but down.
+    fn report_outage(&self, out: &mut impl Write) -> io::Result<()> {
+        let health = self.view.surveyor.installation.health;
+        if !matches!(health, Health::NoReplica | Health::NoWebhook) {
+            return Ok(());
+        }
+        let text = "zonewise can't change hints. First find out why:";
+        step(out, text, &[self.check(&[])])
+    }
+
+    fn check(&self, flags: &[&str]) -> String {
+        let arguments = [flags, &["--namespace", &self.view.own_namespace]].concat();
+        self.invocation.in_same_cluster("check", &arguments)
     }
 
     fn covers_cluster(&self) -> bool {
