@@ -42,7 +42,7 @@ fn play_day(service: RandomScene, way_in: Option<WayIn>, scrapes: Scrapes) -> Pl
         day.way_in = way_in;
         router = Router::Zonewise;
     }
-    // The day begins with the change, so the safe start counts.
+    // The Service has just got its mode, so the steps of the safe start are a part of the day.
     let steps = day.scene().without_warm_up();
     Plays {
         zonewise: steps.record(router, scrapes, day.seed),
@@ -58,6 +58,7 @@ pub fn print(seeds: Range<u64>, chosen: Option<WayIn>, scrapes: Scrapes) {
     println!("Pods with room can use at least twice their request. The others are tight.");
     println!("{}", Comparison::HEADING);
     let mut groups: BTreeMap<String, (usize, Comparison)> = BTreeMap::new();
+    let mut all = Comparison::default();
     for service in seeds.map(RandomScene::draw) {
         if !service.is_autoscaled() {
             continue;
@@ -67,7 +68,7 @@ pub fn print(seeds: Range<u64>, chosen: Option<WayIn>, scrapes: Scrapes) {
         } else {
             "tight"
         };
-        let mut names = vec!["all".to_owned(), cpu.to_owned()];
+        let mut names = vec![cpu.to_owned()];
         let mut way_in = chosen;
         if chosen.is_none() {
             let recommended = ask_at_peak(service.at_start(), scrapes, service.seed);
@@ -76,6 +77,7 @@ pub fn print(seeds: Range<u64>, chosen: Option<WayIn>, scrapes: Scrapes) {
         }
 
         let plays = play_day(service, way_in, scrapes);
+        all.add(&plays);
         for name in names {
             let (count, comparison) = groups.entry(name).or_default();
             *count += 1;
@@ -86,6 +88,7 @@ pub fn print(seeds: Range<u64>, chosen: Option<WayIn>, scrapes: Scrapes) {
         println!("{name}");
         comparison.print(&format!("{count} Services"));
     }
+    all.print("all");
 }
 
 #[test]

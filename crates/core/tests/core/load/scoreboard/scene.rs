@@ -15,6 +15,8 @@ type Step = Box<dyn Fn(&mut Play) + Sync>;
 pub struct Scene {
     pub name: String,
     pub way_in: WayIn,
+    /// Under Overlap, so many windows pass before the scene's first.
+    start_windows: usize,
     /// The count in each zone.
     pods: Vec<usize>,
     steps: Vec<Step>,
@@ -28,6 +30,7 @@ pub fn scene(name: impl Into<String>, pods: &[usize], load: f64) -> Scene {
     let scene = Scene {
         name: name.into(),
         way_in: WayIn::OptIn,
+        start_windows: START_WINDOWS,
         pods: pods.to_vec(),
         steps: Vec::new(),
         bounds: Vec::new(),
@@ -41,6 +44,14 @@ impl Scene {
         Self { way_in, ..self }
     }
 
+    /// The scene does not wait for the steps of Overlap's safe start.
+    pub fn without_warm_up(self) -> Self {
+        Self {
+            start_windows: 0,
+            ..self
+        }
+    }
+
     pub fn play(&self, router: Router, scrapes: Scrapes, seed: u64) -> Score {
         self.run(self.begin(router, scrapes, seed)).score
     }
@@ -49,7 +60,7 @@ impl Scene {
     fn begin(&self, router: Router, scrapes: Scrapes, seed: u64) -> Play {
         let mut play = Play::new(router, self.way_in, scrapes, seed);
         if self.way_in == WayIn::OptIn {
-            play.warm_up = START_WINDOWS;
+            play.warm_up = self.start_windows;
         }
         play
     }
@@ -115,12 +126,6 @@ impl Scene {
 
     fn step(mut self, step: impl Fn(&mut Play) + Sync + 'static) -> Self {
         self.steps.push(Box::new(step));
-        self
-    }
-
-    /// The safe start of Overlap is a part of the scene.
-    pub fn without_warm_up(mut self) -> Self {
-        self.steps.insert(0, Box::new(|play| play.warm_up = 0));
         self
     }
 
