@@ -119,8 +119,8 @@ async fn the_commands_begin_with_what_the_installation_lacks() {
 #[tokio::test]
 async fn an_outage_shows_even_if_no_service_gets_an_action() {
     for (ready, is_down) in [(0, true), (1, false)] {
-        let server = serving(&[quiet("shop/web").in_same_zone()]);
-        let report = ask(installed_with(server, &["--safety-net"], ready), "table").await;
+        let server = serving(&[quiet("shop/web").annotated(TOPOLOGY_MODE, "Disabled")]);
+        let report = ask(installed_with(server, &[], ready), "table").await;
         assert!(report.contains("No Service gets an action"), "{report}");
         assert_eq!(report.contains("can't change hints"), is_down, "{report}");
     }
