@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"log"
+	"strings"
 	"time"
 
 	"zonewise.dev/nodes/kube"
@@ -17,6 +18,22 @@ func install(chart string, window time.Duration, flags ...string) error {
 		"--set", fmt.Sprint("loadWindowSeconds=", int(window.Seconds())),
 		"--set-json", `webhook.objectSelector={"matchExpressions": [{"key": "` + withoutZonewise + `", "operator": "DoesNotExist"}]}`}
 	_, err := kube.Run(append(command, flags...)...)
+	return err
+}
+
+// turnSafeStartOn returns once the earlier replicas are gone, because those would give a Service no safe start.
+func turnSafeStartOn(chart string) error {
+	log.Print("Turning the safe start on")
+	earlier, err := kube.Run("kubectl", "get", "pods", "--namespace", "zonewise", "-o", "name")
+	if err != nil {
+		return err
+	}
+	_, err = kube.Run("helm", "upgrade", "zonewise", chart, "--namespace", "zonewise", "--wait", "--reuse-values", "--set", "safeStart=true")
+	if err != nil {
+		return err
+	}
+	wait := []string{"kubectl", "wait", "--namespace", "zonewise", "--for", "delete", "--timeout", "2m"}
+	_, err = kube.Run(append(wait, strings.Fields(earlier)...)...)
 	return err
 }
 

@@ -107,7 +107,8 @@ func (h *harmRun) timeUntil(second int) time.Duration {
 
 // deploy starts the new Services when metrics-server knows all other servers, and returns as soon as they are ready.
 func (h *harmRun) deploy() error {
-	if err := install(h.chart, defaultWindow, "--set", safetyNet); err != nil {
+	// Clients that move during a safe start do no harm, so only the new Services get one.
+	if err := install(h.chart, defaultWindow, "--set", safetyNet, "--set", "safeStart=false"); err != nil {
 		return err
 	}
 	old, manifests := h.objects(false)
@@ -122,6 +123,9 @@ func (h *harmRun) deploy() error {
 	added, manifests := h.objects(true)
 	if len(added) == 0 {
 		return nil
+	}
+	if err := turnSafeStartOn(h.chart); err != nil {
+		return err
 	}
 	log.Print("Starting the new Service")
 	if err := kube.Apply(namespace, manifests); err != nil {
