@@ -314,6 +314,9 @@ pub async fn the_undo_skips_a_service_that_is_gone_and_restores_the_rest() {
     for (changed, original) in terminal.services().iter().zip(&before) {
         assert_ne!(changed, original);
     }
+    // A second run must not erase the undo.
+    let refusal = terminal.run(&apply).unwrap_err();
+    assert!(refusal.contains("recommended.sh"), "{refusal}");
     // Only a Service that is gone may be skipped.
     let as_stranger = undo.replace("| sh", "| sed 's/kubectl/& --as nobody/g' | sh");
     let refusal = terminal.run(&as_stranger).unwrap_err();
@@ -347,6 +350,7 @@ pub async fn the_recipes_for_helm_work_and_can_be_undone() {
     assert_eq!(after("helm rollback web -n shop"), "web=true +");
     assert_eq!(after(&undo_script), "web=");
 
+    terminal.run("rm recommended.sh").unwrap();
     terminal.run(&script).unwrap();
     write_chart(web.distribution("PreferSameZone"));
     let refusal = terminal.run(&upgrade).unwrap_err();
