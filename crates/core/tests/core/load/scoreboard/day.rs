@@ -44,12 +44,7 @@ fn play_day(service: RandomScene, way_in: Option<WayIn>, scrapes: Scrapes) -> Pl
     }
     // The Service has just got its mode, so the steps of the safe start are a part of the day.
     let steps = day.scene().without_warm_up();
-    Plays {
-        zonewise: steps.record(router, scrapes, day.seed),
-        no_hints: steps.record(Router::NoHints, scrapes, day.seed),
-        same_zone: steps.record(Router::PreferSameZone, scrapes, day.seed),
-        scene: day,
-    }
+    Plays::of_steps(day, &steps, router, scrapes)
 }
 
 /// A `chosen` way in replaces the actions of `recommend`.

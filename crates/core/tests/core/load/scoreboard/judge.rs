@@ -6,6 +6,7 @@ use super::super::world::{Router, Scrapes, TICKS_IN_WINDOW};
 use super::moment::{Health, Moment};
 use super::play::WayIn;
 use super::random::RandomScene;
+use super::scene::Scene;
 
 /// A Service counts as measured from this tick on.
 const MEASURED: usize = 5 * TICKS_IN_WINDOW;
@@ -60,11 +61,16 @@ pub struct Plays {
 
 impl Plays {
     pub fn of(scene: RandomScene, scrapes: Scrapes) -> Self {
-        let seed = scene.seed;
         let steps = scene.scene();
+        Self::of_steps(scene, &steps, Router::Zonewise, scrapes)
+    }
+
+    /// Plays these `steps` of the `scene`. The `router` takes the place of zonewise.
+    pub fn of_steps(scene: RandomScene, steps: &Scene, router: Router, scrapes: Scrapes) -> Self {
+        let seed = scene.seed;
         Self {
             scene,
-            zonewise: steps.record(Router::Zonewise, scrapes, seed),
+            zonewise: steps.record(router, scrapes, seed),
             no_hints: steps.record(Router::NoHints, scrapes, seed),
             same_zone: steps.record(Router::PreferSameZone, scrapes, seed),
         }

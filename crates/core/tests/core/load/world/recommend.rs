@@ -2,11 +2,8 @@
 
 use zonewise_core::cluster::sampling::Sampling;
 use zonewise_core::cluster::store::{ClusterOptions, StoreRules, Writer};
-use zonewise_core::internal::{
-    DataPlane, Loads, NetInstallation, Observer, OneSample, Platform, Recommendation,
-    ServiceAction, Survey,
-};
-use zonewise_core::report::Filter;
+use zonewise_core::internal::{Loads, OneSample, Platform, Recommendation, ServiceAction, Survey};
+use zonewise_core::report::{Depth, Filter, Reporter};
 use zonewise_core::settings::{Settings, WeightsFrom};
 
 use super::World;
@@ -34,21 +31,13 @@ impl World {
         let sampling = Sampling::new([("shop".into(), self.samples())].into(), self.now, []);
         let sample = OneSample::of(&cluster, &settings, &sampling, &all);
         let survey = Survey {
-            cluster: &cluster,
-            settings: &settings,
-            source: None,
-            excludes: &|_, _| false,
-            data_plane: DataPlane::default(),
-            observer: Observer::Command(NetInstallation::default()),
             loads: Loads::Sampled(&sample),
-            traffic: None,
             sampling: Some(&sampling),
-            history: None,
             platform: Platform {
                 field: Some("PreferSameZone"),
                 ..Platform::default()
             },
-            recommended: None,
+            ..Reporter::new(&cluster, &settings, Depth::Remedies).into()
         };
         Recommendation::new(&survey, &all).services.remove(0)
     }
