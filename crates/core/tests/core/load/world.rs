@@ -10,6 +10,7 @@
 //! | `outage.rs` | nodes that go dark, and return |
 //! | `hints.rs` | the slice and its hints |
 //! | `traffic.rs` | routing, connections and CPU. This is the truth, so it uses no code of zonewise |
+//! | `kept.rs` | connections that last until their client rolls out |
 //! | `metrics.rs` | the samples, and the pods' resources as the leader knows them |
 //! | `leader.rs` | the clock and the source of the loop's driver |
 //! | `recommend.rs` | the action that `recommend` gives the Service |
@@ -21,6 +22,7 @@
 mod autoscaler;
 mod chance;
 mod hints;
+mod kept;
 mod leader;
 mod metrics;
 mod outage;
@@ -44,6 +46,7 @@ use zonewise_core::settings::Settings;
 pub use self::autoscaler::Autoscaler;
 pub use self::chance::Variability;
 pub use self::hints::Router;
+use self::kept::KeptConnections;
 pub use self::leader::Reading;
 use self::metrics::KnownResources;
 pub use self::metrics::Scrapes;
@@ -114,6 +117,8 @@ pub struct World {
     settings: Settings,
     /// In each step, each pod's share of each zone's new connections.
     splits: Vec<Vec<Vec<f64>>>,
+    /// If set, it applies in place of `connection_minutes`.
+    kept: Option<KeptConnections>,
     known_resources: KnownResources,
     /// The names of the nodes that are cut off.
     dark_nodes: Vec<String>,
@@ -179,6 +184,7 @@ impl World {
             cache: Writer::new(store_rules()),
             settings: Settings::default(),
             splits: Vec::new(),
+            kept: None,
             known_resources: KnownResources::default(),
             dark_nodes: Vec::new(),
             name: NAME.into(),

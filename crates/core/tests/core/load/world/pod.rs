@@ -106,6 +106,8 @@ pub struct Pod {
 
     /// The traffic of its open connections from each zone, in the last step.
     pub traffic: Vec<f64>,
+    /// Its share of each group of kept connections.
+    pub connections: Vec<f64>,
     /// One for each step of its life.
     pub usages: Vec<Usage>,
 }

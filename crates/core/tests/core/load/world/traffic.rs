@@ -54,6 +54,11 @@ impl World {
         for pod in &mut self.pods {
             pod.traffic = vec![0.0; self.demand.len()];
         }
+        if let Some(mut kept) = self.kept.take() {
+            self.renew(&mut kept, &new);
+            self.kept = Some(kept);
+            return;
+        }
 
         let first = self.splits.len().saturating_sub(steps);
         let open = &mut self.splits[first..];

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use strum::VariantArray as _;
+
 use super::super::super::world::{Router, Scrapes, TICKS_IN_WINDOW, World, float};
 use super::super::play::{Play, WayIn};
 use super::super::{is_traced, number};
@@ -15,6 +17,11 @@ const MOST_PODS: usize = 4;
 
 /// A pod needs up to this fraction more or less CPU than others.
 const POD_VARIATION: f64 = 0.02;
+
+/// What a pod with late traffic uses without any.
+const IDLE_CORES: f64 = 0.03;
+
+const TWENTY_MINUTES: usize = 20 * TICKS_IN_WINDOW;
 
 /// No hints can be expected to help from this even load on.
 pub const NO_ROOM: f64 = 0.9;
@@ -57,6 +64,22 @@ impl Event {
     }
 }
 
+/// When the traffic arrives, and how it follows the hints.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display, strum::VariantArray)]
+#[strum(serialize_all = "lowercase")]
+pub enum Traffic {
+    /// Connections follow new hints at once.
+    Short,
+    /// The same, but the pods first use 30m without any traffic, for twenty minutes.
+    Late,
+    /// Countless connections last until the clients roll out, which they do every twenty minutes.
+    Kept,
+    /// The same, with twenty connections for each pod.
+    Few,
+    /// As `Kept`, and a rollout of the Service's own pods begins the last phase.
+    Rolled,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Zone {
     pods: usize,
@@ -65,6 +88,7 @@ struct Zone {
 
 /// It is written as `lose:221:112:60:15`: the event, each zone's pods, each zone's clients, the
 /// load, and the seconds between samples. `:grown` follows if the Service began at half that load.
+/// The kind of traffic comes last, as in `:kept`, unless it is `short`.
 pub struct Case {
     pub way_in: WayIn,
     pub event: Event,
@@ -74,6 +98,7 @@ pub struct Case {
     /// Overlap keeps a Service spread that is hot from its start. Only growth brings it to a high
     /// load with its traffic in zone.
     pub has_grown: bool,
+    pub traffic: Traffic,
 }
 
 impl Case {
@@ -86,7 +111,7 @@ impl Case {
         let mut distinct = BTreeSet::new();
         for shape in shapes(zones, clients) {
             let pods: usize = shape.iter().map(|it| it.pods).sum();
-            for &event in <Event as strum::VariantArray>::VARIANTS {
+            for &event in Event::VARIANTS {
                 if shape[0].pods >= event.lost_pods() && pods >= 2 + event.lost_pods() {
                     let mut zones = shape.clone();
                     zones[event.zones()..].sort_unstable();
@@ -106,6 +131,7 @@ impl Case {
                         load,
                         scrapes,
                         has_grown,
+                        traffic: Traffic::Short,
                     }));
                 }
             }
@@ -115,10 +141,15 @@ impl Case {
 
     pub fn parse(way_in: WayIn, name: &str) -> Self {
         let zones = name.split(':').nth(1).map_or(0, str::len).clamp(2, 4);
-        let case = Self::all(way_in, zones)
-            .into_iter()
-            .find(|it| it.to_string() == name);
-        case.unwrap_or_else(|| panic!("the sweep has no case {name}"))
+        let mut kinds = Traffic::VARIANTS.iter().copied();
+        let traffic = kinds.find(|it| name.ends_with(&format!(":{it}")));
+        for mut case in Self::all(way_in, zones) {
+            case.traffic = traffic.unwrap_or(Traffic::Short);
+            if case.to_string() == name {
+                return case;
+            }
+        }
+        panic!("the sweep has no case {name}")
     }
 
     fn pods(&self) -> Vec<usize> {
@@ -153,27 +184,36 @@ impl Case {
             && fullest_in_own_zones(&pods, &demand) * (1.0 + POD_VARIATION) < 1.0;
         (self.way_in == WayIn::OptIn || suits_own_zones)
             && self.event != Event::Move
+            && !matches!(self.traffic, Traffic::Few | Traffic::Rolled)
             && demand.iter().sum::<f64>() / float(fewest) < NO_ROOM - 1e-9
     }
 
     /// The event begins the second phase. The last one takes so many `minutes`.
-    pub fn play(&self, mut seed: u64, minutes: usize) -> Vec<Phase> {
+    pub fn play(&self, router: Router, mut seed: u64, minutes: usize) -> Vec<Phase> {
         for byte in self.to_string().bytes() {
             seed = seed.wrapping_mul(31).wrapping_add(byte.into());
         }
-        let mut play = Play::new(Router::Zonewise, self.way_in, self.scrapes, seed);
+        let mut play = Play::new(router, self.way_in, self.scrapes, seed);
         play.is_traced = is_traced();
         play.add_service(&self.pods(), 0.0);
         play.services[0].pod_variation = POD_VARIATION;
         play.services[0].demand = self.demand();
 
+        let world = &mut play.services[0];
+        match self.traffic {
+            Traffic::Short => {}
+            Traffic::Late => self.wait_for_traffic(&mut play),
+            Traffic::Kept | Traffic::Rolled => world.keep_connections(None, TWENTY_MINUTES),
+            Traffic::Few => world.keep_connections(Some(20 * world.pods.len()), TWENTY_MINUTES),
+        }
         if self.has_grown {
             self.grow(&mut play);
         }
-        // The steps of Overlap's start belong to the first phase.
-        let first_minutes = match self.way_in {
-            WayIn::SafetyNet => 12,
-            WayIn::OptIn => 25,
+        // The steps of Overlap's start belong to the first phase. Each can wait for a rollout.
+        let first_minutes = match (self.way_in, self.traffic) {
+            (WayIn::SafetyNet, _) => 12,
+            (WayIn::OptIn, Traffic::Short | Traffic::Late) => 25,
+            (WayIn::OptIn, Traffic::Kept | Traffic::Few | Traffic::Rolled) => 85,
         };
         let mut phases = vec![Phase::play(&mut play, first_minutes)];
         for _ in 0..self.event.lost_pods() {
@@ -192,8 +232,22 @@ impl Case {
                 play.services[0].demand = self.demand();
             }
         }
+        if self.traffic == Traffic::Rolled {
+            play.services[0].workload.revision += 1;
+        }
         phases.push(Phase::play(&mut play, minutes));
         phases
+    }
+
+    fn wait_for_traffic(&self, play: &mut Play) {
+        let world = &mut play.services[0];
+        world.workload.containers[0].base = IDLE_CORES;
+        for pod in &mut world.pods {
+            pod.containers[0].base = IDLE_CORES;
+        }
+        world.demand.fill(0.0);
+        play.run(TWENTY_MINUTES);
+        play.services[0].demand = self.demand();
     }
 
     /// Plays a quarter of an hour at half the load, and another in which it rises to the whole.
@@ -214,6 +268,9 @@ impl fmt::Display for Case {
         write!(f, "{}:{pods}:{clients}:{}:{seconds}", self.event, self.load)?;
         if self.has_grown {
             f.write_str(":grown")?;
+        }
+        if self.traffic != Traffic::Short {
+            write!(f, ":{}", self.traffic)?;
         }
         Ok(())
     }

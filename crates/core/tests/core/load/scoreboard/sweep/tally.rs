@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::super::super::world::{TICKS_IN_WINDOW, float};
 use super::super::play::WayIn;
-use super::case::{Case, NO_ROOM};
+use super::case::{Case, NO_ROOM, Traffic};
 use super::phase::{AT_EASE, Phase};
 
 /// What can go wrong in a play.
@@ -51,6 +51,8 @@ pub struct Tally {
     counts: BTreeMap<(Scope, Miss), Count>,
     plays: usize,
     full_ticks: usize,
+    /// The same for the plays that were repeated without hints.
+    full_ticks_without_hints: Option<usize>,
     in_zone: f64,
     writes: usize,
 }
@@ -58,9 +60,8 @@ pub struct Tally {
 impl Tally {
     pub fn add(&mut self, case: &Case, phases: &[Phase]) {
         let last = phases.last().unwrap();
-        let with_room = || phases.iter().filter(|it| it.even < NO_ROOM);
         self.plays += 1;
-        self.full_ticks += with_room().map(|it| it.full_ticks).sum::<usize>();
+        self.full_ticks += full_ticks(phases);
         self.in_zone += last.in_zone;
         self.writes += phases.iter().map(|it| it.writes).sum::<usize>();
 
@@ -68,7 +69,7 @@ impl Tally {
         if case.is_promised() {
             scope = Scope::Promised;
         }
-        let fills = with_room().any(|it| !it.fills.is_empty());
+        let fills = with_room(phases).any(|it| !it.fills.is_empty());
         self.judge(case, scope, Miss::Fill, fills);
         match case.way_in {
             WayIn::SafetyNet => self.judge_net(case, scope, phases),
@@ -79,6 +80,10 @@ impl Tally {
             let is_restless = late_changes.count() > 1;
             self.judge(case, Scope::Counted, Miss::Restless, is_restless);
         }
+    }
+
+    pub fn add_without_hints(&mut self, phases: &[Phase]) {
+        *self.full_ticks_without_hints.get_or_insert(0) += full_ticks(phases);
     }
 
     fn judge_net(&mut self, case: &Case, scope: Scope, phases: &[Phase]) {
@@ -112,7 +117,11 @@ impl Tally {
             unreachable!("each play has an event");
         };
         if !case.has_grown {
-            self.judge(case, Scope::Promised, Miss::FullAtStart, before.begins_full);
+            let mut scope = Scope::Promised;
+            if case.traffic == Traffic::Few {
+                scope = Scope::Counted;
+            }
+            self.judge(case, scope, Miss::FullAtStart, before.begins_full);
         }
         if case.event.lost_pods() == 0 || after.even >= NO_ROOM {
             return;
@@ -141,6 +150,14 @@ impl Tally {
     }
 }
 
+fn with_room(phases: &[Phase]) -> impl Iterator<Item = &Phase> {
+    phases.iter().filter(|it| it.even < NO_ROOM)
+}
+
+fn full_ticks(phases: &[Phase]) -> usize {
+    with_room(phases).map(|it| it.full_ticks).sum()
+}
+
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{} plays", self.plays)?;
@@ -149,6 +166,9 @@ impl fmt::Display for Tally {
         }
         let minutes = self.full_ticks / TICKS_IN_WINDOW;
         writeln!(f, "minutes with a full pod beside room: {minutes}")?;
+        if let Some(ticks) = self.full_ticks_without_hints {
+            writeln!(f, "the same without hints: {}", ticks / TICKS_IN_WINDOW)?;
+        }
         writeln!(
             f,
             "in zone: {:.1}%",
