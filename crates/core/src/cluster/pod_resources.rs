@@ -84,6 +84,14 @@ impl Usage {
         }
     }
 
+    /// These `cores` replace another guess, or a higher limit.
+    pub(crate) fn assume_capacity(&mut self, cores: f64) {
+        if cores < self.size || self.basis.is_guess() {
+            self.size = cores;
+            self.basis = Basis::Assumed;
+        }
+    }
+
     /// The share of the limit, the request or the annotation, as reports show it.
     pub(crate) fn share(&self) -> f64 {
         self.cores / self.size

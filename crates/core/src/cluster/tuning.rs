@@ -8,6 +8,7 @@ use std::fmt;
 use super::name_hash::NameHash;
 use super::need::Need;
 use crate::planner::allocation::Threshold;
+use crate::planner::floor::EVEN;
 
 /// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=65`.
 pub const TUNING: &str = "zonewise.dev/tuning";
@@ -32,9 +33,26 @@ pub struct Tuning {
     pub(crate) need: Option<Need>,
     /// Whether the spread is that of the Service's safe start, or one of its steps.
     pub is_start: bool,
+    pub(crate) is_test: bool,
 }
 
 impl Tuning {
+    /// What a safe start begins with.
+    pub(crate) const START: Self = Self {
+        spread: EVEN,
+        threshold: 0,
+        spared: None,
+        need: None,
+        is_start: true,
+        is_test: false,
+    };
+
+    /// Whether the hints are those of the first step from equal hints. They are uneven on purpose,
+    /// to test whether the load follows them. Release 0.1.9 plans the same spread evenly.
+    pub fn is_test(self) -> bool {
+        self.is_test
+    }
+
     /// Reads the annotation beside weights of this `time`. A malformed value counts as absent.
     pub(super) fn parse(text: &str, time: &str) -> Option<Self> {
         let mut tuning = Self::default();
@@ -45,6 +63,7 @@ impl Tuning {
                 ("need", value) => tuning.need = Some(Need::parse(value)?),
                 (SPARED, zone) => tuning.spared = Some(NameHash::of(zone)),
                 ("cause", value) => tuning.is_start = value == "start",
+                ("hints", value) => tuning.is_test = value == "test",
                 // A later release may store more.
                 _ => {}
             }
@@ -60,6 +79,7 @@ impl Tuning {
             spread: 0,
             spared: None,
             is_start: false,
+            is_test: false,
             ..self
         }
     }
@@ -83,6 +103,9 @@ impl fmt::Display for Tuning {
         if self.is_start {
             f.write_str(",cause=start")?;
         }
+        if self.is_test {
+            f.write_str(",hints=test")?;
+        }
         match self.need {
             Some(need) => write!(f, ",need={need}"),
             None => Ok(()),
@@ -98,11 +121,17 @@ mod tests {
 
     #[test]
     fn a_value_reads_as_it_was_written() {
-        for (spread, threshold, is_start) in [(100, 0, true), (0, 200, false), (65, 35, false)] {
+        for (spread, threshold, is_start, is_test) in [
+            (100, 0, true, false),
+            (83, 0, true, true),
+            (0, 200, false, false),
+            (65, 35, false, true),
+        ] {
             let tuning = Tuning {
                 spread,
                 threshold,
                 is_start,
+                is_test,
                 ..Tuning::default()
             };
             let text = format!("{TIME} {tuning},later=1");

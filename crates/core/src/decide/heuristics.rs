@@ -21,6 +21,7 @@ mod area;
 mod auto;
 mod overlap;
 mod prefer_zone;
+mod uneven;
 
 pub(super) use self::area::{Area, Endpoint, Strategy};
 use crate::planner::heuristic::Heuristic;

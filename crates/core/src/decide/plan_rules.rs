@@ -19,6 +19,8 @@ pub(super) struct PlanRules {
     pub is_help: bool,
     /// Whether the pods lack the headroom for the configured threshold, so that this one is lower.
     pub is_lowered: bool,
+    /// Whether the load loop asks for the [uneven](super::heuristics) hints of its first step.
+    pub is_test: bool,
 }
 
 /// Whether hints name every zone with capacity. See `plan/naming.rs`.

@@ -8,8 +8,8 @@
 use jiff::Timestamp;
 
 use super::decision::Decision;
-use super::policy::{Policy, uses_confirmed};
-use super::removal::lends;
+use super::policy::Policy;
+use super::removal::{is_hinted_elsewhere, lends};
 use super::siblings::is_ignored;
 use super::slice::{decide, decide_all};
 use super::snapshot::Snapshot;
@@ -18,7 +18,6 @@ use super::verdict::Verdict;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
-use crate::planner::floor::EVEN;
 use crate::settings::{Mode, Settings};
 
 /// Like [`decide`], for the webhook. If the write begins a safe start, the `snapshot` gets the
@@ -44,8 +43,7 @@ pub fn decide_write(
 /// Whether the Service `name` gets a safe start once its cached slices pass the webhook.
 pub(crate) fn would_start(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
     // These checks spare most Services the plan below.
-    if !snapshot.cluster.options().safe_start || has_own_hints(snapshot, cached(snapshot), settings)
-    {
+    if !snapshot.cluster.options().safe_start || has_started(snapshot, cached(snapshot), settings) {
         return false;
     }
     let mut decided = cached(snapshot).zip(decide_all(snapshot, Some(name), settings));
@@ -53,7 +51,7 @@ pub(crate) fn would_start(snapshot: &Snapshot<'_>, name: &str, settings: &Settin
     decided.any(|(slice, decision)| starts(snapshot, name, slice, &stored, &decision, settings))
 }
 
-/// Whether the `decision` for `sent` would give the Service its first hints, by a mere guess.
+/// Whether the `decision` for `sent` would give the Service new hints, by a mere guess.
 fn starts(
     snapshot: &Snapshot<'_>,
     name: &str,
@@ -62,25 +60,20 @@ fn starts(
     decision: &Decision,
     settings: &Settings,
 ) -> bool {
-    // 1. Callers, annotated weights and learned weights all say where the clients are. A confirmed
-    // capacity never expires, so it may be far older than the pods.
+    // 1. Callers and all weights say where the clients are. The leader ends stored weights once the
+    // pods are gone.
     let Some(params) = &decision.params else {
         return false;
     };
-    let is_by_nodes = params.zone_weights.is_none() || uses_confirmed(params, snapshot);
-    let is_guess = is_by_nodes && params.callers.is_none();
+    let is_guess = params.zone_weights.is_none() && params.callers.is_none();
     let is_planned = decision.mode == Mode::Active && decision.verdict() == Verdict::Hints;
     if !snapshot.cluster.options().safe_start || !params.learns() || !is_guess || !is_planned {
         return false;
     }
 
-    // 2. A Service that has hints has started, perhaps under an earlier release. The cache can lag
-    // behind the stored slice, so both count.
-    if has_own_hints(snapshot, cached(snapshot), settings) {
-        return false;
-    }
+    // 2. The cache can lag behind the stored slice, so the hints of both count.
     let before = stored.apply_to(sent);
-    if has_own_hints(snapshot, [&*before].into_iter(), settings) {
+    if has_started(snapshot, cached(snapshot).chain([&*before]), settings) {
         return false;
     }
 
@@ -90,13 +83,15 @@ fn starts(
         return false;
     }
 
-    // 4. Kubernetes' hints count as a start only if Overlap would keep them. The cached pods
-    // decide that, so that a lost pod begins no start.
+    // 4. Hints from Kubernetes, or from annotations that are gone, count as a start only if Overlap
+    // would keep them. The cached pods decide that, so that a lost pod begins no start.
     let mut slices = cached(snapshot).filter(|it| !is_ignored(it, settings));
-    if !before.has_zone_hints() && !slices.any(SliceRecord::has_zone_hints) {
+    let has_hints = before.has_zone_hints() || slices.any(SliceRecord::has_zone_hints);
+    if !has_hints || has_foreign_weights(snapshot) {
         return true;
     }
-    lends(&decision.apply(sent)) && plans_to_lend(snapshot, name, settings)
+    let involves_lending = cached(snapshot).any(lends) || lends(&decision.apply(sent));
+    involves_lending && plans_other_hints(snapshot, name, settings)
 }
 
 fn cached<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a SliceRecord> {
@@ -104,26 +99,47 @@ fn cached<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a SliceRecor
     state.flat_map(|state| state.slices.iter().map(|slice| &**slice))
 }
 
-/// Whether one of `slices` has hints that must be zonewise's. Hints that lend no pod may be
-/// Kubernetes' own, also if the opt-in has just replaced the setting that asked for them.
-fn has_own_hints<'a>(
+/// Whether the load loop has stored a value, and one of `slices` has hints that must be zonewise's.
+/// Under a `trafficDistribution`, hints that lend no pod may be Kubernetes' own.
+fn has_started<'a>(
     snapshot: &Snapshot<'_>,
     slices: impl Iterator<Item = &'a SliceRecord>,
     settings: &Settings,
 ) -> bool {
+    if snapshot.weights.is_none() || has_foreign_weights(snapshot) {
+        return false;
+    }
     let service = snapshot.service().and_then(|it| it.service.as_deref());
     let mut slices = slices.filter(|it| !is_ignored(it, settings));
-    let has_distribution = service.is_some_and(|it| it.traffic_distribution.is_some());
-    if has_distribution || snapshot.weights.is_none() {
+    if service.is_some_and(|it| it.traffic_distribution.is_some()) {
         return slices.any(lends);
     }
     slices.any(SliceRecord::has_zone_hints)
 }
 
-/// Whether the plan for the cached slices lets a pod serve another zone than its own.
-fn plans_to_lend(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
-    let mut decided = cached(snapshot).zip(decide_all(snapshot, Some(name), settings));
-    decided.any(|(slice, decision)| lends(&decision.apply(slice)))
+/// Whether the stored weights name only zones without nodes, as after a restore from another
+/// cluster.
+fn has_foreign_weights(snapshot: &Snapshot<'_>) -> bool {
+    let Some(stored) = &snapshot.weights else {
+        return false;
+    };
+    let zones = &snapshot.capacity().capacity.zones;
+    let has_nodes = |name| zones.iter().any(|it| it.nodes > 0 && &*it.name == name);
+    stored.zones().next().is_some() && !stored.zones().any(|(name, _)| has_nodes(name))
+}
+
+/// Whether the plan for the cached slices changes where a ready endpoint is lent.
+fn plans_other_hints(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
+    for (slice, decision) in cached(snapshot).zip(decide_all(snapshot, Some(name), settings)) {
+        let planned = decision.apply(slice);
+        for (now, then) in slice.endpoints.iter().zip(&planned.endpoints) {
+            let is_lent = is_hinted_elsewhere(now) || is_hinted_elsewhere(then);
+            if now.ready && is_lent && now.hints != then.hints {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 /// The zones' shares of the capacity, with the widest spread. Only learned weights can have a
@@ -145,9 +161,5 @@ fn starting_value(snapshot: &Snapshot<'_>) -> Option<StoredWeights> {
 
     let previous = snapshot.weights.as_ref();
     let weights = StoredWeights::learned(previous, Timestamp::UNIX_EPOCH, &percentages)?;
-    Some(weights.with_tuning(Tuning {
-        spread: EVEN,
-        is_start: true,
-        ..Tuning::default()
-    }))
+    Some(weights.with_tuning(Tuning::START))
 }

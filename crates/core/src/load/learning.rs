@@ -2,7 +2,8 @@
 //!
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks their result, and can also
 //! happen between two windows (`help`). If nothing else changes, the Service may keep more traffic in its zone again
-//! (`tuning`, `target`, `loss`), if that is safe (`safe_step`). The safety net has rules and an
+//! (`tuning`, `target`, `loss`), if that is safe (`safe_step`). All but help waits for evidence
+//! (`idle`, `effect`). The safety net has rules and an
 //! order of its own (`net`).
 //!
 //! A new leader keeps the stored weights and spreads, but forgets pauses and relapses.
@@ -10,7 +11,9 @@
 pub(super) mod change;
 mod confirm;
 mod demand;
+mod effect;
 mod help;
+mod idle;
 mod loss;
 mod net;
 mod prediction;
@@ -25,6 +28,8 @@ use std::ops::RangeInclusive;
 
 use self::change::{Review, WeightsUpdate};
 use self::demand::DemandEstimate;
+use self::effect::EffectWatch;
+use self::idle::IdleWatch;
 use self::net::NetMemory;
 use self::spread::{Patience, SpreadState, SpreadWait};
 use self::start::StartWatch;
@@ -98,6 +103,8 @@ pub(super) struct Learner {
 
     response: Response,
     step_test: Option<StepTest>,
+    effect: EffectWatch,
+    idle: IdleWatch,
 
     holds: HoldClock,
     /// The cordon that held the last change that was due.
@@ -131,6 +138,8 @@ impl Learner {
             is_dropping: false,
             response: Response::default(),
             step_test: None,
+            effect: EffectWatch::default(),
+            idle: IdleWatch::default(),
             holds: HoldClock::default(),
             cordon: None,
             baseline: Baseline::new(window),
@@ -176,7 +185,10 @@ impl Learner {
                 proposed: self.proposed.take(),
                 ..Self::new(service, config_hash, window)
             };
-            self.drop_weights();
+            // The nodes are a worse guess than what removed callers or the load have shown.
+            if service.has_given_weights() {
+                self.drop_weights();
+            }
         }
         self.is_learned = service.is_learned();
         self.has_raised_threshold = service.is_raised_by(service.tuning());
@@ -215,7 +227,16 @@ impl Learner {
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> (Review, Option<SpreadWait>) {
-        self.start.observe(service, reading);
+        self.idle.observe(reading);
+        self.effect.follow_steps(service);
+        if self.idle.wait().is_none() && self.effect.observe(service, reading) {
+            // Kept connections follow a step long after it, and that is no fall of a zone.
+            self.baseline = Baseline::new(reading.window);
+        }
+        if let Some(update) = self.start.observe(service, reading) {
+            self.forget();
+            return (Ok(Some(update)), None);
+        }
         self.needs.add(reading, service.tuning().spread > 0);
         self.note_need(service, reading);
         let mut review = self.review(service, reading, Self::observe_load);
@@ -230,7 +251,10 @@ impl Learner {
             wait = Some(SpreadWait::Hold(hold.clone()));
         } else if matches!(review, Ok(None)) {
             match self.narrow(service, reading) {
-                Ok(Some(step)) => review = Ok(Some(step)),
+                Ok(Some(step)) => {
+                    self.effect.note_step(reading, &self.demand.shares());
+                    review = Ok(Some(step));
+                }
                 Ok(None) if service.target_share().is_none() => {
                     review = Ok(self.lower_need_for_loss(service, reading));
                 }
@@ -333,6 +357,16 @@ impl Learner {
             return Err(failing.hold());
         }
         Ok(update)
+    }
+
+    /// Why the last samples say nothing about the demand.
+    fn wait_for_evidence(&self) -> Option<SpreadWait> {
+        self.idle.wait().or(self.effect.wait())
+    }
+
+    /// Whether the load has yet to follow the last step.
+    pub(super) fn awaits_effect(&self) -> bool {
+        self.effect.wait().is_some()
     }
 
     fn is_paused(&self) -> bool {

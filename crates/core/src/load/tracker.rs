@@ -140,6 +140,11 @@ impl Tracker {
         {
             fit.reveals_demand = false;
         }
+        if let Ok(fit) = &mut measurement
+            && self.learner.as_ref().is_some_and(|it| it.awaits_effect())
+        {
+            fit.reveals_demand = false;
+        }
 
         let mut observation = Observation {
             measurement,

@@ -2,6 +2,7 @@
 
 mod busy;
 mod confirmed;
+mod effect;
 mod failing;
 mod few_pods;
 mod harmless;

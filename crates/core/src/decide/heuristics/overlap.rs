@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use super::area::{Area, Endpoint, Strategy};
 use super::auto::Auto;
 use super::prefer_zone::PreferZone;
+use super::uneven;
 use crate::cluster::slice::HintSet;
 use crate::planner::counts::ROUNDING;
 use crate::planner::evaluation::Evaluation;
@@ -25,6 +26,15 @@ impl Strategy for Overlap {
         let in_zone = |hints: &[ZoneSet]| area.evaluate(endpoints, hints).in_zone();
         let keeps = |hints: &[ZoneSet]| keeps_stored(area, endpoints, hints);
         let or_evenly = |reason| Ok(vec![self.last_resort(area, reason)?; endpoints.len()]);
+
+        // The demand is still unknown, so only equal hints can replace those of a test.
+        if area.rules.is_test {
+            let hints = uneven::plan(area, endpoints);
+            return match self.check(area, &area.evaluate(endpoints, &hints), None) {
+                Ok(()) => Ok(hints),
+                Err(reason) => or_evenly(reason),
+            };
+        }
 
         let auto = accepted_auto(area, endpoints);
         // No search can beat a plan that keeps all traffic in its zone and changes no hint.

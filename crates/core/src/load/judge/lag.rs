@@ -76,7 +76,8 @@ pub(in crate::load) struct Circumstances {
     pub window: usize,
     /// Whether the loop has a spread of its own. Under a fixed one, it can spare no zone.
     pub has_spread: bool,
-    pub is_busy: bool,
+    /// Whether the starting weights would be worse than the lag.
+    pub forbids_pause: bool,
     /// The mean load of the pods that lag.
     pub load: f64,
     pub has_fallen_to_idle: bool,
@@ -94,7 +95,7 @@ impl Response {
             }
         }
         // A pause would end the spread at once. Pods that work need none, because the spread ends in steps.
-        if now.is_busy || (now.has_spread && lag.remaining >= NO_WORK) {
+        if now.forbids_pause || (now.has_spread && lag.remaining >= NO_WORK) {
             count = 0;
         }
 

@@ -109,6 +109,11 @@ impl SizedPods<'_> {
         if !self.are_known() || settled(self.pods).next().is_none() {
             return None;
         }
+        // Several threads that run above a guess can evidently get more CPU.
+        let has_threads = settled(self.pods).all(|cpu| self.size.share_of_thread(cpu) <= 0.0);
+        if has_threads && self.is_guess_disproved() {
+            return Some(self.mean_without_guesses());
+        }
         Some(NET_TARGET * self.mean_of_net_target(NET_TARGET))
     }
 
@@ -150,14 +155,22 @@ impl SizedPods<'_> {
     /// The mean load as a fraction of the safety net's `target`.
     fn mean_of_net_target(&self, target: f64) -> f64 {
         let with_guesses = self.mean_share(|cpu| self.fullness(cpu)) / target;
-        if settled(self.pods).all(|cpu| self.fullness(cpu) <= DISPROVED) {
+        if !self.is_guess_disproved() {
             return with_guesses;
         }
-        let without_guesses = self.mean_share(|cpu| {
+        (self.mean_without_guesses() / target).max(with_guesses.min(HEADROOM_UNKNOWN))
+    }
+
+    fn is_guess_disproved(&self) -> bool {
+        settled(self.pods).any(|cpu| self.fullness(cpu) > DISPROVED)
+    }
+
+    /// The mean share of the capacities that are known.
+    fn mean_without_guesses(&self) -> f64 {
+        self.mean_share(|cpu| {
             let known = self.telling(cpu).filter(|it| !it.basis.is_guess());
             known.map(Usage::fullness).fold(0.0, f64::max)
-        });
-        (without_guesses / target).max(with_guesses.min(HEADROOM_UNKNOWN))
+        })
     }
 
     /// The mean load as a fraction of a CPU `target`.

@@ -95,12 +95,12 @@ pub(in crate::load) struct StepTest {
     without_unseen: Step,
 }
 
-/// The step test under one assumed demand.
+/// The load before a change of the hints, under one assumed demand.
 #[derive(Debug, Default)]
-struct Step {
+pub(in crate::load) struct Step {
     /// Each zone's share. The same demand applies before and after, so only the hints plan a move.
     demand: Vec<f64>,
-    /// The pods under the starting weights, sorted.
+    /// Sorted.
     before: Vec<(PodId, Load)>,
 }
 
@@ -151,7 +151,12 @@ impl StepTest {
 }
 
 impl Step {
-    fn record(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>, windows: usize) {
+    pub(in crate::load) fn record(
+        &mut self,
+        pod_loads: &PodLoads<'_>,
+        demand: Vec<f64>,
+        windows: usize,
+    ) {
         let mut pods = relative_loads(pod_loads, &demand);
         for (pod, load) in &mut pods {
             if let Some(before) = self.before(*pod) {
@@ -164,9 +169,16 @@ impl Step {
     }
 
     fn lags(&self, pod_loads: &PodLoads<'_>) -> bool {
+        let effect = self.effect(pod_loads, LEAST_PLAN);
+        effect.is_some_and(|effect| effect < LEAST_EFFECT)
+    }
+
+    /// The fraction of the planned move that has taken effect. `None` if the hints plan to move
+    /// less than `least_plan` of the average load.
+    pub(in crate::load) fn effect(&self, pod_loads: &PodLoads<'_>, least_plan: f64) -> Option<f64> {
         // If a zone has come or gone, the recorded demand belongs to other zones.
         if self.demand.len() != pod_loads.routing.serving.len() {
-            return false;
+            return None;
         }
         let mut moves = Vec::new();
         for (pod, now) in relative_loads(pod_loads, &self.demand) {
@@ -187,7 +199,22 @@ impl Step {
             covariance += (pod.planned - mean_planned) * pod.measured;
             variance += (pod.planned - mean_planned).powi(2);
         }
-        variance >= LEAST_PLAN.powi(2) && covariance < LEAST_EFFECT * variance
+        if variance < least_plan.powi(2) {
+            return None;
+        }
+        Some(covariance / variance)
+    }
+
+    /// The root mean square of how far the pods' loads have moved, as a fraction of the average.
+    pub(in crate::load) fn distance(&self, pod_loads: &PodLoads<'_>) -> f64 {
+        let pods = relative_loads(pod_loads, &self.demand);
+        let moved = |(pod, now): &(PodId, Load)| Some(now.measured - self.load_of(*pod)?);
+        mean(pods.iter().filter_map(moved).map(|it| it.powi(2))).sqrt()
+    }
+
+    /// The recorded load of a pod, as a multiple of the average.
+    pub(in crate::load) fn load_of(&self, pod: PodId) -> Option<f64> {
+        Some(self.before(pod)?.measured)
     }
 
     fn before(&self, pod: PodId) -> Option<Load> {

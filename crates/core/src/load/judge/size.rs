@@ -2,7 +2,7 @@
 //!
 //! `zonewise.dev/cpu-capacity` beats all of these:
 //!
-//! | | the safety net | an opt-in, or a CPU target |
+//! | | without a CPU target | with one |
 //! |---|---|---|
 //! | a container's *capacity* | its limit; else a guess of 1.25 requests, and at least one core | its limit; else 1.25 requests |
 //! | the need counts | the fullest container against its capacity | the pod against its request |
@@ -14,18 +14,25 @@
 //! The loop remembers such a request for an hour, so that a load near it does not move the hints
 //! back and forth.
 //!
-//! Under the safety net, no capacity exceeds the allocatable CPU of the pod's node. For the need
-//! and for Overlap's steps, a container that may have one thread (`threads.rs`) has at most one core.
+//! Under the safety net or without a target, no capacity exceeds the allocatable CPU of the pod's
+//! node. For the need and for Overlap's steps, a container that may have one thread (`threads.rs`)
+//! has at most one core. For *busy*, it has so only while it is pinned there.
+
+use std::ops::Range;
 
 use super::threads::Threads;
 use crate::cluster::pod_resources::{LEAST_REQUEST, Usage};
 use crate::cluster::samples::Sample;
 use crate::cluster::slice::EndpointRecord;
-use crate::cluster::utilization::Basis;
+use crate::cluster::utilization::{BUSY, Basis};
 use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::mean;
 
 /// A container above this share of a guessed capacity has disproved the guess.
 pub(in crate::load) const DISPROVED: f64 = 1.05;
+
+/// The cores of a thread that has no pause, with those of its runtime's helpers.
+const PINNED: Range<f64> = 0.95..1.1;
 
 /// For so many windows, the loop remembers what pods have shown of their size.
 const MEMORY_WINDOWS: usize = 60;
@@ -70,12 +77,13 @@ impl<'a> PodCpu<'a> {
         }
 
         let resources = service.samples().resources(sample)?;
-        let mut usages = if service.is_sized_by_capacity() {
-            resources.usages_or_guesses(sample.load, containers())
-        } else {
+        let has_target = service.has_cpu_target();
+        let mut usages = if has_target {
             resources.usages(sample.load, containers())
+        } else {
+            resources.usages_or_guesses(sample.load, containers())
         };
-        if service.net.is_some()
+        if (service.net.is_some() || !has_target)
             && let Some(cores) = service.snapshot.cores_of_node(endpoint)
         {
             for usage in &mut usages {
@@ -103,6 +111,8 @@ pub(crate) struct PodSize {
     /// The last window in which the request was tiny, or the average pod exceeded it.
     small_request_in: Option<usize>,
     threads: Threads,
+    /// What the busiest container of the average pod used in the last reading.
+    mean_cores: f64,
 }
 
 impl PodSize {
@@ -118,6 +128,7 @@ impl PodSize {
         let Some(cores) = pods.clone().map(|cpu| cpu.largest).reduce(f64::max) else {
             return;
         };
+        self.mean_cores = mean(pods.clone().map(|cpu| cpu.largest));
         // Without a target, a request is no size, and each reading judges it anew.
         if service.target_share().is_none() {
             self.threads
@@ -157,6 +168,18 @@ impl PodSize {
             },
         };
         (cpu.sample.load / cores).max(self.share_of_thread(cpu))
+    }
+
+    /// A container that is pinned at one core while its peers have headroom counts as full, whatever
+    /// its limit. Under a target, the need sees to such a container.
+    pub(in crate::load) fn cap_pinned(&self, service: &CachedService<'_>, cpu: &mut PodCpu<'_>) {
+        let cores = self.share_of_thread(cpu);
+        if service.target_share().is_some() || !PINNED.contains(&cores) || self.mean_cores > BUSY {
+            return;
+        }
+        for usage in cpu.usages.iter_mut().filter(|it| it.cores >= cores) {
+            usage.assume_capacity(usage.cores.max(1.0));
+        }
     }
 
     /// The busiest container's share of one core; 0 if the pod counts as having more.

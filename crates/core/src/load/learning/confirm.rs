@@ -21,15 +21,15 @@ pub(super) fn confirm(service: &CachedService<'_>) -> Option<WeightsUpdate> {
     let previous = service.stored.as_ref();
     let stored =
         StoredWeights::confirmed(previous, service.now, service.zones(), &capacity.weights)?;
-    Some(update(service, stored))
+    Some(update(service, stored, ChangeCause::Confirmed))
 }
 
 /// Returns to the present capacity.
-pub(super) fn end(service: &CachedService<'_>) -> Option<WeightsUpdate> {
-    Some(update(service, service.starting_value()?))
+pub(super) fn end(service: &CachedService<'_>, cause: ChangeCause) -> Option<WeightsUpdate> {
+    Some(update(service, service.starting_value()?, cause))
 }
 
-fn update(service: &CachedService<'_>, stored: StoredWeights) -> WeightsUpdate {
+fn update(service: &CachedService<'_>, stored: StoredWeights, cause: ChangeCause) -> WeightsUpdate {
     let capacity = service.snapshot.capacity();
     let change = Change {
         weights: in_percent(&service.starting, capacity),
@@ -40,6 +40,6 @@ fn update(service: &CachedService<'_>, stored: StoredWeights) -> WeightsUpdate {
         change,
         stored,
         is_learned: false,
-        cause: ChangeCause::Confirmed,
+        cause,
     }
 }

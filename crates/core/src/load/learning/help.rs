@@ -2,6 +2,7 @@
 //! doubt, the loop helps first, and takes that back if it was wrong.
 
 use super::change::{Comparison, WeightsUpdate};
+use super::safe_step::can_stay_in_test;
 use super::{Learner, ServiceReading};
 use super::{loss, spread};
 use crate::cluster::name_hash::NameHash;
@@ -101,10 +102,9 @@ impl Learner {
         let fixed = service.fixed_spread();
         let widest = |spared: Option<&str>| Tuning {
             spread: spread::WIDEST,
-            threshold: 0,
             need,
             spared: spared.map(NameHash::of),
-            is_start: false,
+            ..Tuning::default()
         };
 
         // A fixed spread promises a bound for every zone, so none is spared. A mere doubt does not change the widest spread.
@@ -126,12 +126,22 @@ impl Learner {
             return Some((widest(None), ChangeCause::LendAgain));
         }
 
+        if service.is_in_test && !can_stay_in_test(service, reading) {
+            let tuning = Tuning {
+                is_start: present.is_start,
+                need: present.need,
+                ..widest(None)
+            };
+            return Some((tuning, ChangeCause::NoSpareCpu));
+        }
+
         // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.
         let is_measured = reading.pod_loads.is_some() || reading.busy.utilization.is_some();
         if fixed > present.spread && is_measured && !self.is_paused() {
             let tuning = Tuning {
                 spread: fixed,
                 is_start: false,
+                is_test: false,
                 ..present
             };
             return Some((tuning, ChangeCause::FixedSpread));

@@ -20,19 +20,24 @@ use crate::load::state::cause::ChangeCause;
 /// the default threshold still makes none busy.
 const LOADED: f64 = 0.5;
 
-/// The average pod's share of its CPU capacity. The guess of one thread is no part of it, because
-/// it would change the hints of many Services that have ample CPU.
-fn fullness(reading: ServiceReading<'_>) -> Option<f64> {
-    reading.busy.utilization?.mean_fullness()
-}
-
 /// The pods that the traffic needs at the safety net's target, without a reserve.
 fn measured_pods(service: &CachedService<'_>, reading: ServiceReading<'_>) -> Option<f64> {
-    Some(fullness(reading)? / NET_TARGET * float(service.ready_pods()))
+    Some(reading.busy.fullness? / NET_TARGET * float(service.ready_pods()))
 }
 
 fn is_loaded(reading: ServiceReading<'_>) -> bool {
-    fullness(reading).is_some_and(|mean| mean > LOADED)
+    reading.busy.fullness.is_some_and(|mean| mean > LOADED)
+}
+
+/// The need of the present traffic, whatever is stored.
+pub(super) fn measured_need(
+    service: &CachedService<'_>,
+    reading: ServiceReading<'_>,
+) -> Option<Need> {
+    if !is_loaded(reading) {
+        return None;
+    }
+    Some(Need::of(RESERVE * measured_pods(service, reading)?))
 }
 
 /// The stored need, or a higher one if the traffic has outgrown it.
@@ -92,19 +97,14 @@ impl Learner {
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Option<WeightsUpdate> {
-        let pods = measured_pods(service, reading);
-        let (windows, cause) = match pods {
+        let (windows, cause) = match measured_pods(service, reading) {
             Some(_) => (FALL_WINDOWS, ChangeCause::SpareCpu),
             None => (spread::HOUR, ChangeCause::Unmeasured),
         };
         if reading.window - self.needed_in < windows {
             return None;
         }
-        let mut need = None;
-        if is_loaded(reading) {
-            need = pods.map(|pods| Need::of(RESERVE * pods));
-        }
-
+        let need = measured_need(service, reading);
         let demand = self.demand.shares();
         let comparison = Comparison::new(service, &demand).with_need(need);
         let mut update = comparison

@@ -8,6 +8,7 @@ use super::ServiceReading;
 use super::change::WeightsUpdate;
 use super::prediction::Prediction;
 use crate::cluster::need::RESERVE;
+use crate::decide::Snapshot;
 use crate::decide::headroom::NET_TARGET;
 use crate::load::judge::fullness::fills_pods;
 use crate::load::sample::fitting::FittingDemands;
@@ -36,14 +37,37 @@ pub(super) fn worst_overload(
 ) -> f64 {
     let (planned, has_plan) = service.planned_with(update.stored.clone());
     let fitting = FittingDemands::new(estimate, reading.revealing_loads());
+    let worst = worst_under(&planned, estimate, &fitting, has_plan);
+    (1.0 + worst) * cost_in_slowest_zone(service, reading) - 1.0
+}
+
+/// Whether the hints of a test are still uneven, and safe under every demand. The load can grow for
+/// days before the connections follow, and then they all follow at once.
+pub(super) fn can_stay_in_test(service: &CachedService<'_>, reading: ServiceReading<'_>) -> bool {
+    // Other pods can leave the spread of a test no room. Its next step is then another test.
+    if reading.pod_loads.is_some_and(|it| it.peers.len() == 1) {
+        return false;
+    }
+    let fitting = FittingDemands::new(&service.present, None);
+    let overload = worst_under(&service.snapshot, &service.present, &fitting, true);
+    is_bearable(service, overload, reading)
+}
+
+/// The highest overload that a `fitting` demand causes under the hints in `snapshot`.
+fn worst_under(
+    snapshot: &Snapshot<'_>,
+    estimate: &[f64],
+    fitting: &FittingDemands<'_>,
+    has_plan: bool,
+) -> f64 {
     let mut worst: f64 = 0.0;
-    for parts in Prediction::of(&planned, estimate, has_plan).parts_of_pods() {
+    for parts in Prediction::of(snapshot, estimate, has_plan).parts_of_pods() {
         let demand = fitting.worst_for(&parts);
-        if let Some(quality) = Prediction::of(&planned, &demand, has_plan).quality() {
+        if let Some(quality) = Prediction::of(snapshot, &demand, has_plan).quality() {
             worst = worst.max(quality.worst_overload);
         }
     }
-    (1.0 + worst) * cost_in_slowest_zone(service, reading) - 1.0
+    worst
 }
 
 /// The CPU that the same traffic takes in the slowest zone's pods, as a multiple of the average.

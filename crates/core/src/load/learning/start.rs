@@ -1,65 +1,71 @@
-//! When the loop narrows the spread of a safe start, which `decide/start.rs` has stored.
+//! The leader's part in a safe start, which `decide/start.rs` usually stores.
 //!
-//! | the pods | the start |
+//! | the Service | the leader |
 //! |---|---|
-//! | have traffic | takes a step after two samples of mature pods, and then after each |
-//! | are idle, or none is ready | lasts, because all traffic may arrive at once |
-//! | have never had a sample | ends after five windows |
+//! | is starting, and has a new sample | takes a step, once the load has followed the last (`effect.rs`) |
+//! | is starting, and no ready pod has ever had a sample | ends the start after five windows |
+//! | has nothing stored, and idle pods | begins a start, because its hints may never have carried traffic |
+//! | has had no endpoint for a whole window | ends its weights, so that the next pods get a start |
 //!
 //! No overload has called for this spread. So its steps need no calm windows, and count toward no
 //! relapse.
 
 use super::ServiceReading;
-use super::spread::{HOUR, SpreadWait};
+use super::change::{Comparison, WeightsUpdate};
+use super::confirm;
+use super::spread::SpreadWait;
+use crate::cluster::tuning::Tuning;
 use crate::load::judge::lasting::WINDOWS;
 use crate::load::sample::namespace::CachedService;
+use crate::load::sample::pods::pods;
 use crate::load::sample::silence::Silence;
 use crate::load::state::cause::ChangeCause;
 
-/// The first sample with traffic may cover only a part of it.
-const SAMPLES: u8 = 2;
-
-/// What the leader has seen of a Service since its start.
+/// What the leader has seen of a Service's pods.
 #[derive(Debug)]
 pub(super) struct StartWatch {
-    /// The new samples with traffic since the pods were last idle.
-    samples: u8,
-    /// Whether the pods were idle in the last window, or none was ready.
-    is_idle: bool,
-    /// The window from which on the start gives up waiting for samples.
-    gives_up_in: usize,
+    /// The window from which on a start gives up waiting for samples. `None` once a pod has had
+    /// one, because a source that has worked will probably work again.
+    gives_up_in: Option<usize>,
+    /// The last window at whose end the Service had an endpoint, ready or not.
+    had_endpoints_in: usize,
 }
 
 impl StartWatch {
     pub(super) fn new(window: usize) -> Self {
         Self {
-            samples: 0,
-            is_idle: false,
-            gives_up_in: window + WINDOWS,
+            gives_up_in: Some(window + WINDOWS),
+            had_endpoints_in: window,
         }
     }
 
-    /// Ends a window.
-    pub(super) fn observe(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) {
-        if !service.tuning().is_start {
-            return;
+    /// Ends a window. Returns the update that begins a start, or prepares the next one.
+    pub(super) fn observe(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<WeightsUpdate> {
+        let mut pods = pods(&service.snapshot).into_iter();
+        if pods.any(|(pod, _)| service.current_sample(pod).is_some()) {
+            self.gives_up_in = None;
+        } else if service.ready_pods() == 0 && self.gives_up_in.is_some() {
+            self.gives_up_in = Some(reading.window + 1 + WINDOWS);
         }
-        if service.ready_pods() == 0 {
-            *self = Self::new(reading.window + 1);
-            self.is_idle = true;
-            return;
+        if service.snapshot.slices().any(|it| !it.endpoints.is_empty()) {
+            self.had_endpoints_in = reading.window;
         }
 
-        self.is_idle = reading.silence == Some(&Silence::Idle);
-        if self.is_idle {
-            self.samples = 0;
-        } else if reading.is_new {
-            self.samples = self.samples.saturating_add(1);
+        if !service.snapshot.cluster.options().safe_start || service.has_given_weights() {
+            return None;
         }
-        // A source that has worked will probably work again, so a gap ends no start early.
-        if let None | Some(Silence::Idle | Silence::RecentChange) = reading.silence {
-            self.gives_up_in = reading.window + HOUR;
+        if reading.window - self.had_endpoints_in > 1 {
+            return end_weights(service);
         }
+        if service.stored.is_none() && reading.silence == Some(&Silence::Idle) {
+            let comparison = Comparison::new(service, &service.present);
+            return comparison.lend(Tuning::START, ChangeCause::NoTraffic);
+        }
+        None
     }
 
     /// Why the spread may narrow now.
@@ -70,16 +76,24 @@ impl StartWatch {
         &self,
         reading: ServiceReading<'_>,
     ) -> Result<ChangeCause, SpreadWait> {
-        if self.is_idle {
-            return Err(SpreadWait::Traffic);
-        }
-        if reading.is_new && self.samples >= SAMPLES {
+        if reading.is_new {
             return Ok(ChangeCause::Start);
         }
-        if reading.window >= self.gives_up_in {
+        if self.gives_up_in.is_some_and(|it| reading.window >= it) {
             return Ok(ChangeCause::Unmeasured);
         }
-        let missing = SAMPLES.saturating_sub(self.samples).max(1);
-        Err(SpreadWait::Samples(missing.into()))
+        if reading.silence == Some(&Silence::NoEndpoints) {
+            return Err(SpreadWait::Traffic);
+        }
+        Err(SpreadWait::Samples(1))
     }
+}
+
+/// The clients of the next pods may be elsewhere.
+fn end_weights(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    let stored = service.stored.as_ref()?;
+    if stored.zones().next().is_none() || stored.is_first_of_start() {
+        return None;
+    }
+    confirm::end(service, ChangeCause::NoPods)
 }

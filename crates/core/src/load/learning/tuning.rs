@@ -1,7 +1,7 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
 use super::change::{Comparison, WeightsUpdate};
-use super::loss::current_need;
+use super::loss::{current_need, measured_need};
 use super::safe_step::{is_bearable, is_safe, worst_overload};
 use super::spread::{self, SpreadWait};
 use super::weights::has_too_few_pods;
@@ -10,8 +10,13 @@ use crate::load::judge::fullness::fills_pods;
 use crate::load::judge::lag::{NO_WORK, Response};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::has_twin_zones;
 use crate::load::state::cause::ChangeCause;
 use crate::planner::counts::ROUNDING;
+
+/// A test begins only if the pods can bear this much more than its overload. A load near the limit
+/// would otherwise begin and end it in turns.
+const TEST_RESERVE: f64 = 0.025;
 
 impl Learner {
     /// The next step toward the usual plan; `None` if the loop has no spread to narrow.
@@ -23,6 +28,9 @@ impl Learner {
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Result<Option<WeightsUpdate>, SpreadWait> {
+        if let Some(wait) = self.wait_for_evidence() {
+            return Err(wait);
+        }
         if !service.has_own_spread() {
             return Ok(None);
         }
@@ -40,6 +48,18 @@ impl Learner {
             demand: &demand,
             cause,
         };
+
+        // A fixed spread bounds the load under every demand, and given weights are no guess.
+        let needs_test = service.fixed_spread() == 0 && !service.has_given_weights();
+        if tuning.spread == spread::WIDEST && needs_test && cause != ChangeCause::Unmeasured {
+            return steps.to_test().map(Some);
+        }
+        // A test of few pods can't tell all zones apart. The even plan of its spread may.
+        if has_twin_zones(&service.snapshot)
+            && let Some(update) = steps.to_end_of_test()
+        {
+            return Ok(Some(update));
+        }
 
         // No step can reveal the demand of a Service that has no samples.
         let is_revealed = reading.revealing_loads().is_some();
@@ -61,7 +81,10 @@ impl Learner {
         {
             return Err(SpreadWait::Calm(windows));
         }
-        steps.to_narrower_spread().map(Some)
+        match steps.to_narrower_spread() {
+            Ok(update) => Ok(Some(update)),
+            Err(wait) => steps.to_end_of_test().map(Some).ok_or(wait),
+        }
     }
 
     /// Why a spread that is no start may narrow now.
@@ -122,6 +145,57 @@ impl Steps<'_> {
     fn comparison(&self) -> Comparison<'_> {
         let need = current_need(self.service, self.reading);
         Comparison::new(self.service, self.demand).with_need(need)
+    }
+
+    /// The first step from equal hints.
+    ///
+    /// # Errors
+    /// Why no test is safe.
+    fn to_test(&self) -> Result<WeightsUpdate, SpreadWait> {
+        let service = self.service;
+        let propose = |step, need| {
+            let comparison = Comparison::new(service, self.demand).with_need(need);
+            let comparison = comparison.narrowed_to(step).with_test();
+            let review = comparison.change_to(Some(self.demand), self.cause);
+            review.map_err(SpreadWait::Hold)
+        };
+        // The stored need may be that of an earlier peak, and then allow only equal hints.
+        let mut need = service.tuning().need;
+        if service.target_share().is_none() && self.reading.busy.fullness.is_some() {
+            need = measured_need(service, self.reading);
+        }
+
+        let mut least_overload = f64::INFINITY;
+        for step in spread::TESTS {
+            // Without a need, the hints are uneven even if the pods lack the headroom for them.
+            let Some(update) = propose(step, None)? else {
+                continue;
+            };
+            if self.comparison().gain_of(&update) < ROUNDING {
+                continue;
+            }
+            let overload =
+                worst_overload(service, self.demand, &update, self.reading) + TEST_RESERVE;
+            if is_bearable(service, overload, self.reading) {
+                return propose(step, need)?.ok_or(SpreadWait::NoGain);
+            }
+            least_overload = least_overload.min(overload);
+        }
+        Err(self.obstacle(least_overload))
+    }
+
+    /// The same spread without the uneven hints of a test.
+    fn to_end_of_test(&self) -> Option<WeightsUpdate> {
+        let service = self.service;
+        if !service.is_in_test {
+            return None;
+        }
+        let comparison = self.comparison().narrowed_to(service.tuning().spread);
+        let update = comparison.change_to(Some(self.demand), self.cause).ok()??;
+        if !is_safe(service, self.demand, &update, self.reading) {
+            return None;
+        }
+        Some(update)
     }
 
     /// The return to the starting weights, if they suit the demand, and their plan is safe.
@@ -190,9 +264,13 @@ impl Steps<'_> {
                 least_overload = least_overload.min(overload);
             }
         }
+        Err(self.obstacle(least_overload))
+    }
 
+    /// Why no step is safe, if the best has this `least_overload`. It is infinite without a step.
+    fn obstacle(&self, least_overload: f64) -> SpreadWait {
         if least_overload.is_infinite() {
-            return Err(SpreadWait::NoGain);
+            return SpreadWait::NoGain;
         }
         // A step that the capacity alone allows has failed only for the guess of one thread.
         let utilization = self.reading.busy.utilization;
@@ -200,8 +278,8 @@ impl Steps<'_> {
         if self.reading.busy.fullness.is_some()
             && !fills_pods(of_capacity.unwrap_or(0.0), least_overload)
         {
-            return Err(SpreadWait::OneCore);
+            return SpreadWait::OneCore;
         }
-        Err(SpreadWait::NoRoom)
+        SpreadWait::NoRoom
     }
 }

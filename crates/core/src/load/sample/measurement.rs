@@ -259,7 +259,11 @@ fn measure_routing<'a>(
 }
 
 /// How far each load exceeds the mean of its region; 0 in a region that is nearly idle.
-fn overloads(routing: &Routing, loads: &[Option<f64>], idle_below: f64) -> Vec<Option<f64>> {
+pub(in crate::load) fn overloads(
+    routing: &Routing,
+    loads: &[Option<f64>],
+    idle_below: f64,
+) -> Vec<Option<f64>> {
     let pods = || routing.pods.iter().zip(loads);
     let mut regions: BTreeMap<Option<u16>, (f64, f64)> = BTreeMap::new();
     for (pod, load) in pods() {

@@ -53,6 +53,10 @@ pub enum ChangeCause {
     Measured,
     /// The spread of a safe start narrows.
     Start,
+    /// A safe start begins, because the hints may never have carried traffic.
+    NoTraffic,
+    /// The weights end, because the Service has no endpoints.
+    NoPods,
 }
 
 impl ChangeCause {
@@ -63,7 +67,7 @@ impl ChangeCause {
 
     /// Whether the change only records what the load shows.
     pub fn is_bookkeeping(self) -> bool {
-        matches!(self, Self::Confirmed | Self::Measured)
+        matches!(self, Self::Confirmed | Self::Measured | Self::NoPods)
     }
 
     /// Whether the change spreads the traffic for pods that are short of CPU.
@@ -114,6 +118,8 @@ impl fmt::Display for ChangeCause {
             Self::TooFewPods => "no weights could end an overload with so few pods",
             Self::Measured => "the traffic was measured against the pods' CPU",
             Self::Start => "the load of the starting Service was measured",
+            Self::NoTraffic => "the pods are idle, so nothing shows where the clients are",
+            Self::NoPods => "the Service has no pods",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })
     }

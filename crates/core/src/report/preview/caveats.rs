@@ -193,8 +193,7 @@ pub(super) fn of_pods(service: &CachedService<'_>) -> Vec<PodCaveat> {
         caveats.push(PodCaveat::MixedLimits);
     }
 
-    let ignores_requests = false;
-    let assessment = assess(service, &PodHistory::default(), &[], ignores_requests);
+    let assessment = assess(service, &PodHistory::default(), &[], None);
     if assessment.is_some_and(|it| !it.ignored.is_empty()) {
         caveats.push(PodCaveat::IgnoredContainer);
     }

@@ -124,8 +124,7 @@ impl Demand {
         }
         let service = load.service(name, moment.now);
         let history = PodHistory::default();
-        let ignores_requests = false;
-        let assessment = assess(&service, &history, &[], ignores_requests);
+        let assessment = assess(&service, &history, &[], None);
         let assessment = assessment.ok_or(NoForecast::Resources)?;
         let mut fullest = fullest(assessment.utilization).ok_or(NoForecast::Capacity)?;
         let mut is_capacity_assumed = assessment.utilization.basis.is_guess();

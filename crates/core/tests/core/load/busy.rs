@@ -251,6 +251,8 @@ fn a_quiet_service_behaves_as_one_without_a_capacity() {
         world.limit = limit;
         world
     });
+    // One thread would be full at this load.
+    annotations(&mut quiet.scene.services[0])["zonewise.dev/cpu-capacity"] = "5".into();
     for demand in [[EVEN; 20], [SKEWED; 20], [MOVED; 20]].concat() {
         assert_eq!(quiet.play(1, demand), unknown.play(1, demand));
         assert_eq!(
@@ -528,13 +530,13 @@ fn a_spared_zone_does_not_cancel_an_isolation() {
 }
 
 #[test]
-fn open_connections_do_not_keep_a_spread_once_no_pod_is_busy() {
+fn open_connections_keep_a_spread_at_its_first_step_although_no_pod_is_busy() {
     let mut world = loaded(SIX);
     world.connection_minutes = 10_000;
     world.play(3, SKEWED);
     assert_eq!(world.spread(), 100);
     world.play(10, &[0.9, 0.3, 0.3]);
-    assert_eq!(world.spread(), 0);
+    assert_eq!(world.spread(), 83);
 }
 
 #[test]
@@ -542,9 +544,21 @@ fn a_move_that_puts_most_pods_above_their_request_still_counts() {
     let mut world = World::new("a a a b b");
     world.scene.nodes.pop();
     world.idle = 0.0;
-    world.request = Some(1.33);
+    world.request = Some(2.66);
     annotations(&mut world.scene.services[0])["zonewise.dev/overload-threshold"] = "30%".into();
-    world.play(2, &[1.0, 1.0]);
-    assert_eq!(world.play(1, &[1.95, 0.05]), 1);
+    world.play(2, &[2.0, 2.0]);
+    assert_eq!(world.play(1, &[3.9, 0.1]), 1);
     assert_eq!(world.spread(), 100);
+}
+
+#[test]
+fn pods_that_are_pinned_at_one_core_are_busy_unless_they_have_used_more() {
+    for (earlier_cores, spread) in [(0.5, 100), (1.5, 0)] {
+        let mut world = World::new(SIX);
+        world.idle = 0.0;
+        world.limit = Some(4.0);
+        world.play(3, &[earlier_cores; 3]);
+        world.play(2, &[1.0, 0.6, 0.6]);
+        assert_eq!(world.spread(), spread);
+    }
 }

@@ -2,7 +2,7 @@
 
 use zonewise_core::load::{Hold, ZoneWatch};
 
-use super::world::{EVEN, NINE, SIX, World};
+use super::world::{EVEN, NINE, SIX, World, annotations};
 use crate::builders::node;
 
 const LEFT: &[f64] = &[1.5, 1.5, 0.];
@@ -269,7 +269,8 @@ fn an_idle_zone_stays_held_when_the_other_zones_grow_quiet() {
 fn a_dead_zone_stays_held_under_hints_that_relieve_it_until_its_pod_works() {
     let mut world = World::new("a b c");
     world.idle = 0.15;
-    world.limit = Some(3.0);
+    // With only a limit, one thread would be full at this load.
+    annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "3".into();
     world.play(8, EVEN);
     world.dead = Some('a');
     world.play(3, EVEN);

@@ -60,7 +60,7 @@ fn it_rises_to_what_all_of_the_windows_allow() {
     };
     assert_eq!([play(2, 20.0), play(1, 62.0), play(2, 20.0)], [20; 3]);
     // With its reserve, the need is that of 47.3 %.
-    assert_eq!(play(1, 43.0), 69);
+    assert_eq!(play(2, 43.0), 69);
 }
 
 #[test]

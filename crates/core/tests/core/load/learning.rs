@@ -314,8 +314,8 @@ fn new_callers_replace_what_was_learned() {
     assert_eq!(world.stored().unwrap(), "a=3,b=1,c=1");
 
     annotations(&mut world.scene.services[0])["zonewise.dev/callers"].take();
-    world.play(1, EVEN);
-    assert_eq!(world.stored().unwrap(), "");
+    world.play(1, SKEWED);
+    assert_eq!(world.stored().unwrap(), "a=3,b=1,c=1");
 }
 
 #[test]

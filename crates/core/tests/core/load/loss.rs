@@ -87,3 +87,13 @@ fn on_the_way_to_the_safety_net_the_hints_stay_until_it_has_a_sample() {
         assert!(0.65 * (1.0 + world.overload()) < 0.9);
     }
 }
+
+#[test]
+fn pods_that_may_have_one_thread_are_prepared_for_a_loss_whatever_their_limit() {
+    let mut world = World::new(SIX);
+    world.idle = 0.0;
+    world.limit = Some(2.0);
+    world.play(6, &[0.77; 3]);
+    lose(&mut world, 1);
+    assert!(world.overload() < 0.051, "{}", world.overload());
+}

@@ -10,9 +10,9 @@ use crate::builders::{Build as _, node};
 const START: Option<&str> = Some("spread=100,cause=start");
 
 /// Half a core for the average pod.
-const HALF_EVEN: &[f64] = &[0.5, 0.5, 0.5];
-const HALF_IN_A: &[f64] = &[1.2, 0.15, 0.15];
-const IDLE: &[f64] = &[0.001, 0.001, 0.001];
+pub const HALF_EVEN: &[f64] = &[0.5, 0.5, 0.5];
+pub const HALF_IN_A: &[f64] = &[1.2, 0.15, 0.15];
+pub const IDLE: &[f64] = &[0.001, 0.001, 0.001];
 
 /// A Service without hints, whose pods have a limit of one core.
 fn unhinted(pods: &str) -> World {
@@ -24,7 +24,7 @@ fn unhinted(pods: &str) -> World {
     world
 }
 
-fn starting(pods: &str) -> World {
+pub fn starting(pods: &str) -> World {
     let mut world = unhinted(pods);
     world.publish();
     world
@@ -38,16 +38,16 @@ fn with_same_zone(pods: &str) -> World {
     world
 }
 
-fn is_starting(world: &World) -> bool {
+pub fn is_starting(world: &World) -> bool {
     world.stored_annotation(TUNING).as_deref() == START
 }
 
-fn wait(world: &World) -> SpreadWait {
+pub fn wait(world: &World) -> SpreadWait {
     world.tracker.spread().unwrap().wait
 }
 
 /// Plays so many `windows`, and returns the most cores that the traffic has asked of a pod.
-fn fullest(world: &mut World, windows: usize, demand: &[f64]) -> f64 {
+pub fn fullest(world: &mut World, windows: usize, demand: &[f64]) -> f64 {
     let mean = demand.iter().sum::<f64>() / super::world::float(demand.len());
     let mut fullest: f64 = 0.0;
     for _ in 0..windows {
@@ -124,7 +124,8 @@ fn a_scale_from_zero_starts_although_the_load_once_confirmed_the_weights() {
     world.play(15, HALF_EVEN);
     assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Confirmed));
     world.scale_to(0);
-    world.play(3, IDLE);
+    world.play(2, IDLE);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::NoPods));
 
     world.set_pods(SIX);
     world.write_kubernetes_hints();
@@ -147,10 +148,10 @@ fn the_leader_stores_nothing_that_would_replace_a_start_which_is_due() {
 }
 
 #[test]
-fn the_first_step_waits_for_two_samples_of_pods_that_have_warmed_up() {
+fn with_short_connections_a_start_ends_two_samples_after_its_first_step() {
     let mut world = starting(SIX);
     // The sample of the fourth window is the first to begin after the pods' warm-up.
-    assert_eq!(world.play(4, HALF_EVEN), 0);
+    assert_eq!(world.play(3, HALF_EVEN), 0);
     assert_eq!(wait(&world), SpreadWait::Samples(1));
     assert_eq!(
         world.tracker.spread().unwrap().since,
@@ -159,7 +160,9 @@ fn the_first_step_waits_for_two_samples_of_pods_that_have_warmed_up() {
 
     assert_eq!(world.play(1, HALF_EVEN), 1);
     assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Start));
-    assert_eq!(world.spread(), 65);
+    let tuning = world.stored_annotation(TUNING);
+    assert_eq!(tuning.as_deref(), Some("spread=83,cause=start,hints=test"));
+    assert_eq!(world.play(1, HALF_EVEN), 0);
     world.play(1, HALF_EVEN);
     assert!(world.has_kubernetes_hints());
     assert_eq!(world.stored_annotation(TUNING), None);
@@ -246,7 +249,8 @@ fn busy_pods_soon_after_the_start_are_no_relapse() {
     world.play(7, HALF_EVEN);
     world.play(1, HALF_IN_A);
     assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Busy));
-    world.play(4, HALF_EVEN);
+    // After a relapse, the first step alone would wait for ten windows.
+    world.play(8, HALF_EVEN);
     assert!(world.has_kubernetes_hints());
 }
 
@@ -280,6 +284,113 @@ fn with_over_eight_zones_no_step_reveals_the_clients_so_loaded_pods_stay_shared(
     world.publish();
     let mut demand = [0.25; 10];
     demand[0] = 2.4;
-    assert!(fullest(&mut world, 20, &demand) < 0.47);
+    assert!(fullest(&mut world, 20, &demand) < 0.6);
     assert_eq!(wait(&world), SpreadWait::NoRoom);
+}
+
+#[test]
+fn a_rollout_begins_no_start_once_the_load_has_confirmed_the_weights() {
+    let mut world = with_same_zone(SIX);
+    world.play(8, HALF_EVEN);
+    world.scale_to(7);
+    world.publish();
+    assert_eq!(world.spread(), 0);
+
+    // Three pods in two zones get no hints.
+    let mut world = starting("a b");
+    world.scene.nodes.pop();
+    world.play(15, &[0.2, 0.2]);
+    world.scale_to(3);
+    world.scale_to(2);
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn learned_weights_end_with_the_last_endpoint_but_not_with_the_last_ready_one() {
+    let mut world = starting(SIX);
+    world.play(20, HALF_IN_A);
+    let weights = world.stored();
+    for pod in &mut world.pods {
+        pod.is_ready = false;
+    }
+    world.publish();
+    world.play(10, IDLE);
+    assert_eq!(world.stored(), weights);
+
+    world.scale_to(0);
+    world.play(1, IDLE);
+    assert_eq!(world.stored(), weights);
+    world.play(1, IDLE);
+    world.set_pods(SIX);
+    world.write_kubernetes_hints();
+    world.publish();
+    assert!(is_starting(&world));
+}
+
+#[test]
+fn a_start_waits_while_any_pod_has_a_sample_and_when_the_samples_end() {
+    let mut world = starting("a a a a b c");
+    world.silent = Some('a');
+    assert_eq!(world.play(20, HALF_IN_A), 0);
+    world.is_sampled = false;
+    assert_eq!(world.play(90, HALF_IN_A), 0);
+}
+
+#[test]
+fn a_request_that_fits_the_load_does_not_stop_the_start() {
+    let mut world = starting("a b c");
+    world.limit = None;
+    world.request = Some(0.2);
+    world.play(10, &[0.174; 3]);
+    assert!(world.has_kubernetes_hints());
+}
+
+#[test]
+fn removed_zone_weights_lead_to_a_start() {
+    let mut world = unhinted(SIX);
+    annotations(&mut world.scene.services[0])["zonewise.dev/zone-weights"] = "a=8,b=1,c=1".into();
+    world.publish();
+    world.play(3, HALF_IN_A);
+    annotations(&mut world.scene.services[0])["zonewise.dev/zone-weights"].take();
+    world.publish();
+    assert!(is_starting(&world));
+}
+
+#[test]
+fn the_weights_of_removed_callers_stay() {
+    let mut world = starting(SIX);
+    world.scene.add("front", "a a a a a a a a b c");
+    annotations(&mut world.scene.services[0])["zonewise.dev/callers"] = "front".into();
+    world.play(1, HALF_IN_A);
+    annotations(&mut world.scene.services[0])["zonewise.dev/callers"] = "front=2".into();
+    world.play(3, HALF_IN_A);
+    annotations(&mut world.scene.services[0])["zonewise.dev/callers"].take();
+    world.publish();
+    assert!(fullest(&mut world, 20, HALF_IN_A) < 0.9);
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn restored_weights_of_zones_without_nodes_lead_to_a_start() {
+    let mut world = starting(SIX);
+    let restored = "2026-01-01T00:00:00Z x=75.59,y=12.21,z=12.21";
+    annotations(&mut world.scene.slices[0])[WEIGHTS] = restored.into();
+    world.publish();
+    assert!(is_starting(&world));
+}
+
+#[test]
+fn kubernetes_hints_pass_for_a_start_only_under_traffic() {
+    let mut idle = with_same_zone(SIX);
+    idle.play(2, IDLE);
+    assert!(is_starting(&idle));
+    assert!(fullest(&mut idle, 20, HALF_IN_A) < 0.9);
+
+    let mut loaded = with_same_zone(SIX);
+    assert_eq!(loaded.play(10, HALF_EVEN), 0);
+    assert_eq!(loaded.play(10, IDLE), 0);
+
+    let mut without_safe_start = World::new(SIX);
+    without_safe_start.idle = 0.0;
+    assert_eq!(without_safe_start.play(10, IDLE), 0);
 }

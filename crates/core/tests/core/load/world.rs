@@ -104,6 +104,7 @@ pub struct World {
     /// The factor on the load of each of the first pods.
     pub bias: Vec<f64>,
     /// The pods' CPU limit and request, in the unit of the load. No sample exceeds the limit.
+    /// Without both, the leader can't read the pods, so that it guesses no capacity either.
     pub limit: Option<f64>,
     pub request: Option<f64>,
 
@@ -120,6 +121,7 @@ pub struct World {
     /// If set, it applies in place of `connection_minutes`.
     kept: Option<KeptConnections>,
     known_resources: KnownResources,
+    can_read_pods: bool,
     /// The names of the nodes that are cut off.
     dark_nodes: Vec<String>,
     name: Arc<str>,
@@ -186,6 +188,7 @@ impl World {
             splits: Vec::new(),
             kept: None,
             known_resources: KnownResources::default(),
+            can_read_pods: true,
             dark_nodes: Vec::new(),
             name: NAME.into(),
             driver: Driver::default(),

@@ -20,7 +20,7 @@ use crate::sample::{SERVICE, Sample, Shape};
 use crate::tally::Tally;
 
 /// Stores the sample's `weights` as learned ones, and returns them as in an annotation. Zones without weight are left out.
-fn learn(sample: &mut Sample, weights: Vec<u64>) -> String {
+pub(super) fn learn(sample: &mut Sample, weights: Vec<u64>) -> String {
     let pairs = sample.geography.zones.iter().zip(&weights);
     let pairs = pairs.filter(|(_, weight)| **weight > 0);
     let pairs: Vec<_> = pairs.map(|(zone, it)| format!("{zone}={it}")).collect();

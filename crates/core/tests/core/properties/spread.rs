@@ -9,7 +9,7 @@ use zonewise_core::files::typed_slice;
 use zonewise_core::planner::heuristic::Heuristic;
 
 use super::convergence::Run;
-use super::floor::worst_load;
+use super::floor::{learn, worst_load};
 use crate::builders::{Build as _, service};
 use crate::decisions::annotate;
 use crate::dice::Dice;
@@ -102,4 +102,44 @@ fn the_larger_of_the_fixed_and_the_stored_spread_applies() {
         // Four of the six pods serve each zone.
         assert!((worst_load(&run) - 1.5).abs() < 1e-9, "{}", run.describe());
     }
+}
+
+#[test]
+fn the_uneven_hints_of_a_first_step_come_to_rest_within_their_spread() {
+    let tally = Tally::default();
+    for (seed, shape) in cases(4000).zip(Shape::ALL.into_iter().cycle()) {
+        let mut dice = Dice(u64::from(seed) << 20);
+        let mut sample = Sample::random(shape, &mut dice);
+        let weights = vec![10; sample.geography.zones.len()];
+        learn(&mut sample, weights);
+        let percent = dice.pick(&[83, 90, 95]);
+        let tuning = format!("2026-01-01T00:00:00Z spread={percent},cause=start,hints=test");
+        for (object, record) in sample.objects.slices.iter_mut().zip(&mut sample.slices) {
+            annotate(object, "zonewise.dev/tuning", &tuning);
+            *record = Arc::new(SliceRecord::read(&typed_slice(object).unwrap()));
+        }
+        sample.objects.services[0] = service("web")
+            .mode(Heuristic::Overlap.annotation())
+            .annotated("zonewise.dev/weights-from", "load");
+        sample.sometimes_expose(seed);
+
+        let cluster = sample.load();
+        let mut run = Run {
+            snapshot: Snapshot::take(&cluster, Some(SERVICE)),
+            sample,
+            log: Vec::new(),
+        };
+        run.settle(&mut dice);
+        let worst = worst_load(&run);
+        assert!(
+            worst <= 100.0 / f64::from(percent) + 1e-9,
+            "{}",
+            run.describe()
+        );
+        if worst > 1.01 {
+            tally.add(["uneven"]);
+            tally.add(run.sample.geography.has_regions().then_some("regions"));
+        }
+    }
+    tally.assert_often(&["uneven", "regions"], 20);
 }

@@ -54,6 +54,12 @@ impl World {
         });
     }
 
+    /// From now on, the server closes each connection after so many windows.
+    pub fn limit_connections(&mut self, windows: usize) {
+        self.kept = None;
+        self.connection_minutes = windows;
+    }
+
     /// Replaces the connections that have ended by those of the `new` split, and sets each pod's
     /// traffic.
     pub(super) fn renew(&mut self, kept: &mut KeptConnections, new: &[Vec<f64>]) {

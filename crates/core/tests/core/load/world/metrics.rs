@@ -121,7 +121,9 @@ impl World {
             return Samples::new(usages.samples, 0.0);
         }
         let mut samples = Samples::from(usages);
-        self.add_resources(&mut samples);
+        if self.can_read_pods {
+            self.add_resources(&mut samples);
+        }
         samples
     }
 

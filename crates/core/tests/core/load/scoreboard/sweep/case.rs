@@ -180,6 +180,11 @@ impl Case {
         if self.event != Event::Replace {
             fewest -= self.event.lost_pods();
         }
+        // Late traffic can arrive under the first step, in which each zone gives up some pods.
+        if self.traffic == Traffic::Late {
+            let all: usize = pods.iter().sum();
+            fewest = fewest.min(all - (all / 6).max(1));
+        }
         let suits_own_zones = !pods.contains(&0)
             && fullest_in_own_zones(&pods, &demand) * (1.0 + POD_VARIATION) < 1.0;
         (self.way_in == WayIn::OptIn || suits_own_zones)

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::super::super::world::{TICKS_IN_WINDOW, float};
 use super::super::play::WayIn;
-use super::case::{Case, NO_ROOM, Traffic};
+use super::case::{Case, Event, NO_ROOM, Traffic};
 use super::phase::{AT_EASE, Phase};
 
 /// What can go wrong in a play.
@@ -69,8 +69,19 @@ impl Tally {
         if case.is_promised() {
             scope = Scope::Promised;
         }
-        let fills = with_room(phases).any(|it| !it.fills.is_empty());
-        self.judge(case, scope, Miss::Fill, fills);
+        let fills = |phases| with_room(phases).any(|it| !it.fills.is_empty());
+        // Kept connections leave the load uneven once the pods have changed, under any hints. They
+        // also keep the overload of earlier hints while the traffic grows.
+        if case.traffic == Traffic::Kept && case.has_grown {
+            scope = Scope::Counted;
+            self.judge(case, scope, Miss::Fill, fills(phases));
+        } else if case.traffic == Traffic::Kept && case.event != Event::None {
+            self.judge(case, Scope::Promised, Miss::Fill, fills(&phases[..1]));
+            scope = Scope::Counted;
+            self.judge(case, scope, Miss::Fill, fills(&phases[1..]));
+        } else {
+            self.judge(case, scope, Miss::Fill, fills(phases));
+        }
         match case.way_in {
             WayIn::SafetyNet => self.judge_net(case, scope, phases),
             WayIn::OptIn => self.judge_overlap(case, scope, phases),
@@ -117,9 +128,10 @@ impl Tally {
             unreachable!("each play has an event");
         };
         if !case.has_grown {
-            let mut scope = Scope::Promised;
-            if case.traffic == Traffic::Few {
-                scope = Scope::Counted;
+            // Late traffic and few connections can fill a pod under equal or nearly equal hints.
+            let mut scope = scope;
+            if !matches!(case.traffic, Traffic::Late | Traffic::Few) {
+                scope = Scope::Promised;
             }
             self.judge(case, scope, Miss::FullAtStart, before.begins_full);
         }
