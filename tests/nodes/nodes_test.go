@@ -32,6 +32,7 @@ func TestOnRealNodes(t *testing.T) {
 		// TESTS is a pattern, so either word selects this test.
 		{"recommend-candidate", thePrintedCommandsTakeTwoServicesThereAndBack},
 		{"safe-start", aBareOptInLosesNoRequest},
+		{"kept-connections", keptConnectionsLoseNoRequestInTwoRestarts},
 		{"helm-test", helmTestSeesThatHintsAreFollowed},
 		{"helm-test-ignored", helmTestWarnsIfKubeProxyLacksItsZone},
 		{"helm-test-refused", helmTestSaysWhyItCannotTell},

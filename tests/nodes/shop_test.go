@@ -57,6 +57,11 @@ spec: {selector: {app: %s}, ports: [{port: 80, targetPort: 8080}]}
 `, name, annotations, app)
 }
 
+func addressOf(t *testing.T, service string) string {
+	t.Helper()
+	return run(t, "kubectl", "-n", shop, "get", "service", service, "-o", "jsonpath={.spec.clusterIP}:80")
+}
+
 func slicesOf(t *testing.T, service string) []kube.Slice {
 	t.Helper()
 	list, err := kube.Get[kube.List[kube.Slice]]("-n", shop, "endpointslices", "-l", "kubernetes.io/service-name="+service)
@@ -122,6 +127,7 @@ type traffic struct {
 	errors  int
 	total   int
 	crossed int
+	dials   int
 	byPod   map[string]int
 }
 
@@ -131,6 +137,7 @@ func (it traffic) inZone() float64 {
 }
 
 // call lets the clients of some zones call a Service with new connections. It returns their counts since the last call.
+// Callers that already run keep their connections.
 func call(t *testing.T, service string, from rates) traffic {
 	t.Helper()
 	return callAll(t, map[string]rates{service: from})[service]
@@ -142,7 +149,7 @@ func callAll(t *testing.T, services map[string]rates) map[string]traffic {
 	targets := map[string]control.Targets{}
 	zoneOf := map[string]string{}
 	for service, from := range services {
-		address := run(t, "kubectl", "-n", shop, "get", "service", service, "-o", "jsonpath={.spec.clusterIP}:80")
+		address := addressOf(t, service)
 		for zone, rate := range from {
 			if targets[zone] == nil {
 				targets[zone] = control.Targets{}
@@ -166,6 +173,7 @@ func callAll(t *testing.T, services map[string]rates) map[string]traffic {
 		counted := traffic{byPod: map[string]int{}}
 		for zone, counts := range countsByZone {
 			counted.errors += counts[service].Errors
+			counted.dials += counts[service].Dials
 			for pod, answers := range counts[service].Answers {
 				counted.total += answers
 				counted.byPod[pod] += answers

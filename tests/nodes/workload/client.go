@@ -66,8 +66,9 @@ func (c *client) keepCalling(service string, caller *caller, stop <-chan struct{
 	time.Sleep(time.Until(time.Now().Add(slot + rand.N(period)).Truncate(slot)))
 	ticks := time.Tick(period)
 	for {
+		dials := caller.connection == nil
 		pod, err := caller.call(time.Now().Add(timeout))
-		c.count(service, pod, err)
+		c.count(service, pod, dials, err)
 		select {
 		case <-stop:
 			return
@@ -76,12 +77,15 @@ func (c *client) keepCalling(service string, caller *caller, stop <-chan struct{
 	}
 }
 
-func (c *client) count(service, pod string, err error) {
+func (c *client) count(service, pod string, hasDialed bool, err error) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	count, isKnown := c.counts[service]
 	if !isKnown {
 		count.Answers = map[string]int{}
+	}
+	if hasDialed {
+		count.Dials++
 	}
 	if err == nil {
 		count.Answers[pod]++

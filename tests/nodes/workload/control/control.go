@@ -34,6 +34,8 @@ type Count struct {
 	// Answers maps the names of pods to the number of their answers.
 	Answers map[string]int `json:"answers"`
 	Errors  int            `json:"errors"`
+	// Dials counts the requests that needed a new connection.
+	Dials int `json:"dials"`
 }
 
 // Counts maps the names of Services to their Count.
