@@ -19,8 +19,9 @@ const (
 	recommend = "zonewise recommend"
 	preview   = "zonewise explain -A --safety-net"
 	// promisedWait is how long recommend tells its reader to wait for the result.
-	promisedWait = 5 * time.Minute
-	// narrowingTime is how long the load loop may take to narrow a spread, with the default window of a minute.
+	promisedWait = 6 * time.Minute
+	// narrowingTime is how long the load loop may take to end a start under short connections, even with the
+	// default window of a minute.
 	narrowingTime = 10 * time.Minute
 	// proxyDelay is how long kube-proxy may take to apply a slice.
 	proxyDelay = 3 * time.Second
@@ -101,7 +102,8 @@ func expectNarrowing(t *testing.T, terminal terminal, period string) {
 		if share := shareByHints(t, "loaded"); share < inTheEnd["loaded"] {
 			return fmt.Errorf("the hints keep %.2f in zone, and the tuning is %q", share, storedTuning(t, "loaded"))
 		}
-		return nil
+		// The first step of a start already keeps that share.
+		return hasNoStart(t, "loaded")
 	}))
 	show(t, terminal, recommend+" shop/loaded")
 	expectRequests(t, period+", the narrowing")

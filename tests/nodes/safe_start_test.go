@@ -81,16 +81,30 @@ func hasStartingSpread(t *testing.T, service string) error {
 	return nil
 }
 
-// expectSafeNarrowing follows the load loop's steps, and then measures the traffic in zone.
+// hasNoStart checks that a Service is at no step of a start.
+func hasNoStart(t *testing.T, service string) error {
+	if tuning := storedTuning(t, service); strings.Contains(tuning, "cause=start") {
+		return fmt.Errorf("the start of %s has not ended: its tuning is %q", service, tuning)
+	}
+	return nil
+}
+
+// expectSafeNarrowing follows the start to its end, and then measures the traffic in zone.
 func expectSafeNarrowing(t *testing.T, period string, load int) {
+	began := time.Now()
 	for step := range 6 {
 		expectAnswers(t, fmt.Sprintf("%s, part %d", period, step+1), 2*startWindow)
 	}
-	counted := expectAnswers(t, period+", in the end", 3*startWindow)
 	// Fuller pods may lack the headroom for any step, and then the spread rightly stays.
 	if load > halfFull {
+		expectAnswers(t, period+", in the end", 6*startWindow)
 		return
 	}
+	check(t, kube.Eventually(narrowingTime-time.Since(began), func() error { return hasNoStart(t, "web") }))
+	t.Logf("%s: the start has ended within %s", period, time.Since(began).Round(time.Second))
+	// This keeps the requests under earlier steps out of the last count.
+	expectAnswers(t, period+", the last step", proxyDelay)
+	counted := expectAnswers(t, period+", in the end", 3*startWindow)
 	// Without hints, a third stays in zone. Chance adds less than three points to 2,250 requests.
 	if counted.inZone() < 0.365 {
 		t.Errorf("%s: only %.0f %% of the requests stay in zone", period, 100*counted.inZone())
