@@ -28,7 +28,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	writer := newWriter(t)
 	createWeb(t, time.Millisecond)
 	createService(t, "web", kube.OverlapBesideAuto)
-	awaitHints(t, "web", inZone)
+	eventually(t, func() error { return hasStartingSpread(t, "web") })
 	learn(t, unevenRates, "zone-a")
 	before := certificates(t)
 	oldImage := runningImage(t)
@@ -150,7 +150,7 @@ func expectOtherFormsToWork(t *testing.T) {
 // learn lets the clients call until the weights follow them.
 func learn(t *testing.T, from rates, busiest string) {
 	call(t, "web", from)
-	check(t, kube.Eventually(5*time.Minute, func() error { return hasLearnedHints(t, busiest) }))
+	check(t, kube.Eventually(narrowingTime, func() error { return hasLearnedHints(t, busiest) }))
 	t.Logf("%s has learned %s, with the hints %s", runningImage(t), slicesOf(t, "web")[0].Weights(), kube.Hints(endpointsOf(t, "web")))
 }
 
@@ -185,7 +185,8 @@ func hasLearnedHints(t *testing.T, busiest string) error {
 	if heaviestZone(stored[0].Weights()) != busiest || usedBy(endpoints, busiest) <= 2 {
 		return fmt.Errorf("web has the weights %q and the hints %q", stored[0].Weights(), kube.Hints(endpoints))
 	}
-	return nil
+	// A start gives each zone more pods than its own, whatever the loop has learned.
+	return hasNoStart(t, "web")
 }
 
 // heaviestZone reads stored weights. It is empty if there are none.
