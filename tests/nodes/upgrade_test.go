@@ -77,8 +77,11 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	run(t, "kubectl", "-n", shop, "rollout", "status", "deployment/web", "--timeout", patience.String())
 	awaitStoredWeights(t, movedTo)
 	expectOtherFormsToWork(t)
+	awaitSpreadOfUnevenStep(t)
 	expectEvenLoad(t, movedRates)
-	awaitNarrowedStart(t)
+	awaitNarrowedStart(t, "starting", "spread=100")
+	// The release ignores hints=test, so it does not wait for the load to follow.
+	awaitNarrowedStart(t, "uneven", "spread=83")
 }
 
 // zoneWithFewestPods returns the zone that uses fewer pods of web. If the clients moved to a zone that
@@ -90,16 +93,30 @@ func zoneWithFewestPods(t *testing.T, one, other string) string {
 	return other
 }
 
+// awaitSpreadOfUnevenStep waits until the release gives each zone 83 % of the six new pods. They are
+// idle, so the start stays at that step.
+func awaitSpreadOfUnevenStep(t *testing.T) {
+	eventually(t, func() error {
+		endpoints := endpointsOf(t, "uneven")
+		for _, zone := range zones {
+			if usedBy(endpoints, zone) < 5 {
+				return fmt.Errorf("uneven has the hints %q", kube.Hints(endpoints))
+			}
+		}
+		return isAtUnevenStep(t, "uneven")
+	})
+}
+
 // awaitNarrowedStart waits until the release has narrowed the spread of a start that it did not store.
-func awaitNarrowedStart(t *testing.T) {
+func awaitNarrowedStart(t *testing.T, service, spread string) {
 	check(t, kube.Eventually(5*time.Minute, func() error {
-		endpoints := endpointsOf(t, "starting")
-		if tuning := storedTuning(t, "starting"); strings.Contains(tuning, "spread=100") || lacksAHint(endpoints) {
-			return fmt.Errorf("starting has the tuning %q and the hints %q", tuning, kube.Hints(endpoints))
+		endpoints := endpointsOf(t, service)
+		if tuning := storedTuning(t, service); strings.Contains(tuning, spread) || lacksAHint(endpoints) {
+			return fmt.Errorf("%s has the tuning %q and the hints %q", service, tuning, kube.Hints(endpoints))
 		}
 		return nil
 	}))
-	t.Logf("%s has narrowed the start to the hints %s", runningImage(t), kube.Hints(endpointsOf(t, "starting")))
+	t.Logf("%s has narrowed the start of %s to the hints %s", runningImage(t), service, kube.Hints(endpointsOf(t, service)))
 }
 
 // otherForms names a Service for each stored form that the clients of this test do not bring about.
@@ -107,6 +124,7 @@ var otherForms = map[string]struct{ weights, tuning, hints string }{
 	"confirmed": {"zone-a=0.01,zone-b=0.01,zone-c=0.01", "", inZone},
 	"needed":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "threshold=100,need=3", inZone},
 	"spared":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=100,except=zone-c", "a:ab,ab b:ab,ab c:c,c"},
+	"uneven":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=83,cause=start,hints=test", "a:ab,abc b:abc,bc c:abc,ac"},
 }
 
 // storeOtherForms writes them as a restore would, and waits until this version plans by them.
