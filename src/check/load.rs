@@ -10,6 +10,7 @@ use zonewise_client::samples::source::Cause;
 use zonewise_client::status_api::load::{BusyService, Held, LoadState, LoadSummary, Overloaded};
 use zonewise_client::status_api::summary::SettingsReport;
 use zonewise_core::cluster::annotations::{CPU_CAPACITY, SPREAD, WEIGHTS_FROM};
+use zonewise_core::internal::FullPod;
 use zonewise_core::load::{NOT_READY_WINDOWS, WINDOWS, windows_per_sample};
 use zonewise_core::report::LOOP_VALUES;
 use zonewise_core::words;
@@ -86,7 +87,8 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     // Only a pause has a known end.
     let (paused, held): (Vec<_>, Vec<_>) = load.holds.iter().partition(|hold| hold.until.is_some());
 
-    let mut problems = short_of_cpu(load);
+    let mut problems = Vec::from_iter(full_pods(load));
+    problems.extend(short_of_cpu(load));
     problems.extend(source(load));
     // A failing zone holds weights itself, so its warning replaces that of the holds.
     if let Some(problem) = failing_zone(load) {
@@ -121,6 +123,22 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     Some(finding)
 }
 
+/// The warning that names the pods that stay nearly full.
+fn full_pods(load: &LoadSummary) -> Option<Finding> {
+    let mut pods = Vec::new();
+    for busy in &load.busy {
+        if let Some(pod) = &busy.full_pod {
+            let state = if pod.ready { "" } else { ", no longer ready" };
+            pods.push(format!("{} (pod {}{state})", busy.service, pod.name));
+        }
+    }
+    if pods.is_empty() {
+        return None;
+    }
+    let message = format!("a pod stays nearly full: {}", words::short_list(&pods));
+    Some(warning(message, FullPod::ADVICE))
+}
+
 /// The warnings about pods that stay busy while others have headroom, and about Services whose pods are all full.
 fn short_of_cpu(load: &LoadSummary) -> Vec<Finding> {
     let list = |all_full: bool| {
@@ -128,7 +146,10 @@ fn short_of_cpu(load: &LoadSummary) -> Vec<Finding> {
             let share = words::share(Some(it.utilization));
             format!("{} ({share} of a pod's CPU capacity)", it.service)
         };
-        let services = load.busy.iter().filter(|it| it.all_full == all_full);
+        // A busy Service with a full pod has a more exact warning.
+        let is_listed =
+            |it: &&BusyService| it.all_full == all_full && (all_full || it.full_pod.is_none());
+        let services = load.busy.iter().filter(is_listed);
         services.map(describe).collect::<Vec<_>>()
     };
     let mut warnings = Vec::new();
@@ -398,6 +419,18 @@ mod tests {
             );
             assert!(finding.advice.unwrap().contains(advice));
         }
+    }
+
+    #[test]
+    fn a_full_pod_is_named_with_its_remedy() {
+        let pod = json!({"name": "web-3", "ready": false});
+        let busy =
+            json!({"service": "shop/web", "utilization": 1, "allFull": false, "fullPod": pod});
+        let finding = finding(&json!({"busy": [busy]})).unwrap();
+        assert_eq!(finding.status, Status::Warning);
+        let named = "shop/web (pod web-3, no longer ready)";
+        assert!(finding.message.contains(named), "{finding:?}");
+        assert_eq!(finding.advice.as_deref(), Some(FullPod::ADVICE));
     }
 
     #[test]

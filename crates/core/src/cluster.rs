@@ -36,6 +36,7 @@ pub mod cpu_annotations;
 pub(crate) mod data_plane;
 #[doc(hidden)]
 pub mod freeze;
+pub(crate) mod full_pod;
 #[doc(hidden)]
 pub mod interner;
 #[doc(hidden)]

@@ -23,13 +23,23 @@ fn report_over(
     revision: &'static str,
     length: &'static str,
 ) {
+    report_by_pod(api, move |number| millicores[number % 3], revision, length);
+}
+
+/// The same with the millicores by the pod's number.
+fn report_by_pod(
+    api: &LeaderApi,
+    millicores: impl Fn(usize) -> u32 + Send + Sync + 'static,
+    revision: &'static str,
+    length: &'static str,
+) {
     api.set_metrics(move |namespace| {
         let pod = |number: usize| {
             json!({
                 "metadata": {"namespace": namespace, "name": format!("web-{number}"), "labels": {"controller-revision-hash": revision}},
                 "timestamp": Timestamp::now().to_string(),
                 "window": length,
-                "containers": [{"name": "app", "usage": {"cpu": format!("{}m", millicores[number % 3])}}],
+                "containers": [{"name": "app", "usage": {"cpu": format!("{}m", millicores(number))}}],
             })
         };
         list(&(0..12).map(pod).collect::<Vec<_>>())
@@ -312,4 +322,35 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
         json!(0.21),
     )
     .await;
+}
+
+#[tokio::test]
+async fn a_full_pod_is_named_once_and_stays_named_when_it_fails_its_probes() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "500m");
+    let usage = |number| if number == 4 { 500 } else { 100 };
+    report_by_pod(&api, usage, "one", "100ms");
+    let serve = start(&api, &[]).await;
+    let named = |ready| json!({"name": "web-4", "ready": ready});
+    shows(&serve, "summary", "/load/busy/0/fullPod", named(true)).await;
+    at_least("an Event", 1, || events(&api, "PodsBusy").len()).await;
+
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    slice["endpoints"][4]["conditions"]["ready"] = false.into();
+    api.objects.put(Resource::EndpointSlices, slice);
+    more_lists(&api, 10).await;
+    shows(&serve, "summary", "/load/busy/0/fullPod", named(false)).await;
+    let notes = status(&serve, "services/shop/web", "/services/0/notes").to_string();
+    for part in ["Pod web-4 stays at 100%", "busiest pod uses 100%"] {
+        assert!(notes.contains(part), "{notes}");
+    }
+    let [event] = &events(&api, "PodsBusy")[..] else {
+        panic!("{:?}", events(&api, "PodsBusy"));
+    };
+    assert_eq!(event["type"], "Warning");
+    assert!(event["note"].to_string().contains("web-4"), "{event}");
+
+    report(&api, EVEN, "one");
+    shows(&serve, "summary", "/load/busy", json!([])).await;
 }

@@ -69,6 +69,15 @@ pub struct BusyService {
     pub utilization: f64,
     /// Whether no pod has headroom, so that hints can't help.
     pub all_full: bool,
+    /// A pod that stays nearly full although hints don't explain it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub full_pod: Option<NamedPod>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct NamedPod {
+    pub name: Arc<str>,
+    pub ready: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 
 pub(super) mod baseline;
 pub(super) mod busy;
+mod full_pods;
 pub(crate) mod fullness;
 pub(super) mod hold_clock;
 pub(super) mod lag;

@@ -239,6 +239,7 @@ impl Tracker {
     pub(super) fn publish(&self, cluster: &Cluster, name: &str) {
         let all = cluster.utilizations();
         all.set(name, self.utilization());
+        all.set_full_pod(name, self.busy.full_pod.clone());
         all.set_net_reading(name, self.meter.reading.clone());
     }
 

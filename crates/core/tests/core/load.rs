@@ -5,6 +5,7 @@ mod confirmed;
 mod effect;
 mod failing;
 mod few_pods;
+mod full_pods;
 mod harmless;
 mod headroom;
 mod learning;

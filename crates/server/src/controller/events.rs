@@ -97,6 +97,8 @@ pub enum EventState {
     WeightsHeld(Cow<'static, str>),
     /// Some pods stay busy while others have headroom.
     PodsBusy,
+    /// The pod with this name stays nearly full.
+    PodFull(Arc<str>),
     /// A rescue of the safety net has begun.
     BorrowingStarted,
     /// That rescue has ended.

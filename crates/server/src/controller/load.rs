@@ -397,10 +397,12 @@ impl LoadLoop {
         {
             notices::hold(&self.events, &self.cluster, service, reason.report());
         }
-        if window.announces_busy_pods
-            && let Some(pods) = self.cluster.utilizations().get(service)
-        {
-            notices::busy_pods(&self.events, &self.cluster, service, pods);
+        if window.announces_busy_pods {
+            if let Some(pod) = &entry.full_pod {
+                notices::full_pod(&self.events, &self.cluster, service, pod);
+            } else if let Some(pods) = self.cluster.utilizations().get(service) {
+                notices::busy_pods(&self.events, &self.cluster, service, pods);
+            }
         }
     }
 }

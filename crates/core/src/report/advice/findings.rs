@@ -232,6 +232,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Caveat, "StickyClients", "changed hints move sticky clients", sticky_clients),
     rule(RemedyCaveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),
     rule(RemedyCaveat, "LoopOff", LOOP_IS_OFF, loop_off),
+    rule(Note, "FullPod", "", cpu::full_pod),
     rule(Note, "Utilization", "", cpu::utilization),
     rule(Note, "SlowSamples", "", cpu::slow_samples),
     rule(Note, "CpuTarget", "", cpu::target),

@@ -317,14 +317,14 @@ fn young_pods_get_help_if_others_of_their_age_have_room() {
 }
 
 #[test]
-fn one_busy_connection_causes_no_spread() {
+fn one_busy_connection_is_reported_but_causes_no_spread() {
     for (pods, demand) in [(SIX, [1.0; 3]), (SIX, [1.15, 0.9, 0.9]), (NINE, [1.0; 3])] {
         let mut world = loaded(pods);
         world.bias = vec![1.6];
         world.play(4, &demand);
         assert_eq!(
             (world.spread(), world.tracker.lasting_pressure()),
-            (0, None)
+            (0, Some(Pressure::Busy))
         );
     }
 }

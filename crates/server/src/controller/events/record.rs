@@ -35,7 +35,9 @@ pub(super) fn event(transition: &Transition, instance: &str) -> Event {
         (_, EventState::BorrowingStarted) => ("Normal", "BorrowingStarted", "LendPods"),
         (_, EventState::BorrowingEnded) => ("Normal", "BorrowingEnded", "ReturnPods"),
         (_, EventState::StartEnded) => ("Normal", "StartEnded", "StoreWeights"),
-        (_, EventState::PodsBusy) => ("Warning", "PodsBusy", "MeasureLoad"),
+        (_, EventState::PodsBusy | EventState::PodFull(_)) => {
+            ("Warning", "PodsBusy", "MeasureLoad")
+        }
         (_, EventState::ZoneCollapsed(_)) => ("Warning", "ZoneLoadCollapsed", "KeepWeights"),
         _ => ("Warning", "TopologyAwareHintsDisabled", "RemoveHints"),
     };

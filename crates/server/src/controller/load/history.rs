@@ -20,7 +20,7 @@ use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::policy::{PlanParams, Policy};
 use zonewise_core::decide::{Snapshot, params_for};
 use zonewise_core::internal::{
-    Cover, Driven, Driver, Due, Glance, OverloadLimit, SlowSamples, has_headroom,
+    Cover, Driven, Driver, Due, FullPod, Glance, OverloadLimit, SlowSamples, has_headroom,
 };
 use zonewise_core::load::{
     Change, ChangeCause, Hold, NamespaceLoad, Observation, Silence, Stance, TOLERANCE, Tracker,
@@ -55,6 +55,8 @@ struct ServiceHistory {
     is_active: bool,
     /// Whether pods had been busy for long in the last window.
     was_busy: bool,
+    /// The name of the full pod in the last window.
+    full_pod: Option<Arc<str>>,
 }
 
 /// One read of the source, in one namespace.
@@ -76,7 +78,7 @@ pub(super) struct ServiceWindow {
     pub proposal: Option<Proposal>,
     /// Whether the hold or pause needs an Event.
     pub announces_hold: bool,
-    /// Whether pods have just been busy for long enough to need one.
+    /// Whether pods have just been busy for long enough to need one, or another pod stays full.
     pub announces_busy_pods: bool,
     /// Whether the safety net covers the Service, whose row then also shows a missing source.
     pub is_covered: bool,
@@ -228,9 +230,8 @@ impl ServiceHistory {
 
         self.share_reading(read, false);
         let lasting_pressure = self.tracker.lasting_pressure();
-        let is_busy = lasting_pressure == Some(Pressure::Busy);
-        let announces_busy_pods = is_active && is_busy && !self.was_busy;
-        self.was_busy = is_busy;
+        let full_pod = FullPod::of(read.cluster.utilizations(), &self.name);
+        let announces_busy_pods = self.note_busy_pods(full_pod.as_ref()) && is_active;
         self.gaps.observe(&observation.measurement);
         let utilization = self.tracker.utilization();
         let limit = OverloadLimit::of(&snapshot, &self.name, read.settings, threshold, utilization);
@@ -298,10 +299,14 @@ impl ServiceHistory {
             is_lasting,
             has_headroom: utilization.is_some_and(has_headroom),
             state,
-            busiest_share: utilization.map(|it| it.busiest),
+            // Without a ready pod, there is no utilization.
+            busiest_share: utilization
+                .map(|it| it.busiest)
+                .or(full_pod.as_ref().map(|it| it.share)),
             mean_share: utilization.map(|it| it.mean),
             lacks_capacity: utilization.is_none() && !self.tracker.is_warming_up(),
             lasting_pressure,
+            full_pod,
         };
         ServiceWindow {
             service: self.name.clone(),
@@ -311,6 +316,16 @@ impl ServiceHistory {
             entry,
             proposal,
         }
+    }
+
+    /// Returns whether pods have just been busy for long, or `full_pod` is news.
+    fn note_busy_pods(&mut self, full_pod: Option<&FullPod>) -> bool {
+        let is_busy = self.tracker.lasting_pressure() == Some(Pressure::Busy);
+        let name = full_pod.map(|it| it.name.clone());
+        let is_news = (is_busy && !self.was_busy) || (name.is_some() && name != self.full_pod);
+        self.was_busy = is_busy;
+        self.full_pod = name;
+        is_news
     }
 
     /// Lets the timeline know how full the pods are.

@@ -3,6 +3,7 @@
 use crate::log;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::utilization::Utilization;
+use zonewise_core::internal::FullPod;
 use zonewise_core::load::FailingZone;
 use zonewise_core::report::HoldReport;
 use zonewise_core::words;
@@ -29,6 +30,13 @@ pub(super) fn busy_pods(events: &Events, cluster: &Cluster, service: &str, pods:
     );
     log::warn!(service, "{message}");
     announce(events, cluster, service, EventState::PodsBusy, message);
+}
+
+pub(super) fn full_pod(events: &Events, cluster: &Cluster, service: &str, pod: &FullPod) {
+    let message = pod.message();
+    log::warn!(service, "{message}");
+    let state = EventState::PodFull(pod.name.clone());
+    announce(events, cluster, service, state, message);
 }
 
 fn announce(events: &Events, cluster: &Cluster, service: &str, state: EventState, message: String) {

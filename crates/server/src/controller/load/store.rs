@@ -15,7 +15,7 @@ use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::internal::{
-    Health, NetInstallation, ReplicaFacts, RescueChange, Rescues, SampleProblem, Sighting,
+    FullPod, Health, NetInstallation, ReplicaFacts, RescueChange, Rescues, SampleProblem, Sighting,
     SlowSamples,
 };
 use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
@@ -93,6 +93,7 @@ pub(super) struct Entry {
     pub is_source_at_fault: bool,
     pub slow_samples: Option<SlowSamples>,
     pub lasting_pressure: Option<Pressure>,
+    pub full_pod: Option<FullPod>,
 }
 
 impl Entry {
@@ -354,6 +355,7 @@ impl LoadStore {
             is_source_at_fault: false,
             slow_samples: None,
             lasting_pressure: None,
+            full_pod: None,
         };
         self.set_entry(service, entry);
     }

@@ -10,7 +10,7 @@ use super::store::{LoadStore, Loads};
 use super::timeline::count_needed_help;
 use crate::controller::lease::Leadership;
 use zonewise_client::status_api::load::{
-    BusyService, FailingZone, Held, LoadState, LoadSummary, Overloaded,
+    BusyService, FailingZone, Held, LoadState, LoadSummary, NamedPod, Overloaded,
 };
 use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::internal::SlowSamples;
@@ -100,10 +100,16 @@ fn slow_cpu_targets(loads: &Loads) -> Vec<Arc<str>> {
 fn busy(loads: &Loads) -> Vec<BusyService> {
     let services = loads.by_utilization().into_iter();
     let short_of_cpu = services.filter_map(|(service, utilization)| {
+        let entry = &loads.services[service];
+        let full_pod = entry.full_pod.as_ref().map(|pod| NamedPod {
+            name: pod.name.clone(),
+            ready: pod.is_ready,
+        });
         Some(BusyService {
             service: service.clone(),
             utilization,
-            all_full: loads.services[service].lasting_pressure? == Pressure::Full,
+            all_full: entry.lasting_pressure? == Pressure::Full,
+            full_pod,
         })
     });
     short_of_cpu.take(MAX_LISTED).collect()

@@ -106,6 +106,10 @@ pub(super) fn same_pods(advice: &Advice<'_>) -> Option<String> {
     Some(message.into())
 }
 
+pub(super) fn full_pod(advice: &Advice<'_>) -> Option<String> {
+    Some(advice.run.cpu.full_pod.as_ref()?.message())
+}
+
 pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
     let pods = advice.utilization?;
 
