@@ -276,6 +276,11 @@ impl ServiceEvaluation {
             .any(|slice| slice.address_type == address_type && slice.has_zone_hints())
     }
 
+    pub(crate) fn has_ready_endpoints(&self, address_type: AddressType) -> bool {
+        let slices = self.slices().filter(|it| it.address_type == address_type);
+        slices.flat_map(|it| &it.endpoints).any(|it| it.ready)
+    }
+
     /// Whether any slice lacks the decided hints.
     pub(crate) fn has_drifted_hints(&self) -> bool {
         self.address_types.iter().any(|it| !it.is_in_sync)

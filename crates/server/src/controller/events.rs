@@ -1,8 +1,9 @@
 //! Posts Events on Services and Nodes when their state changes.
 //!
 //! A Service gets a Normal `TopologyAwareHintsEnabled` when it gains hints. It gets a Warning
-//! `TopologyAwareHintsDisabled` when it loses hints, or when the reason for having none changes. A Node gets a Warning
-//! `InsufficientNodeInfo` when it prevents measuring capacity. Node Events are posted first, and those of gained hints last.
+//! `TopologyAwareHintsDisabled` when it loses hints, or when the reason for having none changes. A new Service gets
+//! none before an endpoint is ready. A Node gets a Warning `InsufficientNodeInfo` when it prevents
+//! measuring capacity. Node Events are posted first, and those of gained hints last.
 //! Weights that follow the load cause `ZoneWeightsChanged` and `ZoneWeightsHeld`. zonewise's own Namespace gets the Warnings
 //! `ZoneLoadCollapsed` and `ZoneIsolated`, and `ZoneIsolationEnded`.
 //! The safety net causes `BorrowingStarted` and `BorrowingEnded`, and a safe start `StartEnded`.
@@ -208,6 +209,11 @@ impl Events {
     ) {
         self.journal().observe(service, state, is_initial, message);
         self.changed.notify_one();
+    }
+
+    /// Whether the Service has a recorded state other than `Silent`.
+    pub(crate) fn has_state(&self, service: &Subject) -> bool {
+        self.journal().has_state(service)
     }
 
     /// Queues an Event about the weights of the Service `namespace/name`. The caller must not repeat it.

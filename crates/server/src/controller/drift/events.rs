@@ -59,6 +59,14 @@ impl DriftController {
                 uid: (*uid).into(),
                 address_type: decided.address_type,
             };
+            // The pods of a new Service need a while to start, which is no problem.
+            let lacks_hints = matches!(state, EventState::Disabled(_));
+            if lacks_hints
+                && !evaluation.has_ready_endpoints(decided.address_type)
+                && !events.has_state(&subject)
+            {
+                continue;
+            }
             let message = || {
                 let cluster = &self.deps.cluster;
                 let settings = &self.deps.decisions;

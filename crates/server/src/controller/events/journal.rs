@@ -93,6 +93,11 @@ impl Journal {
         }
     }
 
+    pub(super) fn has_state(&self, subject: &Subject) -> bool {
+        let key = SubjectKey::of(subject, &EventState::Silent);
+        self.states.contains_key(&key)
+    }
+
     /// Replaces the pending Event of the object. Does nothing if the journal is full, and no routine Event can give way.
     pub(super) fn queue(
         &mut self,

@@ -95,3 +95,28 @@ async fn a_new_leader_posts_earlier_changes_with_nodes_first() {
         ("bad".to_owned(), "InsufficientNodeInfo".to_owned())
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_new_service_gets_no_warning_before_a_pod_is_ready() {
+    let server = ApiServer::new();
+    let mut replica = DriftReplica::start(cluster(Vec::new(), Vec::new()), &server);
+    until("it leads", || replica.metrics.leader.get() == 1).await;
+    let mut starting = slice("web", 3, false);
+    for endpoint in starting["endpoints"].as_array_mut().unwrap() {
+        endpoint["conditions"]["ready"] = false.into();
+    }
+    for (name, slice) in [("web", starting), ("few", slice("few", 0, false))] {
+        replica.apply_service(&service(name, true));
+        replica.apply_slice(&slice);
+    }
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    assert_eq!(server.stored().events, []);
+
+    replica.apply_slice(&slice("web", 3, true));
+    replica.await_event("web", ENABLED).await;
+    replica.apply_slice(&slice("few", 1, false));
+    replica.await_event("few", DISABLED).await;
+    // A Service that loses its last pod is not new.
+    replica.apply_slice(&slice("web", 0, false));
+    assert_eq!(replica.await_event("web", DISABLED).await.len(), 3);
+}
