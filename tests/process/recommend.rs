@@ -3,6 +3,7 @@
 mod actions;
 mod advisor;
 mod bypass;
+mod first_step;
 mod installed;
 mod one_step;
 mod random;

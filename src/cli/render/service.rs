@@ -13,7 +13,7 @@ use super::{
 use zonewise_core::decide::Verdict;
 use zonewise_core::internal::{
     has_unseen_opt_in, ignored_hints_caveat, lends_a_pod, net_of_record, omits_threshold,
-    recommended_of_record,
+    recommended_of_record, weights_sentences,
 };
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::kube_proxy::TrafficMode;
@@ -72,7 +72,7 @@ fn cause_and_figures(out: &mut impl Write, service: &FullRecord) -> io::Result<(
     let is_unused =
         net_of_record(service).is_some() && service.weights.source != WeightsSource::Stored;
     if !is_incomplete && !is_unused {
-        for sentence in service.weights.sentences() {
+        for sentence in weights_sentences(service) {
             paragraph(out, DIM, Indent::HANGING, &sentence)?;
         }
     }

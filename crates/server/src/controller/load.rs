@@ -382,7 +382,7 @@ impl LoadLoop {
         Some(result)
     }
 
-    /// Hands new weights to the drift controller, and queues the Events of a hold and of busy pods.
+    /// Hands new weights to the drift controller, and queues the Events of holds, waits and busy pods.
     fn act(&self, window: &ServiceWindow) {
         let ServiceWindow { service, entry, .. } = window;
         if let Some(proposal) = &window.proposal {
@@ -396,6 +396,9 @@ impl LoadLoop {
             && let Some(reason) = entry.hold_reason()
         {
             notices::hold(&self.events, &self.cluster, service, reason.report());
+        }
+        if window.announces_wait {
+            notices::no_effect(&self.events, &self.cluster, service);
         }
         if window.announces_busy_pods {
             if let Some(pod) = &entry.full_pod {

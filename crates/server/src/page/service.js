@@ -87,7 +87,7 @@ function details(service, answer, app) {
     h("div.pair", remedies(service, app), !hasFullest(service) && tradeOff(service, app)),
     !lacksCeiling && placementCard(service, app),
     traffic(service),
-    h("div.pair", usesWeights && callers(service.weights), answer.timeline ? notes(service.notes) : changes),
+    h("div.pair", usesWeights && callers(service), answer.timeline ? notes(service.notes) : changes),
   ];
 }
 
@@ -108,7 +108,7 @@ function figures(service, cost) {
     cost,
     figure("Service's mode", service.safetyNet ? "Safety net" : heuristic(service.requested) ?? "None",
       service.optIn && h("p", `By ${service.optIn}`),
-      hasLearned(service.weights) && h("p", "Weights learned from load"),
+      hasLearned(service.weights) && !service.spread?.starting && h("p", "Weights learned from load"),
       h("p", `${count(service.readyEndpoints, "ready endpoint")}, ${service.addressType}, in ${count(service.slices.length, "slice")}`)));
 }
 
@@ -122,7 +122,9 @@ function storedShares(stored) {
   return zones.map(([zone, weight]) => `${share(weight / total)} from ${zone}`).join(", ");
 }
 
-function callers(weights) {
+/** @param {{ weights: any, spread?: { starting?: boolean } | null }} service a full record */
+function callers({ weights, spread }) {
+  if (spread?.starting) return card("Source of traffic", "The zones' shares are provisional until the start has ended.");
   const item = ({ name, factor, problem, zones, onWindows }) =>
     h("li",
       h("div.between", h("b", name), h("span.hint", `factor ${factor}`)),

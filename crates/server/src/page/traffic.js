@@ -12,7 +12,8 @@ export function traffic(service) {
   return service.portGroups.map(({ ports, now, after }, index) => {
     const states = service.changes ? [["now", now], ["with pending hints", after]] : [["now", now]];
     const suffix = service.portsDiffer ? `, port ${portList(ports)}` : "";
-    const limit = 1 + service.threshold;
+    // The first step is uneven on purpose, and only its spread bounds the load.
+    const limit = Math.max(1 + service.threshold, service.spread?.firstStep ? 100 / service.spread.percent : 0);
     // The samples are those of whole pods, so they belong to no single group of ports.
     const measured = service.portsDiffer ? [] : (service.measured?.zones ?? []);
     const plannedLoads = [...now.loads, ...after.loads].map((group) => group.load);

@@ -4,6 +4,7 @@
 //! headroom, so there a pod at twice the average and 10 % of its limit is not overloaded.
 
 use super::size::DISPROVED;
+use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{BUSY, Utilization};
 use crate::decide::Snapshot;
 use crate::decide::policy::{Net, Policy, configured_threshold};
@@ -27,17 +28,17 @@ impl OverloadLimit {
         snapshot: &Snapshot<'_>,
         name: &str,
         settings: &Settings,
-        planned: Threshold,
+        mut planned: Threshold,
         utilization: Option<Utilization>,
     ) -> Self {
         let policy = Policy::of(snapshot, name, settings);
         let configured = configured_threshold(snapshot, settings);
-        Self::new(
-            policy.net,
-            policy.cover.and(utilization),
-            planned,
-            configured,
-        )
+        let net = policy.net;
+        let covered_pods = policy.cover.and(utilization);
+        if policy.params().is_some_and(|params| params.learns()) {
+            planned = allowing_first_step(planned, snapshot.tuning());
+        }
+        Self::new(net, covered_pods, planned, configured)
     }
 
     /// For a Service that the load loop follows.
@@ -46,10 +47,14 @@ impl OverloadLimit {
         utilization: Option<Utilization>,
     ) -> Self {
         let configured = service.configured_threshold();
+        let mut planned = service.threshold();
+        if service.learns() {
+            planned = allowing_first_step(planned, service.tuning());
+        }
         Self::new(
             service.net,
             service.net.and(utilization),
-            service.threshold(),
+            planned,
             configured,
         )
     }
@@ -78,6 +83,16 @@ impl OverloadLimit {
             None => fit.exceeds(self.threshold),
         }
     }
+}
+
+/// The first step is uneven on purpose, so the `threshold` counts from the most that its spread
+/// allows. Example: under 80 %, a pod can have 1.25 times the average, and 20 % more is +50 %.
+fn allowing_first_step(threshold: Threshold, tuning: Tuning) -> Threshold {
+    if !tuning.is_test() {
+        return threshold;
+    }
+    let most = 100.0 / f64::from(tuning.spread);
+    Threshold::at_least(most * (1.0 + threshold.as_fraction()) - 1.0).unwrap_or(threshold)
 }
 
 /// Whether every pod is known to have headroom. All reports then call a load above the threshold

@@ -19,6 +19,7 @@
 //! | `OneMorePod` | Overlap gives a Service that is not opted in no hints, but would with one more pod | none |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the Service is starting, the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
+//! | `NoEffect` | by one sample, a Service with traffic has been at the first step of its spread for 15 minutes. The leader says that in the timeline | no advice |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
 //! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
 //! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | Overlap is advised, even if less stays in zone |
@@ -131,6 +132,7 @@ pub(super) fn severity(code: &str) -> Option<Severity> {
 }
 
 pub(in crate::report) const FAILING_ZONE: &str = "FailingZone";
+pub(in crate::report) const NO_EFFECT: &str = "NoEffect";
 pub(in crate::report) const DATA_PLANE: &str = "DataPlane";
 pub(in crate::report) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
 pub(in crate::report) const LENT_POD: &str = "LentPod";
@@ -150,6 +152,8 @@ pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
 pub(in crate::report) const STAY_OPEN: &str =
     "connections may stay open, and hints can't move them";
+
+pub(in crate::report) const NOT_SHOWN: &str = "the load may not follow hints";
 
 const LOSES_TRAFFIC: &str =
     "Auto can lose external traffic on Calico with eBPF or Cilium before 1.20: use Overlap";
@@ -180,6 +184,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
     rule(Blocker, "InvalidAnnotation", "an annotation is invalid", spread::even_by_mistake),
+    rule(Blocker, NO_EFFECT, NOT_SHOWN, cpu::no_effect),
     rule(Blocker, "Spread", "the Service is starting", cpu::start),
     rule(Blocker, "Spread", "the slices lack the spread for busy pods", cpu::missing_spread),
     rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),

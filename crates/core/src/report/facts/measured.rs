@@ -240,9 +240,9 @@ impl MeasuredReport {
 
 /// The name of the reason for which a fit reveals no demand, and that reason as a lowercase clause.
 fn why_no_demand(fit: &Fit) -> (&'static str, String) {
-    // With the same hints, the clients of every zone use the busiest pod.
+    // Under equal hints and under the first step, the clients of every zone use the busiest pod.
     if fit.zones.iter().all(|it| it.overload >= fit.worst_overload) {
-        let why = "all pods have the same hints, so the load says nothing about zones";
+        let why = "the zones share all or most pods, so the load says nothing about zones";
         return ("SameHints", why.into());
     }
     if fit.outliers > 0 {

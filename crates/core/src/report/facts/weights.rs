@@ -84,10 +84,12 @@ impl WeightsReport {
             !learns || params.is_some_and(|params| params.has_learned(stored))
         });
 
+        // A start has learned nothing until the load has followed its first step.
         let is_guess = learns
-            && stored
-                .as_ref()
-                .is_some_and(StoredWeights::is_first_of_start);
+            && stored.as_ref().is_some_and(|stored| {
+                let tuning = stored.tuning();
+                stored.is_first_of_start() || (tuning.is_start && tuning.is_test())
+            });
         let source = if run.is_by_capacity() || is_guess {
             WeightsSource::Capacity
         } else if uses_stored {

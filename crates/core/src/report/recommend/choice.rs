@@ -26,12 +26,12 @@ use crate::cluster::store::ServiceState;
 use crate::decide::Snapshot;
 use crate::decide::policy::{NetSwitch, PlanParams, Policy};
 use crate::decide::start::would_start;
-use crate::load::Silence;
+use crate::load::{Silence, SpreadWait};
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::ReasonName;
 use crate::planner::zone_set::ZoneSet;
-use crate::report::advice::findings::UNSEEN_OPT_IN;
+use crate::report::advice::findings::{NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
 use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
 use crate::report::input::observer::Health;
@@ -441,6 +441,11 @@ impl Subject<'_> {
     }
 
     fn under_overlap(&self) -> ActionVerdict {
+        // The wait has no end, so the totals expect no further gain.
+        if self.row.caveat(NO_EFFECT).is_some() {
+            let message = format!("Its spread stays, because {}.", SpreadWait::NoEffect);
+            return ActionVerdict::none(NOT_SHOWN, message);
+        }
         let spread = self.snapshot.tuning().spread;
         let mut verdict = self.as_it_is();
         if spread > self.snapshot.fixed_spread(self.name) && !self.row.changes {

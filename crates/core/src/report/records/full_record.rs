@@ -73,6 +73,14 @@ pub fn omits_threshold(record: &ServiceReport, net: Option<&NetReport>) -> bool 
     caveats.any(DoubtReport::is_about_threshold) || net.is_some_and(|it| it.fullest.is_some())
 }
 
+/// Where the zones' shares come from, as sentences.
+pub fn weights_sentences(record: &FullRecord) -> Vec<String> {
+    if record.spread.as_ref().is_some_and(|it| it.starting) {
+        return vec!["Shares are provisional until the start has ended.".into()];
+    }
+    record.weights.sentences()
+}
+
 /// `None` unless the safety net covers the Service.
 pub fn net_of_record(record: &FullRecord) -> Option<&NetReport> {
     record.safety_net.as_deref()

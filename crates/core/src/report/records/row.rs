@@ -450,7 +450,11 @@ fn why(
     parts.extend(action.as_deref());
     if parts.is_empty() && run.has_raised_threshold() {
         parts.push("threshold raised for spare CPU");
-    } else if parts.is_empty() && run.learned_weights().is_some() {
+    } else if parts.is_empty()
+        && run
+            .learned_weights()
+            .is_some_and(|it| !it.tuning().is_start)
+    {
         parts.push("weights learned from load");
     }
     parts.join("; ")

@@ -25,6 +25,7 @@ use crate::words::{at_least_of_pods, share};
 /// The spread of a Service: the percentage of its region's pods that serves each zone at least.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
+#[serde(rename_all = "camelCase")]
 pub struct SpreadReport {
     /// The spread in force, which is the larger of `fixed` and the load loop's; 0 for none.
     pub percent: u8,
@@ -32,6 +33,12 @@ pub struct SpreadReport {
     pub fixed: u8,
     /// `None` if the pods' share of their CPU capacity is unknown, if pods are busy, or if no spread can prevent that.
     pub safe: Option<SafeSpread>,
+    /// Whether the spread is that of the safe start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) starting: bool,
+    /// Whether the spread is the first step from equal hints, which is uneven on purpose.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    first_step: bool,
 }
 
 /// The least spread at which no move of the clients within a region can make a pod busy at the measured load.
@@ -56,11 +63,14 @@ impl SpreadReport {
         run.overall.params.as_ref()?;
         run.snapshot.service()?;
         let fixed = run.fixed_spread();
-        let of_loop = run.learned_weights().map_or(0, |it| it.tuning().spread);
+        let of_loop = run.learned_weights().map(|it| it.tuning());
+        let of_loop = of_loop.unwrap_or_default();
         Some(Self {
-            percent: fixed.max(of_loop),
+            percent: fixed.max(of_loop.spread),
             fixed,
             safe: SafeSpread::of(run, record),
+            starting: of_loop.is_start,
+            first_step: of_loop.is_test(),
         })
     }
 

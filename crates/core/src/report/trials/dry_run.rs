@@ -314,6 +314,12 @@ impl<'a> DryRun<'a> {
         stored.filter(|it| params.has_learned(it))
     }
 
+    /// When a command read its samples, if they show pods that are not idle.
+    pub fn sampled_with_traffic_at(&self) -> Option<Timestamp> {
+        self.survey.loads.load(self.service)?.measurement.ok()?;
+        Some(self.survey.sampling?.now)
+    }
+
     /// Whether the load loop has raised the threshold.
     pub fn has_raised_threshold(&self) -> bool {
         self.threshold() > configured_threshold(self.snapshot, self.settings)

@@ -35,6 +35,7 @@ pub(super) fn event(transition: &Transition, instance: &str) -> Event {
         (_, EventState::BorrowingStarted) => ("Normal", "BorrowingStarted", "LendPods"),
         (_, EventState::BorrowingEnded) => ("Normal", "BorrowingEnded", "ReturnPods"),
         (_, EventState::StartEnded) => ("Normal", "StartEnded", "StoreWeights"),
+        (_, EventState::SpreadStays) => ("Normal", "SpreadStays", "KeepSpread"),
         (_, EventState::PodsBusy | EventState::PodFull(_)) => {
             ("Warning", "PodsBusy", "MeasureLoad")
         }

@@ -23,8 +23,8 @@ use zonewise_core::internal::{
     Cover, Driven, Driver, Due, FullPod, Glance, OverloadLimit, SlowSamples, has_headroom,
 };
 use zonewise_core::load::{
-    Change, ChangeCause, Hold, NamespaceLoad, Observation, Silence, Stance, TOLERANCE, Tracker,
-    ZoneWatch,
+    Change, ChangeCause, Hold, NamespaceLoad, Observation, Silence, SpreadWait, Stance, TOLERANCE,
+    Tracker, ZoneWatch,
 };
 use zonewise_core::planner::allocation::Threshold;
 use zonewise_core::report::ServiceLoad;
@@ -57,6 +57,8 @@ struct ServiceHistory {
     was_busy: bool,
     /// The name of the full pod in the last window.
     full_pod: Option<Arc<str>>,
+    /// The present spread in percent, once its wait for the load has an Event.
+    announced_spread: Option<u8>,
 }
 
 /// One read of the source, in one namespace.
@@ -72,6 +74,7 @@ pub(super) struct NamespaceRead<'a> {
 }
 
 /// One window of one Service.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct ServiceWindow {
     pub service: Arc<str>,
     pub entry: Entry,
@@ -80,6 +83,8 @@ pub(super) struct ServiceWindow {
     pub announces_hold: bool,
     /// Whether pods have just been busy for long enough to need one, or another pod stays full.
     pub announces_busy_pods: bool,
+    /// Whether the spread has just waited long enough for the load to need one.
+    pub announces_wait: bool,
     /// Whether the safety net covers the Service, whose row then also shows a missing source.
     pub is_covered: bool,
 }
@@ -312,6 +317,7 @@ impl ServiceHistory {
             service: self.name.clone(),
             announces_hold,
             announces_busy_pods,
+            announces_wait: is_active && self.announce_wait(),
             is_covered,
             entry,
             proposal,
@@ -326,6 +332,19 @@ impl ServiceHistory {
         self.was_busy = is_busy;
         self.full_pod = name;
         is_news
+    }
+
+    /// Returns whether the wait for the load needs an Event now. Each step gets at most one, even
+    /// if an idle night or a hold interrupts its wait.
+    fn announce_wait(&mut self) -> bool {
+        let spread = self.tracker.spread();
+        let percent = spread.as_ref().map(|it| it.percent);
+        if self.announced_spread == percent {
+            return false;
+        }
+        let has_no_effect = spread.is_some_and(|it| it.wait == SpreadWait::NoEffect);
+        self.announced_spread = if has_no_effect { percent } else { None };
+        has_no_effect
     }
 
     /// Lets the timeline know how full the pods are.

@@ -4,7 +4,7 @@ use crate::log;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::utilization::Utilization;
 use zonewise_core::internal::FullPod;
-use zonewise_core::load::FailingZone;
+use zonewise_core::load::{FailingZone, SpreadWait};
 use zonewise_core::report::HoldReport;
 use zonewise_core::words;
 
@@ -19,6 +19,11 @@ pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: Hold
         EventState::WeightsHeld(hold.reason),
         message,
     );
+}
+
+pub(super) fn no_effect(events: &Events, cluster: &Cluster, service: &str) {
+    let message = format!("The spread stays, because {}.", SpreadWait::NoEffect);
+    announce(events, cluster, service, EventState::SpreadStays, message);
 }
 
 pub(super) fn busy_pods(events: &Events, cluster: &Cluster, service: &str, pods: Utilization) {

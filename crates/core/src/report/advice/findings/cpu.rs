@@ -1,5 +1,7 @@
 //! Findings about the pods' CPU capacity, and about what the load loop does with it.
 
+use jiff::SignedDuration;
+
 use super::super::Advice;
 use crate::cluster::annotations::{CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU};
 use crate::cluster::signs::PodSign;
@@ -8,7 +10,7 @@ use crate::cluster::utilization::{BUSY, Pressure};
 use crate::decide::headroom::bearable_threshold;
 use crate::decide::policy::{Cover, OptInSource, configured_threshold};
 use crate::load::judge::fullness::fills_pods;
-use crate::load::{FALL_WINDOWS, has_twin_zones, is_overload};
+use crate::load::{FALL_WINDOWS, SpreadWait, has_twin_zones, is_overload};
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
@@ -16,6 +18,9 @@ use crate::planner::reason::Reason;
 use crate::report::facts::slow_samples::SlowSamples;
 use crate::report::trials::dry_run::DryRun;
 use crate::words::{at_least_of_pods, busiest, share};
+
+/// The leader reports [`SpreadWait::NoEffect`] after so long, with windows of the default length.
+const LONG_WAIT: SignedDuration = SignedDuration::from_mins(15);
 
 /// What the load loop has stored, if the Service is planned with it.
 fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
@@ -47,8 +52,33 @@ pub(super) fn start(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
+/// A command can't count the leader's windows, so it goes by the age of the stored step.
+pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
+    if !own_spread(advice)?.is_test() || advice.run.needs_write {
+        return None;
+    }
+    let since = advice
+        .run
+        .snapshot
+        .service()?
+        .stored_weights()?
+        .written_at()?;
+    if advice.run.sampled_with_traffic_at()?.duration_since(since) < LONG_WAIT {
+        return None;
+    }
+    Some(format!(
+        "The spread stays, because {}.",
+        SpreadWait::NoEffect
+    ))
+}
+
 /// How the load loop goes on from its spread, as far as one sample shows that.
 fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
+    if tuning.is_test() {
+        return "This first step gives some pods more traffic than others on purpose, and may exceed \
+                the threshold. The next step waits until samples show that the load follows."
+            .into();
+    }
     // The smallest step takes one pod from a zone, and all clients may be in that zone.
     let least_overload = ratio(1, (advice.ready as u64).saturating_sub(1));
     if tuning.spread == EVEN
