@@ -1,6 +1,7 @@
 //! The leader explains a safe start, narrows it, and announces its end.
 
 use serde_json::json;
+use zonewise_core::cluster::annotations::SPREAD;
 use zonewise_core::cluster::tuning::TUNING;
 use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::load::SpreadWait;
@@ -39,6 +40,12 @@ async fn a_start_says_what_it_waits_for_and_its_end_has_one_event() {
     assert!(record.to_string().contains("The Service is starting"));
 
     report(&api, EVEN, "one");
+    let is_first_step = || tuning(&api).is_some_and(|it| it.contains("hints=test"));
+    until("the first step", is_first_step, true).await;
+    // The load follows no hints here, so only a fixed spread can end the start.
+    let mut service = api.objects.get(Resource::Services, "shop/web");
+    service["metadata"]["annotations"][SPREAD] = "90%".into();
+    api.objects.put(Resource::Services, service);
     let is_starting = || tuning(&api).is_some_and(|it| it.contains("cause=start"));
     until("the end of the start", is_starting, false).await;
     at_least("an Event", 1, || events(&api, "StartEnded").len()).await;
