@@ -250,10 +250,12 @@ impl PodResources {
         cores: f64,
         containers: impl Iterator<Item = (NameHash, f64)>,
     ) -> Vec<Usage> {
+        // A limit of the whole pod beats a guess, also if the source does not name the containers.
+        let has_whole_size = self.has_pod_level || self.limit().is_some();
         let mut usages = Vec::new();
         for (name, cores) in containers {
             let size = self.size_of(name);
-            if size.is_some() || !self.has_pod_level {
+            if size.is_some() || !has_whole_size {
                 usages.push(Usage::of_limit_or_guess(Some(name), cores, size));
             }
         }

@@ -145,16 +145,18 @@ fn encode_timelines(
         if recent.spread > 0.0 {
             spread += 1;
         }
-        // Pods that always run above a small request would hide every other peak.
+        // Pods that always run above a guessed capacity would hide every other peak.
         let pods = cluster.utilizations().get(service);
-        if !pods.is_some_and(|it| it.basis == Basis::Request && it.mean > 1.0) {
+        if !pods
+            .is_some_and(|it| matches!(it.basis, Basis::Request | Basis::Assumed) && it.mean > 1.0)
+        {
             highest = highest.max(recent.peak_cpu.unwrap_or_default());
         }
     }
 
     let peak = Descriptor {
         name: "zonewise_load_cpu_peak_ratio",
-        help: "The highest zonewise_service_cpu_peak_ratio, except of Services whose average pod exceeds its request and has no limit",
+        help: "The highest zonewise_service_cpu_peak_ratio, except of Services whose average pod exceeds a guessed CPU capacity",
     };
     gauge(encoder, peak, highest)?;
 
