@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
+use kube::api::{Api, ListParams};
 use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::{CPU_CAPACITY, HEURISTIC, WEIGHTS_FROM};
 
@@ -24,8 +26,8 @@ use crate::support::{http, slices};
 const DASHBOARD: &str = include_str!("../../../charts/zonewise/files/dashboard.json");
 
 /// In millicores. A pod can take 200.
-const USUAL: u32 = 100;
-const SPIKE: u32 = 196;
+const USUAL: usize = 100;
+const SPIKE: usize = 196;
 
 /// The values of a series by Unix second.
 type Series = BTreeMap<i64, f64>;
@@ -146,27 +148,52 @@ fn second(time: &Value) -> i64 {
     text_of(time).parse::<Timestamp>().unwrap().as_second()
 }
 
-/// Once `spike` is set, the next answer has the pods of the first zone at [`SPIKE`].
+/// The pods' CPU follows the hints for even clients. Once `spike` is set, the next answer has the
+/// pods of the first zone at [`SPIKE`].
 pub async fn report_cpu(env: &ControllerEnv, spike: Arc<AtomicBool>) -> MetricsApi {
-    let mut pods = Vec::new();
-    for endpoint in slices::endpoints(&env.slices("web").await) {
-        let name = endpoint.target_ref.clone().and_then(|it| it.name);
-        pods.push((name, endpoint.zone.as_deref() == Some(ZONES[0])));
-    }
+    let api: Api<EndpointSlice> = Api::namespaced(env.client.clone(), "default");
     let items = move || {
         let is_spike = spike.swap(false, Ordering::SeqCst);
-        let item = |(name, is_hit): &(Option<String>, bool)| {
-            let millicores = if is_spike && *is_hit { SPIKE } else { USUAL };
-            json!({
-                "metadata": {"name": name, "namespace": "default"},
-                "timestamp": Timestamp::now().to_string(), "window": "250ms",
-                "containers": [{"name": "main", "usage": {"cpu": format!("{millicores}m")}}],
-            })
-        };
-        let items: Value = pods.iter().map(item).collect();
-        std::future::ready(items.to_string())
+        let api = api.clone();
+        async move {
+            let of_web = ListParams::default().labels("kubernetes.io/service-name=web");
+            // Some tests restart the API server.
+            let stored = api
+                .list(&of_web)
+                .await
+                .map(|it| it.items)
+                .unwrap_or_default();
+            let item = |endpoint: &Endpoint| {
+                let mut millicores = load_of(endpoint, &stored);
+                if is_spike && endpoint.zone.as_deref() == Some(ZONES[0]) {
+                    millicores = SPIKE;
+                }
+                let name = endpoint.target_ref.as_ref().map(|it| &it.name);
+                json!({
+                    "metadata": {"name": name, "namespace": "default"},
+                    "timestamp": Timestamp::now().to_string(), "window": "250ms",
+                    "containers": [{"name": "main", "usage": {"cpu": format!("{millicores}m")}}],
+                })
+            };
+            let items: Value = slices::endpoints(&stored).map(item).collect();
+            items.to_string()
+        }
     };
     MetricsApi::serve(&env.client, "v1", "default", items).await
+}
+
+/// The millicores of a pod if the zones send equally much, and the average pod is at [`USUAL`].
+fn load_of(endpoint: &Endpoint, stored: &[EndpointSlice]) -> usize {
+    let pods = slices::ready_count(stored);
+    let mut of_all_zones = 0;
+    for (zone, serving) in ZONES.iter().zip(slices::serving(stored)) {
+        if serving == 0 {
+            of_all_zones += USUAL;
+        } else if slices::zone_hints(endpoint).contains(zone) {
+            of_all_zones += USUAL * pods / serving;
+        }
+    }
+    of_all_zones / ZONES.len()
 }
 
 /// The text of `explain --live`, on one line.

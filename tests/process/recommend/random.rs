@@ -145,7 +145,9 @@ fn random_workload(dice: &mut Dice, number: usize) -> Workload {
         0 => workload.annotated(SPREAD, dice.pick(&["30%", "70%"])),
         1 => workload.annotated("zonewise.dev/zone-weights", "zone-a=6,zone-b=1"),
         2 => workload.annotated("zonewise.dev/overload-threshold", "1.5"),
-        3 | 4 => workload.with_even_hints(),
+        3 => workload.with_even_hints(),
+        // Hints beside a stored value have had their start, so they need a starting spread.
+        4 => workload.with_even_hints().storing("", "spread=0"),
         _ => workload,
     }
 }
