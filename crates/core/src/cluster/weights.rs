@@ -223,7 +223,7 @@ impl StoredWeights {
         self.timestamp()
     }
 
-    /// Whether the value is the one with which the webhook begins a safe start. Its weights are
+    /// Whether the value has the equal hints with which a safe start begins. Its weights are
     /// the zones' capacity, although they have the form of learned ones.
     #[doc(hidden)]
     pub fn is_first_of_start(&self) -> bool {

@@ -136,12 +136,8 @@ impl Tracker {
         let mut measurement = pod_loads.map(|pod_loads| pod_loads.fit);
         // The fit would take pods that do no work for spare capacity, and so would advice that relies on it.
         if let Ok(fit) = &mut measurement
-            && self.stance().is_some_and(|stance| !stance.follows_hints())
-        {
-            fit.reveals_demand = false;
-        }
-        if let Ok(fit) = &mut measurement
-            && self.learner.as_ref().is_some_and(|it| it.awaits_effect())
+            && let Some(learner) = &self.learner
+            && (!learner.stance.follows_hints() || learner.awaits_effect())
         {
             fit.reveals_demand = false;
         }

@@ -34,9 +34,11 @@ impl FullPods {
         let before = std::mem::take(self).since;
         let mut unexplained = Vec::new();
         for (pod, endpoint) in pods(&service.snapshot) {
+            if endpoint.terminating {
+                continue;
+            }
             let found = assessment.and_then(|it| it.full.iter().find(|(id, _)| *id == pod));
             let (container, mut since) = match (found, before.get(&pod)) {
-                _ if endpoint.terminating => continue,
                 (Some((_, container)), earlier) => (*container, earlier.map_or(window, |it| it.1)),
                 (None, Some(earlier)) if !endpoint.ready => *earlier,
                 _ => continue,

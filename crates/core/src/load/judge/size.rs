@@ -170,8 +170,8 @@ impl PodSize {
         (cpu.sample.load / cores).max(self.share_of_thread(cpu))
     }
 
-    /// A container that is pinned at one core while its peers have headroom counts as full, whatever
-    /// its limit. Under a target, the need sees to such a container.
+    /// A container that is pinned at one core while its peers have headroom counts as full,
+    /// whatever its limit. Under a target, the need sees to such a container.
     pub(in crate::load) fn cap_pinned(&self, service: &CachedService<'_>, cpu: &mut PodCpu<'_>) {
         let cores = self.share_of_thread(cpu);
         if service.target_share().is_some() || !PINNED.contains(&cores) || self.mean_cores > BUSY {

@@ -4,10 +4,10 @@
 //!
 //! The *effect* of a step is the part of its plan that a sample shows:
 //!
-//! | the step | its plan |
-//! |---|---|
-//! | the first from equal hints, which is [a test](crate::cluster::tuning::Tuning::is_test) | the pods that serve all zones have more load than the others. New pods and a new leader need no history for that |
-//! | a later one | each pod's load moves as the estimate of the demand predicts, or moves far in any way |
+//! - The first step from equal hints is [a test](crate::cluster::tuning::Tuning::is_test). It plans
+//!   more load for the pods that serve all zones than for the others. New pods and a new leader
+//!   need no history to see that gap.
+//! - A later step plans to move each pod's load, as the estimate of the demand predicts.
 //!
 //! Each sample adds its effect beyond [`LEAST_EFFECT`] to a sum, in units of the Service's noise.
 //! Example: effects of 0.9 and 0.9 end the wait. If the effect swings by 0.3 from sample to

@@ -2,7 +2,7 @@
 //! doubt, the loop helps first, and takes that back if it was wrong.
 
 use super::change::{Comparison, WeightsUpdate};
-use super::safe_step::can_stay_in_test;
+use super::safe_step::cause_to_undo_test;
 use super::{Learner, ServiceReading};
 use super::{loss, spread};
 use crate::cluster::name_hash::NameHash;
@@ -126,13 +126,15 @@ impl Learner {
             return Some((widest(None), ChangeCause::LendAgain));
         }
 
-        if service.is_in_test && !can_stay_in_test(service, reading) {
+        if service.is_in_test
+            && let Some(cause) = cause_to_undo_test(service, reading)
+        {
             let tuning = Tuning {
                 is_start: present.is_start,
                 need: present.need,
                 ..widest(None)
             };
-            return Some((tuning, ChangeCause::NoSpareCpu));
+            return Some((tuning, cause));
         }
 
         // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.

@@ -4,21 +4,26 @@
 
 use super::ServiceReading;
 use super::spread::SpreadWait;
-use crate::load::sample::routing::mean;
+use crate::load::sample::routing::{float, mean};
 use crate::load::sample::silence::Silence;
 
-/// Pods have fallen idle under so many cores, if they once used [`PEAK_FACTOR`] times as much.
+/// Pods have fallen idle under so many cores each, if together they have used [`PEAK_FACTOR`] times
+/// as much.
 const QUIET: f64 = 0.06;
 const PEAK_FACTOR: f64 = 4.0;
+
+/// A lower load that lasts for so many windows, a week, is the Service's usual one.
+const PEAK_WINDOWS: usize = 7 * 24 * 60;
 
 /// If the load has fallen by this factor, the samples of some pods may be from before the fall.
 const FALL_FACTOR: f64 = 1.5;
 
-/// Follows the mean load of a Service's pods.
+/// Follows the load of all pods of a Service, which more pods do not change.
 #[derive(Debug, Default)]
 pub(super) struct IdleWatch {
     last: f64,
     peak: f64,
+    peak_in: usize,
     is_idle: bool,
     /// Whether the last samples may mix the times with and without traffic.
     is_mixed: bool,
@@ -31,11 +36,15 @@ impl IdleWatch {
         if reading.silence == Some(&Silence::Idle) {
             self.is_idle = true;
         } else if let Some(pod_loads) = reading.pod_loads {
-            let load = mean(pod_loads.by_pod.iter().flatten().copied());
-            self.peak = self.peak.max(load);
-            self.is_mixed = self.is_idle || FALL_FACTOR * load < self.last;
-            self.is_idle = pod_loads.is_cpu && load < QUIET.min(self.peak / PEAK_FACTOR);
-            self.last = load;
+            let average = mean(pod_loads.by_pod.iter().flatten().copied());
+            let total = average * float(pod_loads.by_pod.len());
+            if total >= self.peak || reading.window - self.peak_in > PEAK_WINDOWS {
+                self.peak = total;
+                self.peak_in = reading.window;
+            }
+            self.is_mixed = self.is_idle || FALL_FACTOR * total < self.last;
+            self.is_idle = pod_loads.is_cpu && average < QUIET && PEAK_FACTOR * total < self.peak;
+            self.last = total;
         }
     }
 

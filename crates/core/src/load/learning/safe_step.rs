@@ -15,6 +15,7 @@ use crate::load::sample::fitting::FittingDemands;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::{float, mean};
 use crate::load::sample::zone_means::mean_load;
+use crate::load::state::cause::ChangeCause;
 
 /// Whether the `update` is safe. `estimate` has each zone's share.
 pub(super) fn is_safe(
@@ -41,16 +42,22 @@ pub(super) fn worst_overload(
     (1.0 + worst) * cost_in_slowest_zone(service, reading) - 1.0
 }
 
-/// Whether the hints of a test are still uneven, and safe under every demand. The load can grow for
-/// days before the connections follow, and then they all follow at once.
-pub(super) fn can_stay_in_test(service: &CachedService<'_>, reading: ServiceReading<'_>) -> bool {
+/// Why a test must give way to equal hints: it has become even, or unsafe under some demand. The
+/// load can grow for days before the connections follow, and then they all follow at once.
+pub(super) fn cause_to_undo_test(
+    service: &CachedService<'_>,
+    reading: ServiceReading<'_>,
+) -> Option<ChangeCause> {
     // Other pods can leave the spread of a test no room. Its next step is then another test.
     if reading.pod_loads.is_some_and(|it| it.peers.len() == 1) {
-        return false;
+        return Some(ChangeCause::EvenStep);
     }
     let fitting = FittingDemands::new(&service.present, None);
     let overload = worst_under(&service.snapshot, &service.present, &fitting, true);
-    is_bearable(service, overload, reading)
+    if is_bearable(service, overload, reading) {
+        return None;
+    }
+    Some(ChangeCause::NoSpareCpu)
 }
 
 /// The highest overload that a `fitting` demand causes under the hints in `snapshot`.

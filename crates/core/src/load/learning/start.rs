@@ -1,11 +1,9 @@
 //! The leader's part in a safe start, which `decide/start.rs` usually stores.
 //!
-//! | the Service | the leader |
-//! |---|---|
-//! | is starting, and has a new sample | takes a step, once the load has followed the last (`effect.rs`) |
-//! | is starting, and no ready pod has ever had a sample | ends the start after five windows |
-//! | has nothing stored, and idle pods | begins a start, because its hints may never have carried traffic |
-//! | has had no endpoint for a whole window | ends its weights, so that the next pods get a start |
+//! - A start takes a step with a new sample, once the load has followed the last (`effect.rs`).
+//! - It ends after five windows if no pod has ever had a sample.
+//! - An idle Service that stores nothing gets a start if its hints may be Kubernetes' own.
+//! - Weights end after a whole window without endpoints, so that the next pods get a start.
 //!
 //! No overload has called for this spread. So its steps need no calm windows, and count toward no
 //! relapse.
@@ -61,7 +59,8 @@ impl StartWatch {
         if reading.window - self.had_endpoints_in > 1 {
             return end_weights(service);
         }
-        if service.stored.is_none() && reading.silence == Some(&Silence::Idle) {
+        let is_idle = reading.silence == Some(&Silence::Idle);
+        if is_idle && service.stored.is_none() && gets_hints_from_kubernetes(service) {
             let comparison = Comparison::new(service, &service.present);
             return comparison.lend(Tuning::START, ChangeCause::NoTraffic);
         }
@@ -87,6 +86,15 @@ impl StartWatch {
         }
         Err(SpreadWait::Samples(1))
     }
+}
+
+/// Such a Service has hints even if the webhook has missed its first write.
+fn gets_hints_from_kubernetes(service: &CachedService<'_>) -> bool {
+    let record = service
+        .snapshot
+        .service()
+        .and_then(|it| it.service.as_deref());
+    record.is_some_and(|it| it.traffic_distribution.is_some() || it.annotations.says_auto())
 }
 
 /// The clients of the next pods may be elsewhere.

@@ -14,8 +14,8 @@ use crate::load::sample::routing::has_twin_zones;
 use crate::load::state::cause::ChangeCause;
 use crate::planner::counts::ROUNDING;
 
-/// A test begins only if the pods can bear this much more than its overload. A load near the limit
-/// would otherwise begin and end it in turns.
+/// A test begins only if the pods can bear this much more than its overload. Chance would otherwise
+/// make them busy, or end the test.
 const TEST_RESERVE: f64 = 0.025;
 
 impl Learner {
@@ -52,6 +52,11 @@ impl Learner {
         // A fixed spread bounds the load under every demand, and given weights are no guess.
         let needs_test = service.fixed_spread() == 0 && !service.has_given_weights();
         if tuning.spread == spread::WIDEST && needs_test && cause != ChangeCause::Unmeasured {
+            // Each turn changes the hints, so a load that swings must not bring a test back soon.
+            let windows = self.patience.gain_left(reading.window);
+            if self.last_cause == Some(ChangeCause::NoSpareCpu) && windows > 0 {
+                return Err(SpreadWait::Calm(windows));
+            }
             return steps.to_test().map(Some);
         }
         // A test of few pods can't tell all zones apart. The even plan of its spread may.
@@ -176,8 +181,12 @@ impl Steps<'_> {
             }
             let overload =
                 worst_overload(service, self.demand, &update, self.reading) + TEST_RESERVE;
-            if is_bearable(service, overload, self.reading) {
-                return propose(step, need)?.ok_or(SpreadWait::NoGain);
+            // A need allows a little less than a safe step does, and would then even the hints.
+            if is_bearable(service, overload, self.reading)
+                && let Some(update) = propose(step, need)?
+                && self.comparison().gain_of(&update) >= ROUNDING
+            {
+                return Ok(update);
             }
             least_overload = least_overload.min(overload);
         }
@@ -187,7 +196,7 @@ impl Steps<'_> {
     /// The same spread without the uneven hints of a test.
     fn to_end_of_test(&self) -> Option<WeightsUpdate> {
         let service = self.service;
-        if !service.is_in_test {
+        if !service.tuning().is_test {
             return None;
         }
         let comparison = self.comparison().narrowed_to(service.tuning().spread);

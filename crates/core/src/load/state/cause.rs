@@ -57,6 +57,8 @@ pub enum ChangeCause {
     NoTraffic,
     /// The weights end, because the Service has no endpoints.
     NoPods,
+    /// The first step from equal hints is undone, because it has become even.
+    EvenStep,
 }
 
 impl ChangeCause {
@@ -119,6 +121,7 @@ impl fmt::Display for ChangeCause {
             Self::Measured => "the traffic was measured against the pods' CPU",
             Self::Start => "the load of the starting Service was measured",
             Self::NoTraffic => "the pods are idle, so nothing shows where the clients are",
+            Self::EvenStep => "the first step of the spread does not suit the present pods",
             Self::NoPods => "the Service has no pods",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })

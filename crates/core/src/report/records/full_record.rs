@@ -78,6 +78,9 @@ pub fn weights_sentences(record: &FullRecord) -> Vec<String> {
     if record.spread.as_ref().is_some_and(|it| it.starting) {
         return vec!["Shares are provisional until the start has ended.".into()];
     }
+    if record.spread.as_ref().is_some_and(|it| it.first_step) {
+        return vec!["Shares are provisional until the load has followed the hints.".into()];
+    }
     record.weights.sentences()
 }
 

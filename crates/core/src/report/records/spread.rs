@@ -38,7 +38,7 @@ pub struct SpreadReport {
     pub(super) starting: bool,
     /// Whether the spread is the first step from equal hints, which is uneven on purpose.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    first_step: bool,
+    pub(super) first_step: bool,
 }
 
 /// The least spread at which no move of the clients within a region can make a pod busy at the measured load.

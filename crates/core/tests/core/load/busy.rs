@@ -267,7 +267,8 @@ fn a_quiet_service_behaves_as_one_without_a_capacity() {
 fn pods_that_always_run_above_a_tiny_request_cause_no_spread() {
     let mut world = World::new(SIX);
     world.request = Some(0.1);
-    assert_eq!(world.play(3, SKEWED), 0);
+    // The average pod is above the guess of one core too.
+    assert_eq!(world.play(3, &[2.7, 0.9, 0.9]), 0);
     assert!(!world.tracker.needs_glances());
     assert_eq!(world.tracker.lasting_pressure(), None);
 

@@ -122,9 +122,8 @@ fn a_waiting_step_returns_to_equal_hints_once_the_load_has_outgrown_it() {
     assert_eq!(world.tracker.last_cause(), Some(ChangeCause::NoSpareCpu));
     assert!(world.spread() == 100 && world.overload() < 0.001);
 
-    // At this load, the step would be just safe, and any noise would end it again.
-    assert_eq!(world.play(20, &[0.595; 3]), 0);
-    world.play(3, HALF_EVEN);
+    assert_eq!(world.play(9, HALF_EVEN), 0);
+    world.play(1, HALF_EVEN);
     assert!(is_in_test(&world));
 }
 
@@ -219,4 +218,23 @@ fn a_lone_pod_that_the_first_step_relieves_late_does_not_count_as_broken() {
         world.play(1, &demand);
         assert!(!matches!(world.stance(), Some(Stance::Paused { .. })));
     }
+}
+
+#[test]
+fn no_steady_load_begins_and_undoes_the_first_step_in_turns() {
+    for permille in (715..760).step_by(5) {
+        let demand = [f64::from(permille) / 1000.0; 3];
+        let mut world = starting(SIX);
+        world.demand = demand.to_vec();
+        world.keep_connections(None, NEVER);
+        assert!(world.play(20, &demand) <= 1, "{permille}");
+    }
+}
+
+#[test]
+fn more_pods_for_the_same_traffic_do_not_make_a_service_idle() {
+    let mut world = waiting("a b c", &[0.22; 3]);
+    world.scale_to(15);
+    world.play(8, &[0.044; 3]);
+    assert_eq!(wait(&world), SpreadWait::Effect);
 }

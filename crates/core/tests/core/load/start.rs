@@ -17,6 +17,8 @@ pub const IDLE: &[f64] = &[0.001, 0.001, 0.001];
 /// A Service without hints, whose pods have a limit of one core.
 fn unhinted(pods: &str) -> World {
     let mut world = World::new(pods);
+    // New pods must not get the addresses of these.
+    world.workload.created = world.pods.len();
     world.idle = 0.0;
     world.limit = Some(1.0);
     world.use_safe_start();
@@ -390,7 +392,14 @@ fn kubernetes_hints_pass_for_a_start_only_under_traffic() {
     assert_eq!(loaded.play(10, HALF_EVEN), 0);
     assert_eq!(loaded.play(10, IDLE), 0);
 
+    // Without the field or `Auto`, hints come from zonewise, perhaps from an earlier release.
+    let mut upgraded = World::new(SIX);
+    upgraded.idle = 0.0;
+    upgraded.use_safe_start();
+    assert_eq!(upgraded.play(10, IDLE), 0);
+
     let mut without_safe_start = World::new(SIX);
+    without_safe_start.scene.services[0]["spec"]["trafficDistribution"] = "PreferSameZone".into();
     without_safe_start.idle = 0.0;
     assert_eq!(without_safe_start.play(10, IDLE), 0);
 }

@@ -65,6 +65,10 @@ pub const TICKS_IN_WINDOW: usize = 12;
 
 pub const NAME: &str = "shop/web";
 
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are independent settings"
+)]
 pub struct World {
     pub scene: Scene,
     pub tracker: Tracker,

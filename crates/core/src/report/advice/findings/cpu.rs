@@ -93,7 +93,7 @@ fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     }
     let mut wait = "";
     if tuning.is_start && tuning.spread == EVEN {
-        wait = "The first step waits for two samples of pods that have traffic. ";
+        wait = "The first step waits for a sample of pods that have traffic. ";
     }
     format!(
         "{wait}The load loop narrows the spread in steps, and stops if the pods lack headroom for the \
