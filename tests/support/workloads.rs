@@ -73,7 +73,7 @@ impl Workload {
         self.hints = own.collect();
     }
 
-    /// Every pod serves every zone. A Service that has hints gets no safe start.
+    /// Every pod serves every zone. Beside a stored value, such hints rule out a safe start.
     pub fn with_even_hints(mut self) -> Self {
         self.hints = vec![ZONES.map(str::to_owned).to_vec(); self.pods.len()];
         self

@@ -104,7 +104,7 @@ impl World {
                 let patch: json_patch::Patch = serde_json::from_slice(&patch).unwrap();
                 json_patch::patch(&mut slice, &patch).unwrap();
                 let stored = slice["metadata"]["annotations"].take();
-                if stored.is_object() {
+                if stored["zonewise.dev/tuning"].is_string() {
                     workload.annotations = stored;
                 }
             }
@@ -187,10 +187,9 @@ fn the_first_step_fills_no_pod_and_a_third_run_changes_nothing() {
             .map(|it| it.service.clone())
             .collect();
         world.follow();
-        assert!(
-            world.workloads.iter().map(|it| &it.service).eq(&first),
-            "seed {seed}"
-        );
+        for (workload, service) in world.workloads.iter().zip(&first) {
+            assert_eq!(workload.service, *service, "seed {seed}: {workload:?}");
+        }
 
         world.store_spreads();
         removed_spreads += world.follow().matches(": RemoveSpread").count();
