@@ -220,7 +220,9 @@ pub async fn the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files() 
     };
 
     let workloads = [
-        loaded("advised/api").with_even_hints(),
+        loaded("advised/api")
+            .with_even_hints()
+            .storing("", "spread=0"),
         loaded("advised/local").in_same_zone(),
         quiet("advised/web"),
     ];
