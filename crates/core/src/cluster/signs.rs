@@ -126,6 +126,17 @@ mod tests {
     }
 
     #[test]
+    fn nginx_picks_the_pods_of_each_upstream_without_the_cluster_ip() {
+        let server = json!({"spec": {"upstreams": [
+            {"name": "one", "service": "web"},
+            {"name": "two", "service": "direct", "use-cluster-ip": true},
+            {"name": "three", "service": "blog/site"},
+            7,
+        ]}});
+        assert_eq!(backends(&server), ["blog/site", "shop/web"]);
+    }
+
+    #[test]
     fn a_route_names_only_its_services() {
         let mut ingress = json!({"metadata": {"namespace": "blog"}, "spec": {
             "defaultBackend": {"service": {"name": "a"}},

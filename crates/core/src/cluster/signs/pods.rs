@@ -44,10 +44,12 @@ const LABELS: [(&str, Option<&str>, PodSign); 3] = [
 
 /// Parts of the names of accelerators. Other extended resources don't count, because ordinary pods
 /// have some, such as `vpc.amazonaws.com/pod-eni`.
-const ACCELERATORS: [&str; 13] = [
+const ACCELERATORS: [&str; 14] = [
     "/gpu",
     "/vgpu",
     "nvidia.com/",
+    // The partitions of an AMD GPU, such as `amd.com/cpx_nps4`.
+    "px_nps",
     "google.com/tpu",
     "cloud-tpus.google.com/",
     "/vcuda",
@@ -59,6 +61,9 @@ const ACCELERATORS: [&str; 13] = [
     "huawei.com/Ascend",
     "xilinx.com/",
 ];
+
+/// With these annotations, a pod asks the KAI scheduler for a part of a GPU, and names no resource.
+const SHARED_GPUS: [&str; 2] = ["gpu-fraction", "gpu-memory"];
 
 impl PodSign {
     /// The signs in a PodMetrics object, each with its pod.
@@ -79,7 +84,9 @@ impl PodSign {
         if gates.any(|it| it.starts_with("target-health.elbv2.k8s.aws")) {
             signs.push(Self::TargetGate);
         }
-        if containers.into_iter().any(has_accelerator) {
+        let annotations = &pod["metadata"]["annotations"];
+        let shares_gpu = SHARED_GPUS.iter().any(|key| is_amount(&annotations[key]));
+        if shares_gpu || containers.into_iter().any(has_accelerator) {
             signs.push(Self::Accelerator);
         }
         if items(&spec["resourceClaims"]).len() > 0 {
@@ -109,10 +116,13 @@ fn has_accelerator(container: &Value) -> bool {
     let lists = ["limits", "requests"].map(|list| container["resources"][list].as_object());
     let mut resources = lists.into_iter().flatten().flatten();
     resources.any(|(name, amount)| {
-        // A chart can ask for zero devices to turn them off.
-        let is_zero = *amount == "0" || *amount == 0;
-        !is_zero && ACCELERATORS.iter().any(|part| name.contains(part))
+        is_amount(amount) && ACCELERATORS.iter().any(|part| name.contains(part))
     })
+}
+
+/// A chart can ask for zero devices to turn them off.
+fn is_amount(amount: &Value) -> bool {
+    !amount.is_null() && *amount != "0" && *amount != 0
 }
 
 #[cfg(test)]
@@ -130,11 +140,26 @@ mod tests {
     }
 
     #[test]
+    fn an_annotation_can_ask_for_a_part_of_a_gpu() {
+        for (key, amount, is_accelerator) in [
+            ("gpu-fraction", "0.5", true),
+            ("gpu-memory", "2000", true),
+            ("gpu-fraction", "0", false),
+            ("team", "gpu", false),
+        ] {
+            let signs = PodSign::of_pod(&json!({"metadata": {"annotations": {key: amount}}}));
+            assert_eq!(signs.contains(&PodSign::Accelerator), is_accelerator, "{key}");
+        }
+    }
+
+    #[test]
     fn only_known_resources_are_accelerators() {
         for (name, amount, is_accelerator) in [
             ("nvidia.com/gpu", json!("1"), true),
             ("nvidia.com/mig-1g.5gb", json!(1), true),
             ("amd.com/gpu", json!("2"), true),
+            ("amd.com/cpx_nps4", json!("1"), true),
+            ("amd.com/spx_nps1", json!("1"), true),
             ("google.com/tpu", json!("4"), true),
             ("aws.amazon.com/neuroncore", json!("1"), true),
             ("nvidia.com/gpu", json!("0"), false),

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{ROUTES, items, text};
 
 /// The kinds that the released [`ROUTES`] lacks.
-const MORE_ROUTES: [(&str, &str, &str); 10] = [
+const MORE_ROUTES: [(&str, &str, &str); 13] = [
     ("TargetGroupBinding", "elbv2.k8s.aws", "targetgroupbindings"),
     (
         "TargetGroupBinding",
@@ -14,6 +14,9 @@ const MORE_ROUTES: [(&str, &str, &str); 10] = [
     ),
     ("VirtualService", "networking.istio.io", "virtualservices"),
     ("HTTPProxy", "projectcontour.io", "httpproxies"),
+    ("VirtualServer", "k8s.nginx.org", "virtualservers"),
+    ("VirtualServerRoute", "k8s.nginx.org", "virtualserverroutes"),
+    ("TransportServer", "k8s.nginx.org", "transportservers"),
     ("IngressRoute", "traefik.io", "ingressroutes"),
     ("IngressRouteTCP", "traefik.io", "ingressroutetcps"),
     ("IngressRouteUDP", "traefik.io", "ingressrouteudps"),
@@ -28,8 +31,10 @@ pub fn route_kinds() -> impl Iterator<Item = (&'static str, &'static str, &'stat
     ROUTES.into_iter().chain(MORE_ROUTES)
 }
 
-/// With these annotations, ingress-nginx sends to the cluster IP, and an ALB to a node port.
-const THROUGH_DATA_PLANE: [(&str, &str); 2] = [
+/// With these annotations, ingress-nginx and F5's NGINX send to the cluster IP, and an ALB to a
+/// node port.
+const THROUGH_DATA_PLANE: [(&str, &str); 3] = [
+    ("nginx.org/use-cluster-ip", "true"),
     ("nginx.ingress.kubernetes.io/service-upstream", "true"),
     ("alb.ingress.kubernetes.io/target-type", "instance"),
 ];
@@ -64,6 +69,7 @@ pub(super) fn backends(route: &Value) -> Vec<Backend<'_>> {
     }
 
     let mut services = behind_istio_gateway(spec);
+    services.extend(behind_nginx(spec));
     for backend in backends {
         if is_service(backend)
             && !passes_data_plane(backend)
@@ -97,6 +103,22 @@ fn behind_istio_gateway(spec: &Value) -> Vec<Backend<'_>> {
                 }
                 _ => {}
             }
+        }
+    }
+    services
+}
+
+/// The upstreams of F5's NGINX, except those that it reaches through the cluster IP.
+fn behind_nginx(spec: &Value) -> Vec<Backend<'_>> {
+    let mut services = Vec::new();
+    for upstream in items(&spec["upstreams"]) {
+        if upstream["use-cluster-ip"] != true
+            && let Some(service) = upstream["service"].as_str()
+        {
+            services.push(match service.split_once('/') {
+                Some((namespace, name)) => (Some(namespace), name),
+                None => (None, service),
+            });
         }
     }
     services
