@@ -78,11 +78,11 @@ afterEach(async () => {
 test("the demo's page has the figures of its sample", async () => {
   await open(priced);
   await shows(".totals .value", ["44%", "1", "2 Services", "$1,572"]);
-  await shows(".totals > :not(:has(a)) p", ["71% possible; 33% without hints", "of 4 measured Services, in one sample", "The busiest pod is 102% above average.",
-    "$795 with all advice", "Present hints save $286 against no hints.",
+  await shows(".totals > :not(:has(a)) p", ["33% without hints", "of 4 measured Services, in one sample", "The busiest pod is 102% above average.",
+    "Present hints save $286 against no hints.",
     "zonewise saves $40 against Kubernetes' own hints."]);
-  await shows(".gains a", ["shop/search", "shop/web"]);
-  await shows(".gains li code", ["zonewise recommend shop/search", "zonewise recommend shop/web"]);
+  await shows(".recommend code", ["zonewise recommend"]);
+  assert.doesNotMatch((await texts("main"))[0], /[Pp]ossible|all advice|Saves|[Ww]ould gain|By gain/);
   await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average. Full: the fullest pod's share of its CPU capacity."]);
   await shows("td.why", /^weights learned from load$/m);
   await audit();
@@ -93,12 +93,10 @@ test("the demo's page has the figures of its sample", async () => {
   await audit();
 });
 
-test("the list shows problems first, the zones and who would gain", async () => {
+test("the list shows problems first, and the zones", async () => {
   await open(sample);
   await shows(".services tbody tr:is(:nth-child(2), :nth-child(3)) .decision", ["Would be stripped zonewise's Auto", "No hints zonewise's Auto"]);
   await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% – even needs 2 more pods, or Overlap \(65% in zone\)$/);
-  await shows(".gains a", /^shop\/search\nshop\/web\nshop\/blog\n/);
-  await shows(".recommend code", ["zonewise recommend"]);
   await shows(".legend", /^No hints: .* Stripped: .* An arrow means/);
   await shows(".zones li:first-child", ["zone-a 16 CPU · 2 nodes 50%"]);
   await click("5 nodes left out");
@@ -193,8 +191,6 @@ test("2,000 Services are paged, sorted and filtered, and going back restores the
   await shows("[aria-sort=ascending]", ["Ready"]);
   await click("Problems (1)");
   await shows(NAMES, ["shop/tiny"]);
-  await eventually(() => browser.findElement({ partialLinkText: "Would gain (" }).click());
-  await shows(NAMES, /^shop\/s\d+\n/);
 });
 
 test("a Service changes while it is shown, and keeps focus, scroll, selection and slider", async (t) => {
@@ -264,22 +260,20 @@ test("twelve zones, differing ports and an overloaded endpoint", async (t) => {
   await fits(360);
 });
 
-test("uneven pods are a gain, with steps to move them", async (t) => {
+test("uneven pods get steps to move them", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [4, 1, 1], { mode: OVERLAP })]));
   await shows(".totals .value", ["33%", "Not measured", "Not measured"]);
-  await shows(".totals p", ["100% possible; 67% with pending hints"]);
-  await shows(".gains li", /33% → 100%.*4\/1\/1 to 2\/2\/2/);
+  await shows(".totals p", ["67% with pending hints"]);
   await click("shop/web");
   await shows(".placement tbody tr", ["zone-a 4 2", "zone-b 1 2", "zone-c 1 2"]);
   await shows(".snippet", /matchLabelKeys/);
   await audit();
 });
 
-test("equal figures and zeros are left out, and the page says why nothing would gain", async (t) => {
+test("equal figures and zeros are left out", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [1, 0, 0])]));
-  await shows(".card", /No Service would gain: neither change keeps/);
   await shows(".totals > :first-child dd", ["33%", ""]);
-  await shows(".tabs a", ["All", "Problems", "Would gain"]);
+  await shows(".tabs a", ["All", "Problems"]);
   await audit();
   await open(priced);
   const { totals } = await (await fetch(`${priced.url}api/v1/summary`)).json();
@@ -310,7 +304,6 @@ test("a doubt withholds a gain, and a Service says what happens if zonewise is d
   const server = await demo("-f", "crates/core/tests/cases/tainted-pool.yaml");
   t.after(server.stop);
   await open(server);
-  await shows(".withheld", /1 Service/);
   await shows("td.why", /--capacity-node-selector/);
   await click("shop/web");
   await shows(".notice", /84%/);
@@ -440,26 +433,12 @@ test("the overview counts and lists the Services that needed help, and never giv
   await shows(".empty", /only a leader that measures load knows/);
 });
 
-test("the demo labels its costs as sample data, and ranks gains by dollars", async () => {
-  const dollars = (text) => Number(text.match(/\$([\d,.]+)/)[1].replaceAll(",", ""));
+test("the demo labels its costs as sample data, and a Service without hints leads to recommend", async () => {
   await open(priced);
-  await shows(".basis", /^Possible saving: \S+ a month/);
-  const { totals: { traffic: { monthlyCost, monthlySavingFromNow } } } = await (await fetch(`${priced.url}api/v1/summary`)).json();
-  const shown = (await texts(".totals > :last-child .value, .basis")).map(dollars);
-  assert.deepEqual(shown, [monthlyCost.now, monthlySavingFromNow].map(Math.round));
   await shows(".totals .badge", /Sample data/);
-  await shows(".gains .saving", /^(Saves .*\n?){2}$/);
-  const savings = (await texts(".gains .saving")).map(dollars);
-  assert.deepEqual(savings, savings.toSorted((a, b) => b - a));
-});
-
-test("a dual-stack Service shows its saving once", async () => {
-  const { services: [row] } = await (await fetch(`${priced.url}api/v1/services?gains=true&sort=gain`)).json();
-  await open(priced, "services/shop/web");
-  await shows("h1", ["shop/web"]);
-  await answerWith({ services: [row, { ...row, addressType: "IPv6" }] });
-  await inPage(() => void (location.hash = "#/"));
-  await shows(".gains .saving", /^Saves [^\n]*$/);
+  await click("shop/search");
+  await shows(".recommend code", ["zonewise recommend"]);
+  assert.doesNotMatch((await texts("main"))[0], /[Pp]ossible|all advice|→ 7\d%/);
 });
 
 test("half a dollar is rounded as in the terminal", async () => {
@@ -468,15 +447,6 @@ test("half a dollar is rounded as in the terminal", async () => {
   const monthlyCost = { ...totals.traffic.monthlyCost, now: 12.5 };
   await answerWith({ totals: { ...totals, traffic: { ...totals.traffic, monthlyCost } } });
   await shows(".totals > :last-child .value", ["$12"]);
-});
-
-test("a dual-stack Service shows its command once without bytes", async () => {
-  const { services: [row] } = await (await fetch(`${sample.url}api/v1/services?gains=true&sort=gain`)).json();
-  await open(sample, "services/shop/web");
-  await shows("h1", ["shop/web"]);
-  await answerWith({ services: ["IPv4", "IPv6"].map((addressType) => ({ ...row, addressType, traffic: null })) });
-  await inPage(() => void (location.hash = "#/"));
-  await shows(".gains li a", [`${row.namespace}/${row.name}`]);
 });
 
 test("a Service shows its bytes, what limits them, and the demand of each zone", async () => {
@@ -490,8 +460,8 @@ test("a Service shows its bytes, what limits them, and the demand of each zone",
   await open(sample);
   await answerWith({ services: [{ ...record, traffic, demand }] });
   await click("shop/payments");
-  await shows(".figures > :nth-child(3)", /Estimate \$1,500 \$266 with all advice Present hints save \$500 against no hints\.$/);
-  await shows(".basis", /\$1,234 a month, \$0\.42 of it.*6 of 8.*<i>.*12\.3 MB\/s/);
+  await shows(".figures > :nth-child(3)", /Estimate \$1,500 Present hints save \$500 against no hints\.$/);
+  await shows(".basis", /^Only 6 of 8.*<i>.*12\.3 MB\/s/);
   await shows(".clients tbody tr", ["zone-a 50% 70%"]);
   await shows(".clients code", remedy.commands);
   await audit();

@@ -14,7 +14,7 @@ try {
   await browser.get(server.url);
   await eventually(async () => {
     const text = await browser.executeScript(() => document.body.innerText);
-    assert.ok(text.includes("Would gain most") && !text.includes("…"), text);
+    assert.ok(text.includes("Keep more in zone") && !text.includes("…"), text);
   });
   const picture = Buffer.from(await browser.takeScreenshot(), "base64");
   assert.ok(picture.length < 200_000, `the screenshot has ${picture.length} bytes`);

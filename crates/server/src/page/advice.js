@@ -6,28 +6,16 @@ import { busiest, card, command, count, effect, portList, setting, share } from 
 /** A chart with more points than this labels only the selected one. */
 const FEW_POINTS = 7;
 
-/**
- * Whether a doubt only explains why a higher threshold is not advised.
- * @param {{ kind: string }} doubt
- */
-export const isAboutThreshold = ({ kind }) => kind === "UnmeasuredThreshold";
-
-/**
- * Whether the Service has neither hints nor a mode. Only `zonewise recommend` chooses one then.
- * @param {{category: string}} service
- */
-export const lacksMode = ({ category }) => category === "NotOptedIn";
-
-/** @param {{namespace: string, name: string}} service */
-export const askRecommend = ({ namespace, name }) =>
-  h("p.hint", "To choose its mode, run ", h("code", `zonewise recommend ${namespace}/${name}`), ".");
+/** A replica sees no routes, sidecars or accelerators, so only the command can tell what would gain. */
+export const askRecommend = () =>
+  card("Keep more in zone", null,
+    h("p.recommend", "To see which changes are safe, and what they save, run ", h("code", "zonewise recommend"), "."));
 
 export function remedies(service, app) {
+  // Such a Service has neither hints nor a mode, and only the command chooses one.
+  if (service.category === "NotOptedIn") return service.remedies.length > 0 && askRecommend();
   /** @param {{command?: string}} remedy */
-  const step = (remedy) => {
-    if (lacksMode(service)) return askRecommend(service);
-    return remedy.command ? command(remedy.command, app) : h("p.muted", addedPods(remedy));
-  };
+  const step = (remedy) => (remedy.command ? command(remedy.command, app) : h("p.muted", addedPods(remedy)));
   const item = (remedy) =>
     h("li", { key: remedy.kind },
       h("div.between", h("h3", title(remedy, service)), remedy.inZoneShare != null && effect(service.now, remedy)),
@@ -52,7 +40,6 @@ function price(now, result) {
 function title(remedy, service) {
   if (remedy.kind === "Endpoints") return `Add ${count(remedy.endpoints, "ready endpoint")}`;
   if (remedy.kind === "Threshold") return `Raise the threshold to ${setting(remedy.threshold)}`;
-  if (lacksMode(service)) return "Possible gain";
   return service.heuristic ? "Switch to Overlap" : "Opt in to Overlap";
 }
 

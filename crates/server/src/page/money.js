@@ -5,16 +5,12 @@ import { h } from "./dom.js";
 import { card, command, count, effect, figure, notice, otherStages, share, unmeasured } from "./parts.js";
 
 /**
- * @typedef {{withoutHints: number | null, now: number | null, after: number | null, withOverlap: number | null,
- *   possible: number | null}} Stages
+ * @typedef {{withoutHints: number | null, now: number | null, after: number | null}} Stages
  * @typedef {object} Traffic the figures that a Service and the totals have in common
  * @property {number} bytesPerSecond
  * @property {boolean} upperBound
  * @property {number} pricePerGb
  * @property {Stages} monthlyCost
- * @property {number | null} monthlySaving counted from the decision
- * @property {number | null} monthlySavingFromNow
- * @property {number | null} placementSaving
  * @typedef {Traffic & {services: number, withoutBytes: number, partial: number, inZoneShare: Stages}} TrafficTotals
  * @typedef {Traffic & {pods: {ready: number, measured: number} | null, sharedWith: string[]}} ServiceTraffic
  * @typedef {object} Source the key `traffic` of the summary
@@ -24,7 +20,6 @@ import { card, command, count, effect, figure, notice, otherStages, share, unmea
  * @property {number | null} maxAgeSeconds
  * @property {string | null} [priceSource]
  * @property {number | null} [monthlySavedByZonewise]
- * @property {number | null} [doubtedSaving]
  * @typedef {{inZoneShare: number | null, worstOverload: number | null}} Quality
  * @typedef {object} Demand
  * @property {{name: string, share: number | null, plannedShare: number}[]} zones
@@ -103,8 +98,7 @@ function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...st
       source?.state === "Sample" && h("span.badge.warn", "Sample data"), " ",
       upperBound && h("span.badge.quiet", "Estimate")));
   return figure(label, cost(stages.now),
-    // A cost that is called possible would read as a saving.
-    h("p", otherStages(stages, cost, "with all advice")),
+    h("p", otherStages(stages, cost)),
     isSomething(saved) && h("p", `Present hints ${saved < 0 ? "add" : "save"} ${dollars(Math.abs(saved))} against no hints${isAllOwn ? ", all of it due to zonewise" : ""}.`),
     isSomething(byZonewise) && !isAllOwn && h("p", againstKubernetes(byZonewise ?? 0)));
 }
@@ -113,15 +107,6 @@ function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...st
 function againstKubernetes(saved) {
   if (saved < 0) return `Kubernetes' own hints would cost ${dollars(-saved)} less, but can overload pods.`;
   return `zonewise saves ${dollars(saved)} against Kubernetes' own hints.`;
-}
-
-/** @param {Traffic} traffic */
-function possibleSaving({ monthlySavingFromNow, placementSaving }) {
-  if (monthlySavingFromNow == null || monthlySavingFromNow < 0.005) return "";
-  const byMoving = Math.min(placementSaving ?? 0, monthlySavingFromNow);
-  const [all, moved] = [monthlySavingFromNow, byMoving].map(dollars);
-  const part = isSomething(byMoving) ? `, ${moved === all ? "all" : moved} of it by moving pods` : "";
-  return `Possible saving: ${all} a month${part}.`;
 }
 
 /**
@@ -138,7 +123,7 @@ function basis(traffic, source, remarks) {
   const method = upperBound
     ? `Estimated from pod counters at $${pricePerGb} a GB${priceSource}. One Service can be far off; prometheus.trafficQuery gives exact bytes.`
     : `Measured bytes × the planned share that leaves its zone × $${pricePerGb} a GB${priceSource}.`;
-  const sentences = [possibleSaving(traffic), ...remarks, measured, pricePerGb === 0 ? `Between zones it is free${priceSource}.` : method];
+  const sentences = [...remarks, measured, pricePerGb === 0 ? `Between zones it is free${priceSource}.` : method];
   return h("p.hint.basis", sentences.filter(Boolean).join(" "));
 }
 
@@ -150,11 +135,9 @@ export function totalCosts({ traffic: source, totals: { traffic } }) {
   if (!source) return { figure: unmeasured(COST, "Set the chart value prometheus.url, or pass --prometheus-url to zonewise serve.") };
   if (!traffic) return { figure: unmeasured(COST, "Prometheus has given no bytes for these Services.") };
   const { withoutBytes, partial } = traffic;
-  const { monthlySavedByZonewise, doubtedSaving } = source;
   return {
-    figure: costFigure(traffic, source, monthlySavedByZonewise),
+    figure: costFigure(traffic, source, source.monthlySavedByZonewise),
     basis: basis(traffic, source, [
-      isSomething(doubtedSaving) ? `Where traffic may bypass hints, maybe ${dollars(doubtedSaving)} can be saved.` : "",
       withoutBytes > 0 ? `Bytes are missing for ${count(withoutBytes, "Service")}.` : "",
       partial > 0 ? `Some pods of ${count(partial, "Service")} have no bytes.` : "",
     ]),
@@ -179,21 +162,6 @@ export function serviceCosts({ traffic }, { traffic: source }) {
       sharedWith.length > 0 ? `The pods also serve ${sharedWith.join(", ")}; the Services share their cost.` : "",
     ]),
   };
-}
-
-/**
- * By how much the first step of a gain lowers today's cost, and what moving pods adds to a command.
- * @param {{traffic?: ServiceTraffic | null, gain?: {command: string | null}}} row
- */
-export function saving({ traffic, gain }) {
-  if (traffic?.monthlySavingFromNow == null) return null;
-  const bytes = byteRate(traffic.bytesPerSecond);
-  const further = gain?.command ? (traffic.placementSaving ?? 0) : 0;
-  const first = traffic.monthlySavingFromNow - further;
-  if (!isSomething(traffic.monthlySaving)) return h("p.hint.saving", `Moves ${bytes}`);
-  return h("p.hint.saving",
-    "Saves ", h("b", cost(first)), ` a month, at ${bytes}`,
-    isSomething(further) && `; moving pods adds ${dollars(further)}`);
 }
 
 /**

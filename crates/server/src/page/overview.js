@@ -1,18 +1,16 @@
-// The totals, the list of Services, and the Services that would gain most.
+// The totals, and the list of Services.
 
-import { askRecommend, isAboutThreshold, lacksMode } from "./advice.js";
+import { askRecommend } from "./advice.js";
 import { clusterNotices, zones } from "./cluster.js";
 import { h } from "./dom.js";
 import { holdNotices, measuredCell, measuredTotal, neededHelpTotal, sourceNotice } from "./measured.js";
-import { saving, totalCosts, trafficNotice } from "./money.js";
+import { totalCosts, trafficNotice } from "./money.js";
 import { hasFullest, netTotal, stateBadge } from "./net.js";
 import {
-  badge, bar, card, count, decidedChanges, effect, empty, figure, heuristic, number, otherStages, sentence,
-  serviceName, servicePath, share,
+  badge, bar, count, decidedChanges, empty, figure, heuristic, number, otherStages, serviceName, servicePath, share,
 } from "./parts.js";
 
 const PAGE_SIZE = 50;
-const TOP_GAINS = 4;
 
 /** The API's sort orders: the label, and whether the first row has the highest value. */
 const SORTS = {
@@ -22,7 +20,6 @@ const SORTS = {
   busiest: ["By busiest endpoint", true],
   overload: ["By measured load", true],
   endpoints: ["By ready endpoints", true],
-  gain: ["By gain", true],
 };
 
 const COLUMNS = [
@@ -52,10 +49,7 @@ function legend(rows, isMeasured) {
 
 export const overview = {
   // Pass the page's URL parameters on to the API.
-  requests: ({ params }) => ({
-    list: `services?${new URLSearchParams({ ...params, limit: PAGE_SIZE })}`,
-    gains: `services?gains=true&sort=gain&limit=${2 * TOP_GAINS}`,
-  }),
+  requests: ({ params }) => ({ list: `services?${new URLSearchParams({ ...params, limit: PAGE_SIZE })}` }),
   draw: (app) => [
     h("h1", { tabindex: -1 }, "Traffic that stays in its zone"),
     clusterNotices(app.summary),
@@ -64,7 +58,7 @@ export const overview = {
     trafficNotice(app.summary),
     netTotal(app.summary),
     totals(app.summary),
-    h("div.overview", list(app), h("div.pair", gains(app), zones(app.summary.capacity))),
+    h("div.overview", list(app), h("div.pair", askRecommend(), zones(app.summary.capacity))),
   ],
 };
 
@@ -78,7 +72,7 @@ function totals(summary) {
 
 function inZoneTotal({ totals: { traffic, ...planned }, pendingGains }) {
   const hasBytes = traffic?.inZoneShare.now != null;
-  const byEndpoints = ["withoutHints", "now", "after", "possible"].map((stage) => [stage, planned[stage]?.inZoneShare]);
+  const byEndpoints = ["withoutHints", "now", "after"].map((stage) => [stage, planned[stage]?.inZoneShare]);
   const shares = hasBytes ? traffic.inZoneShare : Object.fromEntries(byEndpoints);
   return figure(["Traffic in zone", h("span.muted", ` planned, by ${hasBytes ? "bytes" : "endpoints"}`)], share(shares.now), bar(shares.now),
     h("p", shares.now == null ? "No traffic to plan" : otherStages(shares, share)),
@@ -99,7 +93,7 @@ function list(app) {
 }
 
 function controls(app) {
-  const { problems, gains: onlyGains, neededHelp, borrowing, unprotected, search = "", sort = "problems" } = app.params;
+  const { problems, neededHelp, borrowing, unprotected, search = "", sort = "problems" } = app.params;
   const reset = { problems: null, gains: null, neededHelp: null, borrowing: null, unprotected: null, sort: null, reverse: null, offset: null };
   const tab = (label, isCurrent, changed) => h("a", { href: app.href({ ...reset, ...changed }), "aria-current": Boolean(isCurrent) }, label);
   const counted = (label, total) => (total > 0 ? `${label} (${number(total)})` : label);
@@ -110,12 +104,11 @@ function controls(app) {
   const oninput = ({ target }) => app.replace({ search: target.value, offset: null });
   return h("div.inline.controls",
     h("nav.tabs", { "aria-label": "Filters" },
-      tab("All", !problems && !onlyGains && !neededHelp && !borrowing && !unprotected),
+      tab("All", !problems && !neededHelp && !borrowing && !unprotected),
       tab(counted("Problems", app.summary.totals.problems), problems, { problems: true }),
       (net || borrowing) && tab(counted("Borrowing", net && net.borrowing + net.unprotectedBorrowing), borrowing, { borrowing: true }),
       (gaps > 0 || unprotected) && tab(counted("Unprotected", gaps), unprotected, { unprotected: true }),
-      (helpCount || neededHelp) && tab(counted("Needed a spread", helpCount?.services), neededHelp, { neededHelp: true }),
-      tab(counted("Would gain", app.summary.totals.gains), onlyGains, { gains: true, sort: "gain" })),
+      (helpCount || neededHelp) && tab(counted("Needed a spread", helpCount?.services), neededHelp, { neededHelp: true })),
     h("input", { type: "search", value: search, oninput, placeholder: "Search", "aria-label": "Search by namespace or name" }),
     h("select", { value: sort, onchange, "aria-label": "Order" },
       Object.entries(SORTS).map(([value, [label]]) => h("option", { value }, label))));
@@ -176,48 +169,4 @@ function pager(app, { total, services }) {
     total > PAGE_SIZE && h("div.inline.controls",
       step("Previous", Math.max(offset - PAGE_SIZE, 0), offset > 0),
       step("Next", offset + PAGE_SIZE, offset + PAGE_SIZE < total)));
-}
-
-function whyNoGain({ mode, capacity, totals: { services, withheld } }) {
-  if (services === 0) return "there is none";
-  if (mode === "Off") return "the mode is Off";
-  if (!capacity.usable) return "the nodes allow no hints";
-  if (capacity.isolatedZones?.length > 0) return "a zone is isolated";
-  return `neither change ${withheld > 0 ? "surely " : ""}keeps more traffic in zone under the ceiling`;
-}
-
-/**
- * A step can be a gain only because it prevents a loss.
- * @param {{labels?: {losesByDecision: boolean}, after: {inZoneShare: number | null}}} row
- */
-function lostByDecision({ labels, after }) {
-  return labels?.losesByDecision &&
-    h("p.hint", `Without this change, zonewise would keep only ${share(after.inZoneShare)} in zone.`);
-}
-
-function gains({ answers, summary }) {
-  const { pendingGains, totals: { withheld, gains: gaining, traffic } } = summary;
-  const { services: rows = [], total } = answers.gains?.body ?? {};
-  // Both address types of a Service have its command and all of its bytes, so their gains do not add up.
-  const isRepeated = (row, index) => rows.slice(0, index).some((it) => servicePath(it) === servicePath(row));
-  const services = rows.filter((row, index) => !isRepeated(row, index)).slice(0, TOP_GAINS);
-  const item = (service) =>
-    h("li", { key: rowHref(service) },
-      h("div.between", link(service), h("span.hint", count(service.readyEndpoints, "endpoint"))),
-      saving(service),
-      effect(service.now, service.gain?.command ? service.gain : service.placement),
-      lostByDecision(service),
-      service.gain?.command && (lacksMode(service) ? askRecommend(service) : h("p.hint", `${service.optIn ? "Switch" : "Opt in"} to Overlap.`)),
-      service.placement && h("p.hint", sentence(`${service.gain?.command ? "a further change: " : ""}${service.placement.summary}`)),
-      service.doubts?.map((doubt) => !isAboutThreshold(doubt) && h("p.hint", `Caveat: ${doubt.summary}.`)));
-  // Only the totals by bytes leave them out.
-  const doubted = traffic && services.some((it) => it.doubts?.some((doubt) => !isAboutThreshold(doubt)))
-    ? " The totals leave out gains whose traffic may bypass hints."
-    : "";
-  return card("Would gain most", `From hints, or from moving pods${traffic?.pricePerGb ? ", by dollars" : ""}.${doubted}`,
-    services.length > 0 && h("ol.items.gains", services.map(item)),
-    pendingGains > 0 ? h("p.muted", pending(pendingGains)) : total === 0 && h("p", `No Service would gain: ${whyNoGain(summary)}.`),
-    withheld > 0 && h("p.hint.withheld", `No advice for ${count(withheld, "Service")}, because the figures are uncertain. The list says why.`),
-    total > services.length && h("a", { href: "#/?gains=true&sort=gain" }, `Show all ${count(gaining ?? total, "Service")}`),
-    h("p.recommend", "To choose a change for each Service, run ", h("code", "zonewise recommend"), "."));
 }

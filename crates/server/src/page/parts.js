@@ -25,18 +25,16 @@ export function busiest(overload) {
 export const heuristic = (name) => (name === "Auto" ? "zonewise's Auto" : name);
 
 /**
- * What goes beside the present figure, as in `82% possible; 71% with pending hints; 35% without hints`. Like `zonewise explain`, it
+ * What goes beside the present figure, as in `71% with pending hints; 35% without hints`. Like `zonewise explain`, it
  * leaves out a stage that reads like an earlier one.
- * @param {{withoutHints?: number | null, now?: number | null, after?: number | null, possible?: number | null}} figures
+ * @param {{withoutHints?: number | null, now?: number | null, after?: number | null}} figures
  * @param {(figure: number) => string} format
- * @param {string} [possibleLabel] the name of the stage with every gain
  */
-export function otherStages({ withoutHints, now, after, possible }, format, possibleLabel = "possible") {
-  const [without, present, decided, best] = [withoutHints, now, after, possible].map((it) => (it == null ? null : format(it)));
+export function otherStages({ withoutHints, now, after }, format) {
+  const [without, present, decided] = [withoutHints, now, after].map((it) => (it == null ? null : format(it)));
   const shown = [present];
   const parts = [];
-  // Without a gain, the possible figure equals the decided one, and is shown only as that.
-  for (const [figure, when] of [[best === decided ? null : best, possibleLabel], [decided, "with pending hints"], [without, "without hints"]]) {
+  for (const [figure, when] of [[decided, "with pending hints"], [without, "without hints"]]) {
     if (figure && !shown.includes(figure)) {
       parts.push(`${figure} ${when}`);
       shown.push(figure);
