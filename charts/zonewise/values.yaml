@@ -163,7 +163,7 @@ extraArgs: []
 
 prometheus:
   # -- Prometheus, Thanos, Mimir or VictoriaMetrics to read bytes from, with any path prefix and parameters, such as
-  # `http://prometheus-operated.monitoring:9090`. With it, zonewise ranks Services by dollars (docs/cost.md).
+  # `http://prometheus-operated.monitoring:9090`. With it, zonewise reports each Service's cost (docs/cost.md).
   # @section -- Bytes and load from Prometheus
   url: ""
   # -- HTTP headers that are no secret, such as `X-Scope-OrgID: team-a`. They appear in the pod's arguments.

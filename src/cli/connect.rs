@@ -1,6 +1,6 @@
 //! The flags that select a cluster, as kubectl has them, and the messages for a cluster that can't be read.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::given::{is_given, is_running};
@@ -133,6 +133,12 @@ impl ClusterArgs {
     async fn open(&self) -> Result<ApiConnection, Failure> {
         api::set_request_timeout(self.request_timeout);
         self.target.open(self.request_timeout).await
+    }
+
+    /// The value of `--kubeconfig`.
+    pub(super) fn kubeconfig(&self) -> Option<&Path> {
+        let file = self.target.kubeconfig.as_deref();
+        file.filter(|it| !it.as_os_str().is_empty())
     }
 
     /// The flags that select the cluster, as in `--context and --as`. Their values may be secret.

@@ -29,9 +29,7 @@ use zonewise_core::decide::Verdict;
 use zonewise_core::decide::rounds::Rounds;
 use zonewise_core::files::{Input, Objects, typed_slice};
 use zonewise_core::internal::{DataPlane, FullRow, NetReports, Recommendation, uneven_services};
-use zonewise_core::report::{
-    Depth, Filter, Report, Savings, ServiceRow, Sort, SourceObjects, slice_name,
-};
+use zonewise_core::report::{Depth, Filter, Report, Savings, Sort, SourceObjects, slice_name};
 use zonewise_core::settings::{Mode, Settings};
 use zonewise_core::words;
 use zonewise_server::file_sync;
@@ -162,7 +160,7 @@ fn report(input: &Input, cluster: &Arc<Cluster>, settings: &Settings) -> Report<
     let mut surveyor = Surveyor::new(cluster.clone(), settings.clone(), DataPlane::default());
     surveyor.measure_files(input.sampling.as_ref());
     if input.sampling.is_some() {
-        surveyor.recommended = Some(recommendation::ask(input, Recommendation::without_names));
+        surveyor.recommended = Some(recommendation::ask(input, Recommendation::for_reports));
     }
     let source = SourceObjects::of_files(input);
     let survey = surveyor.survey(Some(&source));
@@ -250,19 +248,7 @@ fn show_services(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<(
     render::rows(out, &rows, &NetReports::of(&report.services), width)?;
     let uneven = uneven_services(&report.services).len();
     render::totals(out, &report.totals, uneven, Savings::default(), width)?;
-    show_gains(out, rows)
-}
-
-fn show_gains(out: &mut impl Write, mut rows: Vec<ServiceRow>) -> io::Result<()> {
-    rows.retain(ServiceRow::would_gain);
-    if rows.is_empty() {
-        return Ok(());
-    }
-    rows.sort_by(|a, b| Sort::Gain.compare(a, b));
-    writeln!(out)?;
-    let text = "What would gain, as `zonewise explain -A --gains` shows it:";
-    render::wrapped(out, render::BOLD, text)?;
-    render::gain_rows(out, &rows, render::Moves::All, render::width())
+    render::point_to_recommend(out, "zonewise recommend -f FILE", width)
 }
 
 fn show_proof(out: &mut impl Write, slices: usize, demo: &DemoServer) -> io::Result<()> {

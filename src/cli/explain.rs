@@ -61,12 +61,9 @@ use zonewise_core::report::{Depth, Filter, ServiceRow};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise explain -A
-  zonewise explain -A --safety-net
-  zonewise explain -A --safety-net -o patch > same-zone.yaml
   zonewise explain shop/web
-  zonewise explain -A --gains
-  zonewise explain -A --gains --limit 5 --prometheus-url monitoring/prometheus-operated:9090
-  zonewise explain -A --gains -o patch > hints.yaml
+  zonewise explain -A --safety-net
+  zonewise explain -A --prometheus-url monitoring/prometheus-operated:9090
   kubectl kustomize . | zonewise explain -f - --fail-on invalid
   zonewise explain -A --sort overload
   zonewise explain -A --live

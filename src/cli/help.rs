@@ -46,7 +46,6 @@ const EXPLAIN: &[Brief] = &[
     ("namespace", "Show only this namespace"),
     ("all-namespaces", "Show all namespaces"),
     ("safety-net", "Preview the safety net"),
-    ("gains", "Show the Services that would gain, and how"),
     ("problems", "Show only the Services with a problem"),
     (
         "prometheus-url",
@@ -55,7 +54,7 @@ const EXPLAIN: &[Brief] = &[
     ("live", "Ask a running replica"),
     FILE,
     CONTEXT,
-    ("output", "table, wide, json, patch, ..."),
+    ("output", "table, wide, json, ..."),
 ];
 const DASHBOARD: &[Brief] = &[
     ("no-open", "Only print the address"),

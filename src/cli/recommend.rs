@@ -3,7 +3,7 @@
 mod caveats;
 mod kubectl;
 mod kustomize;
-mod next_steps;
+mod next_step;
 pub(super) mod report;
 
 use std::io::{self, Write};
@@ -30,22 +30,25 @@ use zonewise_core::words;
 
 /// Recommend one safe change for each Service
 ///
-/// Shows how much traffic can stay in its zone, and what each Service needs for that:
-/// PreferSameZone with the safety net, Overlap, or nothing. At the measured load, the changes fill
-/// no pod, wherever the clients are. With --prometheus-url, that load is the week's peak. With a
-/// name, explains the choice.
+/// Shows what to change, what that saves, and why the other Services stay as they are. A Service
+/// gets PreferSameZone with the safety net, Overlap, or nothing. At the measured load, the changes
+/// fill no pod, wherever the clients are. With --prometheus-url, that load is the week's peak, and
+/// the rows have dollars.
 ///
 /// Overlap usually takes one step, because zonewise starts the Service with an even load. A
 /// Service without that safe start gets a fixed spread, which a later run removes.
 ///
-/// Reads all namespaces of a cluster, or files, and changes nothing. It needs no installation. It
-/// leaves out the Services in kube-system and those that a controller owns, unless you name them.
+/// With a name, the report gives the Service's reason in full. In the other formats and for
+/// --fail-on, a name also overrules a guess that hints can't help, and the rule that leaves out the
+/// Services in kube-system and those that a controller owns.
+///
+/// Reads all namespaces of a cluster, or files, and changes nothing. It needs no installation.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise recommend
   zonewise recommend shop/web
   zonewise recommend --fail-on actions
-  zonewise recommend -o kubectl > recommended.sh
+  (set -C; zonewise recommend -o kubectl > recommended.sh)
   zonewise recommend -n shop -o kustomize > hints.tmp && mv hints.tmp shop-hints.yaml
   zonewise recommend --prometheus-url monitoring/prometheus-operated:9090
 
@@ -84,7 +87,7 @@ pub(super) struct RecommendArgs {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 enum RecommendOutput {
-    /// The totals, the largest Services and the next commands
+    /// The changes, the reasons for the other Services, the totals and the next step
     #[default]
     Table,
     /// The action and the reason of every Service
@@ -125,16 +128,19 @@ struct Answer {
     filter: Filter,
     input: Option<InputReport>,
     recommendation: Recommendation,
-    caveats: Vec<String>,
     invocation: Invocation,
 }
 
 impl Answer {
-    /// Whether a Service has no action for this reason.
-    fn has_reason(&self, why: WhyNoAction) -> bool {
-        let mut services = self.recommendation.services.iter();
-        services.any(|it| it.why_no_action == Some(why))
+    /// How many Services have no action for this reason.
+    fn count(&self, why: WhyNoAction) -> usize {
+        count(&self.recommendation, why)
     }
+}
+
+fn count(recommendation: &Recommendation, why: WhyNoAction) -> usize {
+    let services = recommendation.services.iter();
+    services.filter(|it| it.why_no_action == Some(why)).count()
 }
 
 pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
@@ -147,8 +153,8 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
 
     if args.output.is_for_applying() {
         // Standard output is the file, so the caveats go to standard error.
-        for caveat in &answer.caveats {
-            warn(caveat);
+        for caveat in caveats::all(&answer) {
+            warn(&caveat);
         }
     }
     let out = &mut anstream::stdout().lock();
@@ -161,18 +167,29 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
 
 /// A scheduled job must not pass only because it can't see the Services or their load.
 fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
-    let changed = answer.recommendation.changed();
-    let pending: Vec<_> = changed.map(ServiceAction::key).collect();
+    // The status is the same in every format, so a name overrules here too.
+    let view = &answer.view;
+    let overruled;
+    let mut recommendation = &answer.recommendation;
+    if !answer.filter.names.is_empty() {
+        overruled =
+            Recommendation::new(&view.surveyor.survey(Some(&view.source())), &answer.filter);
+        recommendation = &overruled;
+    }
+    let pending: Vec<_> = recommendation.changed().map(ServiceAction::key).collect();
     if !pending.is_empty() {
-        let names = words::short_list(&pending);
-        return Err(Failure::failed(format!("an action is pending for {names}")));
+        let mut message = format!("an action is pending for {}", words::short_list(&pending));
+        if pending.len() > answer.recommendation.changed().count() {
+            message.push_str("; for --fail-on, a name overrules a guess or an owner");
+        }
+        return Err(Failure::failed(message));
     }
     if answer.input.as_ref().is_some_and(|it| !it.complete) {
         return Err(Failure::usage(
             "--fail-on could miss an action, because the input is incomplete; see the warnings above",
         ));
     }
-    if answer.view.surveyor.sampling.is_none() && answer.has_reason(WhyNoAction::NoData) {
+    if view.surveyor.sampling.is_none() && count(recommendation, WhyNoAction::NoData) > 0 {
         return Err(Failure::usage(
             "--fail-on could miss an action, because no pod has metrics",
         ));
@@ -230,14 +247,16 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
     view.surveyor.measure(&filter);
 
     // 3. Choose the actions.
-    let recommendation = Recommendation::new(&view.surveyor.survey(Some(&view.source())), &filter);
-    let caveats = caveats::of(&recommendation, &view);
+    let choose = match args.output {
+        RecommendOutput::Table => Recommendation::overruling_nothing,
+        _ => Recommendation::new,
+    };
+    let recommendation = choose(&view.surveyor.survey(Some(&view.source())), &filter);
     Ok(Answer {
         view,
         filter,
         input,
         recommendation,
-        caveats,
         invocation,
     })
 }
@@ -270,19 +289,20 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
         RecommendOutput::Json => render::json(&Document {
             schema_version: SCHEMA_VERSION,
             recommendation,
-            caveats: &answer.caveats,
+            caveats: &caveats::all(answer),
             input: answer.input.as_ref(),
         }),
-        RecommendOutput::Kubectl => kubectl::print(out, answer),
+        RecommendOutput::Kubectl => kubectl::print(out, answer, args.cluster.kubeconfig()),
         RecommendOutput::Kustomize => kustomize::print(out, answer),
         RecommendOutput::Table => {
-            let mut below = Vec::new();
-            answer.print_next_steps(&mut below)?;
             if args.selection.has_names() {
-                report::print_named(out, recommendation, &answer.caveats, &below)
+                report::print_in_full(out, recommendation)?;
             } else {
-                report::print(out, recommendation, &answer.caveats, &below)
+                report::print_rows(out, recommendation)?;
             }
+            report::print_caveats(out, &caveats::deciding(answer))?;
+            report::print_totals(out, recommendation)?;
+            answer.print_next_step(out)
         }
     }
 }

@@ -19,14 +19,14 @@ use std::sync::LazyLock;
 use anstyle::{AnsiColor, Color, Style};
 use serde::Serialize;
 
-pub(super) use self::list::{Moves, gain_notes, gain_rows, gain_totals, gains, list, losses, rows};
+pub(super) use self::list::{Moves, gain_notes, gain_totals, gains, list, losses, rows};
 pub(super) use self::no_gain::{no_gains, withheld};
 pub(super) use self::service::service;
 pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
 pub(super) use self::timeline::timeline;
-pub(super) use self::totals::{if_followed, totals};
+pub(super) use self::totals::{bypassed, totals};
 pub(super) use self::traffic::{
-    method as traffic_method, upper_costs, upper_estimate, without_bytes,
+    amount, is_much_more, method as traffic_method, upper_estimate, without_bytes,
 };
 use zonewise_core::decide::Verdict;
 use zonewise_core::planner::capacity::{Exclusion, Measure};

@@ -11,16 +11,16 @@ use zonewise_core::words::printable;
 /// A printed command has its own values for these, or none.
 const REPLACED: [&str; 4] = ["output", "limit", "sort", "fail_on"];
 
-/// The flags that select a cluster, as kubectl and zonewise name them, and as Helm does.
-const CLUSTER_FLAGS: [(&str, Option<&str>); 8] = [
-    ("kubeconfig", Some("--kubeconfig")),
-    ("context", Some("--kube-context")),
-    ("cluster", None),
-    ("user", None),
-    ("server", Some("--kube-apiserver")),
-    ("token", Some("--kube-token")),
-    ("as", Some("--kube-as-user")),
-    ("as_group", Some("--kube-as-group")),
+/// The flags that select a cluster, as kubectl and zonewise name them.
+const CLUSTER_FLAGS: [&str; 8] = [
+    "kubeconfig",
+    "context",
+    "cluster",
+    "user",
+    "server",
+    "token",
+    "as",
+    "as_group",
 ];
 
 /// A name that no file has. The shell would empty an existing file, which may be an input or the
@@ -51,7 +51,7 @@ struct GivenFlag {
 
 impl GivenFlag {
     fn selects_cluster(&self) -> bool {
-        CLUSTER_FLAGS.iter().any(|(id, _)| *id == self.id)
+        CLUSTER_FLAGS.contains(&&*self.id)
     }
 }
 
@@ -86,10 +86,10 @@ impl Invocation {
         invocation
     }
 
-    /// Acts as if the user had passed `--context` with this name.
-    pub(super) fn set_context(&mut self, name: &str) {
-        self.flags.retain(|it| it.id != "context");
-        self.add(&Arg::new("context").long("context"), vec![name.to_owned()]);
+    /// Acts as if the user had passed only this `value` for the `flag`.
+    pub(super) fn set(&mut self, flag: &'static str, value: String) {
+        self.flags.retain(|it| it.id != flag);
+        self.add(&Arg::new(flag).long(flag), vec![value]);
     }
 
     /// Adds one occurrence of a flag.
@@ -160,17 +160,6 @@ impl Invocation {
         self.words(GivenFlag::selects_cluster)
     }
 
-    /// The same for Helm. `None` if Helm lacks one of them, and so could reach another cluster.
-    pub(super) fn helm_flags(&self) -> Option<Vec<String>> {
-        let mut words = Vec::new();
-        for flag in &self.flags {
-            if let Some(&(_, name)) = CLUSTER_FLAGS.iter().find(|(id, _)| *id == flag.id) {
-                words.extend([name?.to_owned(), flag.value.clone()]);
-            }
-        }
-        Some(words)
-    }
-
     fn words(&self, is_wanted: impl Fn(&GivenFlag) -> bool) -> Vec<String> {
         let wanted = self.flags.iter().filter(|it| is_wanted(it));
         wanted.flat_map(|it| it.words.clone()).collect()
@@ -222,7 +211,7 @@ fn is_secret(flag: &Arg, value: &str) -> bool {
 }
 
 /// The output escapes control characters, and the file of a shell's `<(...)` ends with this process.
-fn is_repeatable(value: &str) -> bool {
+pub(super) fn is_repeatable(value: &str) -> bool {
     let is_pipe = value.starts_with("/dev/fd/") || value.starts_with("/proc/self/fd/");
     !is_pipe && printable(value) == value
 }

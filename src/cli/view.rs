@@ -303,7 +303,7 @@ impl View {
             advisor.settings = of_chart.settings();
         }
         advisor.measure(filter);
-        let actions = Recommendation::without_names(&advisor.survey(Some(&self.source())), filter);
+        let actions = Recommendation::for_reports(&advisor.survey(Some(&self.source())), filter);
         if let Some(problem) = advisor.peaks.problem()
             && actions.values().any(Recommended::has_action)
         {

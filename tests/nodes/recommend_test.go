@@ -18,8 +18,8 @@ import (
 const (
 	recommend = "zonewise recommend"
 	preview   = "zonewise explain -A --safety-net"
-	// promisedWait is how long recommend tells its reader to wait for the result.
-	promisedWait = 6 * time.Minute
+	// settlingTime is how long the Services run under their first changes before a test looks for the result.
+	settlingTime = 6 * time.Minute
 	// narrowingTime is how long the load loop may take to end a start under short connections, even with the
 	// default window of a minute.
 	narrowingTime = 10 * time.Minute
@@ -64,6 +64,7 @@ func thePrintedCommandsTakeTwoServicesThereAndBack(t *testing.T) {
 	expectAdviceUnderTheSmallestRole(t, terminal)
 	expectAdviceInTheDump(t, terminal)
 
+	installByTheManual(t, terminal)
 	script := followReport(t, terminal)
 	if settings := settingsOfServices(t); strings.Contains(settings, "spread") || strings.Contains(settings, "safety-net") {
 		t.Fatalf("a Service has more than one setting:\n%s", settings)
@@ -97,8 +98,8 @@ func awaitStart(t *testing.T) {
 // expectNarrowing waits for as long as the report says, and then checks the result.
 func expectNarrowing(t *testing.T, terminal terminal, period string) {
 	t.Helper()
-	time.Sleep(promisedWait)
-	check(t, kube.Eventually(narrowingTime-promisedWait, func() error {
+	time.Sleep(settlingTime)
+	check(t, kube.Eventually(narrowingTime-settlingTime, func() error {
 		if share := shareByHints(t, "loaded"); share < inTheEnd["loaded"] {
 			return fmt.Errorf("the hints keep %.2f in zone, and the tuning is %q", share, storedTuning(t, "loaded"))
 		}
@@ -273,15 +274,22 @@ func show(t *testing.T, terminal terminal, command string) string {
 	return output
 }
 
-// followReport runs the commands that recommend prints, up to the one that applies its script. It returns the script's name.
+// installByTheManual runs the quickstart's commands for the installation.
+func installByTheManual(t *testing.T, terminal terminal) {
+	t.Helper()
+	for _, command := range blocksOf(t, "docs/quickstart.md", "## 3. Install zonewise")[0].lines {
+		if !isBuild(command) {
+			show(t, terminal, command)
+		}
+	}
+}
+
+// followReport runs the command that recommend prints to apply its script. It returns the script's name.
 func followReport(t *testing.T, terminal terminal) string {
 	t.Helper()
 	for _, command := range printedCommands(show(t, terminal, recommend)) {
-		if isBuild(command) {
-			continue
-		}
 		show(t, terminal, command)
-		if script, found := strings.CutPrefix(command, "sh -e "); found {
+		if _, script, found := strings.Cut(command, "sh -e "); found {
 			show(t, terminal, "cat "+script)
 			return script
 		}
@@ -293,7 +301,7 @@ func followReport(t *testing.T, terminal terminal) string {
 // printedCommands returns the indented lines of a report. A command that continues on the next line becomes one line.
 func printedCommands(output string) []string {
 	var commands []string
-	for line := range strings.Lines(strings.ReplaceAll(output, "\\\n", "")) {
+	for line := range strings.Lines(strings.NewReplacer("\\\n", "", "&&\n", "&&").Replace(output)) {
 		if strings.HasPrefix(line, "  ") && line[2] != ' ' {
 			commands = append(commands, strings.TrimSpace(line))
 		}

@@ -38,7 +38,7 @@ pub use self::judge::lasting::WINDOWS;
 pub(crate) use self::learning::FALL_WINDOWS;
 pub use self::learning::TOLERANCE;
 pub use self::learning::change::Change;
-pub(crate) use self::learning::spread::first_steps;
+pub(crate) use self::learning::spread::{STEPS, TEST_RESERVE, TESTS};
 pub use self::learning::spread::{SpreadState, SpreadWait};
 pub(crate) use self::sample::measurement::is_overload;
 pub use self::sample::measurement::{Fit, HotPod, MARGIN, Measurement, ZoneLoad};

@@ -6,7 +6,7 @@ use super::source::{Source, kind};
 use crate::check::report::{not_checked, ok, warning};
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{IgnoringNodes, Requirement};
+use zonewise_core::internal::{BrokenConnections, IgnoringNodes, Requirement};
 
 const SERVED: &str = "Calico with eBPF serves ClusterIPs and";
 
@@ -17,6 +17,10 @@ const PARTIAL_HINTS: &str = "without topology-mode: Auto, it follows hints even 
 pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
     let version = agent.version();
     let is_recent = version.is_some_and(|version| version >= [3, 32, 0]);
+    let mut broken_connections = BrokenConnections::All;
+    if is_recent {
+        broken_connections = BrokenConnections::None;
+    }
     let error = match uses_ebpf(source, agent).await {
         Ok(false) => return None,
         Ok(true) => {
@@ -26,6 +30,7 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
                 outdated(version)
             };
             guess.drops_lent_pods = guess.ignoring == IgnoringNodes::None;
+            guess.broken_connections = broken_connections;
             return Some(guess);
         }
         Err(error) => error,
@@ -36,7 +41,10 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
         not_checked(&error, "get the FelixConfiguration default")
             .about("Calico may ignore zone hints, or break open connections when they change, if it uses eBPF")
     };
-    Some(Guess::new(finding).with_unread(Some(error)))
+    Some(Guess {
+        broken_connections,
+        ..Guess::new(finding).with_unread(Some(error))
+    })
 }
 
 /// Versions 3.31.0 to 3.31.4 ignore hints, later ones of 3.31 break connections, and older ones need an annotation.

@@ -8,7 +8,7 @@ use super::source::{Source, kind};
 use crate::check::report::{Finding, not_checked, ok, warning};
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{CILIUM_CONFIG, IgnoringNodes, Requirement};
+use zonewise_core::internal::{BrokenConnections, CILIUM_CONFIG, IgnoringNodes, Requirement};
 use zonewise_core::words;
 
 pub(super) const SERVICE_TOPOLOGY: &str = "enable-service-topology";
@@ -190,14 +190,25 @@ impl Cilium<'_> {
         let unread = config.as_ref().err().cloned();
         let is_by_packet =
             matches!(&config, Ok(Some(config)) if balances_by_packet(&config["data"]));
+        // Without its settings, Cilium may have the default, which is to balance by packet.
+        let mut broken_connections = BrokenConnections::All;
+        if matches!(config, Ok(Some(_))) && !is_by_packet {
+            broken_connections = BrokenConnections::AtNodePorts;
+        }
         let setting = match overrides.for_all_nodes {
             Some(setting) => setting,
             None => match self.setting_in(config) {
                 Ok(setting) => setting,
-                Err(unknown) => return Guess::new(unknown).with_unread(unread),
+                Err(unknown) => {
+                    return Guess {
+                        broken_connections,
+                        ..Guess::new(unknown).with_unread(unread)
+                    };
+                }
             },
         };
         let mut guess = self.judge(&setting, &overrides.for_some_nodes);
+        guess.broken_connections = broken_connections;
         if is_by_packet && guess.ignoring != IgnoringNodes::All {
             guess.finding = guess.finding.and(self.resets());
         }

@@ -3,7 +3,7 @@
 use crate::check::opt_ins::ANNOTATE;
 use crate::check::report::{Finding, count_and_list, warning};
 use zonewise_client::api::ApiError;
-use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement};
+use zonewise_core::internal::{BrokenConnections, DataPlane, IgnoringNodes, Requirement};
 
 pub(crate) struct Guess {
     /// It says nothing about single Services.
@@ -15,6 +15,7 @@ pub(crate) struct Guess {
     pub drops_lent_pods: bool,
     /// Whether a node refuses connections if no hint names its zone.
     pub refuses_unnamed_zones: bool,
+    pub broken_connections: BrokenConnections,
     /// Whether the finding is about another program than kube-proxy.
     pub is_replacement: bool,
     /// A failed read that could have changed the guess.
@@ -36,6 +37,7 @@ impl Guess {
             needs: None,
             drops_lent_pods: false,
             refuses_unnamed_zones: false,
+            broken_connections: BrokenConnections::None,
             is_replacement: false,
             unread: None,
         }

@@ -35,8 +35,6 @@ impl ExplainArgs {
 
         let mut summary = Vec::new();
         render::gain_totals(&mut summary, &report, basis.uneven.len(), basis.savings())?;
-        let gaining = selected.iter().map(|full| &full.row);
-        render::if_followed(&mut summary, gaining.filter(|row| filter.keeps(row)))?;
         print_mode(&mut summary, mode)?;
         render::losses(&mut summary, selected.iter().map(|full| &full.row))?;
         let warn = |report: &Report<ServiceRow>| {

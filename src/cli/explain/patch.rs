@@ -142,7 +142,7 @@ impl<'a> PatchFile<'a> {
             let names = printable(&names);
             let next = match why {
                 LeftOut::Moving => "`zonewise explain NAMESPACE/NAME` shows all advice",
-                _ => "to get a patch, name the Service",
+                _ => "`zonewise recommend` has the changes that are safe",
             };
             writeln!(out, "The patch does not change {names}. {why}; {next}.")?;
         }

@@ -142,7 +142,7 @@ impl ExplainArgs {
                 render::list(out, &report, &basis.nets, uneven, basis.savings())?;
             }
             print_mode(out, mode)?;
-            render::if_followed(out, listed.clone())?;
+            render::bypassed(out, listed.clone())?;
             render::losses(out, rows.clone())?;
             self.print_bytes(out, &report.totals, &basis)
         };
@@ -264,7 +264,7 @@ impl ExplainArgs {
         }
         if is_wide {
             let shown = report.services.iter().map(|record| &record.row);
-            render::if_followed(out, shown.chain(rest))?;
+            render::bypassed(out, shown.chain(rest))?;
         }
         for (service, timeline) in &basis.timelines {
             render::timeline(out, service, timeline)?;

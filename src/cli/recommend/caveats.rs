@@ -1,9 +1,13 @@
 //! What a recommendation does not know, the most important first.
 
+use super::Answer;
 use crate::cli::view::data_plane::Interest;
 use crate::cli::view::{Origin, View};
 use zonewise_client::prometheus::peaks::Peaks;
-use zonewise_core::internal::{Action, Recommendation, ServiceAction, Weighing, WhyNoAction};
+use zonewise_core::internal::{
+    Action, Health, Recommendation, ServiceAction, Weighing, WhyNoAction,
+};
+use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
 /// The sentence for the report and the headings, if no installation has confirmed the safe start
@@ -15,53 +19,73 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
     Some("These changes need zonewise 0.1.9 or newer, with the chart's defaults.")
 }
 
-/// Each caveat is one or more sentences.
-pub(super) fn of(recommendation: &Recommendation, view: &View) -> Vec<String> {
-    let names = |is_affected: fn(&ServiceAction) -> bool| {
-        let names = recommendation.names(is_affected);
-        if names.is_empty() {
-            return None;
-        }
-        Some(words::short_list(&names))
-    };
-
-    let is_from_files = view.files().is_some();
-    let of_data_plane = view.detection.warnings([], Interest::Net, is_from_files);
-    let mut caveats = Vec::new();
-    if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::UnsafeSettings)) {
-        caveats.push(format!(
-            "Set a spread before zonewise runs, or its first hints could fill a pod of {names}. \
-             To see the spread, name the Service."
-        ));
-    }
-    if let Some(names) = names(|it| it.overrules_guess) {
-        caveats.push(format!(
-            "Naming {names} has overruled a guess that hints can't help. Read the Service's \
-             message before you apply its change."
-        ));
-    }
-    caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
+/// For the outputs without the report's rows and next step. Each is one or more sentences.
+pub(super) fn all(answer: &Answer) -> Vec<String> {
+    let names = |is_affected| names(&answer.recommendation, is_affected);
+    let mut caveats = deciding(answer);
     if names(|it| it.needs_safe_start).is_some() {
-        caveats.extend(of_version(view).map(str::to_owned));
-    }
-    caveats.extend(of_unread_objects(recommendation, view));
-    if let Some(obstacle) = view.surveyor.cluster.capacity().capacity.obstacle() {
-        caveats.push(obstacle.message());
+        caveats.extend(of_version(&answer.view).map(str::to_owned));
     }
     if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::NoData)) {
-        caveats.push(format!(
-            "Not enough data: {names}. To see the cause, name a Service."
-        ));
+        caveats.push(format!("Not enough data: {names}."));
     }
     if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::RewriteLimit)) {
         caveats.push(format!(
             "Overlap would exceed the limit on rewrites: {names}."
         ));
     }
+    if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::OtherOwner)) {
+        caveats.push(format!(
+            "Left out, because their owners would revert a change: {names}."
+        ));
+    }
+    if answer.recommendation.totals.weighed_by == Weighing::Bytes
+        && let Some(names) = names(|it| it.in_zone.is_some() && it.share <= 0.0)
+    {
+        caveats.push(format!("No bytes count, so the totals leave out {names}."));
+    }
+    if let Some(names) = names(|it| it.is_large_and_left_out) {
+        caveats.push(format!(
+            "The totals leave out large Services that are headless or can't use hints: {names}."
+        ));
+    }
+    caveats
+}
+
+/// Those that could change a decision.
+pub(super) fn deciding(answer: &Answer) -> Vec<String> {
+    let Answer {
+        recommendation,
+        view,
+        ..
+    } = answer;
+    let names = |is_affected| names(recommendation, is_affected);
+
+    let mut caveats = of_installation(answer);
+    if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::UnsafeSettings)) {
+        caveats.push(format!(
+            "Set a spread before zonewise runs, or its first hints could fill a pod of {names}. \
+             The Service's reason has the spread."
+        ));
+    }
+    if let Some(names) = names(|it| it.overrules_guess) {
+        caveats.push(format!(
+            "Naming {names} has overruled a guess that hints can't help. Apply the change only if \
+             you know better."
+        ));
+    }
+    let of_data_plane = view
+        .detection
+        .warnings([], Interest::Net, view.files().is_some());
+    caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
+    caveats.extend(of_unread_objects(recommendation, view));
+    if let Some(obstacle) = view.surveyor.cluster.capacity().capacity.obstacle() {
+        caveats.push(obstacle.message());
+    }
     if let Some(names) = names(ServiceAction::lacks_unready_sample) {
         caveats.push(format!(
-            "Unready pods have no sample, so the load may be higher: {names}. Run this again once \
-             they are ready."
+            "Unready pods have no sample, so the load may be higher: {names}. Wait until they are \
+             ready."
         ));
     }
     caveats.extend(of_peaks(
@@ -84,25 +108,48 @@ pub(super) fn of(recommendation: &Recommendation, view: &View) -> Vec<String> {
             "The pods have just changed, so the sample may be off: {names}."
         ));
     }
-    if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::OtherOwner)) {
-        caveats.push(format!(
-            "Left out, because their owners would revert a change: {names}."
-        ));
-    }
-    if recommendation.totals.weighed_by == Weighing::Bytes
-        && let Some(names) = names(|it| it.in_zone.is_some() && it.share <= 0.0)
-    {
-        caveats.push(format!(
-            "Prometheus shows no bytes, so the totals leave out {names}."
-        ));
-    }
-    if let Some(names) = names(|it| it.is_large_and_left_out) {
-        caveats.push(format!(
-            "The totals leave out large Services that are headless or can't use hints: {names}."
-        ));
-    }
     if recommendation.has_changes() {
         caveats.extend(view.unseen_routes());
+    }
+    caveats
+}
+
+fn names(
+    recommendation: &Recommendation,
+    is_affected: fn(&ServiceAction) -> bool,
+) -> Option<String> {
+    let names = recommendation.names(is_affected);
+    if names.is_empty() {
+        return None;
+    }
+    Some(words::short_list(&names))
+}
+
+/// Why an installation can't act. Hints that are right at present do not last without it.
+fn of_installation(answer: &Answer) -> Vec<String> {
+    const RISK: &str = "Until then, the safety net protects no Service, and Overlap has no effect.";
+    let view = &answer.view;
+    let installation = view.surveyor.installation;
+    let mut caveats = Vec::new();
+    if matches!(installation.health, Health::NoReplica | Health::NoWebhook) {
+        let namespace = ["--namespace", &view.own_namespace];
+        let check = answer.invocation.in_same_cluster("check", &namespace);
+        caveats.push(format!(
+            "zonewise is down, so it can't change hints. Find the cause with `{check}`, and mend \
+             it. {RISK}"
+        ));
+    }
+    if let Some(mode @ (Mode::Off | Mode::Observe)) = installation.mode {
+        caveats.push(format!(
+            "zonewise is in mode {}, so it can't change hints. Upgrade its chart with mode=Active. \
+             {RISK}",
+            mode.as_str()
+        ));
+    }
+    if view.installed.is_some_and(|it| it.lacks_metrics_role) {
+        let text =
+            "zonewise may not read the pods' metrics. Upgrade its chart with measureLoad=true.";
+        caveats.push(text.to_owned());
     }
     caveats
 }
@@ -126,6 +173,7 @@ fn of_peaks(peaks: &Peaks, by_sample: Option<String>) -> Option<String> {
             problem,
         }
         | Peaks::Empty(problem) => {
+            by_sample?;
             format!("No history, so only one sample counts: {problem}")
         }
     })

@@ -1,10 +1,15 @@
 //! `-o kubectl`: the changes as a shell script, with their undo in comments.
 
+use std::env;
 use std::io::{self, Write};
+use std::path::{self, Path};
 
 use super::{Answer, caveats};
+use crate::cli::repeat::is_repeatable;
 use crate::cli::{render, shell_line, warn};
 use zonewise_core::internal::ChangeCommands;
+
+const KUBECONFIG: &str = "KUBECONFIG";
 
 const HEADING: &str = "\
 # Written by zonewise recommend. Run it with sh -e, and keep it for the undo.
@@ -14,35 +19,88 @@ const HEADING: &str = "\
 # the file would undo nothing. Undo the script first.
 ";
 
-pub(super) fn print(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
+/// What stands before and after each command, so that it reaches the cluster that the script was
+/// written for. The undo may run in another shell and folder, and many contexts have one name.
+#[derive(Default)]
+struct Target {
+    variable: String,
+    flags: String,
+}
+
+impl Target {
+    /// `kubeconfig` is the value of that flag. Warns of the values that the user must fill in.
+    fn of(answer: &Answer, kubeconfig: Option<&Path>) -> io::Result<Self> {
+        let mut target = Self::default();
+        let mut invocation = answer.invocation.clone();
+        if let Some(file) = kubeconfig {
+            invocation.set("kubeconfig", absolute(file)?);
+        }
+        if let Some(connection) = answer.view.connection() {
+            if !connection.context.is_empty() {
+                invocation.set("context", connection.context.clone());
+            }
+            if kubeconfig.is_none() && !connection.is_of_pod {
+                target.variable = variable()?;
+            }
+        }
+        for word in invocation.kubectl_flags() {
+            target.flags = format!("{} {}", target.flags, shell_line(&[&word]));
+        }
+        if let Some(note) = invocation.cluster_note() {
+            warn(&note);
+        }
+        Ok(target)
+    }
+
+    fn aim(&self, command: &str) -> String {
+        format!("{}{command}{}", self.variable, self.flags)
+    }
+}
+
+/// The assignment that repeats `KUBECONFIG` with absolute paths. It is empty if that is not set.
+fn variable() -> io::Result<String> {
+    let list = env::var_os(KUBECONFIG).unwrap_or_default();
+    let mut files = Vec::new();
+    for file in env::split_paths(&list) {
+        if !file.as_os_str().is_empty() {
+            files.push(absolute(&file)?);
+        }
+    }
+    if files.is_empty() {
+        return Ok(String::new());
+    }
+    // A path can't be joined if the current folder has the list's separator in its name.
+    let mut value = "FILES".to_owned();
+    match env::join_paths(&files) {
+        Ok(list) if files.iter().all(|it| is_repeatable(it)) => {
+            value = list.to_string_lossy().into_owned();
+        }
+        _ => warn("the value of KUBECONFIG can't be repeated, so replace FILES in the commands"),
+    }
+    Ok(format!("{KUBECONFIG}={} ", shell_line(&[&value])))
+}
+
+fn absolute(file: &Path) -> io::Result<String> {
+    Ok(path::absolute(file)?.to_string_lossy().into_owned())
+}
+
+pub(super) fn print(
+    out: &mut impl Write,
+    answer: &Answer,
+    kubeconfig: Option<&Path>,
+) -> io::Result<()> {
     let recommendation = &answer.recommendation;
     let view = &answer.view;
     if !recommendation.has_changes() {
         return render::comment(out, "There is nothing to change.");
     }
-    // The script must reach the cluster that it was written for, also after the current context
-    // has changed.
-    let mut invocation = answer.invocation.clone();
-    if let Some(connection) = view.connection()
-        && !connection.context.is_empty()
-    {
-        invocation.set_context(&connection.context);
-    }
-    let flags = invocation.kubectl_flags();
-    let mut suffix = String::new();
-    if !flags.is_empty() {
-        let words: Vec<_> = flags.iter().map(String::as_str).collect();
-        suffix = format!(" {}", shell_line(&words));
-    }
-    if let Some(note) = invocation.cluster_note() {
-        warn(&note);
-    }
+    let target = Target::of(answer, kubeconfig)?;
 
     out.write_all(HEADING.as_bytes())?;
     if let Some(version) = caveats::of_version(view) {
         render::comment(out, version)?;
     }
-    if flags.is_empty() {
+    if target.flags.is_empty() {
         render::comment(
             out,
             "The commands name no context, so check kubectl's current one.",
@@ -52,11 +110,12 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
         let name = service.key();
         let ChangeCommands { apply, find, undo } =
             service.change.commands(&view.surveyor.cluster, &name);
+        let [apply, find, undo] = [apply, find, undo].map(|it| target.aim(&it));
         writeln!(out)?;
         render::comment(out, &format!("{}: {name}", service.action))?;
-        writeln!(out, "{apply}{suffix}")?;
+        writeln!(out, "{apply}")?;
         // The undo skips a Service that is gone. Under `sh -e`, any other error still stops it.
-        let undo = format!(r#"found=$({find}{suffix}); [ -z "$found" ] || {undo}{suffix}"#);
+        let undo = format!(r#"found=$({find}); [ -z "$found" ] || {undo}"#);
         render::comment(out, &format!("undo: {undo}"))?;
     }
     Ok(())

@@ -1,81 +1,259 @@
-//! Prints a recommendation for people: the totals, the largest Services and the caveats.
+//! Prints a recommendation for people: the changes, the reasons for the other Services, the caveats
+//! and the totals.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{Action, Recommendation, ServiceAction, Steps, Weighing};
+use zonewise_core::internal::{
+    Action, Recommendation, ServiceAction, StepTotals, Steps, Weighing, WhyNoAction,
+};
 use zonewise_core::words;
 
-/// The table gives up rows, down to the fewest, while the report has more lines.
-const SCREEN: usize = 40;
-const MOST_ROWS: usize = 10;
-const FEWEST_ROWS: usize = 3;
+const COST: &str = "COST/MO";
+const SHARE: &str = "SHARE";
 
-/// `below` is the text that ends the report.
-pub(in crate::cli) fn print(
+/// Prints a row for each change, and then one for each reason of the other Services.
+pub(in crate::cli) fn print_rows(
     out: &mut impl Write,
     recommendation: &Recommendation,
-    caveats: &[String],
-    below: &[u8],
 ) -> io::Result<()> {
-    let mut rows = MOST_ROWS;
-    let mut shown_caveats = caveats.len();
-    loop {
-        let mut text = Vec::new();
-        totals(&mut text, recommendation)?;
-        table(&mut text, &recommendation.services, rows)?;
-        print_caveats(&mut text, caveats, shown_caveats)?;
-        text.extend(below);
+    // Where traffic between zones is free, the shares of the bytes say more.
+    let cost = recommendation.totals.monthly_cost;
+    let has_dollars = cost.is_some_and(|it| it.now > 0.0 || it.end > 0.0);
 
-        let fits = String::from_utf8_lossy(&text).lines().count() <= SCREEN;
-        if !fits && rows > FEWEST_ROWS {
-            rows -= 1;
-        } else if !fits && shown_caveats > 1 {
-            // The first caveat stays, because it can be about a pod that would fill.
-            shown_caveats -= 1;
-        } else {
-            return out.write_all(&text);
+    // The sort is stable, so of equal gains, the largest Service comes first.
+    let mut changed: Vec<_> = recommendation.changed().collect();
+    changed.sort_by(|one, other| {
+        let by_forecast = one.lacks_forecast.cmp(&other.lacks_forecast);
+        by_forecast.then(other.gain().total_cmp(&one.gain()))
+    });
+    let groups = Group::all(recommendation);
+    if !changed.is_empty() {
+        let title = format!("Change {}:", words::count(changed.len(), "Service"));
+        render::wrapped(out, render::BOLD, &title)?;
+        print_changes(out, &changed, has_dollars)?;
+    }
+    if groups.is_empty() {
+        return Ok(());
+    }
+    if !changed.is_empty() {
+        writeln!(out)?;
+    }
+    let others = words::count(recommendation.services.len() - changed.len(), "Service");
+    let title = format!("No change for {others}. To read a reason in full, name a Service.");
+    render::wrapped(out, render::BOLD, &title)?;
+    print_groups(out, &groups, has_dollars)
+}
+
+/// Prints a paragraph for each Service.
+pub(super) fn print_in_full(
+    out: &mut impl Write,
+    recommendation: &Recommendation,
+) -> io::Result<()> {
+    for (index, service) in recommendation.services.iter().enumerate() {
+        if index > 0 {
+            writeln!(out)?;
+        }
+        let action = match service.action {
+            Action::None => "no change".to_owned(),
+            action => action.to_string(),
+        };
+        let title = format!("{}: {action} ({})", service.key(), service.reason);
+        render::wrapped(out, render::BOLD, &title)?;
+        render::paragraph(out, render::PLAIN, Indent::all("  "), &service.message)?;
+    }
+    Ok(())
+}
+
+fn print_changes(
+    out: &mut impl Write,
+    changed: &[&ServiceAction],
+    has_dollars: bool,
+) -> io::Result<()> {
+    let names = Column::left("NAMESPACE/NAME").overflow(Overflow::OwnLine);
+    let mut table = Table::of(changed).with(names, |it| it.key());
+    if has_dollars {
+        let saving = |it: &ServiceAction| it.monthly_cost.map(|cost| cost.now - cost.end);
+        table = table
+            .with(Column::right(COST), |it| {
+                dollars(it.monthly_cost.map(|cost| cost.now))
+            })
+            .with(Column::right("SAVES/MO"), |it| {
+                dollars(saving(it).filter(|_| !it.lacks_forecast))
+            });
+    } else {
+        table = table.with(Column::right(SHARE), |it| words::share(Some(it.share)));
+    }
+    table
+        .with(Column::left("IN ZONE"), |it| in_zone(it))
+        .with(Column::left("ACTION").overflow(Overflow::Wrap), |it| {
+            action(it)
+        })
+        .print(out, render::width())
+}
+
+fn dollars(amount: Option<f64>) -> String {
+    match amount {
+        None => "-".to_owned(),
+        Some(_) => render::amount(amount).unwrap_or_else(|| "$0".to_owned()),
+    }
+}
+
+/// From now to the end.
+fn in_zone(service: &ServiceAction) -> String {
+    let steps = service.in_zone;
+    render::change(steps.map(|it| it.now), steps.map(|it| it.end), words::share)
+}
+
+/// The action, and why it adds no saving.
+fn action(service: &ServiceAction) -> Cell {
+    let remark = if service.bypass.is_some() {
+        "; may bypass hints"
+    } else if service.lacks_forecast {
+        "; gain unknown, as pods just changed"
+    } else if service.action == Action::SafetyNet {
+        "; against overloads"
+    } else if service.in_zone.is_some_and(|it| it.end <= it.now) {
+        "; gains at a lower load"
+    } else {
+        ""
+    };
+    Cell::styled(render::CYAN, format!("{}{remark}", service.action))
+}
+
+/// The Services that have no action for one reason.
+struct Group<'a> {
+    reason: &'a str,
+    largest: &'a ServiceAction,
+    services: usize,
+    share: f64,
+    monthly_cost: Option<Steps>,
+}
+
+impl<'a> Group<'a> {
+    /// Those with the most traffic between zones come first.
+    fn all(recommendation: &'a Recommendation) -> Vec<Self> {
+        let mut groups: Vec<Self> = Vec::new();
+        for service in &recommendation.services {
+            if service.action != Action::None {
+                continue;
+            }
+            // The right hints lower no bill if the traffic bypasses them.
+            let reason: &str = match &service.bypass {
+                Some(bypass) if service.why_no_action == Some(WhyNoAction::Done) => bypass,
+                _ => &service.reason,
+            };
+            match groups.iter_mut().find(|it| it.reason == reason) {
+                Some(group) => group.add(service),
+                None => groups.push(Self::of(reason, service)),
+            }
+        }
+        groups.sort_by(|one, other| {
+            let cost = |it: &Self| it.monthly_cost.map_or(0.0, |cost| cost.now);
+            let by_cost = cost(other).total_cmp(&cost(one));
+            by_cost.then(other.share.total_cmp(&one.share))
+        });
+        groups
+    }
+
+    fn of(reason: &'a str, largest: &'a ServiceAction) -> Self {
+        Self {
+            reason,
+            largest,
+            services: 1,
+            share: largest.share,
+            monthly_cost: largest.monthly_cost,
+        }
+    }
+
+    fn add(&mut self, service: &ServiceAction) {
+        self.services += 1;
+        self.share += service.share;
+        if let Some(cost) = service.monthly_cost {
+            self.monthly_cost.get_or_insert_default().add(cost, |it| it);
+        }
+    }
+
+    /// Its cost falls without an action while zonewise is at work on an earlier one.
+    fn cost(&self) -> String {
+        let cost = self.monthly_cost;
+        render::change(cost.map(|it| it.now), cost.map(|it| it.end), dollars)
+    }
+
+    fn reason_and_remedy(&self) -> String {
+        match self.largest.remedy() {
+            Some(remedy) => format!("{}; could help: {remedy}", self.reason),
+            None => self.reason.to_owned(),
         }
     }
 }
 
-/// Like [`print`], with a paragraph for each Service in place of the table.
-pub(super) fn print_named(
-    out: &mut impl Write,
-    recommendation: &Recommendation,
-    caveats: &[String],
-    below: &[u8],
-) -> io::Result<()> {
-    totals(out, recommendation)?;
-    for service in &recommendation.services {
-        writeln!(out)?;
-        let title = format!("{}: {} ({})", service.key(), service.action, service.reason);
-        render::wrapped(out, render::BOLD, &title)?;
-        render::paragraph(out, render::PLAIN, Indent::all("  "), &service.message)?;
+fn print_groups(out: &mut impl Write, groups: &[Group<'_>], has_dollars: bool) -> io::Result<()> {
+    let mut table = Table::of(groups)
+        .with(Column::left("LARGEST").overflow(Overflow::OwnLine), |it| {
+            it.largest.key()
+        })
+        .with(Column::right("SERVICES"), |it| it.services.to_string());
+    if has_dollars {
+        table = table.with(Column::right(COST), Group::cost);
+    } else {
+        table = table.with(Column::right(SHARE), |it| {
+            words::share(it.largest.in_zone.and(Some(it.share)))
+        });
     }
-    print_caveats(out, caveats, caveats.len())?;
-    out.write_all(below)
+    let reasons = Column::left("REASON").overflow(Overflow::Wrap);
+    table
+        .with(reasons, Group::reason_and_remedy)
+        .print(out, render::width())
 }
 
-fn totals(out: &mut impl Write, recommendation: &Recommendation) -> io::Result<()> {
+pub(in crate::cli) fn print_totals(
+    out: &mut impl Write,
+    recommendation: &Recommendation,
+) -> io::Result<()> {
+    writeln!(out)?;
     let totals = &recommendation.totals;
     let Some(in_zone) = totals.in_zone else {
         let text = "Hints apply to none of the selected Services.";
         return render::wrapped(out, render::BOLD, text);
     };
-    let when = if recommendation.has_changes() {
-        "with these changes"
+    let changes = if recommendation.has_changes() {
+        "these changes"
     } else {
-        "in the end"
+        "the earlier changes"
     };
-    let in_zone = now_and_later(in_zone, |it| words::share(Some(it)), "up to", when);
-    render::wrapped(out, render::BOLD, &format!("Traffic in zone: {in_zone}."))?;
-    if let Some(cost) = totals.monthly_cost {
-        let cost = now_and_later(cost, words::dollars, "as little as", when);
-        render::wrapped(out, render::BOLD, &format!("Cost a month: {cost}."))?;
+    // The later figures are only bounds, because uneven clients keep less traffic in zone.
+    let [now, end] = [in_zone.now, in_zone.end].map(|it| words::share(Some(it)));
+    let mut text = format!("Traffic in zone: {now} now.");
+    if now != end {
+        text = format!("Traffic in zone: {now} now, up to {end} with {changes}.");
     }
+    render::wrapped(out, render::BOLD, &text)?;
+    if let Some(cost) = totals.monthly_cost {
+        let text = format!("Cost a month: {}.", cost_and_saving(cost, changes));
+        render::wrapped(out, render::BOLD, &text)?;
+    }
+    if let (Some(cost), Some(upper)) = (totals.monthly_cost, totals.upper_monthly_cost)
+        && (render::is_much_more(upper.now, cost.now)
+            || render::is_much_more(upper.now - upper.end, cost.now - cost.end))
+    {
+        let names = recommendation.names(|it| it.has_upper_estimate);
+        render::upper_estimate(out, &cost_and_saving(upper, changes), &names)?;
+    }
+    render::wrapped(out, render::DIM, &assumptions(totals, now != end))
+}
+
+fn cost_and_saving(cost: Steps, changes: &str) -> String {
+    let now = dollars(Some(cost.now));
+    match render::amount(Some(cost.now - cost.end)) {
+        Some(saving) if cost.end < cost.now => format!("{now} now; {changes} save up to {saving}"),
+        Some(_) => format!("{now} now, {} with {changes}", dollars(Some(cost.end))),
+        None => format!("{now} now"),
+    }
+}
+
+fn assumptions(totals: &StepTotals, has_forecast: bool) -> String {
     let measure = match totals.weighed_by {
         Weighing::Bytes => "bytes",
         Weighing::Cpu => "CPU",
@@ -87,113 +265,19 @@ fn totals(out: &mut impl Write, recommendation: &Recommendation) -> io::Result<(
         text.push_str(", except where zonewise has measured them");
     }
     text.push('.');
-    render::wrapped(out, render::DIM, &text)?;
-
-    if let (Some(in_zone), Some(cost)) = (totals.upper_in_zone, totals.upper_monthly_cost) {
-        let in_zone = now_and_later(in_zone, |it| words::share(Some(it)), "up to", when);
-        let cost = now_and_later(cost, words::dollars, "as little as", when);
-        let figures = format!("The traffic in zone is then {in_zone}, and a month costs {cost}");
-        let names = recommendation.names(|it| it.has_upper_estimate);
-        render::upper_estimate(out, &figures, &names)?;
+    if has_forecast {
+        text.push_str(" Traffic moves only as clients renew their connections.");
     }
-    if_followed(out, recommendation)
+    text
 }
 
-/// Prints the other end of the traffic in zone, unless it reads like the first.
-fn if_followed(out: &mut impl Write, recommendation: &Recommendation) -> io::Result<()> {
-    let totals = &recommendation.totals;
-    let figures = |steps| now_and_later(steps, |it| words::share(Some(it)), "up to", "in the end");
-    let followed = totals.in_zone_if_followed.map(figures);
-    if let Some(text) = &followed
-        && followed != totals.in_zone.map(figures)
-    {
-        let mut services = recommendation.services.iter();
-        let purpose = if services.any(|it| it.needs_name) {
-            "get its action"
-        } else {
-            "see why"
-        };
-        let text = format!(
-            "If traffic that may bypass hints follows them: {text}. Name such a Service to \
-             {purpose}."
-        );
-        render::wrapped(out, render::YELLOW, &text)?;
-    }
-    Ok(())
-}
-
-/// The later figure is only a `bound`, because uneven clients keep less traffic in zone.
-fn now_and_later(steps: Steps, format: fn(f64) -> String, bound: &str, when: &str) -> String {
-    let [now, end] = [steps.now, steps.end].map(format);
-    if now == end {
-        return format!("{now} now");
-    }
-    format!("{now} now, {bound} {end} {when}")
-}
-
-/// Prints the first `rows` of the Services, and counts the rest by action.
-fn table(out: &mut impl Write, services: &[ServiceAction], rows: usize) -> io::Result<()> {
-    let (shown, rest) = services.split_at(rows.min(services.len()));
-    writeln!(out)?;
-    let names = Column::left("NAMESPACE/NAME").overflow(Overflow::Shorten);
-    let actions = Column::left("ACTION OR REASON").overflow(Overflow::Wrap);
-    Table::of(shown)
-        .with(names, ServiceAction::key)
-        .with(Column::right("SHARE"), |it| words::share(Some(it.share)))
-        .with(Column::left("IN ZONE"), in_zone)
-        .with(actions, action_or_reason)
-        .print(out, render::width())?;
-    if rest.is_empty() {
-        return Ok(());
-    }
-
-    let mut by_action: BTreeMap<Action, usize> = BTreeMap::new();
-    for service in rest {
-        *by_action.entry(service.action).or_default() += 1;
-    }
-    let counts = by_action
-        .iter()
-        .map(|(action, count)| format!("{count} {action}"));
-    let counts = counts.collect::<Vec<_>>().join(", ");
-    render::wrapped(
-        out,
-        render::PLAIN,
-        &format!("{} more: {counts}.", rest.len()),
-    )
-}
-
-fn action_or_reason(service: &ServiceAction) -> Cell {
-    let (style, mut text) = match service.action {
-        Action::None => (render::DIM, service.reason.to_string()),
-        action => (render::CYAN, action.to_string()),
-    };
-    if service
-        .bypass
-        .as_ref()
-        .is_some_and(|it| *it != service.reason)
-    {
-        text.push_str("; may bypass hints");
-    }
-    Cell::styled(style, text)
-}
-
-/// From now to the end.
-fn in_zone(service: &ServiceAction) -> String {
-    let steps = service.in_zone;
-    render::change(steps.map(|it| it.now), steps.map(|it| it.end), words::share)
-}
-
-fn print_caveats(out: &mut impl Write, caveats: &[String], shown: usize) -> io::Result<()> {
+pub(super) fn print_caveats(out: &mut impl Write, caveats: &[String]) -> io::Result<()> {
     if !caveats.is_empty() {
         writeln!(out)?;
     }
-    for caveat in &caveats[..shown] {
+    for caveat in caveats {
         let parts = caveat.split(' ').map(fit_in_line);
         render::wrapped(out, render::YELLOW, &parts.collect::<Vec<_>>().join(" "))?;
-    }
-    if shown < caveats.len() {
-        let more = words::count(caveats.len() - shown, "more caveat");
-        render::wrapped(out, render::YELLOW, &format!("-o json has {more}."))?;
     }
     Ok(())
 }

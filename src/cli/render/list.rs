@@ -290,7 +290,7 @@ pub(in crate::cli) fn gain_totals(
 }
 
 /// Prints the table of [`gains`]. If bytes and savings do not fit, they get a line of their own.
-pub(in crate::cli) fn gain_rows(
+fn gain_rows(
     out: &mut impl Write,
     rows: &[ServiceRow],
     moves: Moves,

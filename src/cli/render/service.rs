@@ -46,7 +46,14 @@ pub(in crate::cli) fn service(
         cause_and_figures(out, service)?;
         advice(out, service)?;
     }
-    notes(out, &service.notes, Indent::BLOCK)?;
+    // The message of `recommend` has the finding that rules an action out.
+    let mut findings = service.notes.clone();
+    if let Some(recommended) = recommended_of_record(service)
+        && !is_cluster_wide
+    {
+        findings.retain(|it| !recommended.message.contains(it));
+    }
+    notes(out, &findings, Indent::BLOCK)?;
     if let Some(if_down) = &service.if_down {
         paragraph(out, DIM, Indent::BLOCK, &if_down.message)?;
     }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use super::stages::stages;
 use super::{BOLD, PLAIN, RED, YELLOW, lines, measured, traffic, wrapped};
-use zonewise_core::internal::{bypass_caveat, command_totals, totals_if_followed};
+use zonewise_core::internal::bypass_caveat;
 use zonewise_core::load::MARGIN;
 use zonewise_core::report::{Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals};
 use zonewise_core::words::{self, share};
@@ -45,33 +45,33 @@ pub(super) fn headline(
         };
         lines(out, style, &overloads(measured, uneven), width)?;
     }
-    if let Some(traffic) = &totals.traffic {
-        for text in traffic::money(traffic, savings) {
-            lines(out, BOLD, &text, width)?;
-        }
+    if let Some(traffic) = &totals.traffic
+        && let Some(text) = traffic::money(traffic, savings)
+    {
+        lines(out, BOLD, &text, width)?;
     }
     Ok(())
 }
 
-/// Prints the other end of the traffic in zone, if some traffic of the `rows` may bypass hints.
-pub(in crate::cli) fn if_followed<'a>(
+/// Names the `rows` whose hints the totals leave out, because their traffic may bypass them.
+pub(in crate::cli) fn bypassed<'a>(
     out: &mut impl Write,
-    rows: impl Iterator<Item = &'a ServiceRow> + Clone,
+    rows: impl Iterator<Item = &'a ServiceRow>,
 ) -> io::Result<()> {
-    let followed = in_zone(&totals_if_followed(rows.clone()));
-    if followed == in_zone(&command_totals(rows.clone())) {
+    let mut names = BTreeSet::new();
+    for row in rows.filter(|row| bypass_caveat(row).is_some()) {
+        let [now, after, unhinted] =
+            [row.now, row.after, row.without_hints].map(|it| share(it.in_zone_share));
+        if now != unhinted || after != unhinted {
+            names.insert(row.key());
+        }
+    }
+    if names.is_empty() {
         return Ok(());
     }
-    let Some((_, figures)) = followed else {
-        return Ok(());
-    };
-    let bypassed = rows.filter(|row| bypass_caveat(row).is_some());
-    let names: BTreeSet<String> = bypassed.map(ServiceRow::key).collect();
-    let names = words::printable(&words::short_list(&Vec::from_iter(names)));
-    let text = format!(
-        "The traffic of {names} may bypass hints, so the totals count it as without them. In zone \
-         if it follows them: {figures}. For more, name such a Service to zonewise recommend."
-    );
+    let names = words::short_list(&Vec::from_iter(names));
+    let text =
+        format!("The traffic of {names} may bypass hints, so the totals count it as without them.");
     wrapped(out, YELLOW, &text)
 }
 
@@ -80,7 +80,7 @@ pub(in crate::cli) fn if_followed<'a>(
 fn in_zone(totals: &Totals) -> Option<(&'static str, String)> {
     let format = |fraction| share(Some(fraction));
     if let Some(traffic) = totals.traffic
-        && let Some(shares) = stages(traffic.in_zone_share, "possible", format)
+        && let Some(shares) = stages(traffic.in_zone_share, format)
     {
         return Some(("Traffic in zone, by bytes", shares));
     }
@@ -88,10 +88,9 @@ fn in_zone(totals: &Totals) -> Option<(&'static str, String)> {
         without_hints: totals.without_hints.in_zone_share,
         now: totals.now.in_zone_share,
         after: totals.after.in_zone_share,
-        with_overlap: totals.with_overlap.in_zone_share,
-        possible: totals.possible.in_zone_share,
+        ..Stages::default()
     };
-    let shares = stages(by_endpoints, "possible", format)?;
+    let shares = stages(by_endpoints, format)?;
     Some(("Traffic in zone", shares))
 }
 

@@ -145,52 +145,33 @@ pub(super) fn caveats(traffic: &TrafficReport) -> Vec<String> {
 }
 
 /// The figure in dollars. `None` if it rounds to zero cents.
-pub(super) fn amount(figure: Option<f64>) -> Option<String> {
+pub(in crate::cli) fn amount(figure: Option<f64>) -> Option<String> {
     figure.filter(|figure| figure.abs() >= 0.005).map(dollars)
 }
 
 fn cost_line(costs: Stages) -> Option<String> {
     let format = |cost| amount(Some(cost)).unwrap_or_else(|| "$0".to_owned());
-    // A cost that is called possible would read as a saving.
-    let costs = stages(costs, "with all advice", format)?;
+    let costs = stages(costs, format)?;
     Some(format!("Cost a month: {costs}"))
 }
 
-/// The fall of the cost from now, and the part of it that needs moved pods. `None` unless it falls.
-fn saving_line(costs: Stages) -> Option<String> {
-    let saving = costs.saving().filter(|saving| *saving > 0.0)?;
-    let all = amount(Some(saving))?;
-    // If Overlap alone costs more than today, moving pods saves more than the total. The part is capped at the total.
-    let by_moving = (costs.with_overlap? - costs.possible?).min(saving);
-    let part = match amount(Some(by_moving)) {
-        None => String::new(),
-        Some(part) if part == all => ", all of it by moving pods".to_owned(),
-        Some(part) => format!(", {part} of it by moving pods"),
-    };
-    Some(format!("Possible saving: {all} a month{part}"))
-}
-
-/// The lines of the totals: what the traffic costs, and what can be saved. At a price of zero, there are only bytes.
-pub(super) fn money(totals: &TrafficTotals, savings: Savings) -> Vec<String> {
+/// The line of the totals: what the traffic costs, and what its hints save. At a price of zero,
+/// there are only bytes.
+pub(super) fn money(totals: &TrafficTotals, savings: Savings) -> Option<String> {
     if totals.price_per_gb <= 0.0 {
         // The sum is no upper bound if some pods have no counter.
         let is_bound = totals.upper_bound && totals.partial == 0;
-        return vec![format!(
+        return Some(format!(
             "Bytes: {}",
             bytes(totals.bytes_per_second, is_bound)
-        )];
+        ));
     }
     // `present_saving` compares with no hints, so the line of costs leaves that stage out.
     let costs = Stages {
         without_hints: None,
         ..totals.monthly_cost
     };
-    let mut lines = Vec::new();
-    if let Some(line) = cost_line(costs) {
-        lines.push(line + &present_saving(totals, savings));
-    }
-    lines.extend(possible_saving(totals, savings));
-    lines
+    Some(cost_line(costs)? + &present_saving(totals, savings))
 }
 
 /// The clauses that say what the stored hints save, and how much of that is due to zonewise. They continue a line.
@@ -226,42 +207,24 @@ fn present_saving(totals: &TrafficTotals, savings: Savings) -> String {
     clauses.concat()
 }
 
-fn possible_saving(totals: &TrafficTotals, savings: Savings) -> Option<String> {
-    const BYPASS: &str = "where traffic may bypass hints";
-    let doubted = amount(savings.doubted_saving);
-    match (saving_line(totals.monthly_cost), doubted) {
-        (Some(line), Some(doubted)) => Some(format!("{line}; maybe {doubted} more {BYPASS}")),
-        (None, Some(doubted)) => Some(format!(
-            "Possible saving: maybe {doubted} a month, {BYPASS}"
-        )),
-        (line, None) => line,
-    }
+/// Whether an `upper` estimate of some dollars is worth showing. The usual `estimate` of a total
+/// can be off by a fifth anyway.
+pub(in crate::cli) fn is_much_more(upper: f64, estimate: f64) -> bool {
+    upper - estimate > 0.2 * estimate.abs()
 }
 
-/// Prints the `figures` by the upper estimate of the bytes, which is higher for the Services `names`.
+/// Prints the `cost` by the upper estimate of the bytes, which is higher for the Services `names`.
 pub(in crate::cli) fn upper_estimate(
     out: &mut impl Write,
-    figures: &str,
+    cost: &str,
     names: &[impl AsRef<str>],
 ) -> io::Result<()> {
-    if names.is_empty() {
-        return Ok(());
-    }
     let text = format!(
         "Counters don't show whether the large answers of {} stay in the cluster; --traffic-query \
-         does. Gains rank as if they do. {figures}.",
-        words::printable(&words::short_list(names))
+         does. If they do, a month costs {cost}.",
+        words::short_list(names)
     );
     wrapped(out, YELLOW, &text)
-}
-
-/// The costs of `explain` by the upper estimate. `None` without a price.
-pub(in crate::cli) fn upper_costs(totals: &TrafficTotals) -> Option<String> {
-    if totals.price_per_gb <= 0.0 {
-        return None;
-    }
-    let costs = stages(totals.monthly_cost, "with all advice", dollars)?;
-    Some(format!("The cost a month is then {costs}"))
 }
 
 /// Says how the figures come about, and which bytes they lack.
@@ -301,7 +264,7 @@ pub(in crate::cli) fn method(
     lines(out, style, &sentences.join(" "), list_width())
 }
 
-/// Prints the bytes, the cost and the possible saving in the long form of a Service.
+/// Prints the bytes and the cost in the long form of a Service.
 pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
     let Some(traffic) = row.traffic.as_deref() else {
@@ -316,18 +279,6 @@ pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Resu
     if cost(row).is_some()
         && let Some(line) = cost_line(costs)
     {
-        print(line)?;
-    }
-    if !row.would_gain() {
-        return Ok(());
-    }
-    let line = match row.cost_if_followed() {
-        Some(_) => {
-            saved(row, Stages::saving).map(|saving| format!("Possible saving: {saving} a month"))
-        }
-        None => saving_line(costs),
-    };
-    if let Some(line) = line {
         print(line)?;
     }
     Ok(())

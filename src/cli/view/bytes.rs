@@ -19,6 +19,7 @@ use zonewise_core::report::{
     Price, Savings, ServiceRow, Stages, Totals, TrafficTable, TrafficTotals, kubernetes_in_zone,
 };
 use zonewise_core::settings::Settings;
+use zonewise_core::words;
 
 pub(in crate::cli) fn sources(
     args: &PrometheusArgs,
@@ -160,9 +161,12 @@ impl ByteStatus {
         let Some(traffic) = &totals.traffic else {
             return Ok(());
         };
-        if let Some(figures) = self.upper_totals.as_ref().and_then(render::upper_costs) {
+        if let Some(estimate) = traffic.monthly_cost.now
+            && let Some(upper) = self.upper_totals.and_then(|it| it.monthly_cost.now)
+            && render::is_much_more(upper, estimate)
+        {
             let names: Vec<_> = self.upper_monthly_cost.keys().collect();
-            render::upper_estimate(out, &figures, &names)?;
+            render::upper_estimate(out, &format!("{} now", words::dollars(upper)), &names)?;
         }
         render::traffic_method(out, traffic, self.price_source.as_deref())
     }

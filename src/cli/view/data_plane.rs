@@ -25,11 +25,16 @@ pub(in crate::cli) enum Interest {
 
 impl Detection {
     pub(super) fn platform(&self, kubelet: Option<Version>, is_from_files: bool) -> Platform {
-        Platform {
+        let mut platform = Platform {
             field: self.same_zone_field(kubelet),
-            refuses_unnamed_zones: self.0.as_ref().is_ok_and(|it| it.refuses_unnamed_zones),
             is_from_files,
+            ..Platform::default()
+        };
+        if let Ok(guess) = &self.0 {
+            platform.refuses_unnamed_zones = guess.refuses_unnamed_zones;
+            platform.broken_connections = guess.broken_connections;
         }
+        platform
     }
 
     /// The value of `trafficDistribution` that keeps traffic in its zone, if there is one. No API

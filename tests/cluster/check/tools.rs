@@ -337,12 +337,10 @@ pub async fn the_recipes_for_helm_work_and_can_be_undone() {
     };
     let [script] = recipes("With kubectl");
     let [undo_script] = recipes("Undo");
-    let [force, post_renderer, upgrade] = recipes("With Helm");
+    let [force] = recipes("With Helm");
+    let upgrade = force.replace(" --force-conflicts", "");
     write_chart(web.clone());
     assert_eq!(after("helm install web ./chart -n shop"), "web=");
-
-    assert_eq!(after(&post_renderer), "web=true +");
-    assert_eq!(after(&upgrade), "web=");
 
     assert_eq!(after(&script), "web=true +");
     write_chart(web.clone().labelled("version", "2"));

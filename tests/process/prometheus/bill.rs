@@ -309,9 +309,9 @@ fn the_list_marks_doubted_savings_and_warns_of_a_loss() {
     };
     let mut objects = company.objects("aws");
     let text = print(&objects);
-    // The gateway's row, and the footer.
-    assert_eq!(text.matches("maybe $350").count(), 2, "{text}");
-    assert_eq!(text.matches("maybe").count(), 2, "{text}");
+    // Only the gateway's row has such a saving.
+    assert!(text.contains("maybe $350"), "{text}");
+    assert_eq!(text.matches("maybe").count(), 1, "{text}");
     assert!(
         text.contains("$701 now") && !text.contains("with pending hints"),
         "{text}"

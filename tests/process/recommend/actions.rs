@@ -520,4 +520,23 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
     let dollars = |key: &str| totals["monthlyCost"][key].as_f64().unwrap();
     assert!((dollars("now") / cost - 1.0).abs() < 0.01, "{totals}");
     assert!((dollars("end") / cost - 0.25).abs() < 0.01, "{totals}");
+
+    // Half of 18 and of 6 MB/s count, and two thirds of those cross zones.
+    let text = output(&folder, &format!("--prometheus-url {}", prometheus.url()));
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in [
+        "shop/peaky $315 $315 33% → 100% Overlap",
+        "shop/busy 1 $105 too busy",
+        "$420 now; these changes save up to $315.",
+    ] {
+        assert!(text.contains(part), "{part} in {text}");
+    }
+    let list = folder.run(&format!(
+        "explain -A -o wide -f a --prometheus-url {}",
+        prometheus.url()
+    ));
+    for forecast in ["ossible", "all advice", "$105 "] {
+        let totals = stdout(&list).split_once("Traffic in zone").unwrap().1;
+        assert!(!totals.contains(forecast), "{totals}");
+    }
 }

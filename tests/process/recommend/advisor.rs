@@ -53,6 +53,7 @@ fn compare(run: impl Fn(&str) -> String) -> BTreeSet<String> {
         for other_advice in ["use Overlap", "Overlap would take", "with Overlap would"] {
             assert!(!long.contains(other_advice), "{long}");
         }
+        assert!(!long.contains(&format!("explain {service}")), "{long}");
         actions.insert(action.to_owned());
     }
     actions
@@ -137,10 +138,7 @@ async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() 
                 return;
             }
             let list = run("explain -A");
-            assert!(
-                list.contains("possible: zonewise recommend shop/web"),
-                "{list}"
-            );
+            assert!(list.contains("may gain: see zonewise recommend"), "{list}");
         };
         tokio::task::spawn_blocking(check).await.unwrap();
     }
@@ -152,7 +150,7 @@ fn without_a_sample_the_long_form_keeps_its_command_and_names_recommend() {
     objects.retain(|it| it["kind"] != "PodMetrics");
     let folder = cluster(&objects, &[]);
     let list = folder.run("explain -A -f a");
-    assert!(stdout(&list).contains("100% in zone is possible: zonewise recommend shop/web"));
+    assert!(stdout(&list).contains("may gain: see zonewise recommend"));
     assert!(!stdout(&list).contains("Overlap"), "{list:?}");
     let long = folder.run("explain shop/web -f a");
     for command in ["kubectl annotate", "zonewise recommend -f a shop/web"] {
@@ -177,10 +175,7 @@ fn flags_that_recommend_lacks_never_change_its_action() {
     for (flag, printed) in [
         ("--mode=Observe", "recommend: PreferSameZone"),
         ("--overload-threshold=0.5", "recommend: PreferSameZone"),
-        (
-            "--capacity=nodes",
-            "is possible: zonewise recommend shop/web",
-        ),
+        ("--capacity=nodes", "may gain: see zonewise recommend"),
     ] {
         let list = folder.run(&format!("explain -A -f a {flag}"));
         assert!(stdout(&list).contains(printed), "{list:?}");

@@ -76,7 +76,13 @@ fn guessed(web: &Workload) -> Vec<(&'static str, Vec<Value>)> {
             "http": [{"route": [{"destination": {"host": "web"}}]}],
         },
     });
+    let nginx = json!({
+        "apiVersion": "k8s.nginx.org/v1", "kind": "VirtualServer",
+        "metadata": {"name": "front", "namespace": "shop"},
+        "spec": {"upstreams": [{"name": "one", "service": "web"}]},
+    });
     vec![
+        ("VirtualServer", beside(vec![nginx])),
         ("Ingress", beside(vec![ingress("web")])),
         ("VirtualService", beside(vec![gateway])),
         (
@@ -122,7 +128,7 @@ fn a_sign_counts_as_no_hints_in_both_commands_whatever_the_service_has() {
         assert_eq!(steps(&totals["inZone"]), ["33"; 3], "{sign}");
         assert_eq!(steps(&totals["inZoneIfFollowed"]), ["100"; 3], "{sign}");
         let text = output(&folder, "");
-        assert!(text.contains("follows them: 100% now"), "{sign}: {text}");
+        assert!(text.contains("Traffic in zone: 33% now."), "{sign}: {text}");
 
         let report = folder.report("-f a");
         let percent = |figures: &Value| (100.0 * figures["inZoneShare"].as_f64().unwrap()).round();
@@ -130,7 +136,7 @@ fn a_sign_counts_as_no_hints_in_both_commands_whatever_the_service_has() {
         assert_eq!(format!("{figures:?}"), "[33.0, 100.0]", "{sign}");
         let list = folder.run("explain -A -f a");
         let list = stdout(&list).replace('\n', " ");
-        assert!(list.contains("follows them: 100% now"), "{sign}: {list}");
+        assert!(list.contains("shop/web may bypass hints"), "{sign}: {list}");
     }
 }
 
@@ -169,10 +175,10 @@ fn a_name_overrules_a_guess_and_its_annotation_makes_the_traffic_count() {
 fn a_name_overrules_a_port_and_a_claim() {
     let web = quiet("shop/web");
     let claim = json!({"spec": {"resourceClaims": [{"name": "device"}]}});
-    let grpc = json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}});
+    let redis = json!({"spec": {"ports": [{"name": "redis", "port": 80}]}});
     for objects in [
         patched(&web, "Pod", &claim),
-        patched(&web, "Service", &grpc),
+        patched(&web, "Service", &redis),
     ] {
         let folder = cluster(&objects, &[]);
         assert_eq!(recommend(&folder, "")["services"][0]["action"], "None");

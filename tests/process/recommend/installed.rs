@@ -1,7 +1,6 @@
 //! What an API server and an installation change.
 
 use super::actions::EVEN_WEIGHTS;
-use super::report::commands;
 use super::*;
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
@@ -95,34 +94,46 @@ async fn an_unknown_setting_asks_for_no_flag_that_the_command_lacks() {
 }
 
 #[tokio::test]
-async fn the_commands_begin_with_what_the_installation_lacks() {
+async fn the_report_links_to_the_installation_only_if_that_is_missing() {
     let server = || serving(&[quiet("shop/web")]);
-    let first = |report: &str| commands(report).remove(0);
     let missing = ask(server().with_list(DEPLOYMENTS, &[]), "table").await;
-    assert!(first(&missing).contains("--pre"), "{missing}");
-    assert!(missing.contains("--kube-apiserver"), "{missing}");
-
-    let down = ask(installed_with(server(), &[], 0), "table").await;
-    assert!(first(&down).starts_with("zonewise check"), "{down}");
-    for (flags, value) in [
-        (["--mode=Observe"], Some("mode=Active")),
-        (["--measure-load=false"], Some("measureLoad=true")),
-        (["--measure-load=true"], None),
-    ] {
-        let report = ask(installed_with(server(), &flags, 1), "table").await;
-        assert!(first(&report).contains("-o kubectl"), "{report}");
-        assert_eq!(report.contains("upgrade"), value.is_some(), "{report}");
-        assert!(report.contains(value.unwrap_or_default()), "{report}");
-    }
+    assert!(missing.contains("docs/installation.md"), "{missing}");
+    let installed = ask(installed_with(server(), &[], 1), "table").await;
+    assert!(!installed.contains("install"), "{installed}");
 }
 
 #[tokio::test]
-async fn an_outage_shows_even_if_no_service_gets_an_action() {
-    for (ready, is_down) in [(0, true), (1, false)] {
-        let server = serving(&[quiet("shop/web").annotated(TOPOLOGY_MODE, "Disabled")]);
-        let report = ask(installed_with(server, &[], ready), "table").await;
-        assert!(report.contains("No Service gets an action"), "{report}");
-        assert_eq!(report.contains("can't change hints"), is_down, "{report}");
+async fn every_output_says_if_zonewise_can_not_act() {
+    let opted_out = quiet("shop/web").annotated(TOPOLOGY_MODE, "Disabled");
+    for (web, flag, ready, remedy) in [
+        (
+            quiet("shop/web"),
+            "--mode=Active",
+            0,
+            Some("zonewise check"),
+        ),
+        (opted_out, "--mode=Active", 0, Some("zonewise check")),
+        (quiet("shop/web"), "--mode=Off", 1, Some("mode=Active")),
+        (quiet("shop/web"), "--mode=Observe", 1, Some("mode=Active")),
+        (
+            quiet("shop/web"),
+            "--measure-load=false",
+            1,
+            Some("measureLoad=true"),
+        ),
+        (quiet("shop/web"), "--mode=Active", 1, None),
+    ] {
+        for format in ["table", "json", "kubectl", "kustomize"] {
+            let server = serving(std::slice::from_ref(&web));
+            let output = run(installed_with(server, &[flag], ready), format).await;
+            let text = [stdout(&output), stderr(&output)]
+                .concat()
+                .replace('\n', " ");
+            match remedy {
+                Some(remedy) => assert!(text.contains(remedy), "{flag} {format}: {text}"),
+                None => assert!(!text.contains("can't change hints"), "{format}: {text}"),
+            }
+        }
     }
 }
 

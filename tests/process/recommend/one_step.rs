@@ -25,9 +25,11 @@ fn with_four_cores(workload: &Workload) -> Folder {
 fn overlap_is_one_annotation_and_gains_only_if_a_step_is_safe() {
     for (pods, millicores, end) in [
         (TWO_EACH, 450, "100"),
-        // Five of six pods would be at 89 % and at 91 %.
-        (TWO_EACH, 740, "100"),
-        (TWO_EACH, 760, "33"),
+        // Five of six pods would be at 88 % and at 89 %, and the first step needs a reserve.
+        (TWO_EACH, 730, "100"),
+        (TWO_EACH, 740, "33"),
+        // The usual plan for seven pods is uneven, so only the wider steps are safe.
+        ([3, 2, 2], 710, "58"),
         (TWO_EACH, 1000, "33"),
         ([1; 3], 550, "100"),
         ([1; 3], 650, "33"),
@@ -39,6 +41,51 @@ fn overlap_is_one_annotation_and_gains_only_if_a_step_is_safe() {
         assert_eq!(advice["change"], change, "{advice}");
         assert_eq!(steps(&advice["inZone"]), ["33", end, end], "{advice}");
         assert_eq!(message(&advice).contains("no gain"), end == "33");
+    }
+}
+
+/// The objects of `web`, whose pods changed in the second before their samples ended.
+fn just_changed(mut web: Workload) -> Vec<Value> {
+    let key = "endpoints.kubernetes.io/last-change-trigger-time";
+    web.annotations[key] = json!("2026-01-01T00:59:59Z");
+    web.objects()
+}
+
+#[test]
+fn pods_that_have_just_changed_get_the_safe_start_in_the_last_row_without_a_saving() {
+    let large = Workload::new("shop/large", [4; 3], 450);
+    let folder = cluster(&just_changed(large), &[quiet("shop/small")]);
+    let report = recommend(&folder, "");
+    assert_eq!(outcomes(&report), "large=Overlap, small=PreferSameZone");
+    let advice = &report["services"][0];
+    assert_eq!(
+        advice["change"],
+        json!({"annotations": {TOPOLOGY_MODE: OVERLAP}})
+    );
+    assert_eq!(steps(&advice["inZone"]), ["33"; 3]);
+    let text = output(&folder, "");
+    assert!(text.find("shop/small") < text.find("shop/large"), "{text}");
+}
+
+#[test]
+fn pods_that_have_just_changed_get_nothing_unless_the_start_is_known_to_be_safe() {
+    let web = || just_changed(loaded("shop/web"));
+    let without = |kind: &str| {
+        let mut objects = web();
+        objects.retain(|it| it["kind"] != kind);
+        cluster(&objects, &[])
+    };
+    let in_regions = nodes(EQUAL_ZONES).into_iter().zip(["east", "east", "west"]);
+    let in_regions =
+        in_regions.map(|(it, region)| it.labelled("topology.kubernetes.io/region", region));
+    let in_regions: Vec<_> = in_regions.chain(web()).collect();
+    for folder in [
+        without("PodMetrics"),
+        without("Pod"),
+        cluster(&just_changed(without_start(loaded("shop/web"))), &[]),
+        Folder::with("a", dump(&in_regions, &[])),
+    ] {
+        assert_eq!(outcomes(&recommend(&folder, "")), "web=not enough data");
     }
 }
 

@@ -1,29 +1,53 @@
 //! What people read, and the commands that they paste.
 
-use std::process::Command;
+use std::process::{Command, Output};
 
+use super::actions::EVEN_WEIGHTS;
 use super::*;
 use crate::program::{binary, unconfigured};
 
 /// The indented commands of a report, each on one line.
 pub(super) fn commands(report: &str) -> Vec<String> {
-    let joined = report.replace(" \\\n    ", " ");
-    let is_command = |line: &&str| {
-        let program = line.split(' ').next().unwrap();
-        ["zonewise", "make", "helm", "sh"].contains(&program)
-    };
+    let joined = report.replace(" \\\n    ", " ").replace("&&\n ", "&&");
+    let is_command = |line: &&str| line.starts_with("zonewise ") || line.starts_with("(set -C");
     let indented = joined.lines().filter_map(|line| line.strip_prefix("  "));
     indented.filter(is_command).map(str::to_owned).collect()
 }
 
-fn shell(folder: &Folder, line: &str) -> bool {
-    let line = line.replacen("zonewise", "\"$0\"", 1);
+/// Runs the `line` in a shell whose `kubectl` only adds its arguments to the file `calls`.
+pub(super) fn paste(folder: &Folder, line: &str) -> Output {
+    let kubectl = folder.add("bin/kubectl", "#!/bin/sh\necho \"$*\" | tee -a calls\n");
+    let mode = std::os::unix::fs::PermissionsExt::from_mode(0o755);
+    std::fs::set_permissions(kubectl, mode).unwrap();
+    let line = format!(
+        "PATH=$PWD/bin:$PATH; {}",
+        line.replacen("zonewise", "\"$0\"", 1)
+    );
     let mut shell = unconfigured(Command::new("sh"));
     shell
         .current_dir(&folder.0)
         .args(["-c", &line])
         .arg(binary());
-    shell.output().unwrap().status.success()
+    shell.output().unwrap()
+}
+
+fn shell(folder: &Folder, line: &str) -> bool {
+    paste(folder, line).status.success()
+}
+
+/// The example of `--help` that has this `word`, for the cluster in the file `a`.
+fn example(word: &str) -> String {
+    let help = output(&cluster(&[], &[]), "--help");
+    let (_, examples) = help.split_once("Examples:").unwrap();
+    let line = examples.lines().find(|it| it.contains(word)).unwrap();
+    line.replace("zonewise recommend", "zonewise recommend -f a")
+}
+
+/// The words of the line that begins with `start`.
+fn row(report: &str, start: &str) -> String {
+    let line = report.lines().find(|it| it.starts_with(start));
+    let words: Vec<_> = line.unwrap_or_default().split_whitespace().collect();
+    words.join(" ")
 }
 
 #[test]
@@ -44,64 +68,94 @@ fn the_totals_weigh_each_service_by_the_cpu_of_its_pods() {
     // busy stays at a third, because no step is safe.
     assert_eq!(steps(&report["totals"]["inZone"]), ["33", "60", "60"]);
     let text = output(&cluster(&[], &workloads), "");
-    let head = "Traffic in zone: 33% now, up to 60% with these changes.\n";
-    assert!(text.starts_with(head), "{text}");
+    let total = "Traffic in zone: 33% now, up to 60% with these changes.";
+    assert_eq!(row(&text, "Traffic in zone"), total, "{text}");
 }
 
 #[test]
-fn the_report_fits_a_screen_for_any_cluster() {
-    let long = "x".repeat(58);
+fn every_change_has_a_row_and_the_other_services_one_for_each_reason() {
     let owned = json!({"metadata": {"ownerReferences": [{"controller": true}]}});
-    let local = json!({"spec": {"type": "LoadBalancer", "externalTrafficPolicy": "Local"}});
-    let mut objects = nodes(EQUAL_ZONES);
+    let grpc = json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}});
+    // The largest Service gains nothing at its load.
+    let mut workloads = vec![Workload::new("shop/change-hot", [9; 3], 950)];
     for number in 0..60 {
-        let key = format!("{long}-{:04}/{long}-{number:04}", number % 7);
-        let workload = match number % 4 {
-            0 => quiet(&key),
-            1 => loaded(&key),
-            2 => loaded(&key).merged(&owned),
-            _ => Workload::new(&key, [9; 3], 400).merged(&local),
-        };
-        objects.extend(workload.objects());
+        let key = |kind| format!("shop/{kind}-{number:02}");
+        workloads.push(match number % 3 {
+            0 => Workload::new(&key("change"), TWO_EACH, 100 + number),
+            1 => loaded(&key("owned")).merged(&owned),
+            _ => loaded(&key("grpc")).merged(&grpc),
+        });
     }
-    for pod in objects.iter_mut().filter(|it| it["kind"] == "Pod") {
-        pod["spec"]["containers"][0]["resources"] = json!({});
-    }
-    let folder = Folder::with("a", dump(&objects, &[]));
-    let report = output(
-        &folder,
-        "--prometheus-url http://127.0.0.1:1 --prometheus-match a=~b|c",
+    let report = output(&cluster(&[], &workloads), "");
+    let names = report
+        .lines()
+        .filter_map(|it| it.strip_prefix("shop/change-"));
+    let names: Vec<_> = names.map(|it| it.split(' ').next().unwrap()).collect();
+    let mut expected: Vec<_> = (0..20).rev().map(|it| format!("{:02}", 3 * it)).collect();
+    expected.push("hot".to_owned());
+    assert_eq!(names, expected);
+
+    assert_eq!(
+        row(&report, "shop/owned"),
+        "shop/owned-01 20 36% a controller owns it"
     );
-    assert!(report.lines().count() <= 40, "{report}");
+    let of_grpc = row(&report, "shop/grpc");
+    assert!(of_grpc.starts_with("shop/grpc-02 20 36% open connections; could help: a limit"));
     assert!(
-        report.lines().all(|line| line.chars().count() <= 80),
+        report.lines().all(|it| it.chars().count() <= 80),
         "{report}"
     );
-    assert!(report.contains("57 more: "), "{report}");
+    // The totals and the next step stay on the screen.
+    let (_, end) = report.split_once("Traffic in zone").unwrap();
+    assert!(end.lines().count() < 12, "{end}");
+    assert_eq!(report.matches("renew their connections").count(), 1);
 }
 
 #[test]
-fn a_name_gets_the_figures_behind_its_action() {
-    let folder = cluster(
-        &[],
-        &[without_start(loaded("shop/web")), quiet("shop/other")],
-    );
-    let report = output(&folder, "web");
-    for figure in ["135%", "66%", "68%"] {
-        assert!(report.contains(figure), "{figure} in {report}");
+fn the_report_says_that_a_service_is_done_or_starting() {
+    let done = quiet("shop/web")
+        .in_same_zone()
+        .annotated(SAFETY_NET, "true");
+    let starting = loaded("shop/web").annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
+    let starting = starting
+        .with_even_hints()
+        .storing(EVEN_WEIGHTS, "spread=100,cause=start");
+    for (web, state) in [
+        (done, "1 Service are as they should be"),
+        (starting, "zonewise is starting 1 Service"),
+        (Workload::new("shop/web", [1, 0, 0], 100), "no safe change"),
+    ] {
+        let report = output(&cluster(&[], &[web]), "");
+        assert!(report.contains(state), "{report}");
+        assert_eq!(commands(&report), [""; 0]);
     }
-    assert!(!report.contains("shop/other"), "{report}");
-    assert_eq!(
-        commands(&report).last().unwrap(),
-        "zonewise recommend -f a web"
-    );
 }
 
 #[test]
-fn the_printed_command_replaces_the_file_only_on_success() {
+fn no_printed_command_overwrites_an_earlier_script() {
+    let cluster = || cluster(&[], &[quiet("shop/web")]);
+    for command in [
+        commands(&output(&cluster(), "")).remove(0),
+        example("kubectl"),
+    ] {
+        let folder = cluster();
+        let script = || std::fs::read_to_string(folder.0.path().join("recommended.sh")).unwrap();
+        assert!(shell(&folder, &command), "{command}");
+        let written = script();
+        assert!(written.contains("# undo: "), "{written}");
+
+        folder.add("a", dump(&nodes(EQUAL_ZONES), &[quiet("shop/other")]));
+        assert!(!shell(&folder, &command), "{command}");
+        // A later report names another file.
+        assert!(shell(&folder, &commands(&output(&folder, ""))[0]));
+        assert_eq!(script(), written);
+    }
+}
+
+#[test]
+fn the_example_for_kustomize_replaces_the_file_only_on_success() {
     let folder = cluster(&[], &[quiet("blog/site"), loaded("shop/web")]);
-    let commands = commands(&output(&folder, "-A"));
-    let command = commands.iter().find(|it| it.contains("kustomize")).unwrap();
+    let command = &example("kustomize");
     let file = || std::fs::read_to_string(folder.0.path().join("shop-hints.yaml")).unwrap();
     assert!(shell(&folder, command));
     let written = file();
@@ -165,10 +219,7 @@ fn the_script_and_its_undo_keep_the_context_as_text() {
     let folder = cluster(&[], &[quiet("shop/web")]);
     let script = output(&folder, "--context it's;$(touch${IFS}pwned) -o kubectl");
     let undo = script.replace("# undo: ", "");
-    folder.add(
-        "script",
-        format!("kubectl() {{ echo \"$*\" | tee -a calls; }}\n{undo}"),
-    );
+    folder.add("script", undo);
     assert!(shell(&folder, "sh -e script"));
     assert!(!folder.0.path().join("pwned").exists(), "{script}");
     let calls = std::fs::read_to_string(folder.0.path().join("calls")).unwrap();
@@ -178,40 +229,6 @@ fn the_script_and_its_undo_keep_the_context_as_text() {
         ("--field-manager=zonewise", 2),
     ] {
         assert_eq!(calls.matches(flag).count(), count, "{calls}");
-    }
-}
-
-#[test]
-fn helm_does_not_fall_back_to_the_current_context() {
-    let folder = cluster(&[], &[quiet("shop/web")]);
-    for flag in ["--context", "--cluster", "--user"] {
-        let commands = commands(&output(&folder, &format!("{flag} other")));
-        let helm = commands.iter().find(|it| it.starts_with("helm")).unwrap();
-        assert!(helm.contains("--kube-context"), "{helm}");
-    }
-}
-
-#[test]
-fn the_installation_turns_the_net_on_unless_services_are_selected() {
-    let web = quiet("shop/web").merged(&json!({"metadata": {"labels": {"team": "a"}}}));
-    let folder = cluster(&[], &[web]);
-    for (selection, is_on) in [
-        ("", true),
-        ("-n shop", false),
-        ("web", false),
-        ("-l team=a", false),
-    ] {
-        let commands = commands(&output(&folder, selection));
-        assert_eq!(
-            commands[0].contains("--pre --safety-net"),
-            is_on,
-            "{commands:?}"
-        );
-        assert_eq!(
-            commands[2].contains("safetyNet.enabled=true"),
-            is_on,
-            "{commands:?}"
-        );
     }
 }
 

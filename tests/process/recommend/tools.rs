@@ -67,6 +67,41 @@ async fn each_command_names_the_context_that_was_read() {
     }
 }
 
+#[tokio::test]
+async fn the_script_and_its_undo_read_the_same_kubeconfig_in_another_shell_and_folder() {
+    let server = serving(&[quiet("shop/web")]).start();
+    let folder = Folder::with("it's mine", kubeconfig::on_port(server.port()).to_string());
+    let own = folder.0.path().canonicalize().unwrap().join("it's mine");
+    let own = own.to_str().unwrap();
+    for (variable, flag, expected) in [
+        ("it's mine", "-A", format!("{own} ")),
+        ("/no/file::it's mine", "-A", format!("/no/file:{own} ")),
+        (
+            "other",
+            "--kubeconfig=it's mine",
+            format!("elsewhere {own}"),
+        ),
+    ] {
+        let mut command = crate::program::zonewise();
+        command.current_dir(&folder.0).env("KUBECONFIG", variable);
+        command.args(["recommend", "-okubectl", flag]);
+        let output = tokio::task::spawn_blocking(move || command.output().unwrap());
+        let script = stdout(&output.await.unwrap()).replace("# undo: ", "");
+
+        let kubectl = r#"kubectl() {
+            while [ $# -gt 0 ] && [ "$1" != --kubeconfig ]; do shift; done
+            echo "$KUBECONFIG $2" >&2; echo service/web
+        }"#;
+        let mut shell = unconfigured(Command::new("sh"));
+        shell.current_dir("/").env("KUBECONFIG", "elsewhere");
+        let output = shell
+            .args(["-ec", &format!("{kubectl}\n{script}")])
+            .output();
+        let read: Vec<_> = stderr(output.as_ref().unwrap()).lines().collect();
+        assert_eq!(read, [&*expected; 3], "{script}");
+    }
+}
+
 /// A store in which the pods of `shop/web` use 0.6 cores at each day's peak.
 fn store(warnings: &[&str]) -> FixedServer {
     let peak = json!({"namespace": "shop", "workload": "web", "container": "app"});

@@ -437,10 +437,12 @@ fn the_demo_begins_with_the_rescue_that_the_preview_forecasts() {
 #[test]
 fn the_demo_ends_with_what_recommend_says_about_its_sample() {
     let played = run(&["demo", "--once"]);
-    let (_, end) = assert_success(&played).rsplit_once(":\n").unwrap();
+    let (_, end) = assert_success(&played).rsplit_once("it says:\n").unwrap();
     let report = run(&["recommend", "-f", &repository("examples/demo.yaml")]);
     assert!(end.contains("shop/web"), "{end}");
-    assert!(assert_success(&report).starts_with(end), "{end}");
+    for paragraph in end.split("\n\n") {
+        assert!(assert_success(&report).contains(paragraph), "{end}");
+    }
 }
 
 #[test]

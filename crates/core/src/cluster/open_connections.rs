@@ -25,6 +25,11 @@ const PROTOCOLS: [&str; 31] = [
 
 const HTTP: [&str; 2] = ["http", "https"];
 
+const GRPC: [&str; 2] = ["grpc", "grpcs"];
+
+/// The [`PROTOCOLS`] that carry gRPC.
+const HTTP_2: [&str; 3] = ["h2", "h2c", "http2"];
+
 const ISTIOD_WITH_TLS: i64 = 15012;
 
 const NUMBERS: [i64; 21] = [
@@ -79,6 +84,15 @@ impl Port<'_> {
             }
         }
         NUMBERS.contains(&self.number)
+    }
+
+    /// Whether its name or its `appProtocol` says gRPC, and neither names another protocol.
+    pub fn declares_grpc(&self) -> bool {
+        let says =
+            |words: &[&str]| has_word(self.name, words) || has_word(self.app_protocol, words);
+        let mut others = PROTOCOLS.to_vec();
+        others.retain(|it| !GRPC.contains(it) && !HTTP_2.contains(it));
+        says(&GRPC) && !says(&others)
     }
 
     pub fn declares_http(&self) -> bool {

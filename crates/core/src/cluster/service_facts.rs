@@ -52,10 +52,29 @@ pub(crate) struct ServiceFacts {
     pub follows_hints: bool,
     /// The [`CHANGEABLE`] annotations that the Service has, as they are spelled.
     annotations: Vec<(&'static str, Box<str>)>,
-    /// The first port whose connections stay open.
-    open_port: Option<String>,
+    /// The ports whose connections stay open.
+    open_ports: Vec<OpenPort>,
     /// The names of the ports whose `appProtocol` shows HTTP/1.1. The cached slices lack that field.
     http_ports: Vec<String>,
+}
+
+/// A port whose connections stay open.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct OpenPort {
+    name: String,
+    /// The name, or else the number.
+    label: String,
+    is_grpc: bool,
+}
+
+impl OpenPort {
+    fn of(port: &Port<'_>) -> Self {
+        Self {
+            name: port.name.to_owned(),
+            label: port.label(),
+            is_grpc: port.declares_grpc(),
+        }
+    }
 }
 
 impl ServiceFacts {
@@ -93,21 +112,30 @@ impl ServiceFacts {
             number: port.port.get().copied().unwrap_or_default(),
         };
         if port.stays_open() {
-            self.open_port.get_or_insert_with(|| port.label());
+            self.open_ports.push(OpenPort::of(&port));
         } else if port.declares_http() {
             self.http_ports.push(port.name.to_owned());
         }
     }
 
-    /// The first port whose connections stay open: of the Service, or else of this slice, which has the pods' numbers.
+    /// The first port whose connections stay open, unless the owner has overruled that guess.
     pub fn open_port(&self, slice: &SliceRecord) -> Option<String> {
         if self.follows_hints {
             return None;
         }
-        if self.open_port.is_some() {
-            return self.open_port.clone();
-        }
+        Some(self.all_open_ports(slice).into_iter().next()?.label)
+    }
+
+    /// Whether each port whose connections stay open says gRPC.
+    pub fn keeps_only_grpc_open(&self, slice: &SliceRecord) -> bool {
+        self.all_open_ports(slice).iter().all(|it| it.is_grpc)
+    }
+
+    /// Those of the Service, and then the others of this slice, which has the pods' numbers.
+    fn all_open_ports(&self, slice: &SliceRecord) -> Vec<OpenPort> {
+        let mut all = self.open_ports.clone();
         for (key, number) in slice.ports.iter().zip(slice.port_numbers.iter()) {
+            let is_known = self.open_ports.iter().any(|it| *it.name == *key.name);
             let is_http = self.http_ports.iter().any(|name| **name == *key.name);
             let port = Port {
                 name: &key.name,
@@ -115,11 +143,11 @@ impl ServiceFacts {
                 app_protocol: if is_http { "http" } else { "" },
                 number: *number,
             };
-            if port.stays_open() {
-                return Some(port.label());
+            if !is_known && port.stays_open() {
+                all.push(OpenPort::of(&port));
             }
         }
-        None
+        all
     }
 }
 
@@ -309,7 +337,8 @@ mod tests {
         ] {
             let service = json!({"spec": {"ports": [http, port]}});
             let facts = FullService::deserialize(&service).unwrap().facts;
-            assert_eq!(facts.open_port.as_deref(), expected, "{port}");
+            let label = facts.open_ports.first().map(|it| &*it.label);
+            assert_eq!(label, expected, "{port}");
         }
     }
 

@@ -37,6 +37,7 @@ use std::sync::Arc;
 use self::demand::{AssumedDemand, Clients, MIN_COVERAGE};
 use self::findings::{BUSY_GAIN, DATA_PLANE, Finding, RULES, Severity};
 use self::judge::{ChangeVerdict, Source};
+use self::output::DoubtReport;
 use self::overload::{Overload, overloaded_region};
 use self::propose::{Proposer, may_have_remedy};
 use self::remedy::TradeOff;
@@ -47,7 +48,6 @@ use super::facts::measured::Measured;
 use super::input::recommended::Recommended;
 use super::input::signs::ServiceSigns;
 use super::input::survey::Depth;
-use super::trials::command::quoted;
 use super::trials::dry_run::DryRun;
 use super::trials::figures::ServiceFigures;
 use crate::cluster::byte_rates::ServiceRate;
@@ -62,7 +62,6 @@ use crate::planner::keep::Quality;
 use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLoad;
 use crate::words::count;
-use crate::words::share;
 
 /// What is known about a Service beyond the cache.
 #[derive(Default)]
@@ -613,6 +612,13 @@ impl<'a> Advice<'a> {
         lending::lent(self.run, &self.run.after).is_some()
     }
 
+    /// The sentences of the finding behind a `caveat`.
+    pub fn sentences_of(&self, caveat: &DoubtReport) -> Option<&str> {
+        let mut findings = self.findings.iter();
+        let finding = findings.find(|it| it.rule.summary == caveat.summary)?;
+        Some(&finding.sentence)
+    }
+
     /// The most important finding in a few words.
     pub fn brief_finding(&self) -> Option<&'static str> {
         // A list names a finding about the whole data plane only once.
@@ -657,11 +663,7 @@ impl<'a> Advice<'a> {
             if self.run.overall.reason != Some(Reason::NotOptedIn) {
                 return Some(best.summary());
             }
-            let in_zone = share(Some(best.result().in_zone));
-            let service = quoted(self.run.service);
-            return Some(format!(
-                "{in_zone} in zone is possible: zonewise recommend {service}"
-            ));
+            return Some("may gain: see zonewise recommend".to_owned());
         }
 
         // The share of more pods is left out, because the line is long enough.

@@ -6,6 +6,7 @@
 //! | file | job |
 //! |---|---|
 //! | `choice.rs` | the rules that choose the action for one Service |
+//! | `choice/opt_in.rs` | those among them that give Overlap |
 //! | `verdict.rs` | their result |
 //! | `guess.rs` | what a name overrules |
 //! | `overlap.rs` | the plan under Overlap, and its safe start or starting spread |
@@ -74,6 +75,8 @@ pub struct ServiceAction {
     pub share: f64,
     /// The part of its traffic that stays in zone. `None` if hints don't apply to it.
     pub in_zone: Option<Steps>,
+    /// The dollars a month for its traffic that crosses zones. `None` without bytes.
+    pub monthly_cost: Option<Steps>,
     /// What the action sets and removes.
     pub change: ServiceChange,
     /// Why it has no action, if the report needs that.
@@ -88,9 +91,12 @@ pub struct ServiceAction {
     /// Whether it has its action only because it was named in spite of a guess.
     #[serde(skip)]
     pub overrules_guess: bool,
-    /// Whether it would have such an action if it were named.
+    /// Whether only a guess or an owner keeps it from an action.
     #[serde(skip)]
-    pub needs_name: bool,
+    pub can_be_overruled: bool,
+    /// Whether the gain of its action is unknown, because its pods have just changed.
+    #[serde(skip)]
+    pub lacks_forecast: bool,
     /// Why its traffic counts as without hints, in a few words.
     #[serde(skip)]
     pub bypass: Option<Keyword>,
@@ -100,7 +106,7 @@ pub struct ServiceAction {
     /// Whether its bytes may be far above their estimate.
     #[serde(skip)]
     pub has_upper_estimate: bool,
-    /// The load that the action rests on. A Service without an action has none.
+    /// The load that the safety of the action rests on, if there is one.
     #[serde(skip)]
     load: Option<PeakLoad>,
 }
@@ -109,6 +115,17 @@ impl ServiceAction {
     /// `namespace/name`.
     pub fn key(&self) -> String {
         format!("{}/{}", self.namespace, self.name)
+    }
+
+    /// The part of all traffic that would no longer cross zones in the end.
+    pub fn gain(&self) -> f64 {
+        let gain = self.in_zone.map_or(0.0, |it| it.end - it.now);
+        self.share * gain
+    }
+
+    /// What could lead to a gain although it has no action, in a few words.
+    pub fn remedy(&self) -> Option<&'static str> {
+        verdict::remedy(&self.reason)
     }
 
     /// Whether the action rests on a guess of the pods' CPU capacity.
@@ -149,15 +166,20 @@ impl Recommendation {
         self.changed().next().is_some()
     }
 
-    /// For the Services of the `filter`.
+    /// For the Services of the `filter`. Its names overrule guesses and owners.
     pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
         Self::choose_all(survey, filter, !filter.names.is_empty())
     }
 
-    /// The actions that the Services of the `filter` get without a name, for other reports.
-    pub fn without_names(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
+    /// Like [`Self::new`], but the names only select.
+    pub fn overruling_nothing(survey: &Survey<'_>, filter: &Filter) -> Self {
+        Self::choose_all(survey, filter, false)
+    }
+
+    /// The actions of [`Self::overruling_nothing`], for other reports.
+    pub fn for_reports(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
         let mut all = RecommendedActions::new();
-        for service in Self::choose_all(survey, filter, false).services {
+        for service in Self::overruling_nothing(survey, filter).services {
             let key = service.key();
             let recommended = Recommended {
                 action: service.action.to_string().into(),
@@ -171,7 +193,7 @@ impl Recommendation {
         all
     }
 
-    fn choose_all(survey: &Survey<'_>, filter: &Filter, are_named: bool) -> Self {
+    fn choose_all(survey: &Survey<'_>, filter: &Filter, may_overrule: bool) -> Self {
         let mut survey = *survey;
         // An unknown data plane is a caveat of the whole report, and stops no action.
         if survey.data_plane.ignoring == IgnoringNodes::Unknown {
@@ -181,7 +203,7 @@ impl Recommendation {
         // 1. Choose for each Service by itself.
         let mut choices = Vec::new();
         for name in filter.services(survey.cluster) {
-            choices.extend(choose(&survey, &name, are_named));
+            choices.extend(choose(&survey, &name, may_overrule));
         }
 
         // 2. Put the largest first, because those get the rewrites that the limit allows.
@@ -205,12 +227,13 @@ impl Choice {
     fn finish(self, survey: &Survey<'_>, weights: &Weights) -> ServiceAction {
         let (namespace, name) = split(&self.service);
         let bypass = bypass_caveat(&self.row);
+        let is_of_owner = self.verdict.why_no_action == Some(WhyNoAction::OtherOwner);
         let mut message = self.verdict.message.clone();
         if let Some(bypass) = bypass {
-            message = format!(
-                "{message} The totals count no gain, because {}.",
-                bypass.summary
-            );
+            if bypass.summary != self.verdict.reason {
+                let summary = &bypass.summary;
+                message = format!("{message} The totals count no gain, because {summary}.");
+            }
             // A name would not change the action, so it would write no annotation.
             if bypass.is_guess() && self.if_overruled.is_none() {
                 message =
@@ -219,7 +242,8 @@ impl Choice {
         }
         ServiceAction {
             bypass: bypass.map(|it| it.summary.clone()),
-            needs_name: self.if_overruled.is_some(),
+            can_be_overruled: self.if_overruled.is_some() || is_of_owner,
+            lacks_forecast: self.verdict.lacks_forecast,
             overrules_guess: self.verdict.overrules_guess,
             is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
             has_upper_estimate: self.upper_bytes(survey).is_some(),
@@ -227,6 +251,7 @@ impl Choice {
             name: name.into(),
             share: weights.share(&self),
             in_zone: self.in_zone(),
+            monthly_cost: self.monthly_cost(survey),
             action: self.verdict.action,
             reason: self.verdict.reason,
             message,

@@ -28,6 +28,7 @@ use self::borrowing::Borrowing;
 pub(super) use self::obstacle::Effect;
 use self::obstacle::NetObstacle;
 use super::input::observer::{Health, ReplicaFacts, SampleProblem, ServiceLoad};
+use super::input::survey::Observer;
 use super::trials::dry_run::DryRun;
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::utilization::ServiceCpu;
@@ -87,6 +88,7 @@ pub struct NetReport {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Evidence {
     facts: ReplicaFacts,
+    is_of_replica: bool,
     is_measured: bool,
     is_idle: bool,
     quiet_pods: Option<usize>,
@@ -96,8 +98,10 @@ impl Evidence {
     pub(super) fn of(
         cpu: &ServiceCpu,
         load: Option<&ServiceLoad>,
-        mut facts: ReplicaFacts,
+        observer: Observer<'_>,
+        service: &str,
     ) -> Self {
+        let mut facts = observer.facts(service);
         let mut is_measured = cpu.pods.is_some();
         if let Some(load) = load {
             match load.measurement {
@@ -121,6 +125,7 @@ impl Evidence {
         }
         Self {
             facts,
+            is_of_replica: matches!(observer, Observer::Replica(..)),
             is_measured,
             is_idle: load.is_some_and(|it| it.measurement == Err(Silence::Idle)),
             quiet_pods: cpu.net.quiet_pods,
@@ -129,6 +134,12 @@ impl Evidence {
 
     /// Why the loss of one of the `ready` pods may get no help, although no obstacle is known.
     fn caveat(self, run: &DryRun<'_>, ready: usize) -> Option<&'static str> {
+        if !self.is_measured && self.is_of_replica {
+            return Some(
+                "This replica lacks the pods' current CPU or their limits. If that lasts, run \
+                 zonewise check.",
+            );
+        }
         if !self.is_measured {
             return Some(
                 "This report lacks the pods' current CPU or their limits. If that lasts, zonewise \

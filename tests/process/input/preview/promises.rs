@@ -22,7 +22,7 @@ pub(super) fn doubted(objects: impl Fn(&str) -> Vec<Value>) -> Vec<Vec<Value>> {
         ),
         with_spec(&json!({"externalTrafficPolicy": "Local"}), objects("edge")),
         with_spec(
-            &json!({"ports": [{"name": "grpc", "port": 80}]}),
+            &json!({"ports": [{"name": "redis", "port": 80}]}),
             objects("rpc"),
         ),
         with_spec(&json!({"sessionAffinity": "ClientIP"}), objects("sticky")),

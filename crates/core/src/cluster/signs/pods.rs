@@ -148,7 +148,11 @@ mod tests {
             ("team", "gpu", false),
         ] {
             let signs = PodSign::of_pod(&json!({"metadata": {"annotations": {key: amount}}}));
-            assert_eq!(signs.contains(&PodSign::Accelerator), is_accelerator, "{key}");
+            assert_eq!(
+                signs.contains(&PodSign::Accelerator),
+                is_accelerator,
+                "{key}"
+            );
         }
     }
 

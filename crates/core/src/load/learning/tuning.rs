@@ -3,7 +3,7 @@
 use super::change::{Comparison, WeightsUpdate};
 use super::loss::{current_need, measured_need};
 use super::safe_step::{is_bearable, is_safe, worst_overload};
-use super::spread::{self, SpreadWait};
+use super::spread::{self, SpreadWait, TEST_RESERVE};
 use super::weights::has_too_few_pods;
 use super::{Learner, ServiceReading};
 use crate::load::judge::fullness::fills_pods;
@@ -13,10 +13,6 @@ use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::has_twin_zones;
 use crate::load::state::cause::ChangeCause;
 use crate::planner::counts::ROUNDING;
-
-/// A test begins only if the pods can bear this much more than its overload. Chance would otherwise
-/// make them busy, or end the test.
-const TEST_RESERVE: f64 = 0.025;
 
 impl Learner {
     /// The next step toward the usual plan; `None` if the loop has no spread to narrow.

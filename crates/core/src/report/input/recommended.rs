@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::words::{Keyword, share};
+use crate::words::Keyword;
 
 /// By `namespace/name`.
 pub type RecommendedActions = HashMap<String, Recommended>;
@@ -38,10 +38,6 @@ impl Recommended {
         if !self.has_action() {
             return format!("recommend: no action ({})", self.reason);
         }
-        format!(
-            "recommend: {} ({} in zone)",
-            self.action,
-            share(self.in_zone_share)
-        )
+        format!("recommend: {}", self.action)
     }
 }

@@ -57,8 +57,22 @@ pub struct Platform {
     pub field: Option<&'static str>,
     /// Whether the data plane refuses connections from a zone that no hint names.
     pub refuses_unnamed_zones: bool,
+    /// Which open connections the data plane breaks when hints change.
+    pub broken_connections: BrokenConnections,
     /// Whether the objects come from files, which changes the remedy for missing data.
     pub is_from_files: bool,
+}
+
+/// The open TCP connections that a data plane breaks if their pod stops serving their zone.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum BrokenConnections {
+    /// None is known to break.
+    #[default]
+    None,
+    /// Those that come through a node port.
+    AtNodePorts,
+    /// Any of them.
+    All,
 }
 
 /// Who reports, and what it knows of the zonewise that would have to act.

@@ -2,8 +2,7 @@
 //! hints, whatever its Service has.
 //!
 //! Example: two Services of equal size have `PreferSameZone` in three zones, and an Ingress sends
-//! to one of them. Both rows plan 100 % in zone. The total is 67 %, or 100 % if the proxy follows
-//! hints after all.
+//! to one of them. Both rows plan 100 % in zone. The total is 67 %.
 
 use std::sync::Arc;
 
@@ -27,12 +26,6 @@ pub fn command_totals<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Totals 
         }
         counted.push(copy);
     }
-    Totals::of(counted.iter())
-}
-
-/// The other end for the traffic in zone: all traffic follows hints.
-pub fn totals_if_followed<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Totals {
-    let counted: Vec<ServiceRow> = rows.map(without_signs).collect();
     Totals::of(counted.iter())
 }
 

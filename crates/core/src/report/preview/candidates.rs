@@ -4,6 +4,10 @@
 //! wherever they are: the zone with the fewest pods could carry all of the traffic.
 //!
 //! Example: 3/2/2 pods use 25 % each, which is 1.75 pods in all. Two pods would be at 88 %.
+//!
+//! Hints can't move open connections away from a full pod. So a gRPC Service is a candidate only if
+//! its smallest pod could carry all of the traffic. Other lasting protocols get no such exception,
+//! because CPU is rarely what limits a database or a broker.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +18,7 @@ use super::assumption::with_field;
 use super::demand::{Container, Demand};
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
-use super::outlook::{InZoneGain, Protection, outlook};
+use super::outlook::{InZoneGain, Protection, outlook, stays_open};
 use super::peak_load::{Fullness, usable_cores};
 use super::zoneless::require_zones;
 use super::{FULL, NetPreview, NoForecast, WithoutForecast, caveats};
@@ -25,7 +29,8 @@ use crate::decide::headroom::NET_TARGET;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
 use crate::load::sample::routing::float;
 use crate::planner::reason::Reason;
-use crate::report::input::survey::Survey;
+use crate::report::advice::findings::STAY_OPEN;
+use crate::report::input::survey::{BrokenConnections, Survey};
 use crate::settings::Settings;
 
 /// A Service without hints that has headroom for `PreferSameZone`.
@@ -87,6 +92,19 @@ impl Survey<'_> {
         pods.values().filter(|count| **count > 0).count() < self.cluster.node_zones().len()
     }
 
+    /// Whether the Service `namespace/name` keeps only connections of gRPC open, and new hints would
+    /// break none of them.
+    pub(crate) fn keeps_only_grpc(&self, name: &str) -> bool {
+        let state = self.cluster.service(name).unwrap_or_default();
+        let would_break = match self.platform.broken_connections {
+            BrokenConnections::None => false,
+            BrokenConnections::AtNodePorts => state.facts.has_node_port,
+            BrokenConnections::All => true,
+        };
+        let mut slices = state.slices.iter();
+        !would_break && stays_open(&state) && slices.all(|it| state.facts.keeps_only_grpc_open(it))
+    }
+
     /// A pod's load under `PreferSameZone` as a multiple of the average, if all clients of the
     /// Service `namespace/name` are in its zone with the fewest pods.
     pub(crate) fn crowding(&self, name: &str) -> Option<f64> {
@@ -119,7 +137,11 @@ impl NetPreview {
         if Cover::of(&snapshot, name, survey.settings) != Some(Cover::Protected) {
             return Ok(());
         }
-        let outlook = outlook(survey, name);
+        let is_grpc = survey.keeps_only_grpc(name);
+        let mut outlook = outlook(survey, name);
+        if is_grpc {
+            outlook.traffic_caveats.retain(|it| it != STAY_OPEN);
+        }
         if outlook.protection != Protection::Possible || !outlook.traffic_caveats.is_empty() {
             return Ok(());
         }
@@ -147,7 +169,8 @@ impl NetPreview {
         let peaks = week.as_ref().map_or(&no_peaks, |it| &it.highest);
         let usable = |it: &Container| usable_cores(&demand, peaks, it);
         let has_headroom = |peaks, usable: &dyn Fn(&Container) -> f64| {
-            has_headroom(&Fullness::of(&demand, peaks, usable), &pods)
+            let fullness = Fullness::of(&demand, peaks, usable);
+            has_headroom(&fullness, &pods) && (!is_grpc || fits_into_one_pod(&fullness, &pods))
         };
         if !has_headroom(peaks, &usable) {
             if has_headroom(peaks, &|_| f64::INFINITY) {
@@ -187,4 +210,9 @@ fn has_headroom(fullness: &Fullness, pods: &BTreeMap<Arc<str>, usize>) -> bool {
     };
     // A pod that is beyond the target without any hints has work or connections of its own.
     (fullness.counted + fullness.unready) * crowding < FULL && fullness.busiest < NET_TARGET
+}
+
+/// Whether no placement of the connections takes a pod beyond the safety net's target.
+fn fits_into_one_pod(fullness: &Fullness, pods: &BTreeMap<Arc<str>, usize>) -> bool {
+    (fullness.mean + fullness.unready) * float(pods.values().sum()) < NET_TARGET
 }

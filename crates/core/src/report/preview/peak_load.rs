@@ -14,6 +14,7 @@ use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
 use crate::load::judge::threads::SEVERAL;
 use crate::load::sample::pods::pods;
+use crate::load::sample::silence::Silence;
 use crate::planner::counts::ROUNDING;
 use crate::report::input::survey::Survey;
 
@@ -57,6 +58,23 @@ impl PeakLoad {
         // Samples are read only under hints, and any hints show the same total.
         let measured = survey.assuming(name, with_field, measure);
         measured.unwrap_or(Err(NoForecast::Resources))
+    }
+
+    /// Whether the Service `namespace/name` can't be measured only `because` its pods have just
+    /// changed. One sampled pod has then shown its signs and its limits, as a later sample would.
+    pub(crate) fn awaits_sample(survey: &Survey<'_>, name: &str, because: &NoForecast) -> bool {
+        let NoForecast::Load(Silence::RecentChange | Silence::Rollout) = because else {
+            return false;
+        };
+        let load = survey.load(name);
+        let service = load.service(name, survey.timing(name).moment.now);
+        let all = pods(&service.snapshot);
+        let mut samples = all
+            .iter()
+            .filter_map(|(pod, _)| service.current_sample(*pod));
+        load.samples.is_cpu()
+            && samples.any(|it| load.samples.resources(it).is_some())
+            && caveats::hiding_load(&service).is_none()
     }
 
     /// Whether a pod is nearly full without any hints.

@@ -13,13 +13,17 @@
 //! With over eight zones in a region, only rule 5 gives an action. No action takes a Service back,
 //! so whoever follows the actions twice has nothing left to do.
 
+mod opt_in;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::change::{ServiceChange, other_owner};
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
-use super::verdict::{Action, ActionVerdict, Choice, WhyNoAction};
+use super::verdict::{
+    Action, ActionVerdict, Choice, NO_STEP, OPEN_CONNECTIONS, TOO_BUSY, WhyNoAction,
+};
 use crate::cluster::annotations::{SPREAD, TopologyMode};
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::ServiceState;
@@ -27,12 +31,12 @@ use crate::decide::Snapshot;
 use crate::decide::policy::{NetSwitch, PlanParams, Policy};
 use crate::decide::start::would_start;
 use crate::load::{Silence, SpreadWait};
+use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::ReasonName;
 use crate::planner::zone_set::ZoneSet;
 use crate::report::advice::findings::{NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
-use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::advice::output::DoubtReport;
 use crate::report::input::observer::Health;
 use crate::report::input::survey::{Depth, Observer, Survey};
@@ -47,31 +51,28 @@ use crate::words::{count, sentence, share};
 /// A Service that borrows leaves the safety net if Overlap keeps this much more in zone.
 const CLEARLY_MORE: f64 = 0.1;
 
-const FINE: &str = "fine as it is";
 const OPTED_OUT: &str = "opted out";
 const FEW_PODS: &str = "too few pods";
-const TOO_BUSY: &str = "too busy";
-const NO_STEP: &str = "no step is safe";
 const IGNORED: &str = "hints are ignored";
 const NO_DATA: &str = "not enough data";
 const UNPROTECTED: &str = "the net can't protect it";
 const BORROWS: &str = "it borrows pods";
 
 /// `None` if only slices of the Service `namespace/name` exist.
-pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, is_named: bool) -> Option<Choice> {
+pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, may_overrule: bool) -> Option<Choice> {
     let state = survey.cluster.service(name)?;
     let mut choice = judge(survey, name)?;
     let guesses = guesses(&choice.row, &state);
     if choice.verdict.action == Action::None && !guesses.is_empty() {
         let overruled = survey.assuming(name, ServiceState::following_hints, |it| judge(it, name));
-        choice = choice.or_overruled(overruled.flatten()?, &guesses, is_named);
+        choice = choice.or_overruled(overruled.flatten()?, &guesses, may_overrule);
     }
 
-    if !is_named
+    if !may_overrule
         && choice.verdict.action != Action::None
         && let Some(reason) = other_owner(name, &state)
     {
-        let message = "Its owner would revert a change. To get an action anyway, run recommend with its name.";
+        let message = "Whatever manages this Service would probably revert a change.";
         choice.verdict = ActionVerdict::held_back(WhyNoAction::OtherOwner, reason, message);
     }
     Some(choice)
@@ -101,6 +102,10 @@ fn judge(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
         if_overruled: None,
         left_out: 0.0,
     })
+}
+
+fn fine(message: impl Into<String>) -> ActionVerdict {
+    ActionVerdict::held_back(WhyNoAction::Done, "fine as it is", message)
 }
 
 /// One Service, with all that is known about it.
@@ -135,12 +140,10 @@ impl Subject<'_> {
             return verdict;
         }
         if let Some(caveat) = self.row.doubts.iter().find(|it| it.is_about_device()) {
-            let summary = sentence(&caveat.summary);
-            let message = format!("{summary} So their CPU does not show that hints are safe.");
-            return ActionVerdict::none("CPU may not be its limit", message);
+            return ActionVerdict::none("CPU may not be its limit", self.in_full(caveat));
         }
         if self.uses_overlap() && self.row.facts.pressure.is_some() {
-            let message = self.see_explain("A pod is nearly full. If that lasts, add pods or CPU.");
+            let message = "A pod is nearly full. If that lasts, add pods or CPU.";
             return ActionVerdict::none(TOO_BUSY, message);
         }
         if self.uses_overlap()
@@ -214,8 +217,18 @@ impl Subject<'_> {
         PeakLoad::measure(self.survey, self.name)
     }
 
-    fn see_explain(&self, sentences: &str) -> String {
-        format!("{sentences} zonewise explain {} says more.", self.name)
+    /// The sentences behind a `caveat` of the row.
+    fn in_full(&self, caveat: &DoubtReport) -> String {
+        let finding = self.survey.finding(self.name, caveat);
+        finding.unwrap_or_else(|| sentence(&caveat.summary))
+    }
+
+    /// Adds the row's problem and its remedies to the `sentences`.
+    fn with_why(&self, sentences: &str) -> String {
+        if self.row.why.is_empty() {
+            return sentences.to_owned();
+        }
+        format!("{sentences} In short: {}.", self.row.why)
     }
 
     fn lacks_data(&self, why: &NoForecast) -> ActionVerdict {
@@ -258,19 +271,21 @@ impl Subject<'_> {
             );
             ActionVerdict::held_back(WhyNoAction::Waits, "waits for the load loop", message)
         };
-        verdict.end = self.in_zone_once_narrowed(0);
+        verdict.end = self.in_zone_once_narrowed(spread, 0);
         verdict
     }
 
-    /// The traffic in zone once the load loop has narrowed its spread to the fixed `spread`.
-    fn in_zone_once_narrowed(&self, spread: u8) -> Option<f64> {
-        self.trial.plan(spread)?.in_zone_at(self.mean_for_loop())
+    /// The traffic in zone once the load loop has narrowed the `present` spread toward the `fixed`
+    /// one. `None` if no step is known to be safe.
+    fn in_zone_once_narrowed(&self, present: u8, fixed: u8) -> Option<f64> {
+        let plan = self.trial.plan(present)?;
+        self.trial
+            .in_zone_after(&plan, fixed, self.mean_for_loop()?)
     }
 
-    /// The average pod's share of the capacity that the load loop gives it, or else 0.
-    fn mean_for_loop(&self) -> f64 {
-        let pods = self.survey.loads.cpu(self.name).pods;
-        pods.and_then(|it| it.mean_fullness()).unwrap_or(0.0)
+    /// The average pod's share of the capacity that the load loop gives it.
+    fn mean_for_loop(&self) -> Option<f64> {
+        self.survey.loads.cpu(self.name).pods?.mean_fullness()
     }
 
     /// Adds to the `verdict` how far the load loop would narrow the hints of an `even` load.
@@ -282,7 +297,7 @@ impl Subject<'_> {
         load: &PeakLoad,
     ) -> bool {
         // For pods without a limit, the loop guesses a smaller capacity than the safety net does.
-        let mean = load.mean.max(self.mean_for_loop());
+        let mean = load.mean.max(self.mean_for_loop().unwrap_or(0.0));
         let in_zone = self.trial.in_zone_after(even, self.own_spread(), mean);
         // The loop needs no further action, so the first step leads all the way.
         verdict.first_step = in_zone.or(Some(even.quality.in_zone));
@@ -310,15 +325,14 @@ impl Subject<'_> {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
             ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
         } else if self.row.category == Category::Hinted && !self.row.problem {
-            ActionVerdict::none(FINE, self.see_explain("Its slices have the planned hints."))
+            fine("Its slices have the planned hints.")
         } else if self.row.category == Category::Hinted && is_only_uneven {
-            let message = self.see_explain("Its load is uneven, but every pod has headroom.");
-            ActionVerdict::none(FINE, message)
+            fine("Its load is uneven, but every pod has headroom.")
         } else if self.row.category == Category::Hinted {
-            let message = self.see_explain("It has hints, but they do not solve its problem.");
-            ActionVerdict::none("see zonewise explain", message)
+            let message = self.with_why("It has hints, but they do not solve its problem.");
+            ActionVerdict::none("its hints do not suffice", message)
         } else {
-            ActionVerdict::none("no hints are safe", self.see_explain("It gets no hints."))
+            ActionVerdict::none("no hints are safe", self.with_why("It gets no hints."))
         }
     }
 
@@ -331,12 +345,13 @@ impl Subject<'_> {
                 return opted_out("Its topology-mode belongs to another implementation.");
             }
             Some(ReasonName::PreferSameNode) => {
-                return Some(ActionVerdict::none(FINE, "It has PreferSameNode."));
+                return Some(fine("It has PreferSameNode."));
             }
             _ => {}
         }
         if self.record.hints_unused.is_some() {
-            return Some(ActionVerdict::none(IGNORED, sentence(&self.row.why)));
+            let message = format!("kube-proxy uses no hints for it: {}.", self.row.why);
+            return Some(ActionVerdict::none(IGNORED, message));
         }
         if self.row.category == Category::Ineligible {
             return Some(ActionVerdict::none("not eligible", sentence(&self.row.why)));
@@ -367,7 +382,7 @@ impl Subject<'_> {
     fn under_net(&self, net: &NetReport) -> ActionVerdict {
         if net.state == NetState::Unprotected {
             let message = net.message_with_remedy();
-            return ActionVerdict::held_back(WhyNoAction::Waits, UNPROTECTED, message);
+            return ActionVerdict::held_back(WhyNoAction::Unprotected, UNPROTECTED, message);
         }
         let silence = self
             .row
@@ -388,7 +403,7 @@ impl Subject<'_> {
                 let message = format!("{message} A pod is nearly full, so add pods or CPU.");
                 return ActionVerdict::none(TOO_BUSY, message);
             }
-            ActionVerdict::none(FINE, message)
+            fine(message)
         };
         // A Service with a fixed spread borrows because its owner has asked for that.
         if net.borrowing.is_none() || self.snapshot.fixed_spread(self.name) > 0 {
@@ -446,13 +461,18 @@ impl Subject<'_> {
             let message = format!("Its spread stays, because {}.", SpreadWait::NoEffect);
             return ActionVerdict::none(NOT_SHOWN, message);
         }
-        let spread = self.snapshot.tuning().spread;
+        let tuning = self.snapshot.tuning();
+        let spread = tuning.spread;
         let mut verdict = self.as_it_is();
         if spread > self.snapshot.fixed_spread(self.name) && !self.row.changes {
             let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
                            the pods keep their headroom.";
-            verdict = ActionVerdict::none("the loop narrows its spread", message);
-            verdict.end = self.in_zone_once_narrowed(self.own_spread());
+            let mut why = WhyNoAction::Waits;
+            if tuning.is_start {
+                why = WhyNoAction::Starts;
+            }
+            verdict = ActionVerdict::held_back(why, "the loop narrows its spread", message);
+            verdict.end = self.in_zone_once_narrowed(spread, self.own_spread());
         }
 
         // An even load does not show where the clients are, so the loop may find no safe step.
@@ -464,6 +484,7 @@ impl Subject<'_> {
             && !self.forecast_steps(&mut verdict, &even, &load)
         {
             verdict.reason = NO_STEP.into();
+            verdict.why_no_action = None;
             return verdict.noting_guess(&load);
         }
         verdict
@@ -481,7 +502,7 @@ impl Subject<'_> {
             return None;
         }
         let load = self.measure().ok()?;
-        if self.uses_overlap() && self.trial.safe_start(&load).is_some() {
+        if self.uses_overlap() && self.trial.safe_start(Some(&load)).is_some() {
             return None;
         }
         let fullest = load.mean * self.trial.decided_crowding();
@@ -518,10 +539,15 @@ impl Subject<'_> {
         }
         let field = self.survey.platform.field?;
         let load = self.measure().ok()?;
-        let message = format!(
-            "{} So it has headroom wherever its clients are.",
-            self.in_one_zone(&load)
-        );
+        let in_one_zone = self.in_one_zone(&load);
+        let mut message = format!("{in_one_zone} So it has headroom wherever its clients are.");
+        if stays_open(self.state) {
+            message = format!(
+                "{message} Its gRPC connections stay open, but even all of them would take one pod \
+                 only to {}.",
+                self.in_one_pod(&load)
+            );
+        }
         // On a Service that is left out by default, the annotation tells a later file to keep the
         // field.
         let adds_net = NetSwitch::of(self.snapshot, self.name) != NetSwitch::On
@@ -551,10 +577,15 @@ impl Subject<'_> {
             return self.start_overlap(&plan, "it would gain");
         }
 
-        let message = self.see_explain("Overlap would keep no more in zone.");
-        let lacks_pods = self.row.doubts.iter().any(DoubtReport::is_futile)
-            || self.row.one_more_pod().is_some()
-            || self.row.placement.is_some();
+        let mut message = "Overlap would keep no more in zone.".to_owned();
+        let futile = self.row.doubts.iter().find(|it| it.is_futile());
+        let about_pods = futile.or(self.row.one_more_pod());
+        if let Some(caveat) = about_pods {
+            message = format!("{message} {}", self.in_full(caveat));
+        } else if let Some(placement) = &self.row.placement {
+            message = format!("{message} {}", sentence(&placement.summary));
+        }
+        let lacks_pods = about_pods.is_some() || self.row.placement.is_some();
         if lacks_pods && self.row.category != Category::Hinted {
             ActionVerdict::none("too few pods in a zone", message)
         } else if self.row.category == Category::NotOptedIn {
@@ -574,13 +605,13 @@ impl Subject<'_> {
             if caveat.kind == UNSEEN_OPT_IN && has_unseen_opt_in(self.row) {
                 continue;
             }
-            let message = sentence(&caveat.summary);
             if caveat.is_about_ignored_hints() {
+                let message = format!("{} {}", sentence(&caveat.summary), self.in_full(caveat));
                 return Some(ActionVerdict::none(IGNORED, message));
             }
             if caveat.withholds_advice || caveat.is_about_bypass() {
-                let message = self.see_explain(&message);
-                return Some(ActionVerdict::none(caveat.summary.clone(), message));
+                let reason = caveat.summary.clone();
+                return Some(ActionVerdict::none(reason, self.in_full(caveat)));
             }
         }
         if self.survey.may_refuse_clients(self.name) {
@@ -589,9 +620,7 @@ impl Subject<'_> {
             return Some(ActionVerdict::none("a zone has no pod", message));
         }
         if stays_open(self.state) {
-            let message = "A port suggests connections that stay open, as with gRPC or a \
-                           database. Hints can't move those away from a full pod.";
-            return Some(ActionVerdict::none("open connections", message));
+            return Some(self.open_connections());
         }
         if self.record.policies.sticky {
             let message = "New hints would move clients that rely on keeping their pod.";
@@ -600,107 +629,25 @@ impl Subject<'_> {
         None
     }
 
-    /// Overlap, unless its first hints could fill a pod. `plan` is the result without any start.
-    fn start_overlap(&self, plan: &OverlapPlan, reason: &'static str) -> ActionVerdict {
-        let load = match self.measure() {
-            Ok(load) => load,
-            Err(unknown) => return self.lacks_data(&unknown),
-        };
-        if let Some(caveat) = load.caveat {
-            return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, caveat);
+    fn open_connections(&self) -> ActionVerdict {
+        let mut message =
+            "A port suggests connections that stay open, as with gRPC or a database. \
+                           Hints can't move those away from a full pod, so first limit their age \
+                           to about a minute."
+                .to_owned();
+        if self.survey.keeps_only_grpc(self.name)
+            && let Ok(load) = self.measure()
+        {
+            let needed = self.in_one_pod(&load);
+            message = format!("{message} All of them would take one pod to {needed}.");
         }
-        let verdict = match self.trial.safe_start(&load) {
-            Some(even) => self.in_one_step(plan, &even, &load, reason),
-            None => self.with_starting_spread(plan, &load, reason),
-        };
-        verdict.noting_guess(&load)
+        ActionVerdict::none(OPEN_CONNECTIONS, message)
     }
 
-    /// Overlap with the webhook's safe start, whose hints are `even`. Those need no headroom.
-    fn in_one_step(
-        &self,
-        plan: &OverlapPlan,
-        even: &OverlapPlan,
-        load: &PeakLoad,
-        reason: &'static str,
-    ) -> ActionVerdict {
-        let message = format!(
-            "{} Overlap starts with an even load, and keeps more traffic in zone in steps that \
-             fill no pod.",
-            self.in_one_zone(load)
-        );
-        let change = ServiceChange::overlap(&plan.opt_in, None);
-        let mut verdict = ActionVerdict {
-            added_rewrites: plan.added_rewrites.max(even.added_rewrites),
-            load: Some(*load),
-            needs_safe_start: true,
-            ..ActionVerdict::act(Action::Overlap, change, reason, message)
-        };
-        if !self.forecast_steps(&mut verdict, even, load) {
-            verdict.reason = "it would gain at a lower load".into();
-        }
-        verdict
-    }
-
-    /// The first of two steps, unless no spread is safe.
-    fn with_starting_spread(
-        &self,
-        plan: &OverlapPlan,
-        load: &PeakLoad,
-        reason: &'static str,
-    ) -> ActionVerdict {
-        let in_one_zone = self.in_one_zone(load);
-        let too_busy = || {
-            let mut pods = format!("the average pod at {}", share(Some(load.mean)));
-            if load.busiest > load.mean {
-                pods = format!("{pods} and the busiest at {}", share(Some(load.busiest)));
-            }
-            let message = format!(
-                "{in_one_zone} With {pods}, no hints both gain and leave headroom wherever the \
-                 clients are. Add pods or CPU."
-            );
-            ActionVerdict::none(TOO_BUSY, message)
-        };
-
-        let mut spread = None;
-        let mut first = plan.clone();
-        if !plan.is_safe(load) {
-            let Some((least, spread_plan)) = self.trial.least_safe_spread(load) else {
-                return too_busy();
-            };
-            // A starting spread would replace the owner's, and the second step would remove it.
-            if self.snapshot.cpu().spread.is_some() && self.state.starting_spread().is_none() {
-                let message = format!(
-                    "{in_one_zone} Overlap needs a spread of {least}%. Raise {SPREAD} to that, or \
-                     remove it."
-                );
-                return ActionVerdict::none("its spread is too narrow", message);
-            }
-            spread = Some(least);
-            first = spread_plan;
-        }
-        let first_step = first.quality.in_zone;
-        let end = plan.in_zone_at(load.mean).unwrap_or(first_step);
-        if end - self.row.after.in_zone_share.unwrap_or(0.0) < MIN_CHANGE {
-            return too_busy();
-        }
-
-        let how = match spread {
-            Some(spread) => format!("Overlap starts with a spread of {spread}%, under which"),
-            None => "Overlap needs no starting spread, because".to_owned(),
-        };
-        let message = format!(
-            "{in_one_zone} {how} no pod passes {}, wherever the clients are.",
-            share(Some(load.busiest * first.crowding))
-        );
-        let change = ServiceChange::overlap(&plan.opt_in, spread);
-        ActionVerdict {
-            added_rewrites: plan.added_rewrites.max(first.added_rewrites),
-            load: Some(*load),
-            first_step: Some(first_step),
-            end: Some(end),
-            ..ActionVerdict::act(Action::Overlap, change, reason, message)
-        }
+    /// How full the smallest pod would be with all of the traffic.
+    fn in_one_pod(&self, load: &PeakLoad) -> String {
+        let pods = ratio(self.row.ready_endpoints as u64, 1);
+        share(Some(load.mean * pods))
     }
 
     /// The sentence that says how full `PreferSameZone` could make a pod.

@@ -1,10 +1,10 @@
-//! A name overrules a guess, but no fact.
+//! In a script, a file or JSON, a name overrules a guess, but no fact.
 //!
 //! A route, a headless twin, a port or a resource claim only suggests that hints can't help. The
 //! owner knows better, so a named Service gets the action that it would have without those signs.
 //! That action records the decision in an annotation, and later reports drop the guesses.
 
-use super::verdict::{Action, Choice};
+use super::verdict::{Action, Choice, WhyNoAction};
 use crate::cluster::store::ServiceState;
 use crate::report::advice::findings::STAY_OPEN;
 use crate::report::preview::outlook::stays_open;
@@ -27,19 +27,20 @@ impl Choice {
         mut self,
         mut overruled: Self,
         guesses: &[Keyword],
-        is_named: bool,
+        may_overrule: bool,
     ) -> Self {
         if overruled.verdict.action == Action::None {
-            // Whoever names the Service needs the reason that a name can't overrule.
-            if is_named {
+            // A remedy for the guess would not help, so the other obstacle counts.
+            let why = overruled.verdict.why_no_action;
+            let is_obstacle = !matches!(why, Some(WhyNoAction::NoData | WhyNoAction::Done));
+            if may_overrule || is_obstacle {
                 self.verdict = overruled.verdict;
             }
             return self;
         }
-        if !is_named {
+        if !may_overrule {
             self.if_overruled = overruled.in_zone();
-            self.verdict.message +=
-                " That is a guess. To get an action anyway, run recommend with its name.";
+            self.verdict.message += " zonewise only guesses that hints can't help.";
             return self;
         }
         let verdict = &mut overruled.verdict;

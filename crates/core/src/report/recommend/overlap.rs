@@ -13,8 +13,8 @@ use crate::cluster::slice::SliceRecord;
 use crate::decide::opt_in::AnnotationChange;
 use crate::decide::start::would_start;
 use crate::decide::traffic::{PortTraffic, by_port};
-use crate::load::first_steps;
 use crate::load::judge::fullness::{fills_pods, would_be_busy_from};
+use crate::load::{MARGIN, STEPS, TEST_RESERVE, TESTS};
 use crate::planner::counts::ROUNDING;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
@@ -28,6 +28,8 @@ use crate::report::trials::trial::Stripping;
 /// The hints of Overlap under one fixed spread.
 #[derive(Clone)]
 pub(super) struct OverlapPlan {
+    /// In percent.
+    pub spread: u8,
     /// Under the Service's weights.
     pub quality: Quality,
     /// A pod's load as a multiple of the average, if all clients are in the worst zone.
@@ -50,13 +52,19 @@ impl OverlapPlan {
         is_safe(load, self.crowding)
     }
 
-    /// The traffic in zone, if the load loop would narrow a spread to this plan for pods that are
-    /// at `mean` on average.
-    pub(super) fn in_zone_at(&self, mean: f64) -> Option<f64> {
-        if !self.learns || would_be_busy_from(mean, self.quality.worst_overload) {
-            return None;
-        }
-        Some(self.quality.in_zone)
+    /// Whether the load loop would take the step to this plan from the `present` one, if the
+    /// average pod uses the share `mean` of its capacity.
+    fn is_safe_step_from(&self, present: &Self, mean: f64) -> bool {
+        let growth = self.crowding / present.crowding;
+        let overload = if present.spread == EVEN {
+            // An even load does not show where the clients are, so all may be in one zone.
+            growth - 1.0 + TEST_RESERVE
+        } else {
+            // The load shows them only up to its noise, which counts more with fewer pods.
+            self.quality.worst_overload + MARGIN * growth
+        };
+        let gains = self.quality.in_zone > present.quality.in_zone + ROUNDING;
+        gains && !fills_pods(mean, overload)
     }
 
     /// `None` if the address type gets no hints.
@@ -77,6 +85,7 @@ impl OverlapPlan {
         opt_in.apply(&mut opted_in);
         let first_write = run.snapshot.with_service(opted_in.clone());
         Some(Self {
+            spread,
             quality: settled.quality,
             crowding: crowding(&ports),
             pods: ports.iter().map(|it| it.endpoints.len() as u64).max()?,
@@ -129,28 +138,42 @@ impl OverlapTrial<'_> {
     }
 
     /// The hints of the webhook's safe start. `None` if the Service would get none, or if they
-    /// could fill a pod.
-    pub(super) fn safe_start(&self, load: &PeakLoad) -> Option<OverlapPlan> {
+    /// could fill a pod. Without a `load`, only an even one is known to be safe.
+    pub(super) fn safe_start(&self, load: Option<&PeakLoad>) -> Option<OverlapPlan> {
         // Even these hints keep traffic in its region, and all clients may be in the smallest one.
         let plan = self.plan(EVEN)?;
-        if plan.starts && (plan.crowding <= 1.0 || plan.is_safe(load)) {
+        if plan.starts && (plan.crowding <= 1.0 || load.is_some_and(|it| plan.is_safe(it))) {
             return Some(plan);
         }
         None
     }
 
-    /// The traffic in zone once the load loop has narrowed an `even` load to the `fixed` spread,
-    /// for pods that are at `mean` on average. `None` if no step is safe.
-    pub(super) fn in_zone_after(&self, even: &OverlapPlan, fixed: u8, mean: f64) -> Option<f64> {
-        // With two pods, only the last step changes any hint.
-        let steps = first_steps().filter(|it| *it > fixed);
-        let mut plans = steps.chain([fixed]).filter_map(|it| self.plan(it));
-        let first = plans.find(|step| {
-            let gains = step.quality.in_zone > even.quality.in_zone + ROUNDING;
-            gains && !fills_pods(mean, step.crowding / even.crowding - 1.0)
-        })?;
-        let end = self.plan(fixed)?.in_zone_at(mean);
-        Some(end.unwrap_or(first.quality.in_zone))
+    /// The traffic in zone once the load loop has narrowed the plan `from` toward the `fixed`
+    /// spread, as far as its steps are safe for pods that are at `mean` on average. `None` if it
+    /// takes no step.
+    pub(super) fn in_zone_after(&self, from: &OverlapPlan, fixed: u8, mean: f64) -> Option<f64> {
+        if !from.learns {
+            return None;
+        }
+        let mut present = from.clone();
+        if from.spread == EVEN {
+            let tests = TESTS.into_iter().filter(|it| *it > fixed).chain([fixed]);
+            let mut plans = tests.filter_map(|it| self.plan(it));
+            present = plans.find(|it| it.is_safe_step_from(from, mean))?;
+        }
+        // The plan of a step can be less even than that of a later one, so all are tried.
+        for spread in STEPS.map(|it| it.max(fixed)) {
+            if spread < present.spread
+                && let Some(step) = self.plan(spread)
+                && step.is_safe_step_from(&present, mean)
+            {
+                present = step;
+            }
+        }
+        if present.spread == from.spread {
+            return None;
+        }
+        Some(present.quality.in_zone)
     }
 
     /// Like [`OverlapPlan::crowding`], for the hints that zonewise decides without any change.

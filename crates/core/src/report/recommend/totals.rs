@@ -48,9 +48,9 @@ impl StepTotals {
             };
             if let Some(bytes) = survey.traffic.and_then(|it| it.bytes(&choice.service)) {
                 let add_cost = |sum: &mut Option<Steps>, served| {
-                    let all = Price(bytes.report.price_per_gb).monthly(served);
+                    let cost = choice.cost_of(served, Price(bytes.report.price_per_gb));
                     sum.get_or_insert_default()
-                        .add(in_zone, |it| all * (1.0 - it).max(0.0));
+                        .add(cost.unwrap_or_default(), |it| it);
                 };
                 let upper = bytes.upper.unwrap_or(bytes.served);
                 add_cost(&mut totals.monthly_cost, bytes.served);

@@ -6,10 +6,25 @@ use serde::Serialize;
 use strum::Display;
 
 use super::change::ServiceChange;
+use crate::report::input::survey::Survey;
+use crate::report::input::traffic::Price;
 use crate::report::lists::bypassed::bypass_caveat;
 use crate::report::preview::PeakLoad;
 use crate::report::records::full_row::{FullRow, ignored_hints_caveat};
 use crate::words::Keyword;
+
+pub(super) const TOO_BUSY: &str = "too busy";
+pub(super) const NO_STEP: &str = "no step is safe";
+pub(super) const OPEN_CONNECTIONS: &str = "open connections";
+
+/// What could lead to a gain in spite of the `reason` for no action, in a few words.
+pub(super) fn remedy(reason: &str) -> Option<&'static str> {
+    match reason {
+        TOO_BUSY | NO_STEP => Some("more pods or CPU"),
+        OPEN_CONNECTIONS => Some("a limit on their age"),
+        _ => None,
+    }
+}
 
 /// What to change on a Service.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Display)]
@@ -30,11 +45,17 @@ pub enum Action {
 /// Why a Service has no action, where a report must say more than its reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WhyNoAction {
+    /// It has the hints that it should have.
+    Done,
+    /// It is in its safe start.
+    Starts,
     /// Its settings are complete, and zonewise has yet to act.
     Waits,
+    /// It has asked for the safety net, which can't protect it.
+    Unprotected,
     /// It has no hints yet, and those that its own settings ask for could fill a pod.
     UnsafeSettings,
-    /// It would have an action if it were named.
+    /// Its owner would revert the action that it would get.
     OtherOwner,
     /// The headroom of its pods is unknown.
     NoData,
@@ -55,6 +76,7 @@ pub(super) struct ActionVerdict {
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
     pub overrules_guess: bool,
+    pub lacks_forecast: bool,
     /// The traffic in zone after the first step and in the end. `None` stands for the decided
     /// hints.
     pub first_step: Option<f64>,
@@ -139,6 +161,23 @@ impl Choice {
         })
     }
 
+    /// The dollars a month for the part of its `bytes` a second that crosses zones.
+    pub(super) fn cost_of(&self, bytes: f64, price: Price) -> Option<Steps> {
+        let all = price.monthly(bytes);
+        let mut cost = Steps::default();
+        cost.add(self.in_zone()?, |it| all * (1.0 - it).max(0.0));
+        Some(cost)
+    }
+
+    /// The same for the estimate of its bytes. `None` if no byte counts, as for a gateway.
+    pub(super) fn monthly_cost(&self, survey: &Survey<'_>) -> Option<Steps> {
+        let bytes = survey.traffic?.bytes(&self.service)?;
+        if bytes.served <= 0.0 {
+            return None;
+        }
+        self.cost_of(bytes.served, Price(bytes.report.price_per_gb))
+    }
+
     /// The other end, for traffic that may bypass hints.
     pub(super) fn in_zone_if_followed(&self) -> Option<Steps> {
         match self.if_overruled {
@@ -179,7 +218,8 @@ pub struct Steps {
 }
 
 impl Steps {
-    pub(super) fn add(&mut self, other: Self, figure: impl Fn(f64) -> f64) {
+    /// Adds a `figure` of each step of the `other`.
+    pub fn add(&mut self, other: Self, figure: impl Fn(f64) -> f64) {
         self.now += figure(other.now);
         self.first_step += figure(other.first_step);
         self.end += figure(other.end);

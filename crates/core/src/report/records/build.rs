@@ -5,6 +5,7 @@ use super::patch::ServicePatch;
 use super::service::ServiceAnalysis;
 use crate::files::Problem;
 use crate::report::advice::Measurements;
+use crate::report::advice::output::DoubtReport;
 use crate::report::facts::measured::Measured;
 use crate::report::input::survey::{Depth, Survey};
 use crate::report::outages::outage::ServiceFallback;
@@ -18,6 +19,15 @@ impl Survey<'_> {
         // A row has no trade-offs, so a higher depth would add nothing.
         let depth = depth.min(Depth::Remedies);
         self.by_address_type(service, |run| self.analyze(run, depth).into_row())
+    }
+
+    /// The sentences behind a `caveat` of a row of the Service `namespace/name`.
+    pub(in crate::report) fn finding(&self, service: &str, caveat: &DoubtReport) -> Option<String> {
+        let all = self.by_address_type(service, |run| {
+            let analysis = self.analyze(run, Depth::Remedies);
+            analysis.advice.sentences_of(caveat).map(str::to_owned)
+        });
+        all.into_iter().flatten().next()
     }
 
     /// Like [`Self::rows`], with the annotations for a patch.
@@ -79,7 +89,7 @@ impl Survey<'_> {
         }
         measurements.recommended = self.recommended.and_then(|it| it.get(run.service));
         let load = self.loads.load(run.service);
-        let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer.facts(run.service));
+        let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer, run.service);
         let hold = self.observer.hold(run.service);
         measurements.load = load.map(|load| Measured::new(run, load, hold, gap));
 

@@ -34,7 +34,7 @@ impl FullRow {
         if self.facts.pressure != cpu.pods.and_then(|it| it.pressure) {
             return None;
         }
-        let evidence = Evidence::of(&cpu, load.as_ref(), survey.observer.facts(&service));
+        let evidence = Evidence::of(&cpu, load.as_ref(), survey.observer, &service);
         let limit = OverloadLimit::of(&snapshot, &service, survey.settings, threshold, cpu.pods);
         let hold = survey.observer.hold(&service);
         let measured = load.map(|load| MeasuredReport::new(&load, hold, limit));

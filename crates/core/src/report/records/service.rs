@@ -120,7 +120,7 @@ pub(in crate::report) struct ServiceAnalysis<'a> {
     pub facts: RowFacts,
     now: ServiceFigures,
     after: ServiceFigures,
-    advice: Advice<'a>,
+    pub advice: Advice<'a>,
     fit: Option<Fit>,
     depth: Depth,
 }

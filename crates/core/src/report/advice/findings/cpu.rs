@@ -95,10 +95,15 @@ fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     if tuning.is_start && tuning.spread == EVEN {
         wait = "The first step waits for a sample of pods that have traffic. ";
     }
+    // The leader's own report says what the spread waits for.
+    let mut pointer = "";
+    if advice.is_one_sample {
+        pointer = " zonewise explain --live says what it waits for.";
+    }
     format!(
         "{wait}The load loop narrows the spread in steps, and stops if the pods lack headroom for the \
          next. It counts at most one core for a container, unless a sample shows more or you set \
-         {CPU_CAPACITY}. zonewise explain --live says what it waits for."
+         {CPU_CAPACITY}.{pointer}"
     )
 }
 

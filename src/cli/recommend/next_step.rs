@@ -1,0 +1,147 @@
+//! The end of the report: the state of earlier changes, and what to do next.
+
+use std::io::{self, Write};
+
+use super::{Answer, caveats};
+use crate::cli::render;
+use crate::cli::repeat::unused_file;
+use zonewise_client::docs::doc_link;
+use zonewise_core::internal::{Action, Health, WhyNoAction};
+use zonewise_core::words;
+
+/// Sentences, and the lines that the user pastes.
+struct Step {
+    text: String,
+    commands: Vec<String>,
+}
+
+impl Answer {
+    pub(super) fn print_next_step(&self, out: &mut impl Write) -> io::Result<()> {
+        writeln!(out)?;
+        render::wrapped(out, render::PLAIN, &self.state())?;
+        if self.count(WhyNoAction::UnsafeSettings) > 0 {
+            let text = "Before you go on, fix each Service that says \"set a spread first\".";
+            render::wrapped(out, render::BOLD, text)?;
+        }
+        self.install(out)?;
+
+        let mut steps = Vec::from_iter(self.apply());
+        steps.extend(self.overrule());
+        if !steps.is_empty()
+            && let Some(note) = self.invocation.note()
+        {
+            render::wrapped(out, render::YELLOW, &note)?;
+        }
+        for step in steps {
+            render::wrapped(out, render::PLAIN, &step.text)?;
+            for line in &step.commands {
+                render::command(out, "  ", line, render::width())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// What has become of earlier changes. It is empty if there is only something new to say.
+    fn state(&self) -> String {
+        let services = |why| words::count(self.count(why), "Service");
+        let mut sentences = Vec::new();
+        if self.count(WhyNoAction::Starts) > 0 {
+            sentences.push(format!(
+                "zonewise is starting {}. It keeps more traffic in zone step by step, which takes \
+                 about ten minutes.",
+                services(WhyNoAction::Starts)
+            ));
+        }
+        if self.recommendation.has_changes() {
+            return sentences.join(" ");
+        }
+        if self.count(WhyNoAction::Waits) > 0 {
+            let waiting = services(WhyNoAction::Waits);
+            sentences.push(format!("zonewise has yet to finish its work on {waiting}."));
+        }
+        if self.count(WhyNoAction::Done) > 0 {
+            let done = services(WhyNoAction::Done);
+            sentences.push(format!("The hints of {done} are as they should be."));
+        }
+        if sentences.is_empty() {
+            return "There is no safe change to make.".to_owned();
+        }
+        sentences.push("You have nothing more to apply.".to_owned());
+        sentences.join(" ")
+    }
+
+    /// Prints nothing if zonewise is installed, or if no Service needs it.
+    fn install(&self, out: &mut impl Write) -> io::Result<()> {
+        use WhyNoAction::{Unprotected, UnsafeSettings, Waits};
+        let is_awaited = [Waits, Unprotected, UnsafeSettings].map(|it| self.count(it)) != [0; 3];
+        if !self.recommendation.has_changes() && !is_awaited {
+            return Ok(());
+        }
+        let condition = match self.view.surveyor.installation.health {
+            Health::NotInstalled => "First install zonewise",
+            Health::Assumed => "If zonewise is missing, first install it",
+            _ => return Ok(()),
+        };
+        let mut text = format!("{condition}: {}", doc_link!("installation.md"));
+        let mut services = self.recommendation.services.iter();
+        if services.any(|it| it.needs_safe_start)
+            && let Some(version) = caveats::of_version(&self.view)
+        {
+            text = format!("{version} {text}");
+        }
+        render::wrapped(out, render::PLAIN, &text)
+    }
+
+    /// `None` without changes.
+    fn apply(&self) -> Option<Step> {
+        let changed: Vec<_> = self.recommendation.changed().collect();
+        if changed.is_empty() {
+            return None;
+        }
+        let mut text = String::new();
+        if changed
+            .iter()
+            .any(|it| it.action == Action::Overlap && !it.needs_safe_start)
+        {
+            text.push_str("After ten minutes, this report has any second step. ");
+        }
+        text.push_str("Apply the changes with -o kustomize, or with a script that has their undo:");
+
+        // In the script, the name of a Service without an action would overrule its reason.
+        let mut names = Vec::new();
+        if !self.filter.names.is_empty() {
+            names.extend(changed.iter().map(|it| it.key()));
+        }
+        // An earlier script has the undo of its changes, so it must stay, even if the user repeats
+        // this command.
+        let script = unused_file("recommended.sh");
+        let write = self.script_for(&names);
+        let commands = vec![
+            format!("(set -C; {write} > {script}) &&"),
+            format!("sh -e {script}"),
+        ];
+        Some(Step { text, commands })
+    }
+
+    /// One for each named Service that only a guess or an owner keeps from an action.
+    fn overrule(&self) -> Vec<Step> {
+        if self.filter.names.is_empty() {
+            return Vec::new();
+        }
+        let mut steps = Vec::new();
+        for name in self.recommendation.names(|it| it.can_be_overruled) {
+            steps.push(Step {
+                text: format!("If you know better, this prints a script that changes {name}:"),
+                commands: vec![self.script_for(&[name])],
+            });
+        }
+        steps
+    }
+
+    /// This command with `-o kubectl`, for the Services `names`, or else for the same selection.
+    fn script_for(&self, names: &[String]) -> String {
+        let mut arguments: Vec<&str> = names.iter().map(String::as_str).collect();
+        arguments.extend(["-o", "kubectl"]);
+        self.invocation.command("recommend", &[], &arguments)
+    }
+}

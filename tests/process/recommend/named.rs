@@ -1,0 +1,75 @@
+//! In the report for people, a name explains, and overrules nothing.
+
+use super::report::{commands, paste};
+use super::*;
+
+/// One Service has an action. A guess, an owner and a fact keep the others from one.
+fn mixed() -> Folder {
+    let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
+    let workloads = [
+        quiet("shop/web"),
+        quiet("data/kafka").merged(&kafka),
+        quiet("kube-system/dns"),
+        Workload::new("data/single", [3, 0, 0], 100).merged(&kafka),
+    ];
+    cluster(&[], &workloads)
+}
+
+#[test]
+fn a_name_gets_the_figures_behind_its_action() {
+    let workloads = [without_start(loaded("shop/web")), quiet("shop/other")];
+    let report = output(&cluster(&[], &workloads), "web");
+    for figure in ["135%", "66%", "68%"] {
+        assert!(report.contains(figure), "{figure} in {report}");
+    }
+    assert!(!report.contains("shop/other"), "{report}");
+}
+
+#[test]
+fn a_guess_or_an_owner_ends_with_the_command_that_overrules_it() {
+    let folder = mixed();
+    for name in ["data/kafka", "kube-system/dns"] {
+        let report = output(&folder, name);
+        assert!(
+            report.starts_with(&format!("{name}: no change")),
+            "{report}"
+        );
+        let command = format!("zonewise recommend -f a {name} -o kubectl");
+        assert_eq!(commands(&report), [command.clone()]);
+        assert!(report.trim_end().ends_with(&command), "{report}");
+        let script = paste(&folder, &command);
+        assert!(stdout(&script).contains(&format!("PreferSameZone: {name}")));
+    }
+}
+
+#[test]
+fn a_guess_offers_neither_a_command_nor_a_remedy_if_another_obstacle_remains() {
+    let folder = mixed();
+    assert_eq!(commands(&output(&folder, "data/single")), [""; 0]);
+    let report = output(&folder, "-n data");
+    let row = report.lines().find(|it| it.starts_with("data/single"));
+    assert!(row.unwrap().ends_with("too few pods in a zone"), "{report}");
+}
+
+#[test]
+fn the_script_for_several_names_has_only_the_changes_that_the_report_shows() {
+    let folder = mixed();
+    let report = output(&folder, "shop/web data/kafka kube-system/dns");
+    assert!(paste(&folder, &commands(&report)[0]).status.success());
+    let calls = std::fs::read_to_string(folder.0.path().join("calls")).unwrap();
+    assert!(
+        calls.lines().count() == 1 && calls.contains("svc/web"),
+        "{calls}"
+    );
+}
+
+#[test]
+fn fail_on_judges_a_name_alike_in_every_format() {
+    let folder = mixed();
+    for (name, status) in [("kafka", 1), ("dns", 1), ("single", 0)] {
+        for format in ["table", "json"] {
+            let line = format!("recommend -f a {name} --fail-on actions -o {format}");
+            assert_eq!(folder.status(&line), status, "{line}");
+        }
+    }
+}
