@@ -38,7 +38,7 @@ lint: need-rust-and-go ## Fail on code that is not formatted, and on warnings
 IDLE_STEPS := lint-rust docs test-peers lint-go
 # lint-layers reuses the build of the tests.
 CI_STEPS := prometheus-tools chart-tools $(filter-out lint-layers $(IDLE_STEPS),$(LINT_STEPS)) test lint-layers test-ignored \
-	test-page quantities test-cluster-ci $(IDLE_STEPS)
+	test-page quantities test-connections test-cluster-ci $(IDLE_STEPS)
 
 # Cargo locks its folder, so these steps would hold up the tests.
 ifdef IN_CI

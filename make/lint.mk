@@ -4,7 +4,7 @@ SHELL_SCRIPTS := .ci/package-chart .ci/require .ci/steps benches/prometheus.sh f
 SHELL_SCRIPTS += .ci/image-sources .ci/stand-in .ci/test-image
 SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
 CRATES := zonewise $(addprefix zonewise-,$(notdir $(wildcard crates/*)) fuzz)
-GO_MODULES := tests/controlplane tests/nodes tests/quantities benches/peers
+GO_MODULES := tests/connections tests/controlplane tests/nodes tests/quantities benches/peers
 
 .PHONY: format-check
 format-check: need-rust-and-go

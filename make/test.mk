@@ -51,7 +51,7 @@ test-others:
 	$(call step,suites with a target of their own)
 ifndef IN_CI
 	@printf 'SKIPPED: %s\n' 'the control plane (`make test-cluster`)' 'the status page (`make test-page`)' \
-		'the Go programs (`make test-peers quantities`)'
+		'the Go programs (`make test-peers quantities test-connections`)'
 endif
 	@printf 'SKIPPED: %s\n' 'the public API (`make test-api`)' 'real nodes (`make test-nodes`)'
 
@@ -86,6 +86,11 @@ chart-test: need-rust $(CONTROLPLANE) $(CHART_TOOLS) ## Test only the chart, wit
 test-peers: need-go
 	$(call step,the Go peer that benchmarks compare with)
 	@cd benches/peers && $(call fast_go,test) -vet=off ./...
+
+.PHONY: test-connections
+test-connections: need-go
+	$(call step,the code that limits the age of connections)
+	@cd tests/connections && $(call fast_go,test) -vet=off -count=1 ./...
 
 .PHONY: quantities
 quantities: need-go ## Check the CPU vectors against apimachinery's parser

@@ -1,0 +1,3 @@
+module zonewise.dev/connections
+
+go 1.26.0
