@@ -60,7 +60,8 @@ impl Learner {
             return steps.to_test().map(Some);
         }
         // A test of few pods can't tell all zones apart. The even plan of its spread may.
-        if has_twin_zones(&service.snapshot)
+        if tuning.is_test
+            && has_twin_zones(&service.snapshot)
             && let Some(update) = steps.to_end_of_test()
         {
             return Ok(Some(update));
