@@ -369,6 +369,11 @@ impl Learner {
         self.effect.wait().is_some()
     }
 
+    /// The zone whose load had dropped in the last window.
+    fn dropped_zone(&self) -> Option<&str> {
+        Some(&self.last_report.as_ref()?.load_drop.as_ref()?.zone)
+    }
+
     fn is_paused(&self) -> bool {
         matches!(self.response, Response::Paused { .. })
     }
@@ -419,8 +424,7 @@ impl Learner {
 
         // A drop that has already begun needs the baseline to go on. Help evens the load out, so it causes no drop, and it may
         // come before any window has seen one. Bookkeeping moves no load.
-        let report = self.last_report.as_ref();
-        let has_drop = report.is_some_and(|report| report.load_drop.is_some());
+        let has_drop = self.dropped_zone().is_some();
         if !has_drop && !update.cause.is_help() && !update.cause.is_bookkeeping() {
             self.baseline.restart(reading.window);
         }

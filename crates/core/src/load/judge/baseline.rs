@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::lag::NO_WORK;
+use super::lag::{NO_WORK, works_again};
 use super::lasting::WINDOWS;
 use crate::load::sample::measurement::{PodLoads, ZoneLoad};
 use crate::load::sample::namespace::CachedService;
@@ -43,9 +43,14 @@ pub(in crate::load) struct Baseline {
     /// The window in which new hints last moved the load.
     moved_in: usize,
     /// The zone whose load had fallen to idle in the last window.
-    pub idle_zone: Option<Arc<str>>,
-    /// The least load that its pods have had since.
-    idle_load: f64,
+    idle: Option<IdleZone>,
+}
+
+#[derive(Debug)]
+struct IdleZone {
+    name: Arc<str>,
+    /// The least load that its pods have had since the fall.
+    load: f64,
     /// When it fell, and what remained of it. `None` if new hints explain the fall.
     fall: Option<(Timestamp, f64)>,
 }
@@ -74,9 +79,7 @@ impl Baseline {
             zones: Box::default(),
             demand: Box::default(),
             moved_in: window,
-            idle_zone: None,
-            idle_load: 0.0,
-            fall: None,
+            idle: None,
         }
     }
 
@@ -94,27 +97,28 @@ impl Baseline {
     ) -> Option<LoadDrop> {
         let is_settled = window - self.moved_in >= WINDOWS;
         let mut load_drop = None;
-        let was_idle = self.idle_zone.take();
-        let earlier_fall = self.fall.take();
+        let earlier = self.idle.take();
         if let Some(quiet) = self.quiet_zone(service, pod_loads) {
             let zone = service.zones()[quiet.number].name.clone();
             let remaining = quiet.remaining;
             let is_idle = quiet.of_expected < IDLE;
             // More pods or less traffic lower what is expected, but not the CPU of broken pods. So
-            // pods that were idle must also show that they work, by doubling their load.
-            let has_doubled = quiet.load > 2.0 * self.idle_load;
-            if was_idle.as_ref() == Some(&zone) && (is_idle || !has_doubled) {
-                self.idle_zone = was_idle;
-                self.idle_load = self.idle_load.min(quiet.load);
-                self.fall = earlier_fall;
+            // pods that were idle must also show that they work.
+            if let Some(mut idle) = earlier
+                && idle.name == zone
+                && (is_idle || !works_again(quiet.load, idle.load))
+            {
+                idle.load = idle.load.min(quiet.load);
+                self.idle = Some(idle);
             } else if is_idle {
-                self.idle_zone = Some(zone.clone());
-                self.idle_load = quiet.load;
+                let mut fall = None;
                 if window - self.moved_in > MOVING_WINDOWS {
-                    self.fall = Some((service.now, remaining));
+                    fall = Some((service.now, remaining));
                 }
+                let (name, load) = (zone.clone(), quiet.load);
+                self.idle = Some(IdleZone { name, load, fall });
             }
-            let has_dropped = quiet.of_expected < BELOW_BASELINE || self.idle_zone.is_some();
+            let has_dropped = quiet.of_expected < BELOW_BASELINE || self.idle.is_some();
             // The load of a zone that has borrowed pods also drops when its demand returns to normal.
             if has_dropped && is_settled && !service.has_borrowed(quiet.number) {
                 load_drop = Some(LoadDrop { zone, remaining });
@@ -122,7 +126,7 @@ impl Baseline {
         }
 
         // The baseline stays during a drop, so that the drop lasts until the load returns.
-        if load_drop.is_none() && self.idle_zone.is_none() {
+        if load_drop.is_none() && self.idle.is_none() {
             let smoothing = if is_settled { SMOOTHING } else { 1.0 };
             self.follow(service, pod_loads, smoothing);
         }
@@ -139,13 +143,19 @@ impl Baseline {
         quiet.is_some_and(|it| it.of_expected < BELOW_BASELINE)
     }
 
+    /// The zone whose load had fallen to idle in the last window.
+    pub(in crate::load) fn idle_zone(&self) -> Option<&str> {
+        Some(&self.idle.as_ref()?.name)
+    }
+
     /// The hold for a zone that has fallen to idle, until its time is up.
     pub(in crate::load) fn hold(&self, now: Timestamp) -> Option<Hold> {
-        let (since, remaining) = self.fall?;
+        let idle = self.idle.as_ref()?;
+        let (since, remaining) = idle.fall?;
         if now.duration_since(since) >= LONGEST_HOLD {
             return None;
         }
-        let zone = self.idle_zone.clone()?;
+        let zone = idle.name.clone();
         Some(Hold::ZoneCollapsed { zone, remaining })
     }
 

@@ -32,6 +32,11 @@ const PAUSE_WINDOWS: usize = 120;
 /// Spared pods are lent again after so many windows. Other pods may need them, so this is shorter than a pause.
 const SPARED_WINDOWS: usize = 30;
 
+/// Pods that were idle work again once their load has doubled.
+pub(in crate::load) fn works_again(load: f64, idle_load: f64) -> bool {
+    NO_WORK * load > idle_load
+}
+
 /// The zone whose pods have the least load, in a window in which the load does not follow the hints.
 #[derive(Debug, Clone)]
 pub(in crate::load) struct Lag {
@@ -146,7 +151,7 @@ impl Response {
         }
     }
 
-    /// Ends a pause whose time is up. Spared pods whose load has doubled work again. `load_of` gives a zone's mean load.
+    /// Ends a pause whose time is up, or whose pods work again. `load_of` gives a zone's mean load.
     pub(in crate::load) fn end_pause_if_due(
         &mut self,
         window: usize,
@@ -159,7 +164,7 @@ impl Response {
                 lag,
                 idle_load,
             } => {
-                let works = load_of(&lag.zone).is_some_and(|load| NO_WORK * load > *idle_load);
+                let works = load_of(&lag.zone).is_some_and(|load| works_again(load, *idle_load));
                 works || window - *since > SPARED_WINDOWS
             }
             Self::Follows { .. } | Self::Lags { .. } => false,

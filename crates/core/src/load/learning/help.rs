@@ -156,7 +156,7 @@ impl Learner {
         if let Response::Sparing { lag, .. } = &self.response {
             return Some(&lag.zone);
         }
-        let dropped = &self.last_report.as_ref()?.load_drop.as_ref()?.zone;
+        let dropped = self.dropped_zone()?;
         service.failing(dropped)?;
         Some(dropped)
     }
