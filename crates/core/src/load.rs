@@ -32,7 +32,7 @@ pub(crate) mod sample;
 mod state;
 mod tracker;
 
-pub(crate) use self::judge::fullness::would_be_busy;
+pub(crate) use self::judge::fullness::would_be_nearly_busy;
 pub use self::judge::hold_clock::NOT_READY_WINDOWS;
 pub use self::judge::lasting::WINDOWS;
 pub(crate) use self::learning::FALL_WINDOWS;

@@ -55,7 +55,7 @@ use crate::cluster::signs::PodSign;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::Bypass;
 use crate::cluster::utilization::Utilization;
-use crate::load::{Fit, is_overload, would_be_busy};
+use crate::load::{Fit, is_overload, would_be_nearly_busy};
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
@@ -226,7 +226,7 @@ impl<'a> Advice<'a> {
 
     fn makes_pods_busy(&self, overload: f64) -> bool {
         self.utilization
-            .is_some_and(|it| would_be_busy(&it, overload))
+            .is_some_and(|it| would_be_nearly_busy(&it, overload))
     }
 
     /// Collects the demands that a suggestion must hold under. The measured ones come first, so a rejection names them first.

@@ -10,7 +10,7 @@ use super::prediction::Prediction;
 use crate::cluster::need::RESERVE;
 use crate::decide::Snapshot;
 use crate::decide::headroom::NET_TARGET;
-use crate::load::judge::fullness::fills_pods;
+use crate::load::judge::fullness::would_be_busy;
 use crate::load::sample::fitting::FittingDemands;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::{float, mean};
@@ -96,7 +96,7 @@ pub(super) fn is_bearable(
     reading: ServiceReading<'_>,
 ) -> bool {
     let fullness = reading.busy.fullness.or_else(|| stored_fullness(service));
-    !fullness.is_some_and(|mean| fills_pods(mean, overload))
+    !fullness.is_some_and(|mean| would_be_busy(mean, overload))
 }
 
 /// The average pod's share of its capacity, by the need that `loss.rs` has stored.

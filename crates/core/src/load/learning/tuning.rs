@@ -6,7 +6,7 @@ use super::safe_step::{is_bearable, is_safe, worst_overload};
 use super::spread::{self, SpreadWait};
 use super::weights::has_too_few_pods;
 use super::{Learner, ServiceReading};
-use crate::load::judge::fullness::fills_pods;
+use crate::load::judge::fullness::would_be_busy;
 use crate::load::judge::lag::{NO_WORK, Response};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
@@ -286,7 +286,7 @@ impl Steps<'_> {
         let utilization = self.reading.busy.utilization;
         let of_capacity = utilization.and_then(|it| it.mean_fullness());
         if self.reading.busy.fullness.is_some()
-            && !fills_pods(of_capacity.unwrap_or(0.0), least_overload)
+            && !would_be_busy(of_capacity.unwrap_or(0.0), least_overload)
         {
             return SpreadWait::OneCore;
         }

@@ -212,7 +212,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Caveat, "UnusedSpread", "only Overlap follows a spread below 100%", spread::unused),
     rule(Caveat, "TargetWithSlowSamples", "the samples are too slow for a CPU target", cpu::target_with_slow_samples),
     rule(Caveat, "HighThreshold", "the threshold is 200% or more", high_threshold),
-    rule(Caveat, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::would_be_busy),
+    rule(Caveat, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::busy_pods),
     rule(Objection, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
     rule(Objection, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_with_demand),
     rule(Objection, "TaintedNodes", "tainted nodes skew the shares: see --capacity-node-selector", nodes::tainted_nodes),

@@ -21,7 +21,7 @@ use crate::decide::removal::lends;
 use crate::decide::safety_net::is_split_by_isolation;
 use crate::decide::traffic::{by_port, quality};
 use crate::load::judge::overload_limit::fullest;
-use crate::load::{MARGIN, is_overload, would_be_busy};
+use crate::load::{MARGIN, is_overload, would_be_nearly_busy};
 use crate::planner::heuristic::Heuristic;
 use crate::report::safety_net::pods::Pods;
 use crate::report::trials::dry_run::DryRun;
@@ -242,7 +242,7 @@ fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<b
         measured
     };
     match Load::under(Fallback::SameZone, run, demands)? {
-        Load::Busiest(load) if would_be_busy(&pods, load) => Some(true),
+        Load::Busiest(load) if would_be_nearly_busy(&pods, load) => Some(true),
         Load::Busiest(load) if load > MARGIN && is_busy_without_help(run) => Some(true),
         _ => otherwise,
     }

@@ -14,7 +14,7 @@ use crate::decide::opt_in::AnnotationChange;
 use crate::decide::start::would_start;
 use crate::decide::traffic::{PortTraffic, by_port};
 use crate::load::first_steps;
-use crate::load::judge::fullness::{fills_pods, would_be_busy_from};
+use crate::load::judge::fullness::{would_be_busy, would_be_nearly_busy_from};
 use crate::planner::counts::ROUNDING;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
@@ -53,7 +53,7 @@ impl OverlapPlan {
     /// The traffic in zone, if the load loop would narrow a spread to this plan for pods that are
     /// at `mean` on average.
     pub(super) fn in_zone_at(&self, mean: f64) -> Option<f64> {
-        if !self.learns || would_be_busy_from(mean, self.quality.worst_overload) {
+        if !self.learns || would_be_nearly_busy_from(mean, self.quality.worst_overload) {
             return None;
         }
         Some(self.quality.in_zone)
@@ -109,7 +109,7 @@ fn crowding(ports: &[PortTraffic]) -> f64 {
 /// pod.
 fn is_safe(load: &PeakLoad, crowding: f64) -> bool {
     !load.is_busy()
-        && !would_be_busy_from(load.mean, crowding - 1.0)
+        && !would_be_nearly_busy_from(load.mean, crowding - 1.0)
         && load.busiest * crowding < FULL
 }
 
@@ -147,7 +147,7 @@ impl OverlapTrial<'_> {
         let mut plans = steps.chain([fixed]).filter_map(|it| self.plan(it));
         let first = plans.find(|step| {
             let gains = step.quality.in_zone > even.quality.in_zone + ROUNDING;
-            gains && !fills_pods(mean, step.crowding / even.crowding - 1.0)
+            gains && !would_be_busy(mean, step.crowding / even.crowding - 1.0)
         })?;
         let end = self.plan(fixed)?.in_zone_at(mean);
         Some(end.unwrap_or(first.quality.in_zone))

@@ -13,7 +13,7 @@ use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
-use crate::load::would_be_busy;
+use crate::load::would_be_nearly_busy;
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::report::trials::command;
@@ -120,7 +120,7 @@ impl SafeSpread {
         // Each region and each port has its own number of pods, so no rounding suits all of them.
         let has_one_count = run.snapshot.capacity().regions().is_none() && !record.ports_differ;
         let pods = if has_one_count { pods as u64 } else { 100 };
-        let percent = least_spread(pods, |load| !would_be_busy(&utilization, load - 1.0));
+        let percent = least_spread(pods, |load| !would_be_nearly_busy(&utilization, load - 1.0));
 
         let snapshot = with_fixed_spread(run, percent)?;
         let trial = run.trial()?.in_snapshot(&snapshot);

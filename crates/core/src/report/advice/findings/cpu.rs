@@ -9,7 +9,7 @@ use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{BUSY, Pressure};
 use crate::decide::headroom::bearable_threshold;
 use crate::decide::policy::{Cover, OptInSource, configured_threshold};
-use crate::load::judge::fullness::fills_pods;
+use crate::load::judge::fullness::would_be_busy;
 use crate::load::{FALL_WINDOWS, SpreadWait, has_twin_zones, is_overload};
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
@@ -83,7 +83,7 @@ fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     let least_overload = ratio(1, (advice.ready as u64).saturating_sub(1));
     if tuning.spread == EVEN
         && let Some(mean) = advice.utilization.and_then(|it| it.mean_fullness())
-        && fills_pods(mean, least_overload)
+        && would_be_busy(mean, least_overload)
     {
         return format!(
             "At {} of their CPU capacity, the pods lack headroom for fewer pods in a zone. The spread \
@@ -159,7 +159,7 @@ pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
-pub(super) fn would_be_busy(advice: &Advice<'_>) -> Option<String> {
+pub(super) fn busy_pods(advice: &Advice<'_>) -> Option<String> {
     if !advice.withholds_for_busy_pods {
         return None;
     }
