@@ -125,7 +125,7 @@ impl CachedService<'_> {
 /// Samples that can't show the zones' shares can still show that the traffic has grown.
 fn is_outgrown(demand: &CpuDemand, busy: &BusyWatch) -> bool {
     let need = busy.measured_need.as_ref();
-    busy.need == Some(ChangeCause::Busy)
+    busy.cause_of_help == Some(ChangeCause::Busy)
         || need.is_some_and(|it| it.pods > (RESERVE * demand.need()).max(1.0))
 }
 

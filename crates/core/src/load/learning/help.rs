@@ -74,7 +74,7 @@ impl Learner {
         demand: &[f64],
         need: Option<Need>,
     ) -> Option<WeightsUpdate> {
-        if reading.busy.need.is_some() {
+        if reading.busy.cause_of_help.is_some() {
             self.patience.restart(reading.window);
             self.response.end_pause(reading.window);
         }
@@ -119,7 +119,7 @@ impl Learner {
         if idle.is_some() && present.spread > 0 {
             return Some((widest(idle), ChangeCause::IdlePods));
         }
-        if let Some(cause) = reading.busy.need {
+        if let Some(cause) = reading.busy.cause_of_help {
             return Some((widest(idle.or(doubtful)), cause));
         }
         if present.spared.is_some() && doubtful.is_none() && reading.is_new {

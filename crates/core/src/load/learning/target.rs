@@ -80,7 +80,7 @@ impl Learner {
         demand: &[f64],
     ) -> Option<WeightsUpdate> {
         // Busy pods end a raised threshold, even if they can't have more pods.
-        if service.target_share().is_none() || reading.busy.need.is_some() {
+        if service.target_share().is_none() || reading.busy.cause_of_help.is_some() {
             return lower_threshold(service, demand, None, ChangeCause::NoSpareCpu);
         }
         let Some(measured) = &reading.busy.measured_need else {
