@@ -13,8 +13,8 @@ use crate::planner::floor::EVEN;
 /// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=65`.
 pub const TUNING: &str = "zonewise.dev/tuning";
 
-/// The key of the spared zone, as in `spread=100,except=eu-1c`. Only the weights have the zone's name, so they write it.
-pub(super) const SPARED: &str = "except";
+/// The key of the unlent zone, as in `spread=100,except=eu-1c`. Only the weights have the zone's name, so they write it.
+pub(super) const UNLENT: &str = "except";
 
 /// A CPU target raises the threshold no further, except under the safety net.
 pub(crate) const MAX_RAISED: Threshold = Threshold::from_millionths(2_000_000);
@@ -29,7 +29,7 @@ pub struct Tuning {
     /// without a need, which 0.1.4 neither reads nor keeps.
     pub threshold: u8,
     /// The zone whose endpoints the spread does not lend to other zones.
-    pub(crate) spared: Option<NameHash>,
+    pub(crate) unlent: Option<NameHash>,
     pub(crate) need: Option<Need>,
     /// Whether the spread is that of the Service's safe start, or one of its steps.
     pub is_start: bool,
@@ -41,7 +41,7 @@ impl Tuning {
     pub(crate) const START: Self = Self {
         spread: EVEN,
         threshold: 0,
-        spared: None,
+        unlent: None,
         need: None,
         is_start: true,
         is_test: false,
@@ -61,7 +61,7 @@ impl Tuning {
                 ("spread", value) => tuning.spread = value.parse().ok()?,
                 ("threshold", value) => tuning.threshold = value.parse().ok()?,
                 ("need", value) => tuning.need = Some(Need::parse(value)?),
-                (SPARED, zone) => tuning.spared = Some(NameHash::of(zone)),
+                (UNLENT, zone) => tuning.unlent = Some(NameHash::of(zone)),
                 ("cause", value) => tuning.is_start = value == "start",
                 ("hints", value) => tuning.is_test = value == "test",
                 // A later release may store more.
@@ -77,7 +77,7 @@ impl Tuning {
     pub(crate) fn without_spread(self) -> Self {
         Self {
             spread: 0,
-            spared: None,
+            unlent: None,
             is_start: false,
             is_test: false,
             ..self

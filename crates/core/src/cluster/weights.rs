@@ -10,7 +10,7 @@ use jiff::Timestamp;
 
 use super::loose::WireText;
 use super::name_hash::NameHash;
-use super::tuning::{SPARED, TUNING, Tuning};
+use super::tuning::{TUNING, Tuning, UNLENT};
 use super::wire::{EndpointSlice, Wire as _};
 use crate::planner::capacity::{MAX_ZONES, Zone};
 use crate::planner::decimal;
@@ -86,7 +86,7 @@ impl StoredWeights {
         {
             let text = format!("{} {}", weights.time(), weights.tuning());
             tuning = Some(match weights.spared_zone() {
-                Some(zone) => format!("{text},{SPARED}={zone}"),
+                Some(zone) => format!("{text},{UNLENT}={zone}"),
                 None => text,
             });
         }
@@ -101,19 +101,19 @@ impl StoredWeights {
 
     /// The zone whose endpoints the spread does not lend to other zones.
     pub fn spared_zone(&self) -> Option<&str> {
-        let spared = self.1.spared?;
+        let unlent = self.1.unlent?;
         let mut names = self.zones().map(|(name, _)| name);
-        names.find(|name| NameHash::of(name) == spared)
+        names.find(|name| NameHash::of(name) == unlent)
     }
 
-    /// Only a spread can be a start, or spare a zone. That zone must be one that the weights name.
+    /// Only a spread can be a start, or have an unlent zone. The weights must name that zone.
     pub(crate) fn with_tuning(self, mut tuning: Tuning) -> Self {
         if tuning.spread == 0 {
             tuning = tuning.without_spread();
         }
         let mut value = Self(self.0, tuning);
         if value.spared_zone().is_none() {
-            value.1.spared = None;
+            value.1.unlent = None;
         }
         value
     }

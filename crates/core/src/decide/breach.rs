@@ -87,7 +87,7 @@ impl Breach {
         if let Some(isolated) = &isolated {
             for port in &merged.ports {
                 if let Some(zone) = isolated.entered_zone(port)
-                    && Some(zone) != merged.zones.spared
+                    && Some(zone) != merged.zones.unlent
                 {
                     return Some(Self::EntersIsolatedZone {
                         zone: merged.zones.name(zone.into()),

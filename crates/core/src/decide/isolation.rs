@@ -8,7 +8,7 @@
 //!
 //! A Service whose ready endpoints are all inside or all outside the isolated zones is planned as usual.
 //!
-//! A zone that the load loop spares is isolated in the same way, but for one Service.
+//! A zone that the load loop does not lend is isolated in the same way, but for one Service.
 
 mod naming;
 
@@ -127,16 +127,16 @@ impl<'a> Split<'a> {
     /// `None` unless there are members on both sides.
     fn of(merged: &'a Merged<'a>) -> Option<Self> {
         let capacity = merged.snapshot.capacity();
-        if capacity.isolation.is_empty() && merged.zones.spared.is_none() {
+        if capacity.isolation.is_empty() && merged.zones.unlent.is_none() {
             return None;
         }
         let zones = &capacity.capacity.zones;
         let mut is_closed = vec![false; zones.len()];
         let members = merged.set.members().iter();
         for zone in members.filter_map(|member| member.zone.counted()) {
-            let is_spared = merged.zones.spared == Some(zone);
+            let is_unlent = merged.zones.unlent == Some(zone);
             let zone = usize::from(zone);
-            is_closed[zone] = is_spared || capacity.isolation.until(&zones[zone].name).is_some();
+            is_closed[zone] = is_unlent || capacity.isolation.until(&zones[zone].name).is_some();
         }
 
         let split = Self { merged, is_closed };

@@ -24,7 +24,7 @@ pub struct Zones<'a> {
     /// It demands nothing without learned weights or a spread.
     pub(super) floor: Floor,
     /// The zone whose endpoints the load loop does not lend. It is planned like an isolated one.
-    pub(super) spared: Option<u16>,
+    pub(super) unlent: Option<u16>,
     /// Set for the zones of one region, which are numbered from 0: the number of each in the cluster, ascending.
     in_cluster: Option<Vec<u16>>,
 }
@@ -52,7 +52,7 @@ impl<'a> Zones<'a> {
             capacity,
             weights,
             floor: Floor::default(),
-            spared: None,
+            unlent: None,
             in_cluster: None,
         }
     }
@@ -96,7 +96,7 @@ impl<'a> Zones<'a> {
             capacity: self.capacity,
             weights: weights.collect(),
             floor: self.floor.without(is_dropped, self.regions()),
-            spared: None,
+            unlent: None,
             in_cluster: self.in_cluster.clone(),
         }
     }
@@ -180,7 +180,7 @@ impl<'a> Zones<'a> {
                 .map(|zone| self.weights[usize::from(*zone)])
                 .collect(),
             floor: self.floor.of_zones(&numbers),
-            spared: None,
+            unlent: None,
             in_cluster: Some(numbers),
         };
         numbers.into_iter().map(zones).collect()

@@ -3,11 +3,12 @@
 //! | the load lags | then |
 //! |---|---|
 //! | for seven windows | the loop pauses, and the starting weights apply. Busy pods end that |
-//! | for two windows under a spread, and the pods' load has fallen to idle | the loop *spares* their zone: its pods serve no other |
+//! | for two windows under a spread, and the pods' load has fallen to idle | their zone is *unlent*: its pods serve no other |
 //!
 //! A window in which the load comes closer does not count, because that is how pools recycle their connections. Nor does one
 //! with busy pods count toward a pause: open connections look like that, and the next reconnect ends the overload. If a pause
-//! has ended a spread, the next help spares the zone that lagged. No pause begins if it would fill pods again.
+//! has ended a spread, the next help leaves the zone that lagged unlent. No pause begins if it
+//! would fill pods again.
 
 use std::sync::Arc;
 
@@ -29,8 +30,8 @@ pub(in crate::load) const NO_WORK: f64 = 0.5;
 /// The length of a pause.
 const PAUSE_WINDOWS: usize = 120;
 
-/// Spared pods are lent again after so many windows. Other pods may need them, so this is shorter than a pause.
-const SPARED_WINDOWS: usize = 30;
+/// Unlent pods are lent again after so many windows. Other pods may need them, so this is shorter than a pause.
+const UNLENT_WINDOWS: usize = 30;
 
 /// Pods that were idle work again once their load has doubled.
 pub(in crate::load) fn works_again(load: f64, idle_load: f64) -> bool {
@@ -58,10 +59,10 @@ pub(in crate::load) enum Response {
     Paused {
         since: usize,
         lag: Lag,
-        /// The mean load of the zone's pods, if the next spread must spare them.
+        /// The mean load of the zone's pods, if the next spread must not lend them.
         idle_load: Option<f64>,
     },
-    Sparing {
+    Unlent {
         since: usize,
         lag: Lag,
         /// The mean load of the zone's pods when it began.
@@ -79,7 +80,7 @@ impl Default for Response {
 #[derive(Clone, Copy)]
 pub(in crate::load) struct Circumstances {
     pub window: usize,
-    /// Whether the loop has a spread of its own. Under a fixed one, it can spare no zone.
+    /// Whether the loop has a spread of its own. Under a fixed one, it lends every zone.
     pub has_spread: bool,
     /// Whether the starting weights would be worse than the lag.
     pub forbids_pause: bool,
@@ -107,7 +108,7 @@ impl Response {
         let since = now.window;
         if now.has_spread && now.has_fallen_to_idle && has_stayed {
             let idle_load = now.load;
-            *self = Self::Sparing {
+            *self = Self::Unlent {
                 since,
                 lag,
                 idle_load,
@@ -134,7 +135,7 @@ impl Response {
     pub(in crate::load) fn end_pause(&mut self, window: usize) {
         if let Self::Paused { lag, idle_load, .. } = self {
             *self = match *idle_load {
-                Some(idle_load) => Self::Sparing {
+                Some(idle_load) => Self::Unlent {
                     since: window,
                     lag: lag.clone(),
                     idle_load,
@@ -147,7 +148,7 @@ impl Response {
     pub(in crate::load) fn count(&self) -> usize {
         match self {
             Self::Follows { count } | Self::Lags { count, .. } => *count,
-            Self::Paused { .. } | Self::Sparing { .. } => 0,
+            Self::Paused { .. } | Self::Unlent { .. } => 0,
         }
     }
 
@@ -159,13 +160,13 @@ impl Response {
     ) {
         let is_due = match self {
             Self::Paused { since, .. } => window - *since > PAUSE_WINDOWS,
-            Self::Sparing {
+            Self::Unlent {
                 since,
                 lag,
                 idle_load,
             } => {
                 let works = load_of(&lag.zone).is_some_and(|load| works_again(load, *idle_load));
-                works || window - *since > SPARED_WINDOWS
+                works || window - *since > UNLENT_WINDOWS
             }
             Self::Follows { .. } | Self::Lags { .. } => false,
         };
@@ -188,7 +189,7 @@ impl Response {
                 remaining: lag.remaining,
             }),
             Self::Paused { lag, .. } => Some(paused(lag, PAUSE_WINDOWS)),
-            Self::Sparing { lag, .. } => Some(paused(lag, SPARED_WINDOWS)),
+            Self::Unlent { lag, .. } => Some(paused(lag, UNLENT_WINDOWS)),
         }
     }
 }

@@ -100,14 +100,15 @@ impl Learner {
         }
         let present = service.tuning();
         let fixed = service.fixed_spread();
-        let widest = |spared: Option<&str>| Tuning {
+        let widest = |unlent: Option<&str>| Tuning {
             spread: spread::WIDEST,
             need,
-            spared: spared.map(NameHash::of),
+            unlent: unlent.map(NameHash::of),
             ..Tuning::default()
         };
 
-        // A fixed spread promises a bound for every zone, so none is spared. A mere doubt does not change the widest spread.
+        // A fixed spread promises a bound for every zone, so all are lent. A mere doubt does not
+        // change the widest spread.
         let mut idle = None;
         let mut doubtful = None;
         if fixed == 0 {
@@ -122,7 +123,7 @@ impl Learner {
         if let Some(cause) = reading.busy.cause_of_help {
             return Some((widest(idle.or(doubtful)), cause));
         }
-        if present.spared.is_some() && doubtful.is_none() && reading.is_new {
+        if present.unlent.is_some() && doubtful.is_none() && reading.is_new {
             return Some((widest(None), ChangeCause::LendAgain));
         }
 
@@ -153,7 +154,7 @@ impl Learner {
 
     /// The zone whose pods do no work for this Service.
     fn idle_zone(&self, service: &CachedService<'_>) -> Option<&str> {
-        if let Response::Sparing { lag, .. } = &self.response {
+        if let Response::Unlent { lag, .. } = &self.response {
             return Some(&lag.zone);
         }
         let dropped = self.dropped_zone()?;
@@ -163,7 +164,7 @@ impl Learner {
 }
 
 /// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs
-/// more than its own pods gets less from a spread, so it is not spared.
+/// more than its own pods gets less from a spread, so its pods are lent.
 fn doubtful_zone<'a>(
     service: &'a CachedService<'_>,
     reading: ServiceReading<'_>,

@@ -130,7 +130,7 @@ impl Learner {
     /// Whether the load has yet to follow the hints. Pods that lag a little do work, and may just have a faster CPU.
     fn wait_for_load(&self) -> Option<SpreadWait> {
         match &self.response {
-            Response::Sparing { .. } => Some(SpreadWait::IdlePods),
+            Response::Unlent { .. } => Some(SpreadWait::IdlePods),
             Response::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
             _ => None,
         }

@@ -41,7 +41,7 @@ pub enum ChangeCause {
     Unready,
     /// A spread stops lending the pods of one zone, because they do no work.
     IdlePods,
-    /// The reason to spare them has ended.
+    /// The reason not to lend them has ended.
     LendAgain,
     /// `zonewise.dev/spread` is wider than the loop's spread.
     FixedSpread,

@@ -383,7 +383,7 @@ impl ServiceHistory {
             record.set_trigger(pod, cpu, utilization.basis);
         }
         if weights.spared_zone().is_some() {
-            record.note_spared_zone();
+            record.note_unlent_zone();
         }
         // The small steps between these changes are only logged.
         let [was_starting, is_starting] = tunings.map(|it| it.is_start);
@@ -424,7 +424,7 @@ impl ServiceHistory {
         };
         self.pause = Some((*windows, until));
         if self.tracker.spread().is_some() {
-            return Some(HoldReason::Sparing(zone.clone(), until));
+            return Some(HoldReason::Unlent(zone.clone(), until));
         }
         Some(HoldReason::Paused(until))
     }

@@ -25,7 +25,7 @@ pub(super) enum HoldReason {
     /// The load did not follow the hints for long, so the starting weights apply until this time.
     Paused(Timestamp),
     /// The pods of this zone seem to do no work, so they serve no other zone until this time at most.
-    Sparing(Arc<str>, Timestamp),
+    Unlent(Arc<str>, Timestamp),
     /// The load does not follow the hints.
     Suspect,
     /// The Service is overloaded, but too little for the loop to act.
@@ -47,7 +47,7 @@ impl fmt::Display for HoldReason {
                 f,
                 "{CAUSE}; other hints can't help, so the starting weights apply until {until:.0}"
             ),
-            Self::Sparing(zone, until) => write!(
+            Self::Unlent(zone, until) => write!(
                 f,
                 "the pods in {zone} seem to do no work; they serve no other zone until they do, or until {until:.0}"
             ),
@@ -68,7 +68,7 @@ impl HoldReason {
     pub(super) fn as_str(&self) -> &'static str {
         match self {
             Self::Cluster(hold) => hold.as_str(),
-            Self::Paused(_) | Self::Sparing(..) => "Paused",
+            Self::Paused(_) | Self::Unlent(..) => "Paused",
             Self::Suspect => "Suspect",
             Self::WithinTolerance => "WithinTolerance",
             Self::UnknownCapacity => "UnknownCapacity",
@@ -78,7 +78,7 @@ impl HoldReason {
 
     /// A hold or a pause applies whatever the load is. The other reasons only explain why an overload stays.
     pub(super) fn is_hold_or_pause(&self) -> bool {
-        matches!(self, Self::Cluster(_) | Self::Paused(_) | Self::Sparing(..))
+        matches!(self, Self::Cluster(_) | Self::Paused(_) | Self::Unlent(..))
     }
 
     pub(super) fn report(&self) -> HoldReport {

@@ -134,7 +134,7 @@ fn holds(loads: &Loads) -> Vec<Held> {
 
     let held = all.into_iter().map(|(service, reason)| {
         let until = match reason {
-            HoldReason::Paused(until) | HoldReason::Sparing(_, until) => Some(Time(*until)),
+            HoldReason::Paused(until) | HoldReason::Unlent(_, until) => Some(Time(*until)),
             _ => None,
         };
         let HoldReport { reason, message } = reason.report();

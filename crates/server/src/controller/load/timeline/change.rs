@@ -25,7 +25,7 @@ pub(crate) struct LoopChange {
     cpu: Percent,
     basis: Basis,
     /// Whether the pods of one zone serve no other after the change.
-    spares: bool,
+    has_unlent_zone: bool,
     /// Whether the Service is still starting after the change.
     pub(super) is_start: bool,
     relieves_a_pod: bool,
@@ -52,7 +52,7 @@ impl LoopChange {
             pod: None,
             cpu: Percent::UNKNOWN,
             basis: Basis::Annotation,
-            spares: false,
+            has_unlent_zone: false,
             is_start: tunings[1].is_start,
             relieves_a_pod: cause.relieves_a_pod(tunings[0], tunings[1]),
         }
@@ -78,8 +78,8 @@ impl LoopChange {
         self.basis = basis;
     }
 
-    pub(crate) fn note_spared_zone(&mut self) {
-        self.spares = true;
+    pub(crate) fn note_unlent_zone(&mut self) {
+        self.has_unlent_zone = true;
     }
 
     pub(crate) fn is_help(&self) -> bool {
@@ -161,7 +161,7 @@ impl LoopChange {
     fn sentences(&self, weights: Option<String>) -> String {
         let mut changes = Vec::from_iter(weights);
         let [old, new] = self.spreads;
-        if self.spares {
+        if self.has_unlent_zone {
             changes.push(
                 "one zone keeps its pods to itself, while the others share all of theirs"
                     .to_owned(),
