@@ -20,6 +20,7 @@
 //! | lag | load that has not followed the hints |
 //! | tuning | what the loop stores beside the weights: a *spread*, which is a higher floor, or a *need* of pods, which sets the threshold |
 //! | unlent zone | a zone whose pods a spread does not lend, because they may do no work |
+//! | start | the safe start. The *starting weights* are those that apply without the loop |
 //! | glance | a read of the samples between two windows |
 //! | `Hold` | what in the cluster keeps learned weights as they are |
 //! | `Stance` | the loop's state for a Service |

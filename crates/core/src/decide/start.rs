@@ -32,7 +32,7 @@ pub fn decide_write(
     let decision = decide(snapshot, service, sent, stored, settings);
     if let Some(name) = service
         && starts(snapshot, name, sent, stored, &decision, settings)
-        && let Some(value) = starting_value(snapshot)
+        && let Some(value) = first_value(snapshot)
     {
         *snapshot = snapshot.with_stored(Some(value));
         return decide(snapshot, service, sent, stored, settings);
@@ -144,7 +144,7 @@ fn plans_other_hints(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -
 
 /// The zones' shares of the capacity, with the widest spread. Only learned weights can have a
 /// spread, so the value has their form, and 0.1.8 narrows it like any other.
-fn starting_value(snapshot: &Snapshot<'_>) -> Option<StoredWeights> {
+fn first_value(snapshot: &Snapshot<'_>) -> Option<StoredWeights> {
     /// 100 %, in the millionths of a weight.
     const WHOLE: u128 = 100_000_000;
     let capacity = snapshot.capacity();

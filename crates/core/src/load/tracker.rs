@@ -126,8 +126,8 @@ impl Tracker {
                 busy: &self.busy,
                 pods: &self.pods,
             };
-            let start = || Box::new(Learner::new(&service, config_hash, window));
-            let learner = self.learner.get_or_insert_with(start);
+            let new = || Box::new(Learner::new(&service, config_hash, window));
+            let learner = self.learner.get_or_insert_with(new);
             review = learner.observe(&service, config_hash, reading);
         } else {
             self.learner = None;
