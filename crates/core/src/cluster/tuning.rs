@@ -33,6 +33,8 @@ pub struct Tuning {
     pub(crate) need: Option<Need>,
     /// Whether the spread is that of the Service's safe start, or one of its steps.
     pub is_start: bool,
+    /// Whether the hints are those of the first step from equal hints. They are uneven on purpose,
+    /// to test whether the load follows them. Release 0.1.9 plans the same spread evenly.
     pub(crate) is_test: bool,
 }
 
@@ -46,12 +48,6 @@ impl Tuning {
         is_start: true,
         is_test: false,
     };
-
-    /// Whether the hints are those of the first step from equal hints. They are uneven on purpose,
-    /// to test whether the load follows them. Release 0.1.9 plans the same spread evenly.
-    pub fn is_test(self) -> bool {
-        self.is_test
-    }
 
     /// Reads the annotation beside weights of this `time`. A malformed value counts as absent.
     pub(super) fn parse(text: &str, time: &str) -> Option<Self> {

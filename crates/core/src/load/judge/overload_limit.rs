@@ -88,7 +88,7 @@ impl OverloadLimit {
 /// The first step is uneven on purpose, so the `threshold` counts from the most that its spread
 /// allows. Example: under 80 %, a pod can have 1.25 times the average, and 20 % more is +50 %.
 fn allowing_first_step(threshold: Threshold, tuning: Tuning) -> Threshold {
-    if !tuning.is_test() {
+    if !tuning.is_test {
         return threshold;
     }
     let most = 100.0 / f64::from(tuning.spread);

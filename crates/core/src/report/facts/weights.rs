@@ -88,7 +88,7 @@ impl WeightsReport {
         let is_guess = learns
             && stored.as_ref().is_some_and(|stored| {
                 let tuning = stored.tuning();
-                stored.is_first_of_start() || (tuning.is_start && tuning.is_test())
+                stored.is_first_of_start() || (tuning.is_start && tuning.is_test)
             });
         let source = if run.is_by_capacity() || is_guess {
             WeightsSource::Capacity

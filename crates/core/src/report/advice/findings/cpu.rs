@@ -54,7 +54,7 @@ pub(super) fn start(advice: &Advice<'_>) -> Option<String> {
 
 /// A command can't count the leader's windows, so it goes by the age of the stored step.
 pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
-    if !own_spread(advice)?.is_test() || advice.run.needs_write {
+    if !own_spread(advice)?.is_test || advice.run.needs_write {
         return None;
     }
     let since = advice
@@ -74,7 +74,7 @@ pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
 
 /// How the load loop goes on from its spread, as far as one sample shows that.
 fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
-    if tuning.is_test() {
+    if tuning.is_test {
         return "This first step gives some pods more traffic than others on purpose, and may exceed \
                 the threshold. The next step waits until samples show that the load follows."
             .into();
