@@ -31,7 +31,7 @@ use self::demand::DemandEstimate;
 use self::effect::EffectWatch;
 use self::idle::IdleWatch;
 use self::net::NetMemory;
-use self::spread::{Patience, SpreadState, SpreadWait};
+use self::spread::Patience;
 use self::start::StartWatch;
 pub(crate) use self::target::FALL_WINDOWS;
 use self::target::RecentNeeds;
@@ -50,6 +50,7 @@ use super::sample::zone_means::mean_load;
 use super::state::cause::ChangeCause;
 use super::state::failing::ServiceReport;
 use super::state::hold::Hold;
+use super::state::spread::{SpreadState, SpreadWait};
 use super::state::stance::Stance;
 use crate::cluster::weights::StoredWeights;
 

@@ -14,12 +14,12 @@
 //! sample, as it does for noisy pods, that takes about ten samples.
 
 use super::ServiceReading;
-use super::spread::SpreadWait;
 use crate::load::judge::response::Step;
 use crate::load::sample::measurement::{PodLoads, overloads};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::outliers;
 use crate::load::sample::routing::{float, mean};
+use crate::load::state::spread::SpreadWait;
 
 /// Idle CPU does not move, and can be nearly half of a pod's load.
 const LEAST_EFFECT: f64 = 0.4;

@@ -3,9 +3,9 @@
 //! for an even demand.
 
 use super::ServiceReading;
-use super::spread::SpreadWait;
 use crate::load::sample::routing::{float, mean};
 use crate::load::sample::silence::Silence;
+use crate::load::state::spread::SpreadWait;
 
 /// Pods have fallen idle under so many cores each, if together they have used [`PEAK_FACTOR`] times
 /// as much.

@@ -11,13 +11,13 @@
 use super::ServiceReading;
 use super::change::{Comparison, WeightsUpdate};
 use super::confirm;
-use super::spread::SpreadWait;
 use crate::cluster::tuning::Tuning;
 use crate::load::judge::lasting::WINDOWS;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::pods;
 use crate::load::sample::silence::Silence;
 use crate::load::state::cause::ChangeCause;
+use crate::load::state::spread::SpreadWait;
 
 /// What the leader has seen of a Service's pods.
 #[derive(Debug)]

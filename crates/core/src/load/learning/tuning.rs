@@ -3,15 +3,15 @@
 use super::change::{Comparison, WeightsUpdate};
 use super::loss::{current_need, measured_need};
 use super::safe_step::{is_bearable, is_safe, worst_overload};
-use super::spread::{self, SpreadWait};
 use super::weights::has_too_few_pods;
-use super::{Learner, ServiceReading};
+use super::{Learner, ServiceReading, spread};
 use crate::load::judge::fullness::would_be_busy;
 use crate::load::judge::lag::{NO_WORK, Response};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::has_twin_zones;
 use crate::load::state::cause::ChangeCause;
+use crate::load::state::spread::SpreadWait;
 use crate::planner::counts::ROUNDING;
 
 /// A test begins only if the pods can bear this much more than its overload. Chance would otherwise
