@@ -6,7 +6,6 @@ pub(super) mod busy;
 mod full_pods;
 pub(crate) mod fullness;
 pub(super) mod hold_clock;
-pub(super) mod lag;
 pub(super) mod lasting;
 pub(super) mod need;
 pub(crate) mod net_meter;

@@ -11,7 +11,6 @@
 pub(super) mod change;
 mod confirm;
 mod demand;
-mod effect;
 mod help;
 mod idle;
 mod loss;
@@ -28,7 +27,6 @@ use std::ops::RangeInclusive;
 
 use self::change::{Review, WeightsUpdate};
 use self::demand::DemandEstimate;
-use self::effect::EffectWatch;
 use self::idle::IdleWatch;
 use self::net::NetMemory;
 use self::spread::Patience;
@@ -40,8 +38,9 @@ use self::weights::{Evidence, Streak, is_slight};
 use super::judge::baseline::Baseline;
 use super::judge::busy::BusyWatch;
 use super::judge::hold_clock::HoldClock;
-use super::judge::lag::Response;
-use super::judge::response::StepTest;
+use super::judge::response::effect::EffectWatch;
+use super::judge::response::lag::Response;
+use super::judge::response::step_test::StepTest;
 use super::sample::measurement::PodLoads;
 use super::sample::namespace::CachedService;
 use super::sample::pods::PodHistory;
@@ -230,7 +229,10 @@ impl Learner {
     ) -> (Review, Option<SpreadWait>) {
         self.idle.observe(reading);
         self.effect.follow_steps(service);
-        if self.idle.wait().is_none() && self.effect.observe(service, reading) {
+        if let Some(pod_loads) = reading.pod_loads
+            && self.idle.wait().is_none()
+            && self.effect.observe(service, pod_loads, reading.is_new)
+        {
             // Kept connections follow a step long after it, and that is no fall of a zone.
             self.baseline = Baseline::new(reading.window);
         }
@@ -253,7 +255,9 @@ impl Learner {
         } else if matches!(review, Ok(None)) {
             match self.narrow(service, reading) {
                 Ok(Some(step)) => {
-                    self.effect.note_step(reading, &self.demand.shares());
+                    if let Some(pod_loads) = reading.pod_loads {
+                        self.effect.note_step(pod_loads, self.demand.shares());
+                    }
                     review = Ok(Some(step));
                 }
                 Ok(None) if service.target_share().is_none() => {

@@ -12,8 +12,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::lag::{NO_WORK, works_again};
 use super::lasting::WINDOWS;
+use super::response::lag::{NO_WORK, works_again};
 use crate::load::sample::measurement::{PodLoads, ZoneLoad};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::{float, mean};

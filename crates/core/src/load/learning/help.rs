@@ -8,7 +8,7 @@ use super::{loss, spread};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
-use crate::load::judge::lag::Response;
+use crate::load::judge::response::lag::Response;
 use crate::load::sample::namespace::CachedService;
 use crate::load::state::cause::ChangeCause;
 

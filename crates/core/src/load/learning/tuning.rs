@@ -6,7 +6,7 @@ use super::safe_step::{is_bearable, is_safe, worst_overload};
 use super::weights::has_too_few_pods;
 use super::{Learner, ServiceReading, spread};
 use crate::load::judge::fullness::would_be_busy;
-use crate::load::judge::lag::{NO_WORK, Response};
+use crate::load::judge::response::lag::{NO_WORK, Response};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::has_twin_zones;

@@ -1,6 +1,5 @@
 //! After a step of a spread, the loop neither learns nor narrows until the load has followed it.
-//! An even load also comes from kept connections, from traffic that bypasses hints, and from CPU
-//! that is no traffic. The wait has no end, because kept connections follow with the next rollout.
+//! The wait has no end, because kept connections follow with the next rollout.
 //!
 //! The *effect* of a step is the part of its plan that a sample shows:
 //!
@@ -13,8 +12,8 @@
 //! Example: effects of 0.9 and 0.9 end the wait. If the effect swings by 0.3 from sample to
 //! sample, as it does for noisy pods, that takes about ten samples.
 
-use super::ServiceReading;
-use crate::load::judge::response::Step;
+use super::LEAST_PLAN;
+use super::step::Step;
 use crate::load::sample::measurement::{PodLoads, overloads};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::outliers;
@@ -38,11 +37,8 @@ const FIRST_NOISE: f64 = 0.008;
 /// The noise is the mean of about so many samples.
 const NOISE_SAMPLES: u8 = 60;
 
-/// A test has nothing to show under a smaller gap, as a fraction of the average load.
-const LEAST_GAP: f64 = 0.1;
-
 /// A later step needs no wait if it plans to move less than this fraction of the average load.
-const LEAST_PLAN: f64 = 0.3;
+const LEAST_LATER_PLAN: f64 = 0.3;
 
 /// If the pods' loads have moved this far, the clients have moved too, and that hides the effect.
 const FAR: f64 = 0.3;
@@ -52,7 +48,7 @@ const LONG_WAIT_WINDOWS: usize = 15;
 
 /// Follows the steps of one Service.
 #[derive(Debug, Default)]
-pub(super) struct EffectWatch {
+pub(in crate::load) struct EffectWatch {
     /// The spread in the last window, and whether it was a test.
     spread: u8,
     is_in_test: bool,
@@ -74,7 +70,7 @@ struct Wait {
 
 impl EffectWatch {
     /// Why the samples may still show the hints before the last step.
-    pub(super) fn wait(&self) -> Option<SpreadWait> {
+    pub(in crate::load) fn wait(&self) -> Option<SpreadWait> {
         if self.wait.as_ref()?.windows < LONG_WAIT_WINDOWS {
             return Some(SpreadWait::Effect);
         }
@@ -82,15 +78,13 @@ impl EffectWatch {
     }
 
     /// Takes note of a step that was planned for this `demand`.
-    pub(super) fn note_step(&mut self, reading: ServiceReading<'_>, demand: &[f64]) {
-        if let Some(pod_loads) = reading.pod_loads {
-            let before = self.before.insert(Step::default());
-            before.record(pod_loads, demand.to_vec(), 1);
-        }
+    pub(in crate::load) fn note_step(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>) {
+        let before = self.before.insert(Step::default());
+        before.record(pod_loads, demand, 1);
     }
 
     /// The wait begins once a step is stored, and any other spread ends it.
-    pub(super) fn follow_steps(&mut self, service: &CachedService<'_>) {
+    pub(in crate::load) fn follow_steps(&mut self, service: &CachedService<'_>) {
         let spread = service.tuning().spread;
         if spread == self.spread && service.is_in_test == self.is_in_test {
             return;
@@ -109,22 +103,23 @@ impl EffectWatch {
         }
     }
 
-    /// Ends a window in which the pods were not idle. Returns whether the step is taking effect.
-    pub(super) fn observe(
+    /// Ends a measured window without idle pods. Returns whether the step is taking effect.
+    pub(in crate::load) fn observe(
         &mut self,
         service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
+        pod_loads: &PodLoads<'_>,
+        is_new: bool,
     ) -> bool {
-        let (Some(wait), Some(pod_loads)) = (&mut self.wait, reading.pod_loads) else {
+        let Some(wait) = &mut self.wait else {
             return false;
         };
         wait.windows += 1;
-        if !reading.is_new {
+        if !is_new {
             return false;
         }
         if service.is_in_test {
             wait.add_test(service, pod_loads);
-        } else if let Some(mut effect) = wait.before.effect(pod_loads, LEAST_PLAN) {
+        } else if let Some(mut effect) = wait.before.effect(pod_loads, LEAST_LATER_PLAN) {
             if wait.before.distance(pod_loads) > FAR {
                 effect = 1.0;
             }
@@ -172,7 +167,7 @@ impl Wait {
         let planned_overloads = overloads(routing, &planned_loads.collect::<Vec<_>>(), 0.0);
         let planned = gap(&|pod| planned_overloads[pod]);
         // A replica of 0.1.9 plans no gap, and equal hints leave no other pods.
-        if planned.is_nan() || planned < LEAST_GAP {
+        if planned.is_nan() || planned < LEAST_PLAN {
             return;
         }
 
