@@ -36,6 +36,7 @@ mod tracker;
 pub(crate) use self::judge::fullness::would_be_nearly_busy;
 pub use self::judge::hold_clock::NOT_READY_WINDOWS;
 pub use self::judge::lasting::WINDOWS;
+pub(crate) use self::judge::response::effect::LONG_WAIT_WINDOWS;
 pub(crate) use self::learning::FALL_WINDOWS;
 pub use self::learning::TOLERANCE;
 pub use self::learning::change::Change;

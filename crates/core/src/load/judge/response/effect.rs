@@ -44,7 +44,7 @@ const LEAST_LATER_PLAN: f64 = 0.3;
 const FAR: f64 = 0.3;
 
 /// After so many windows with traffic, the owner should hear of the wait.
-const LONG_WAIT_WINDOWS: usize = 15;
+pub(crate) const LONG_WAIT_WINDOWS: u8 = 15;
 
 /// Follows the steps of one Service.
 #[derive(Debug, Default)]
@@ -71,7 +71,7 @@ struct Wait {
 impl EffectWatch {
     /// Why the samples may still show the hints before the last step.
     pub(in crate::load) fn wait(&self) -> Option<SpreadWait> {
-        if self.wait.as_ref()?.windows < LONG_WAIT_WINDOWS {
+        if self.wait.as_ref()?.windows < usize::from(LONG_WAIT_WINDOWS) {
             return Some(SpreadWait::Effect);
         }
         Some(SpreadWait::NoEffect)

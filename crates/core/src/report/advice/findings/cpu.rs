@@ -10,7 +10,7 @@ use crate::cluster::utilization::{BUSY, Pressure};
 use crate::decide::headroom::bearable_threshold;
 use crate::decide::policy::{Cover, OptInSource, configured_threshold};
 use crate::load::judge::fullness::would_be_busy;
-use crate::load::{FALL_WINDOWS, SpreadWait, has_twin_zones, is_overload};
+use crate::load::{FALL_WINDOWS, LONG_WAIT_WINDOWS, SpreadWait, has_twin_zones, is_overload};
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
@@ -18,9 +18,6 @@ use crate::planner::reason::Reason;
 use crate::report::facts::slow_samples::SlowSamples;
 use crate::report::trials::dry_run::DryRun;
 use crate::words::{at_least_of_pods, busiest, share};
-
-/// The leader reports [`SpreadWait::NoEffect`] after so long, with windows of the default length.
-const LONG_WAIT: SignedDuration = SignedDuration::from_mins(15);
 
 /// What the load loop has stored, if the Service is planned with it.
 fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
@@ -63,7 +60,9 @@ pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
         .service()?
         .stored_weights()?
         .written_at()?;
-    if advice.run.sampled_with_traffic_at()?.duration_since(since) < LONG_WAIT {
+    // A window is a minute by default.
+    let long_wait = SignedDuration::from_mins(LONG_WAIT_WINDOWS.into());
+    if advice.run.sampled_with_traffic_at()?.duration_since(since) < long_wait {
         return None;
     }
     Some(format!(
