@@ -30,7 +30,7 @@ pub(crate) mod driver;
 pub(crate) mod judge;
 mod learning;
 pub(crate) mod sample;
-mod state;
+pub(crate) mod state;
 mod tracker;
 
 pub(crate) use self::judge::fullness::would_be_nearly_busy;

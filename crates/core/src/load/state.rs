@@ -3,5 +3,5 @@
 pub(super) mod cause;
 pub(super) mod failing;
 pub(super) mod hold;
-pub(super) mod spread;
+pub(crate) mod spread;
 pub(super) mod stance;

@@ -53,6 +53,11 @@ pub enum SpreadWait {
     NoEffect,
 }
 
+/// What the finding and the Event say about [`SpreadWait::NoEffect`].
+pub fn no_effect_message() -> String {
+    format!("The spread stays, because {}.", SpreadWait::NoEffect)
+}
+
 impl fmt::Display for SpreadWait {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -3,8 +3,8 @@
 use crate::log;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::utilization::Utilization;
-use zonewise_core::internal::FullPod;
-use zonewise_core::load::{FailingZone, SpreadWait};
+use zonewise_core::internal::{FullPod, no_effect_message};
+use zonewise_core::load::FailingZone;
 use zonewise_core::report::HoldReport;
 use zonewise_core::words;
 
@@ -22,7 +22,7 @@ pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: Hold
 }
 
 pub(super) fn no_effect(events: &Events, cluster: &Cluster, service: &str) {
-    let message = format!("The spread stays, because {}.", SpreadWait::NoEffect);
+    let message = no_effect_message();
     announce(events, cluster, service, EventState::SpreadStays, message);
 }
 

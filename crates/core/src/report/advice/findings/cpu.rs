@@ -10,7 +10,8 @@ use crate::cluster::utilization::{BUSY, Pressure};
 use crate::decide::headroom::bearable_threshold;
 use crate::decide::policy::{Cover, OptInSource, configured_threshold};
 use crate::load::judge::fullness::would_be_busy;
-use crate::load::{FALL_WINDOWS, LONG_WAIT_WINDOWS, SpreadWait, has_twin_zones, is_overload};
+use crate::load::state::spread::no_effect_message;
+use crate::load::{FALL_WINDOWS, LONG_WAIT_WINDOWS, has_twin_zones, is_overload};
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
@@ -65,10 +66,7 @@ pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
     if advice.run.sampled_with_traffic_at()?.duration_since(since) < long_wait {
         return None;
     }
-    Some(format!(
-        "The spread stays, because {}.",
-        SpreadWait::NoEffect
-    ))
+    Some(no_effect_message())
 }
 
 /// How the load loop goes on from its spread, as far as one sample shows that.
