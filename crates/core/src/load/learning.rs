@@ -14,6 +14,7 @@ mod demand;
 mod help;
 mod idle;
 mod loss;
+mod needs;
 mod net;
 mod prediction;
 mod safe_step;
@@ -25,16 +26,15 @@ mod weights;
 
 use std::ops::RangeInclusive;
 
-use self::change::{Review, WeightsUpdate};
+use self::change::{Review, WeightsUpdate, is_slight};
 use self::demand::DemandEstimate;
 use self::idle::IdleWatch;
+pub(crate) use self::needs::FALL_WINDOWS;
+use self::needs::RecentNeeds;
 use self::net::NetMemory;
 use self::spread::Patience;
 use self::start::StartWatch;
-pub(crate) use self::target::FALL_WINDOWS;
-use self::target::RecentNeeds;
-pub use self::weights::TOLERANCE;
-use self::weights::{Evidence, Streak, is_slight};
+use self::weights::{Evidence, Streak};
 use super::judge::baseline::Baseline;
 use super::judge::busy::BusyWatch;
 use super::judge::hold_clock::HoldClock;

@@ -6,9 +6,10 @@
 //! 108 % of its capacity. With the need, all five share the load at 92 %.
 
 use super::change::{Comparison, WeightsUpdate};
+use super::needs::FALL_WINDOWS;
 use super::safe_step::is_safe;
 use super::spread::WIDEST;
-use super::target::{FALL_WINDOWS, lower_threshold};
+use super::target::lower_threshold;
 use super::{Learner, ServiceReading, spread};
 use crate::cluster::need::{Need, RESERVE};
 use crate::decide::headroom::NET_TARGET;

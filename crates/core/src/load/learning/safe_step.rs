@@ -5,12 +5,12 @@
 //! pods, which all clients would take to 86 %. Four would be at 108 %.
 
 use super::ServiceReading;
-use super::change::WeightsUpdate;
+use super::change::{Comparison, WeightsUpdate};
 use super::prediction::Prediction;
 use crate::cluster::need::RESERVE;
 use crate::decide::Snapshot;
 use crate::decide::headroom::NET_TARGET;
-use crate::load::judge::fullness::would_be_busy;
+use crate::load::judge::fullness::{would_be_busy, would_be_nearly_busy};
 use crate::load::sample::fitting::FittingDemands;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::{float, mean};
@@ -97,6 +97,19 @@ pub(super) fn is_bearable(
 ) -> bool {
     let fullness = reading.busy.fullness.or_else(|| stored_fullness(service));
     !fullness.is_some_and(|mean| would_be_busy(mean, overload))
+}
+
+/// Whether the `update` would make pods nearly busy, under the demand of the `comparison`.
+pub(super) fn makes_pods_nearly_busy(
+    comparison: &Comparison<'_>,
+    update: &WeightsUpdate,
+    reading: ServiceReading<'_>,
+) -> bool {
+    let Some(utilization) = &reading.busy.utilization else {
+        return false;
+    };
+    let overload = comparison.worst_overload(update.stored.clone(), reading.pod_loads);
+    overload.is_some_and(|overload| would_be_nearly_busy(utilization, overload))
 }
 
 /// The average pod's share of its capacity, by the need that `loss.rs` has stored.
