@@ -262,7 +262,7 @@ impl Tracker {
 
     /// The reason for the last change that this tracker returned.
     pub fn last_cause(&self) -> Option<ChangeCause> {
-        self.learner.as_ref()?.last_cause
+        self.learner.as_ref()?.shared.last_cause
     }
 
     /// Whether the last window had samples that did not mostly repeat earlier ones.
@@ -328,7 +328,8 @@ impl Tracker {
 impl ZoneWatch {
     /// Ends a window. `trackers` are those of all Services in the cluster.
     pub fn observe<'a>(&mut self, trackers: impl Iterator<Item = &'a Tracker>, now: Timestamp) {
-        let reports = trackers.filter_map(|tracker| tracker.learner.as_ref()?.last_report.as_ref());
+        let reports =
+            trackers.filter_map(|tracker| tracker.learner.as_ref()?.shared.last_report.as_ref());
         self.update(reports, now);
     }
 }

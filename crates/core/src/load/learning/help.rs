@@ -3,8 +3,8 @@
 
 use super::change::{Comparison, WeightsUpdate};
 use super::safe_step::cause_to_undo_test;
-use super::{Learner, ServiceReading};
-use super::{loss, spread};
+use super::shared::Shared;
+use super::{ServiceReading, spread};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
@@ -12,48 +12,7 @@ use crate::load::judge::response::lag::Response;
 use crate::load::sample::namespace::CachedService;
 use crate::load::state::cause::ChangeCause;
 
-impl Learner {
-    /// What can't wait. `estimate` has each zone's share.
-    pub(super) fn react(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-        estimate: &[f64],
-    ) -> Option<WeightsUpdate> {
-        let demand = self.trusted_demand(service, estimate);
-        // Full pods understate the need, so a spread ends it, and the configured threshold applies.
-        if let Some(update) = self.widen(service, reading, demand, None) {
-            return Some(update);
-        }
-        if let Some(update) = self.higher_need(service, reading, demand) {
-            return Some(update);
-        }
-        restore_hints(service)
-    }
-
-    /// The update to a higher need. `demand` has each zone's share.
-    fn higher_need(
-        &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-        demand: &[f64],
-    ) -> Option<WeightsUpdate> {
-        // The pods of a zone whose load or samples have just ended may be dead, and a higher need
-        // would lend them.
-        let is_silent = reading.busy.newly_silent_zone(reading.window).is_some();
-        if is_silent || self.idle_hold(service, reading).is_some() {
-            return None;
-        }
-        if service.is_raised_by(service.tuning()) {
-            return self.raise_need(service, reading, demand);
-        }
-        // No threshold changes the hints of the widest spread, and its next step stores the need.
-        if service.tuning().spread == spread::WIDEST {
-            return None;
-        }
-        loss::raise_need_for_loss(service, reading, demand)
-    }
-
+impl Shared {
     /// The `estimate`, unless the cluster holds the weights.
     pub(super) fn trusted_demand<'a>(
         &self,
@@ -82,9 +41,7 @@ impl Learner {
         if tuning == service.tuning() {
             return None;
         }
-        let update = Comparison::new(service, demand).lend(tuning, cause)?;
-        self.is_dropping = false;
-        Some(update)
+        Comparison::new(service, demand).lend(tuning, cause)
     }
 
     /// The spread that the Service needs at once, and why.

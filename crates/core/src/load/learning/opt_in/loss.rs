@@ -5,14 +5,16 @@
 //! Example: six pods at 77 % lose one. The usual plan for five has a pod at +17 %, which would be
 //! 108 % of its capacity. With the need, all five share the load at 92 %.
 
-use super::change::{Comparison, WeightsUpdate};
-use super::needs::FALL_WINDOWS;
-use super::safe_step::is_safe;
-use super::spread::WIDEST;
+use super::OptInMemory;
 use super::target::lower_threshold;
-use super::{Learner, ServiceReading, spread};
 use crate::cluster::need::{Need, RESERVE};
 use crate::decide::headroom::NET_TARGET;
+use crate::load::learning::ServiceReading;
+use crate::load::learning::change::{Comparison, WeightsUpdate};
+use crate::load::learning::needs::FALL_WINDOWS;
+use crate::load::learning::safe_step::is_safe;
+use crate::load::learning::shared::Shared;
+use crate::load::learning::spread::{HOUR, WIDEST};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::float;
 use crate::load::state::cause::ChangeCause;
@@ -78,7 +80,7 @@ pub(super) fn raise_need_for_loss(
     lower_threshold(service, demand, need, ChangeCause::NoSpareCpu)
 }
 
-impl Learner {
+impl OptInMemory {
     /// Remembers the last window in which the traffic may have needed about the stored pods.
     pub(super) fn note_need(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) {
         let is_too_high = match (service.tuning().need, measured_pods(service, reading)) {
@@ -95,18 +97,19 @@ impl Learner {
     /// The update to a lower need or to none, once it is due.
     pub(super) fn lower_need_for_loss(
         &self,
+        shared: &Shared,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Option<WeightsUpdate> {
         let (windows, cause) = match measured_pods(service, reading) {
             Some(_) => (FALL_WINDOWS, ChangeCause::SpareCpu),
-            None => (spread::HOUR, ChangeCause::Unmeasured),
+            None => (HOUR, ChangeCause::Unmeasured),
         };
         if reading.window - self.needed_in < windows {
             return None;
         }
         let need = measured_need(service, reading);
-        let demand = self.demand.shares();
+        let demand = shared.demand.shares();
         let comparison = Comparison::new(service, &demand).with_need(need);
         let mut update = comparison
             .change_to(service.learned_shares(), cause)

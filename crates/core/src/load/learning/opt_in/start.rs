@@ -8,11 +8,11 @@
 //! No overload has called for this spread. So its steps need no calm windows, and count toward no
 //! relapse.
 
-use super::ServiceReading;
-use super::change::{Comparison, WeightsUpdate};
 use super::confirm;
 use crate::cluster::tuning::Tuning;
 use crate::load::judge::lasting::WINDOWS;
+use crate::load::learning::ServiceReading;
+use crate::load::learning::change::{Comparison, WeightsUpdate};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::pods;
 use crate::load::sample::silence::Silence;

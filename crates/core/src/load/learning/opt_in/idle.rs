@@ -2,7 +2,7 @@
 //! the same zones, and may do so at once. Pods use some CPU without traffic, and that would pass
 //! for an even demand.
 
-use super::ServiceReading;
+use crate::load::learning::ServiceReading;
 use crate::load::sample::routing::{float, mean};
 use crate::load::sample::silence::Silence;
 use crate::load::state::spread::SpreadWait;

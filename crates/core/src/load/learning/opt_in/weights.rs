@@ -8,22 +8,21 @@
 //! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
 
-use super::change::{
-    Comparison, Review, TOLERANCE, WeightsUpdate, is_slight, return_to_starting_weights, tolerance,
-};
-use super::demand::{Learning, is_near};
-use super::safe_step::{is_safe, makes_pods_nearly_busy};
-use super::spread::NARROWEST;
-use super::{Learner, ServiceReading, confirm};
+use super::{OptInMemory, confirm};
 use crate::cluster::need::Need;
 use crate::load::judge::lasting::WINDOWS;
-use crate::load::judge::response::lag::{
-    COUNT_AFTER_CHANGE, Circumstances, Lag, NO_WORK, Response,
-};
+use crate::load::judge::response::lag::{COUNT_AFTER_CHANGE, Response};
 use crate::load::judge::response::zones;
+use crate::load::learning::ServiceReading;
+use crate::load::learning::change::{
+    Comparison, Review, TOLERANCE, WeightsUpdate, is_slight, return_to_starting_weights, tolerance,
+};
+use crate::load::learning::demand::{Learning, is_near};
+use crate::load::learning::safe_step::is_safe;
+use crate::load::learning::shared::{Evidence, Shared};
+use crate::load::learning::spread::NARROWEST;
 use crate::load::sample::measurement::PodLoads;
 use crate::load::sample::namespace::CachedService;
-use crate::load::sample::zone_means::mean_load;
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::hold::Hold;
 use crate::planner::counts::ROUNDING;
@@ -33,18 +32,6 @@ const GAIN: f64 = 0.1;
 
 /// During a hold, learned weights end if the callers move more than this share of their pods.
 const MAX_CALLER_SHIFT: f64 = 0.1;
-
-/// What one window brings.
-#[derive(Clone, Copy)]
-pub(super) enum Evidence<'a> {
-    /// No usable samples.
-    Unmeasured,
-    /// The samples mostly cover time that was already counted.
-    Repeated,
-    /// The load fell in a zone that fails in the whole cluster, so the samples show only a passing demand.
-    ZoneFails(&'a PodLoads<'a>),
-    Measured(&'a PodLoads<'a>),
-}
 
 /// What the estimate says about the present weights.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -58,7 +45,7 @@ enum WeightsVerdict {
 
 /// The reviews in a row with the same verdict. It counts evidence and not time, so a window without a review adds nothing.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Streak {
+pub(in crate::load) struct Streak {
     verdict: WeightsVerdict,
     reviews: usize,
 }
@@ -72,47 +59,32 @@ impl Streak {
         self.reviews += 1;
     }
 
-    pub(super) fn leads_to_change(self) -> bool {
+    pub(super) fn forget_overload(&mut self) {
+        if self.verdict == WeightsVerdict::Overloaded {
+            *self = Self::default();
+        }
+    }
+
+    pub(in crate::load) fn leads_to_change(self) -> bool {
         self.verdict != WeightsVerdict::Fine
     }
 }
 
-impl Learner {
-    /// Returns to the starting weights, whatever holds them.
-    pub(super) fn drop_weights(&mut self) {
-        self.forget();
-        self.is_dropping = true;
-    }
-
-    pub(super) fn forget(&mut self) {
-        self.demand.forget();
-        self.step_test = None;
-        self.streak = Streak::default();
-    }
-
-    /// After more windows without samples than a rollout or a restart explains, an earlier overload or lag says nothing about
-    /// the present.
-    pub(super) fn forget_after_gap(&mut self, window: usize) {
-        if window - self.measured_in <= WINDOWS + 1 {
-            return;
-        }
-        if self.streak.verdict == WeightsVerdict::Overloaded {
-            self.streak = Streak::default();
-        }
-        if let Response::Follows { .. } | Response::Lags { .. } = self.response {
-            self.response = Response::default();
-        }
-    }
-
+impl OptInMemory {
     /// A window in which the cluster holds all weights. Callers would act without the loop, so if they have moved far, the
     /// Service returns to their weights.
-    pub(super) fn observe_hold(&mut self, service: &CachedService<'_>, hold: Hold) -> Review {
-        let has_moved = self
+    pub(super) fn observe_hold(
+        &mut self,
+        shared: &mut Shared,
+        service: &CachedService<'_>,
+        hold: Hold,
+    ) -> Review {
+        let has_moved = shared
             .demand
             .starting_weights_moved(service.zones(), &service.starting)
             > MAX_CALLER_SHIFT;
         if service.has_callers() && has_moved {
-            self.drop_weights();
+            self.drop_weights(shared);
         }
         if self.is_dropping && service.is_learned() {
             return Ok(force_starting_weights(service));
@@ -123,12 +95,14 @@ impl Learner {
     /// A window without a hold on the whole cluster. The numbers are those of the rules at the top of this file.
     pub(super) fn observe_load(
         &mut self,
+        shared: &mut Shared,
         service: &CachedService<'_>,
         evidence: Evidence<'_>,
         reading: ServiceReading<'_>,
     ) -> Review {
         let callers_moved =
-            self.demand
+            shared
+                .demand
                 .rebase(service.zones(), &service.starting, service.has_callers());
 
         // The write of a return may fail, so it is proposed until it is stored.
@@ -141,17 +115,19 @@ impl Learner {
         let has_spread = service.tuning().spread > 0;
         let lacks_evidence = self.wait_for_evidence().is_some();
         if !has_spread && !lacks_evidence && !matches!(evidence, Evidence::Repeated) {
-            self.demand.fade();
+            shared.demand.fade();
         }
 
         // 2. Check that the load follows the hints.
         if let Evidence::Measured(pod_loads) = evidence {
-            self.check_response(service, pod_loads, reading, self.patience.follows_help());
+            let step_test = self.step_test.as_ref();
+            let awaits_effect = self.effect.wait().is_some();
+            shared.check_response(service, pod_loads, reading, step_test, awaits_effect);
         }
-        match self.response {
+        match shared.response {
             // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
             Response::Paused { .. } => {
-                self.forget();
+                self.forget(shared);
                 return return_to_starting_weights(service, ChangeCause::Pause);
             }
             Response::Unlent { .. } => return Ok(None),
@@ -162,7 +138,7 @@ impl Learner {
         }
 
         if !matches!(evidence, Evidence::ZoneFails(_))
-            && let Some(hold) = self.idle_hold(service, reading)
+            && let Some(hold) = shared.idle_hold(service, reading)
         {
             return Err(hold);
         }
@@ -174,7 +150,7 @@ impl Learner {
                 Ok(None)
             }
             Evidence::Measured(pod_loads) if pod_loads.fit.reveals_demand && !lacks_evidence => {
-                self.demand.learn(service, pod_loads, Learning::default());
+                shared.demand.learn(service, pod_loads, Learning::default());
                 // The load under a test is uneven on purpose, and the next step brings new weights.
                 if service.is_in_test {
                     return Ok(None);
@@ -182,109 +158,34 @@ impl Learner {
                 // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
                 let threshold = service.threshold().as_fraction();
                 let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
-                let review = self.review_weights(service, is_uneven || callers_moved, reading);
-                self.update_step_test(service, pod_loads, &review);
+                let review =
+                    self.review_weights(shared, service, is_uneven || callers_moved, reading);
+                self.update_step_test(shared, service, pod_loads, &review);
                 review
             }
             Evidence::Measured(_) | Evidence::Unmeasured if has_stored_weights => {
-                self.review_weights(service, callers_moved, reading)
+                self.review_weights(shared, service, callers_moved, reading)
             }
             Evidence::Repeated if service.is_learned() && callers_moved => {
-                self.review_weights(service, true, reading)
+                self.review_weights(shared, service, true, reading)
             }
             // Pods of the failing zone serve other zones and do no work, so the loop does not wait for the lag to end. Under a
             // spread, the other pods need each other, and `help.rs` takes back only those of that zone.
             Evidence::ZoneFails(pod_loads)
                 if !has_spread && zones::find_lag(service, pod_loads).is_some() =>
             {
-                self.forget();
+                self.forget(shared);
                 return_to_starting_weights(service, ChangeCause::FailingZone)
             }
             _ => Ok(None),
         }
     }
 
-    /// The pods of a zone that has fallen idle may be broken, and new weights would lend them. While the other pods have headroom,
-    /// an uneven load is better than lost requests. Under a spread, they are lent already, and `lag.rs` judges them.
-    pub(super) fn idle_hold(
-        &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<Hold> {
-        if service.tuning().spread > 0 || !reading.busy.has_headroom() {
-            return None;
-        }
-        self.baseline.hold(service.now)
-    }
-
-    /// Rule 2. `follows_help` says that pods were short of CPU before they got the present hints.
-    pub(super) fn check_response(
-        &mut self,
-        service: &CachedService<'_>,
-        pod_loads: &PodLoads<'_>,
-        reading: ServiceReading<'_>,
-        follows_help: bool,
-    ) {
-        if let Response::Paused { .. } | Response::Unlent { .. } = self.response {
-            return;
-        }
-        let Some(lag) = self.find_lag(service, pod_loads) else {
-            self.response.add_success();
-            return;
-        };
-        let zone = service.zone_number(&lag.zone);
-        let load = zone.and_then(|zone| mean_load(pod_loads, zone));
-        let pods_work = lag.remaining >= NO_WORK;
-        let has_fallen_to_idle = self.baseline.idle_zone() == Some(&*lag.zone);
-        // Only pods that may be broken are worth giving up tested weights for the nodes' guess.
-        let may_be_broken = !pods_work && (has_fallen_to_idle || !self.awaits_effect());
-        let keeps_weights = self.has_tested_weights(service) && !may_be_broken;
-        let now = Circumstances {
-            window: reading.window,
-            has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
-            forbids_pause: reading.busy.is_busy() || keeps_weights,
-            load: load.unwrap_or_default(),
-            has_fallen_to_idle,
-        };
-        self.response.add_lag(lag, now);
-
-        // A pause brings the starting weights back at once, so it does not begin if they would fill pods again. But without a
-        // spread, only a pause takes traffic from pods that do no work.
-        let can_do_without = now.has_spread || (pods_work && follows_help);
-        if can_do_without && self.is_paused() {
-            let demand = self.demand.shares();
-            let comparison = Comparison::new(service, &demand);
-            if let Some(update) = comparison.update_to(None, ChangeCause::Pause)
-                && makes_pods_nearly_busy(&comparison, &update, reading)
-            {
-                self.response.end_pause(reading.window);
-            }
-        }
-    }
-
-    /// Whether no step test doubts Overlap's learned weights, and no annotation offers others.
-    fn has_tested_weights(&self, service: &CachedService<'_>) -> bool {
-        service.net.is_none()
-            && service.is_learned()
-            && !service.has_given_weights()
-            && self.step_test.is_none()
-    }
-
-    /// Looks for load that does not follow the hints: by the step test while that runs, and then by comparing zones.
-    fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
-        if let Some(test) = &self.step_test
-            && service.is_learned()
-            && let Some(lag) = test.find_lag(service, pod_loads)
-        {
-            return Some(lag);
-        }
-        zones::find_lag(service, pod_loads)
-    }
-
     /// The step test records the overloaded windows under the starting weights. It ends when the overload does, or when the
     /// lag count under the learned weights is back at zero.
     fn update_step_test(
         &mut self,
+        shared: &mut Shared,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
         review: &Review,
@@ -293,12 +194,12 @@ impl Learner {
             let test = self.step_test.get_or_insert_default();
             // The cap keeps the mean recent if a hold delays the change.
             let windows = self.streak.reviews.min(WINDOWS);
-            test.record(pod_loads, &self.demand.shares(), windows);
+            test.record(pod_loads, &shared.demand.shares(), windows);
             if matches!(review, Ok(Some(_))) {
                 let count = COUNT_AFTER_CHANGE;
-                self.response = Response::Follows { count };
+                shared.response = Response::Follows { count };
             }
-        } else if !service.is_learned() || self.response.count() == 0 {
+        } else if !service.is_learned() || shared.response.count() == 0 {
             self.step_test = None;
         }
     }
@@ -307,11 +208,12 @@ impl Learner {
     /// shows no overload.
     fn review_weights(
         &mut self,
+        shared: &mut Shared,
         service: &CachedService<'_>,
         has_evidence: bool,
         reading: ServiceReading<'_>,
     ) -> Review {
-        let demand = self.demand.shares();
+        let demand = shared.demand.shares();
         let comparison = Comparison::new(service, &demand);
         let Some(now) = comparison.now() else {
             return Ok(None);
@@ -319,7 +221,7 @@ impl Learner {
 
         // The guess of the idle CPU errs differently under other hints. So weights that were chosen
         // for more traffic in zone can show a slight overload, and the earlier ones a gain again.
-        let is_for_locality = self.last_cause == Some(ChangeCause::Locality);
+        let is_for_locality = shared.last_cause == Some(ChangeCause::Locality);
         let tolerance = if is_for_locality {
             TOLERANCE
         } else {
@@ -339,7 +241,7 @@ impl Learner {
             // Learned weights have proved that the load follows the hints, so they change sooner.
             WeightsVerdict::Overloaded if service.is_learned() => 1,
             WeightsVerdict::Overloaded | WeightsVerdict::Fine => WINDOWS,
-            WeightsVerdict::Suboptimal => self.patience.gain_windows(),
+            WeightsVerdict::Suboptimal => shared.patience.gain_windows(),
         };
         if self.streak.reviews < reviews {
             return Ok(None);
@@ -348,7 +250,7 @@ impl Learner {
             return Ok(confirm::confirm(service));
         }
 
-        if let Response::Follows { count } = &mut self.response {
+        if let Response::Follows { count } = &mut shared.response {
             *count = COUNT_AFTER_CHANGE.min(*count);
         }
         // An overload never leads back to the starting weights. While clients move, the estimate can pass near them, and

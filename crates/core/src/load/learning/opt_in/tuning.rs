@@ -1,12 +1,13 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
-use super::change::{Comparison, WeightsUpdate};
+use super::OptInMemory;
 use super::loss::{current_need, measured_need};
-use super::safe_step::{is_bearable, is_safe, worst_overload};
 use super::weights::has_too_few_pods;
-use super::{Learner, ServiceReading, spread};
 use crate::load::judge::fullness::would_be_busy;
-use crate::load::judge::response::lag::{NO_WORK, Response};
+use crate::load::learning::change::{Comparison, WeightsUpdate};
+use crate::load::learning::safe_step::{is_bearable, is_safe, worst_overload};
+use crate::load::learning::shared::Shared;
+use crate::load::learning::{ServiceReading, spread};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::has_twin_zones;
@@ -18,13 +19,14 @@ use crate::planner::counts::ROUNDING;
 /// make them busy, or end the test.
 const TEST_RESERVE: f64 = 0.025;
 
-impl Learner {
+impl OptInMemory {
     /// The next step toward the usual plan; `None` if the loop has no spread to narrow.
     ///
     /// # Errors
     /// What the step waits for.
     pub(super) fn narrow(
-        &mut self,
+        &self,
+        shared: &mut Shared,
         service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Result<Option<WeightsUpdate>, SpreadWait> {
@@ -36,12 +38,12 @@ impl Learner {
         }
         let tuning = service.tuning();
         let cause = if tuning.is_start {
-            self.check_calm(reading)?;
+            shared.check_calm(reading)?;
             self.start.cause_of_step(reading)?
         } else {
-            self.cause_of_step(reading)?
+            shared.cause_of_step(reading)?
         };
-        let demand = self.demand.shares();
+        let demand = shared.demand.shares();
         let steps = Steps {
             service,
             reading,
@@ -53,8 +55,8 @@ impl Learner {
         let needs_test = service.fixed_spread() == 0 && !service.has_given_weights();
         if tuning.spread == spread::WIDEST && needs_test && cause != ChangeCause::Unmeasured {
             // Each turn changes the hints, so a load that swings must not bring a test back soon.
-            let windows = self.patience.gain_left(reading.window);
-            if self.last_cause == Some(ChangeCause::NoSpareCpu) && windows > 0 {
+            let windows = shared.patience.gain_left(reading.window);
+            if shared.last_cause == Some(ChangeCause::NoSpareCpu) && windows > 0 {
                 return Err(SpreadWait::Calm(windows));
             }
             return steps.to_test().map(Some);
@@ -77,12 +79,12 @@ impl Learner {
         }
 
         // Only the return of the overload would show whether it is over, so the loop tries that as rarely as it tries anything.
-        let windows = self.patience.longest_left(reading.window);
+        let windows = shared.patience.longest_left(reading.window);
         if !is_revealed
             && tuning.spread == spread::NARROWEST
             && !tuning.is_start
             && windows > 0
-            && !self.patience.follows_help()
+            && !shared.patience.follows_help()
             && has_too_few_pods(service, &demand, reading)
         {
             return Err(SpreadWait::Calm(windows));
@@ -90,49 +92,6 @@ impl Learner {
         match steps.to_narrower_spread() {
             Ok(update) => Ok(Some(update)),
             Err(wait) => steps.to_end_of_test().map(Some).ok_or(wait),
-        }
-    }
-
-    /// Why a spread that is no start may narrow now.
-    ///
-    /// # Errors
-    /// What the step waits for.
-    pub(super) fn cause_of_step(
-        &mut self,
-        reading: ServiceReading<'_>,
-    ) -> Result<ChangeCause, SpreadWait> {
-        self.check_calm(reading)?;
-        let windows = self.patience.windows_left(reading.window);
-        if windows > 0 {
-            return Err(SpreadWait::Calm(windows));
-        }
-        if reading.is_new {
-            return Ok(ChangeCause::Calm);
-        }
-        if reading.window - self.measured_in >= spread::HOUR {
-            return Ok(ChangeCause::Unmeasured);
-        }
-        Err(SpreadWait::Unmeasured)
-    }
-
-    /// Checks that no pod is busy, and that the load has followed the hints.
-    fn check_calm(&mut self, reading: ServiceReading<'_>) -> Result<(), SpreadWait> {
-        if reading.busy.is_busy() {
-            return Err(SpreadWait::Busy);
-        }
-        if let Some(wait) = self.wait_for_load() {
-            self.patience.restart(reading.window);
-            return Err(wait);
-        }
-        Ok(())
-    }
-
-    /// Whether the load has yet to follow the hints. Pods that lag a little do work, and may just have a faster CPU.
-    fn wait_for_load(&self) -> Option<SpreadWait> {
-        match &self.response {
-            Response::Unlent { .. } => Some(SpreadWait::IdlePods),
-            Response::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
-            _ => None,
         }
     }
 }

@@ -1,0 +1,263 @@
+//! What the leader remembers about a Service in both modes, and the rules that both modes use.
+
+use super::ServiceReading;
+use super::change::{Comparison, Review};
+use super::demand::DemandEstimate;
+use super::needs::RecentNeeds;
+use super::safe_step::makes_pods_nearly_busy;
+use super::spread::{HOUR, Patience};
+use crate::load::judge::baseline::Baseline;
+use crate::load::judge::hold_clock::HoldClock;
+use crate::load::judge::lasting::WINDOWS;
+use crate::load::judge::response::lag::{Circumstances, NO_WORK, Response};
+use crate::load::judge::response::step_test::StepTest;
+use crate::load::judge::response::zones;
+use crate::load::sample::measurement::PodLoads;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::zone_means::mean_load;
+use crate::load::state::cause::ChangeCause;
+use crate::load::state::failing::ServiceReport;
+use crate::load::state::hold::Hold;
+use crate::load::state::spread::SpreadWait;
+
+/// What one window brings.
+#[derive(Clone, Copy)]
+pub(super) enum Evidence<'a> {
+    /// No usable samples.
+    Unmeasured,
+    /// The samples mostly cover time that was already counted.
+    Repeated,
+    /// The load fell in a zone that fails in the whole cluster, so the samples show only a passing demand.
+    ZoneFails(&'a PodLoads<'a>),
+    Measured(&'a PodLoads<'a>),
+}
+
+/// The state that outlasts a change of the mode.
+#[derive(Debug)]
+pub(in crate::load) struct Shared {
+    pub last_cause: Option<ChangeCause>,
+    pub demand: DemandEstimate,
+    /// The last window with usable samples and without a hold.
+    pub measured_in: usize,
+    pub response: Response,
+    pub holds: HoldClock,
+    /// The cordon that held the last change that was due.
+    cordon: Option<Hold>,
+    pub baseline: Baseline,
+    /// `None` if the last window was not measured.
+    pub last_report: Option<ServiceReport>,
+    pub patience: Patience,
+    pub needs: RecentNeeds,
+}
+
+impl Shared {
+    pub(super) fn new(demand: DemandEstimate, window: usize) -> Self {
+        Self {
+            last_cause: None,
+            demand,
+            measured_in: window,
+            response: Response::default(),
+            holds: HoldClock::default(),
+            cordon: None,
+            baseline: Baseline::new(window),
+            last_report: None,
+            patience: Patience::new(window),
+            needs: RecentNeeds::new(window),
+        }
+    }
+
+    /// Whether more windows have had no samples than a rollout or a restart explains. An earlier
+    /// overload or lag then says nothing about the present.
+    pub(super) fn has_gap(&self, window: usize) -> bool {
+        window - self.measured_in > WINDOWS + 1
+    }
+
+    /// Classifies the window, and lets a mode's `rules` review the weights. A hold comes first.
+    pub(super) fn review(
+        &mut self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+        rules: impl FnOnce(&mut Self, Result<Evidence<'_>, Hold>) -> Review,
+    ) -> Review {
+        self.last_report = None;
+        let review = if let Some(hold) = self.holds.hold(service) {
+            rules(self, Err(hold))
+        } else if let Some(pod_loads) = reading.pod_loads {
+            self.measured_in = reading.window;
+            self.review_samples(service, pod_loads, reading, rules)
+        } else {
+            rules(self, Ok(Evidence::Unmeasured))
+        };
+
+        // Only a window with new samples reviews the weights. In between, a cordon goes on holding them.
+        let cordoned = &service.snapshot.capacity().facts.cordoned_zones;
+        match &review {
+            Err(hold @ Hold::ZoneCordoned(_)) => self.cordon = Some(hold.clone()),
+            Ok(None) if !reading.is_new && !cordoned.is_empty() => {
+                if let Some(hold) = &self.cordon {
+                    return Err(hold.clone());
+                }
+            }
+            _ => self.cordon = None,
+        }
+        review
+    }
+
+    fn review_samples(
+        &mut self,
+        service: &CachedService<'_>,
+        pod_loads: &PodLoads<'_>,
+        reading: ServiceReading<'_>,
+        rules: impl FnOnce(&mut Self, Result<Evidence<'_>, Hold>) -> Review,
+    ) -> Review {
+        // A failing zone spoils the window only if its load has dropped in this Service too.
+        let load_drop = self.baseline.observe(service, pod_loads, reading.window);
+        let failing = load_drop.as_ref().and_then(|it| service.failing(&it.zone));
+        self.last_report = Some(ServiceReport {
+            pod_set: pod_loads.routing.pod_set(service.namespace()),
+            load_drop,
+        });
+
+        let evidence = if !reading.is_new {
+            Evidence::Repeated
+        } else if failing.is_some() {
+            Evidence::ZoneFails(pod_loads)
+        } else {
+            Evidence::Measured(pod_loads)
+        };
+        let update = rules(self, Ok(evidence))?;
+        // The failing zone is reported as the reason why the weights stay, so only a window without an update has this hold.
+        if update.is_none()
+            && let Some(failing) = failing
+        {
+            return Err(failing.hold());
+        }
+        Ok(update)
+    }
+
+    /// The zone whose load had dropped in the last window.
+    pub(super) fn dropped_zone(&self) -> Option<&str> {
+        Some(&self.last_report.as_ref()?.load_drop.as_ref()?.zone)
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        matches!(self.response, Response::Paused { .. })
+    }
+
+    pub(super) fn is_lagging(&self) -> bool {
+        matches!(
+            self.response,
+            Response::Lags { .. } | Response::Unlent { .. }
+        )
+    }
+
+    /// The pods of a zone that has fallen idle may be broken, and new weights would lend them. While the other pods have headroom,
+    /// an uneven load is better than lost requests. Under a spread, they are lent already, and `lag.rs` judges them.
+    pub(super) fn idle_hold(
+        &self,
+        service: &CachedService<'_>,
+        reading: ServiceReading<'_>,
+    ) -> Option<Hold> {
+        if service.tuning().spread > 0 || !reading.busy.has_headroom() {
+            return None;
+        }
+        self.baseline.hold(service.now)
+    }
+
+    /// Counts a measured window toward a pause. Only an opt-in has a `step_test`, or awaits an effect.
+    pub(super) fn check_response(
+        &mut self,
+        service: &CachedService<'_>,
+        pod_loads: &PodLoads<'_>,
+        reading: ServiceReading<'_>,
+        step_test: Option<&StepTest>,
+        awaits_effect: bool,
+    ) {
+        if let Response::Paused { .. } | Response::Unlent { .. } = self.response {
+            return;
+        }
+        let mut lag = None;
+        if let Some(test) = step_test
+            && service.is_learned()
+        {
+            lag = test.find_lag(service, pod_loads);
+        }
+        let Some(lag) = lag.or_else(|| zones::find_lag(service, pod_loads)) else {
+            self.response.add_success();
+            return;
+        };
+        let zone = service.zone_number(&lag.zone);
+        let load = zone.and_then(|zone| mean_load(pod_loads, zone));
+        let pods_work = lag.remaining >= NO_WORK;
+        let has_fallen_to_idle = self.baseline.idle_zone() == Some(&*lag.zone);
+        // Only pods that may be broken are worth giving up tested weights for the nodes' guess.
+        let may_be_broken = !pods_work && (has_fallen_to_idle || !awaits_effect);
+        let is_tested = service.net.is_none() && service.is_learned() && step_test.is_none();
+        let keeps_weights = is_tested && !service.has_given_weights() && !may_be_broken;
+        let now = Circumstances {
+            window: reading.window,
+            has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
+            forbids_pause: reading.busy.is_busy() || keeps_weights,
+            load: load.unwrap_or_default(),
+            has_fallen_to_idle,
+        };
+        self.response.add_lag(lag, now);
+
+        // A pause brings the starting weights back at once, so it does not begin if they would fill pods again. But without a
+        // spread, only a pause takes traffic from pods that do no work.
+        let follows_help = service.net.is_some() || self.patience.follows_help();
+        let can_do_without = now.has_spread || (pods_work && follows_help);
+        if can_do_without && self.is_paused() {
+            let demand = self.demand.shares();
+            let comparison = Comparison::new(service, &demand);
+            if let Some(update) = comparison.update_to(None, ChangeCause::Pause)
+                && makes_pods_nearly_busy(&comparison, &update, reading)
+            {
+                self.response.end_pause(reading.window);
+            }
+        }
+    }
+
+    /// Why a spread that is no start may narrow now.
+    ///
+    /// # Errors
+    /// What the step waits for.
+    pub(super) fn cause_of_step(
+        &mut self,
+        reading: ServiceReading<'_>,
+    ) -> Result<ChangeCause, SpreadWait> {
+        self.check_calm(reading)?;
+        let windows = self.patience.windows_left(reading.window);
+        if windows > 0 {
+            return Err(SpreadWait::Calm(windows));
+        }
+        if reading.is_new {
+            return Ok(ChangeCause::Calm);
+        }
+        if reading.window - self.measured_in >= HOUR {
+            return Ok(ChangeCause::Unmeasured);
+        }
+        Err(SpreadWait::Unmeasured)
+    }
+
+    /// Checks that no pod is busy, and that the load has followed the hints.
+    pub(super) fn check_calm(&mut self, reading: ServiceReading<'_>) -> Result<(), SpreadWait> {
+        if reading.busy.is_busy() {
+            return Err(SpreadWait::Busy);
+        }
+        if let Some(wait) = self.wait_for_load() {
+            self.patience.restart(reading.window);
+            return Err(wait);
+        }
+        Ok(())
+    }
+
+    /// Whether the load has yet to follow the hints. Pods that lag a little do work, and may just have a faster CPU.
+    fn wait_for_load(&self) -> Option<SpreadWait> {
+        match &self.response {
+            Response::Unlent { .. } => Some(SpreadWait::IdlePods),
+            Response::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
+            _ => None,
+        }
+    }
+}
