@@ -39,6 +39,7 @@ use crate::cluster::weights::StoredWeights;
 /// What one read of the source shows about a Service.
 #[derive(Clone, Copy)]
 pub(super) struct ServiceReading<'a> {
+    pub service: &'a CachedService<'a>,
     /// The number of the window during which it was made, or which it ends.
     pub window: usize,
     /// `None` if the samples can't be used to estimate the demand.
@@ -129,12 +130,8 @@ impl Learner {
     }
 
     /// Ends a window. `config_hash` is that of the Service.
-    pub(super) fn observe(
-        &mut self,
-        service: &CachedService<'_>,
-        config_hash: u64,
-        reading: ServiceReading<'_>,
-    ) -> Review {
+    pub(super) fn observe(&mut self, config_hash: u64, reading: ServiceReading<'_>) -> Review {
+        let service = reading.service;
         let window = reading.window;
         // New callers or zone-weights replace the old assumption, and what was learned about its error.
         if self.config_hash != config_hash {
@@ -177,25 +174,22 @@ impl Learner {
             }
         }
         let (review, wait) = match &mut self.mode {
-            ModeMemory::OptIn(opt_in) => opt_in.window(shared, service, reading),
-            ModeMemory::Net(net) => net.window(shared, service, reading),
+            ModeMemory::OptIn(opt_in) => opt_in.window(shared, reading),
+            ModeMemory::Net(net) => net.window(shared, reading),
         };
 
         // 3. What reports show.
         match &review {
-            Ok(Some(update)) => self.note(service, update, reading),
-            _ => self.note_spread(service, service.stored.as_ref(), wait, reading),
+            Ok(Some(update)) => self.note(update, reading),
+            _ => self.note_spread(service.stored.as_ref(), wait, reading),
         }
         self.stance = self.present_stance();
         review
     }
 
     /// A reading between two windows. It counts toward no rule that needs several windows.
-    pub(super) fn glance(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<WeightsUpdate> {
+    pub(super) fn glance(&mut self, reading: ServiceReading<'_>) -> Option<WeightsUpdate> {
+        let service = reading.service;
         // The next window adopts other annotations.
         if service.config_hash() != Some(self.config_hash) {
             return None;
@@ -206,11 +200,11 @@ impl Learner {
         let mut estimate = shared.demand.clone();
         estimate.rebase(service.zones(), &service.starting, service.has_callers());
         let update = match &mut self.mode {
-            ModeMemory::OptIn(it) => it.react(shared, service, reading, &estimate.shares())?,
-            ModeMemory::Net(it) => it.glance(shared, service, reading, &mut estimate)?,
+            ModeMemory::OptIn(it) => it.react(shared, reading, &estimate.shares())?,
+            ModeMemory::Net(it) => it.glance(shared, reading, &mut estimate)?,
         };
         shared.demand = estimate;
-        self.note(service, &update, reading);
+        self.note(&update, reading);
         Some(update)
     }
 
@@ -236,12 +230,8 @@ impl Learner {
     }
 
     /// Takes note of the update that the Service is about to get.
-    fn note(
-        &mut self,
-        service: &CachedService<'_>,
-        update: &WeightsUpdate,
-        reading: ServiceReading<'_>,
-    ) {
+    fn note(&mut self, update: &WeightsUpdate, reading: ServiceReading<'_>) {
+        let service = reading.service;
         let tuning = update.stored.tuning();
         self.is_learned = update.is_learned;
         self.has_raised_threshold = service.is_raised_by(tuning);
@@ -268,7 +258,7 @@ impl Learner {
         self.shared
             .patience
             .note(attempt, is_setback, reading.busy, reading.window);
-        self.note_spread(service, Some(&update.stored), None, reading);
+        self.note_spread(Some(&update.stored), None, reading);
 
         // A drop that has already begun needs the baseline to go on. Help evens the load out, so it causes no drop, and it may
         // come before any window has seen one. Bookkeeping moves no load.
@@ -281,11 +271,11 @@ impl Learner {
     /// Records the spread in `stored` for reports. Without another reason, its next step waits for calm windows.
     fn note_spread(
         &mut self,
-        service: &CachedService<'_>,
         stored: Option<&StoredWeights>,
         wait: Option<SpreadWait>,
         reading: ServiceReading<'_>,
     ) {
+        let service = reading.service;
         let earlier = self.spread.take();
         let Some(stored) = stored else {
             return;

@@ -119,6 +119,7 @@ impl Tracker {
         let mut review = Ok(None);
         if let Some(config_hash) = service.config_hash() {
             let reading = ServiceReading {
+                service: &service,
                 window,
                 pod_loads: pod_loads.as_ref().ok(),
                 is_new: self.has_new_samples,
@@ -128,7 +129,7 @@ impl Tracker {
             };
             let new = || Box::new(Learner::new(&service, config_hash, window));
             let learner = self.learner.get_or_insert_with(new);
-            review = learner.observe(&service, config_hash, reading);
+            review = learner.observe(config_hash, reading);
         } else {
             self.learner = None;
         }
@@ -181,6 +182,7 @@ impl Tracker {
         };
         self.meter.observe(&service, input);
         let reading = ServiceReading {
+            service: &service,
             window: self.window,
             pod_loads: pod_loads.as_ref().ok(),
             is_new: false,
@@ -188,7 +190,7 @@ impl Tracker {
             busy: &self.busy,
             pods: &self.pods,
         };
-        let update = self.learner.as_mut()?.glance(&service, reading)?;
+        let update = self.learner.as_mut()?.glance(reading)?;
         self.last_trigger.clone_from(&self.busy.fullest);
         Some((update.change, update.stored))
     }

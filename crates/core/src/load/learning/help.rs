@@ -28,16 +28,16 @@ impl Shared {
     /// The update to a wider spread, if one is due. `need` is stored with the widest.
     pub(super) fn widen(
         &mut self,
-        service: &CachedService<'_>,
         reading: ServiceReading<'_>,
         demand: &[f64],
         need: Option<Need>,
     ) -> Option<WeightsUpdate> {
+        let service = reading.service;
         if reading.busy.cause_of_help.is_some() {
             self.patience.restart(reading.window);
             self.response.end_pause(reading.window);
         }
-        let (tuning, cause) = self.wider_tuning(service, reading, need)?;
+        let (tuning, cause) = self.wider_tuning(reading, need)?;
         if tuning == service.tuning() {
             return None;
         }
@@ -47,10 +47,10 @@ impl Shared {
     /// The spread that the Service needs at once, and why.
     fn wider_tuning(
         &self,
-        service: &CachedService<'_>,
         reading: ServiceReading<'_>,
         need: Option<Need>,
     ) -> Option<(Tuning, ChangeCause)> {
+        let service = reading.service;
         // Without hints, the traffic is spread already. But the hints return with pods that have failed their probes.
         if service.lacks_hints() && !reading.pods.has_lost_pods() {
             return None;
@@ -71,7 +71,7 @@ impl Shared {
         if fixed == 0 {
             idle = self.idle_zone(service);
             if present != widest(None) {
-                doubtful = doubtful_zone(service, reading);
+                doubtful = doubtful_zone(reading);
             }
         }
         if idle.is_some() && present.spread > 0 {
@@ -85,7 +85,7 @@ impl Shared {
         }
 
         if service.is_in_test
-            && let Some(cause) = cause_to_undo_test(service, reading)
+            && let Some(cause) = cause_to_undo_test(reading)
         {
             let tuning = Tuning {
                 is_start: present.is_start,
@@ -122,10 +122,8 @@ impl Shared {
 
 /// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs
 /// more than its own pods gets less from a spread, so its pods are lent.
-fn doubtful_zone<'a>(
-    service: &'a CachedService<'_>,
-    reading: ServiceReading<'_>,
-) -> Option<&'a str> {
+fn doubtful_zone(reading: ServiceReading<'_>) -> Option<&str> {
+    let service = reading.service;
     let silent = reading.busy.newly_silent_zone(reading.window);
     for (number, zone) in service.zones().iter().enumerate() {
         let is_doubtful = silent == Some(number) || service.failing(&zone.name).is_some();

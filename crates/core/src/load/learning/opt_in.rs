@@ -23,7 +23,6 @@ use super::{ServiceReading, spread};
 use crate::load::judge::baseline::Baseline;
 use crate::load::judge::response::effect::EffectWatch;
 use crate::load::judge::response::step_test::StepTest;
-use crate::load::sample::namespace::CachedService;
 use crate::load::state::spread::SpreadWait;
 
 /// What only an opt-in remembers about a Service.
@@ -58,9 +57,9 @@ impl OptInMemory {
     pub(super) fn window(
         &mut self,
         shared: &mut Shared,
-        service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> (Review, Option<SpreadWait>) {
+        let service = reading.service;
         if shared.has_gap(reading.window) {
             self.streak.forget_overload();
         }
@@ -73,27 +72,27 @@ impl OptInMemory {
             // Kept connections follow a step long after it, and that is no fall of a zone.
             shared.baseline = Baseline::new(reading.window);
         }
-        if let Some(update) = self.start.observe(service, reading) {
+        if let Some(update) = self.start.observe(reading) {
             self.forget(shared);
             return (Ok(Some(update)), None);
         }
         shared.needs.add(reading, service.tuning().spread > 0);
-        self.note_need(service, reading);
-        let mut review = shared.review(service, reading, |shared, evidence| match evidence {
-            Ok(evidence) => self.observe_load(shared, service, evidence, reading),
+        self.note_need(reading);
+        let mut review = shared.review(reading, |shared, evidence| match evidence {
+            Ok(evidence) => self.observe_load(shared, evidence, reading),
             Err(hold) => self.observe_hold(shared, service, hold),
         });
         let mut wait = None;
         let is_start = service.tuning().is_start;
         let has_update = matches!(review, Ok(Some(_)));
-        if let Some(urgent) = self.react(shared, service, reading, &shared.demand.shares())
+        if let Some(urgent) = self.react(shared, reading, &shared.demand.shares())
             && !(has_update && urgent.cause.is_bookkeeping())
         {
             review = Ok(Some(urgent));
         } else if let Err(hold) = &review {
             wait = Some(SpreadWait::Hold(hold.clone()));
         } else if matches!(review, Ok(None)) {
-            match self.narrow(shared, service, reading) {
+            match self.narrow(shared, reading) {
                 Ok(Some(step)) => {
                     if let Some(pod_loads) = reading.pod_loads {
                         self.effect.note_step(pod_loads, shared.demand.shares());
@@ -101,16 +100,12 @@ impl OptInMemory {
                     review = Ok(Some(step));
                 }
                 Ok(None) if service.target_share().is_none() => {
-                    review = Ok(self.lower_need_for_loss(shared, service, reading));
+                    review = Ok(self.lower_need_for_loss(shared, reading));
                 }
-                Ok(None) => review = Ok(target::lower_need(shared, service, reading)),
+                Ok(None) => review = Ok(target::lower_need(shared, reading)),
                 // A leader without samples would end the start, unless a need shows it the load.
                 Err(SpreadWait::NoRoom) if is_start && service.tuning().need.is_none() => {
-                    review = Ok(loss::raise_need_for_loss(
-                        service,
-                        reading,
-                        &service.present,
-                    ));
+                    review = Ok(loss::raise_need_for_loss(reading, &service.present));
                     wait = Some(SpreadWait::NoRoom);
                 }
                 Err(reason) => wait = Some(reason),
@@ -123,17 +118,17 @@ impl OptInMemory {
     pub(super) fn react(
         &mut self,
         shared: &mut Shared,
-        service: &CachedService<'_>,
         reading: ServiceReading<'_>,
         estimate: &[f64],
     ) -> Option<WeightsUpdate> {
+        let service = reading.service;
         let demand = shared.trusted_demand(service, estimate);
         // Full pods understate the need, so a spread ends it, and the configured threshold applies.
-        if let Some(update) = shared.widen(service, reading, demand, None) {
+        if let Some(update) = shared.widen(reading, demand, None) {
             self.is_dropping = false;
             return Some(update);
         }
-        if let Some(update) = higher_need(shared, service, reading, demand) {
+        if let Some(update) = higher_need(shared, reading, demand) {
             return Some(update);
         }
         restore_hints(service)
@@ -160,22 +155,22 @@ impl OptInMemory {
 /// The update to a higher need. `demand` has each zone's share.
 fn higher_need(
     shared: &Shared,
-    service: &CachedService<'_>,
     reading: ServiceReading<'_>,
     demand: &[f64],
 ) -> Option<WeightsUpdate> {
+    let service = reading.service;
     // The pods of a zone whose load or samples have just ended may be dead, and a higher need
     // would lend them.
     let is_silent = reading.busy.newly_silent_zone(reading.window).is_some();
-    if is_silent || shared.idle_hold(service, reading).is_some() {
+    if is_silent || shared.idle_hold(reading).is_some() {
         return None;
     }
     if service.is_raised_by(service.tuning()) {
-        return target::raise_need(shared, service, reading, demand);
+        return target::raise_need(shared, reading, demand);
     }
     // No threshold changes the hints of the widest spread, and its next step stores the need.
     if service.tuning().spread == spread::WIDEST {
         return None;
     }
-    loss::raise_need_for_loss(service, reading, demand)
+    loss::raise_need_for_loss(reading, demand)
 }

@@ -19,42 +19,38 @@ use crate::load::state::cause::ChangeCause;
 
 /// Whether the `update` is safe. `estimate` has each zone's share.
 pub(super) fn is_safe(
-    service: &CachedService<'_>,
     estimate: &[f64],
     update: &WeightsUpdate,
     reading: ServiceReading<'_>,
 ) -> bool {
-    let overload = worst_overload(service, estimate, update, reading);
-    is_bearable(service, overload, reading)
+    let overload = worst_overload(estimate, update, reading);
+    is_bearable(overload, reading)
 }
 
 /// How far the `update` can take a pod above the average, under any demand that the load can't
 /// tell from the `estimate`.
 pub(super) fn worst_overload(
-    service: &CachedService<'_>,
     estimate: &[f64],
     update: &WeightsUpdate,
     reading: ServiceReading<'_>,
 ) -> f64 {
-    let (planned, has_plan) = service.planned_with(update.stored.clone());
+    let (planned, has_plan) = reading.service.planned_with(update.stored.clone());
     let fitting = FittingDemands::new(estimate, reading.revealing_loads());
     let worst = worst_under(&planned, estimate, &fitting, has_plan);
-    (1.0 + worst) * cost_in_slowest_zone(service, reading) - 1.0
+    (1.0 + worst) * cost_in_slowest_zone(reading) - 1.0
 }
 
 /// Why a test must give way to equal hints: it has become even, or unsafe under some demand. The
 /// load can grow for days before the connections follow, and then they all follow at once.
-pub(super) fn cause_to_undo_test(
-    service: &CachedService<'_>,
-    reading: ServiceReading<'_>,
-) -> Option<ChangeCause> {
+pub(super) fn cause_to_undo_test(reading: ServiceReading<'_>) -> Option<ChangeCause> {
+    let service = reading.service;
     // Other pods can leave the spread of a test no room. Its next step is then another test.
     if reading.pod_loads.is_some_and(|it| it.peers.len() == 1) {
         return Some(ChangeCause::EvenStep);
     }
     let fitting = FittingDemands::new(&service.present, None);
     let overload = worst_under(&service.snapshot, &service.present, &fitting, true);
-    if is_bearable(service, overload, reading) {
+    if is_bearable(overload, reading) {
         return None;
     }
     Some(ChangeCause::NoSpareCpu)
@@ -79,23 +75,22 @@ fn worst_under(
 
 /// The CPU that the same traffic takes in the slowest zone's pods, as a multiple of the average.
 /// Only equal hints show that. Under others, it passes for demand.
-fn cost_in_slowest_zone(service: &CachedService<'_>, reading: ServiceReading<'_>) -> f64 {
+fn cost_in_slowest_zone(reading: ServiceReading<'_>) -> f64 {
     let Some(pod_loads) = reading.pod_loads.filter(|it| it.peers.len() == 1) else {
         return 1.0;
     };
     let average = mean(pod_loads.by_pod.iter().flatten().copied());
-    let zones = (0..service.zones().len()).filter_map(|zone| mean_load(pod_loads, zone));
+    let zones = (0..reading.service.zones().len()).filter_map(|zone| mean_load(pod_loads, zone));
     zones.map(|load| load / average).fold(1.0, f64::max)
 }
 
 /// Whether the pods have the headroom for this `overload`. Without samples of their CPU, only a
 /// stored need can speak against it.
-pub(super) fn is_bearable(
-    service: &CachedService<'_>,
-    overload: f64,
-    reading: ServiceReading<'_>,
-) -> bool {
-    let fullness = reading.busy.fullness.or_else(|| stored_fullness(service));
+pub(super) fn is_bearable(overload: f64, reading: ServiceReading<'_>) -> bool {
+    let fullness = reading
+        .busy
+        .fullness
+        .or_else(|| stored_fullness(reading.service));
     !fullness.is_some_and(|mean| would_be_busy(mean, overload))
 }
 

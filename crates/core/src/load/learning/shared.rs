@@ -13,7 +13,6 @@ use crate::load::judge::response::lag::{Circumstances, NO_WORK, Response};
 use crate::load::judge::response::step_test::StepTest;
 use crate::load::judge::response::zones;
 use crate::load::sample::measurement::PodLoads;
-use crate::load::sample::namespace::CachedService;
 use crate::load::sample::zone_means::mean_load;
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::failing::ServiceReport;
@@ -75,16 +74,16 @@ impl Shared {
     /// Classifies the window, and lets a mode's `rules` review the weights. A hold comes first.
     pub(super) fn review(
         &mut self,
-        service: &CachedService<'_>,
         reading: ServiceReading<'_>,
         rules: impl FnOnce(&mut Self, Result<Evidence<'_>, Hold>) -> Review,
     ) -> Review {
+        let service = reading.service;
         self.last_report = None;
         let review = if let Some(hold) = self.holds.hold(service) {
             rules(self, Err(hold))
         } else if let Some(pod_loads) = reading.pod_loads {
             self.measured_in = reading.window;
-            self.review_samples(service, pod_loads, reading, rules)
+            self.review_samples(pod_loads, reading, rules)
         } else {
             rules(self, Ok(Evidence::Unmeasured))
         };
@@ -105,11 +104,11 @@ impl Shared {
 
     fn review_samples(
         &mut self,
-        service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
         reading: ServiceReading<'_>,
         rules: impl FnOnce(&mut Self, Result<Evidence<'_>, Hold>) -> Review,
     ) -> Review {
+        let service = reading.service;
         // A failing zone spoils the window only if its load has dropped in this Service too.
         let load_drop = self.baseline.observe(service, pod_loads, reading.window);
         let failing = load_drop.as_ref().and_then(|it| service.failing(&it.zone));
@@ -153,11 +152,8 @@ impl Shared {
 
     /// The pods of a zone that has fallen idle may be broken, and new weights would lend them. While the other pods have headroom,
     /// an uneven load is better than lost requests. Under a spread, they are lent already, and `lag.rs` judges them.
-    pub(super) fn idle_hold(
-        &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<Hold> {
+    pub(super) fn idle_hold(&self, reading: ServiceReading<'_>) -> Option<Hold> {
+        let service = reading.service;
         if service.tuning().spread > 0 || !reading.busy.has_headroom() {
             return None;
         }
@@ -167,12 +163,12 @@ impl Shared {
     /// Counts a measured window toward a pause. Only an opt-in has a `step_test`, or awaits an effect.
     pub(super) fn check_response(
         &mut self,
-        service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
         reading: ServiceReading<'_>,
         step_test: Option<&StepTest>,
         awaits_effect: bool,
     ) {
+        let service = reading.service;
         if let Response::Paused { .. } | Response::Unlent { .. } = self.response {
             return;
         }

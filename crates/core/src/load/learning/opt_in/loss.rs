@@ -15,7 +15,6 @@ use crate::load::learning::needs::FALL_WINDOWS;
 use crate::load::learning::safe_step::is_safe;
 use crate::load::learning::shared::Shared;
 use crate::load::learning::spread::{HOUR, WIDEST};
-use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::float;
 use crate::load::state::cause::ChangeCause;
 
@@ -24,8 +23,8 @@ use crate::load::state::cause::ChangeCause;
 const LOADED: f64 = 0.5;
 
 /// The pods that the traffic needs at the safety net's target, without a reserve.
-fn measured_pods(service: &CachedService<'_>, reading: ServiceReading<'_>) -> Option<f64> {
-    Some(reading.busy.fullness? / NET_TARGET * float(service.ready_pods()))
+fn measured_pods(reading: ServiceReading<'_>) -> Option<f64> {
+    Some(reading.busy.fullness? / NET_TARGET * float(reading.service.ready_pods()))
 }
 
 fn is_loaded(reading: ServiceReading<'_>) -> bool {
@@ -33,27 +32,22 @@ fn is_loaded(reading: ServiceReading<'_>) -> bool {
 }
 
 /// The need of the present traffic, whatever is stored.
-pub(super) fn measured_need(
-    service: &CachedService<'_>,
-    reading: ServiceReading<'_>,
-) -> Option<Need> {
+pub(super) fn measured_need(reading: ServiceReading<'_>) -> Option<Need> {
     if !is_loaded(reading) {
         return None;
     }
-    Some(Need::of(RESERVE * measured_pods(service, reading)?))
+    Some(Need::of(RESERVE * measured_pods(reading)?))
 }
 
 /// The stored need, or a higher one if the traffic has outgrown it.
-pub(super) fn current_need(
-    service: &CachedService<'_>,
-    reading: ServiceReading<'_>,
-) -> Option<Need> {
+pub(super) fn current_need(reading: ServiceReading<'_>) -> Option<Need> {
+    let service = reading.service;
     let stored = service.tuning().need;
     // After a scale-out, the samples of the old pods still have the traffic of the new ones.
     if service.target_share().is_none()
         && is_loaded(reading)
         && reading.pod_loads.is_some()
-        && let Some(pods) = measured_pods(service, reading)
+        && let Some(pods) = measured_pods(reading)
         && stored < Some(Need::of(pods))
     {
         return Some(Need::of(RESERVE * pods));
@@ -63,11 +57,11 @@ pub(super) fn current_need(
 
 /// The update to a higher need, which can't wait. `demand` has each zone's share.
 pub(super) fn raise_need_for_loss(
-    service: &CachedService<'_>,
     reading: ServiceReading<'_>,
     demand: &[f64],
 ) -> Option<WeightsUpdate> {
-    let need = current_need(service, reading);
+    let service = reading.service;
+    let need = current_need(reading);
     if need == service.tuning().need {
         return None;
     }
@@ -82,8 +76,8 @@ pub(super) fn raise_need_for_loss(
 
 impl OptInMemory {
     /// Remembers the last window in which the traffic may have needed about the stored pods.
-    pub(super) fn note_need(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) {
-        let is_too_high = match (service.tuning().need, measured_pods(service, reading)) {
+    pub(super) fn note_need(&mut self, reading: ServiceReading<'_>) {
+        let is_too_high = match (reading.service.tuning().need, measured_pods(reading)) {
             (None, _) => false,
             (Some(_), None) => true,
             (Some(stored), Some(pods)) => RESERVE * Need::of(RESERVE * pods).pods() < stored.pods(),
@@ -98,17 +92,17 @@ impl OptInMemory {
     pub(super) fn lower_need_for_loss(
         &self,
         shared: &Shared,
-        service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Option<WeightsUpdate> {
-        let (windows, cause) = match measured_pods(service, reading) {
+        let service = reading.service;
+        let (windows, cause) = match measured_pods(reading) {
             Some(_) => (FALL_WINDOWS, ChangeCause::SpareCpu),
             None => (HOUR, ChangeCause::Unmeasured),
         };
         if reading.window - self.needed_in < windows {
             return None;
         }
-        let need = measured_need(service, reading);
+        let need = measured_need(reading);
         let demand = shared.demand.shares();
         let comparison = Comparison::new(service, &demand).with_need(need);
         let mut update = comparison
@@ -118,7 +112,7 @@ impl OptInMemory {
             update.cause = ChangeCause::Measured;
             return Some(update);
         }
-        if is_safe(service, &demand, &update, reading) {
+        if is_safe(&demand, &update, reading) {
             return Some(update);
         }
         // Equal hints would hide the demand for ever. The steps of a spread can reveal it.

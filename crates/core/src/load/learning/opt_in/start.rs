@@ -38,11 +38,8 @@ impl StartWatch {
     }
 
     /// Ends a window. Returns the update that begins a start, or prepares the next one.
-    pub(super) fn observe(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<WeightsUpdate> {
+    pub(super) fn observe(&mut self, reading: ServiceReading<'_>) -> Option<WeightsUpdate> {
+        let service = reading.service;
         let mut pods = pods(&service.snapshot).into_iter();
         if pods.any(|(pod, _)| service.current_sample(pod).is_some()) {
             self.gives_up_in = None;

@@ -17,10 +17,10 @@ use crate::load::state::cause::ChangeCause;
 /// The update to a higher need, if one raises the threshold. `demand` has each zone's share.
 pub(super) fn raise_need(
     shared: &Shared,
-    service: &CachedService<'_>,
     reading: ServiceReading<'_>,
     demand: &[f64],
 ) -> Option<WeightsUpdate> {
+    let service = reading.service;
     // Busy pods end a raised threshold, even if they can't have more pods.
     if service.target_share().is_none() || reading.busy.cause_of_help.is_some() {
         return lower_threshold(service, demand, None, ChangeCause::NoSpareCpu);
@@ -50,11 +50,8 @@ pub(super) fn raise_need(
 }
 
 /// The update to a lower need, once it is due.
-pub(super) fn lower_need(
-    shared: &Shared,
-    service: &CachedService<'_>,
-    reading: ServiceReading<'_>,
-) -> Option<WeightsUpdate> {
+pub(super) fn lower_need(shared: &Shared, reading: ServiceReading<'_>) -> Option<WeightsUpdate> {
+    let service = reading.service;
     let need = Need::of(RESERVE * shared.needs.upper_bound()?);
     let is_due = match service.tuning().need {
         Some(stored) => {
@@ -78,7 +75,7 @@ pub(super) fn lower_need(
     let is_worth_a_write = if comparison.keeps_hints(&update) {
         is_far_too_high(service, &demand, need.pods())
     } else {
-        is_safe(service, &demand, &update, reading)
+        is_safe(&demand, &update, reading)
     };
     if !is_worth_a_write {
         return None;

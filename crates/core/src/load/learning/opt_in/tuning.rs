@@ -9,7 +9,6 @@ use crate::load::learning::safe_step::{is_bearable, is_safe, worst_overload};
 use crate::load::learning::shared::Shared;
 use crate::load::learning::{ServiceReading, spread};
 use crate::load::sample::measurement::is_overload;
-use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::has_twin_zones;
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::spread::SpreadWait;
@@ -27,9 +26,9 @@ impl OptInMemory {
     pub(super) fn narrow(
         &self,
         shared: &mut Shared,
-        service: &CachedService<'_>,
         reading: ServiceReading<'_>,
     ) -> Result<Option<WeightsUpdate>, SpreadWait> {
+        let service = reading.service;
         if let Some(wait) = self.wait_for_evidence() {
             return Err(wait);
         }
@@ -45,7 +44,6 @@ impl OptInMemory {
         };
         let demand = shared.demand.shares();
         let steps = Steps {
-            service,
             reading,
             demand: &demand,
             cause,
@@ -85,7 +83,7 @@ impl OptInMemory {
             && !tuning.is_start
             && windows > 0
             && !shared.patience.follows_help()
-            && has_too_few_pods(service, &demand, reading)
+            && has_too_few_pods(&demand, reading)
         {
             return Err(SpreadWait::Calm(windows));
         }
@@ -98,7 +96,6 @@ impl OptInMemory {
 
 /// The steps that a Service could take in one window.
 struct Steps<'a> {
-    service: &'a CachedService<'a>,
     reading: ServiceReading<'a>,
     /// The estimate of each zone's share.
     demand: &'a [f64],
@@ -108,8 +105,8 @@ struct Steps<'a> {
 impl Steps<'_> {
     /// A step also stores a higher need, which so takes no write of its own.
     fn comparison(&self) -> Comparison<'_> {
-        let need = current_need(self.service, self.reading);
-        Comparison::new(self.service, self.demand).with_need(need)
+        let need = current_need(self.reading);
+        Comparison::new(self.reading.service, self.demand).with_need(need)
     }
 
     /// The first step from equal hints.
@@ -117,7 +114,7 @@ impl Steps<'_> {
     /// # Errors
     /// Why no test is safe.
     fn to_test(&self) -> Result<WeightsUpdate, SpreadWait> {
-        let service = self.service;
+        let service = self.reading.service;
         let propose = |step, need| {
             let comparison = Comparison::new(service, self.demand).with_need(need);
             let comparison = comparison.narrowed_to(step).with_test();
@@ -127,7 +124,7 @@ impl Steps<'_> {
         // The stored need may be that of an earlier peak, and then allow only equal hints.
         let mut need = service.tuning().need;
         if service.target_share().is_none() && self.reading.busy.fullness.is_some() {
-            need = measured_need(service, self.reading);
+            need = measured_need(self.reading);
         }
 
         let mut least_overload = f64::INFINITY;
@@ -139,10 +136,9 @@ impl Steps<'_> {
             if self.comparison().gain_of(&update) < ROUNDING {
                 continue;
             }
-            let overload =
-                worst_overload(service, self.demand, &update, self.reading) + TEST_RESERVE;
+            let overload = worst_overload(self.demand, &update, self.reading) + TEST_RESERVE;
             // A need allows a little less than a safe step does, and would then even the hints.
-            if is_bearable(service, overload, self.reading)
+            if is_bearable(overload, self.reading)
                 && let Some(update) = propose(step, need)?
                 && self.comparison().gain_of(&update) >= ROUNDING
             {
@@ -155,13 +151,13 @@ impl Steps<'_> {
 
     /// The same spread without the uneven hints of a test.
     fn to_end_of_test(&self) -> Option<WeightsUpdate> {
-        let service = self.service;
+        let service = self.reading.service;
         if !service.tuning().is_test {
             return None;
         }
         let comparison = self.comparison().narrowed_to(service.tuning().spread);
         let update = comparison.change_to(Some(self.demand), self.cause).ok()??;
-        if !is_safe(service, self.demand, &update, self.reading) {
+        if !is_safe(self.demand, &update, self.reading) {
             return None;
         }
         Some(update)
@@ -169,7 +165,7 @@ impl Steps<'_> {
 
     /// The return to the starting weights, if they suit the demand, and their plan is safe.
     fn to_starting_weights(&self) -> Option<WeightsUpdate> {
-        let service = self.service;
+        let service = self.reading.service;
         // Wrong weights can suit the present pods by chance, but not those that a loss leaves.
         let mut zones = self.demand.iter().zip(&service.starting);
         let threshold = service.configured_threshold();
@@ -182,7 +178,7 @@ impl Steps<'_> {
         let update = comparison.change_to(None, self.cause).ok()??;
         let planned = comparison.predict(update.stored.clone()).quality()?;
         if is_overload(planned.worst_overload, service.threshold())
-            || !is_safe(service, self.demand, &update, self.reading)
+            || !is_safe(self.demand, &update, self.reading)
         {
             return None;
         }
@@ -194,7 +190,7 @@ impl Steps<'_> {
     /// # Errors
     /// Why none is safe.
     fn to_narrower_spread(&self) -> Result<WeightsUpdate, SpreadWait> {
-        let service = self.service;
+        let service = self.reading.service;
         let present = service.tuning().spread;
         let is_revealed = self.reading.revealing_loads().is_some();
         // Steps that change nothing, as for one pod, would end a start with weights that no sample
@@ -226,8 +222,8 @@ impl Steps<'_> {
                 if (step > 0 && gain < -ROUNDING) || (must_gain && gain < ROUNDING) {
                     continue;
                 }
-                let overload = worst_overload(service, self.demand, &update, self.reading);
-                if is_bearable(service, overload, self.reading) {
+                let overload = worst_overload(self.demand, &update, self.reading);
+                if is_bearable(overload, self.reading) {
                     return Ok(update);
                 }
                 least_overload = least_overload.min(overload);

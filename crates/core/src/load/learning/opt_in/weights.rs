@@ -96,10 +96,10 @@ impl OptInMemory {
     pub(super) fn observe_load(
         &mut self,
         shared: &mut Shared,
-        service: &CachedService<'_>,
         evidence: Evidence<'_>,
         reading: ServiceReading<'_>,
     ) -> Review {
+        let service = reading.service;
         let callers_moved =
             shared
                 .demand
@@ -122,7 +122,7 @@ impl OptInMemory {
         if let Evidence::Measured(pod_loads) = evidence {
             let step_test = self.step_test.as_ref();
             let awaits_effect = self.effect.wait().is_some();
-            shared.check_response(service, pod_loads, reading, step_test, awaits_effect);
+            shared.check_response(pod_loads, reading, step_test, awaits_effect);
         }
         match shared.response {
             // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
@@ -138,7 +138,7 @@ impl OptInMemory {
         }
 
         if !matches!(evidence, Evidence::ZoneFails(_))
-            && let Some(hold) = shared.idle_hold(service, reading)
+            && let Some(hold) = shared.idle_hold(reading)
         {
             return Err(hold);
         }
@@ -158,16 +158,15 @@ impl OptInMemory {
                 // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
                 let threshold = service.threshold().as_fraction();
                 let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
-                let review =
-                    self.review_weights(shared, service, is_uneven || callers_moved, reading);
+                let review = self.review_weights(shared, is_uneven || callers_moved, reading);
                 self.update_step_test(shared, service, pod_loads, &review);
                 review
             }
             Evidence::Measured(_) | Evidence::Unmeasured if has_stored_weights => {
-                self.review_weights(shared, service, callers_moved, reading)
+                self.review_weights(shared, callers_moved, reading)
             }
             Evidence::Repeated if service.is_learned() && callers_moved => {
-                self.review_weights(shared, service, true, reading)
+                self.review_weights(shared, true, reading)
             }
             // Pods of the failing zone serve other zones and do no work, so the loop does not wait for the lag to end. Under a
             // spread, the other pods need each other, and `help.rs` takes back only those of that zone.
@@ -209,10 +208,10 @@ impl OptInMemory {
     fn review_weights(
         &mut self,
         shared: &mut Shared,
-        service: &CachedService<'_>,
         has_evidence: bool,
         reading: ServiceReading<'_>,
     ) -> Review {
+        let service = reading.service;
         let demand = shared.demand.shares();
         let comparison = Comparison::new(service, &demand);
         let Some(now) = comparison.now() else {
@@ -228,10 +227,10 @@ impl OptInMemory {
             tolerance(service)
         };
         let limit = service.threshold().as_fraction() + tolerance;
-        let local = more_local_weights(service, &demand, reading);
+        let local = more_local_weights(&demand, reading);
         let verdict = if has_evidence && now.worst_overload > limit {
             WeightsVerdict::Overloaded
-        } else if local.is_some() || starting_weights_would_do(service, &demand, reading) {
+        } else if local.is_some() || starting_weights_would_do(&demand, reading) {
             WeightsVerdict::Suboptimal
         } else {
             WeightsVerdict::Fine
@@ -257,7 +256,7 @@ impl OptInMemory {
         // leaving them again would take another five windows.
         if verdict == WeightsVerdict::Overloaded {
             let update = comparison.change_to(Some(&demand), ChangeCause::Overload)?;
-            if update.is_none() && needs_spread(service, &demand, reading) {
+            if update.is_none() && needs_spread(&demand, reading) {
                 let comparison = comparison.with_spread(NARROWEST);
                 return comparison.change_to(Some(&demand), ChangeCause::TooFewPods);
             }
@@ -269,12 +268,13 @@ impl OptInMemory {
             None if service.is_confirmed() => confirm::end(service, ChangeCause::Confirmed),
             None => comparison.change_to(None, ChangeCause::NearStart)?,
         };
-        Ok(update.filter(|update| is_safe(service, &demand, update, reading)))
+        Ok(update.filter(|update| is_safe(&demand, update, reading)))
     }
 }
 
 /// Whether the samples themselves show an overload that no weights end, and a spread would.
-fn needs_spread(service: &CachedService<'_>, demand: &[f64], reading: ServiceReading<'_>) -> bool {
+fn needs_spread(demand: &[f64], reading: ServiceReading<'_>) -> bool {
+    let service = reading.service;
     let Some(pod_loads) = reading.pod_loads else {
         return false;
     };
@@ -284,17 +284,14 @@ fn needs_spread(service: &CachedService<'_>, demand: &[f64], reading: ServiceRea
     let spread = Comparison::new(service, demand)
         .with_spread(NARROWEST)
         .with(Some(demand));
-    spread.is_some_and(|it| it.has_plan) && has_too_few_pods(service, demand, reading)
+    spread.is_some_and(|it| it.has_plan) && has_too_few_pods(demand, reading)
 }
 
 /// Whether even the best weights with a plan would overload a pod under this `demand`, and take it beyond any CPU target.
 ///
 /// Example: two zones have one pod each, and send 72 % and 28 %. No hints keep the ceiling, and own-zone hints give +44 %.
-pub(super) fn has_too_few_pods(
-    service: &CachedService<'_>,
-    demand: &[f64],
-    reading: ServiceReading<'_>,
-) -> bool {
+pub(super) fn has_too_few_pods(demand: &[f64], reading: ServiceReading<'_>) -> bool {
+    let service = reading.service;
     let comparison = Comparison::new(service, demand).with_spread(0);
     let Some(nearest) = comparison.nearest_with_plan(demand) else {
         return false;
@@ -311,11 +308,8 @@ pub(super) fn has_too_few_pods(
 }
 
 /// Whether the starting weights would do in place of the stored ones. A spread gives traffic back in steps of its own.
-fn starting_weights_would_do(
-    service: &CachedService<'_>,
-    demand: &[f64],
-    reading: ServiceReading<'_>,
-) -> bool {
+fn starting_weights_would_do(demand: &[f64], reading: ServiceReading<'_>) -> bool {
+    let service = reading.service;
     if service.tuning().spread > 0 || !is_near(demand, &service.starting) {
         return false;
     }
@@ -337,11 +331,8 @@ fn starting_weights_would_do(
 }
 
 /// Weights other than the starting ones that would keep much more traffic in its zone.
-fn more_local_weights(
-    service: &CachedService<'_>,
-    estimate: &[f64],
-    reading: ServiceReading<'_>,
-) -> Option<Vec<f64>> {
+fn more_local_weights(estimate: &[f64], reading: ServiceReading<'_>) -> Option<Vec<f64>> {
+    let service = reading.service;
     if service.tuning().spread > 0 {
         return None;
     }
