@@ -110,13 +110,11 @@ impl Shared {
     }
 
     /// The zone whose pods do no work for this Service.
-    fn idle_zone(&self, service: &CachedService<'_>) -> Option<&str> {
+    fn idle_zone<'a>(&'a self, service: &CachedService<'a>) -> Option<&'a str> {
         if let Response::Unlent { lag, .. } = &self.response {
             return Some(&lag.zone);
         }
-        let dropped = self.dropped_zone()?;
-        service.failing(dropped)?;
-        Some(dropped)
+        Some(&self.failing_zone(service)?.zone)
     }
 }
 

@@ -78,10 +78,11 @@ impl OptInMemory {
         }
         shared.needs.add(reading, service.tuning().spread > 0);
         self.note_need(reading);
-        let mut review = shared.review(reading, |shared, evidence| match evidence {
+        let review = match shared.classify(reading) {
             Ok(evidence) => self.observe_load(shared, evidence, reading),
             Err(hold) => self.observe_hold(shared, service, hold),
-        });
+        };
+        let mut review = shared.add_hold(review, reading);
         let mut wait = None;
         let is_start = service.tuning().is_start;
         let has_update = matches!(review, Ok(Some(_)));

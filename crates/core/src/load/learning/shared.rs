@@ -13,9 +13,10 @@ use crate::load::judge::response::lag::{Circumstances, NO_WORK, Response};
 use crate::load::judge::response::step_test::StepTest;
 use crate::load::judge::response::zones;
 use crate::load::sample::measurement::PodLoads;
+use crate::load::sample::namespace::CachedService;
 use crate::load::sample::zone_means::mean_load;
 use crate::load::state::cause::ChangeCause;
-use crate::load::state::failing::ServiceReport;
+use crate::load::state::failing::{FailingZone, ServiceReport};
 use crate::load::state::hold::Hold;
 use crate::load::state::spread::SpreadWait;
 
@@ -71,22 +72,41 @@ impl Shared {
         window - self.measured_in > WINDOWS + 1
     }
 
-    /// Classifies the window, and lets a mode's `rules` review the weights. A hold comes first.
-    pub(super) fn review(
+    /// Classifies the window, unless the cluster holds the weights.
+    pub(super) fn classify<'a>(
         &mut self,
-        reading: ServiceReading<'_>,
-        rules: impl FnOnce(&mut Self, Result<Evidence<'_>, Hold>) -> Review,
-    ) -> Review {
+        reading: ServiceReading<'a>,
+    ) -> Result<Evidence<'a>, Hold> {
         let service = reading.service;
         self.last_report = None;
-        let review = if let Some(hold) = self.holds.hold(service) {
-            rules(self, Err(hold))
-        } else if let Some(pod_loads) = reading.pod_loads {
-            self.measured_in = reading.window;
-            self.review_samples(pod_loads, reading, rules)
-        } else {
-            rules(self, Ok(Evidence::Unmeasured))
+        if let Some(hold) = self.holds.hold(service) {
+            return Err(hold);
+        }
+        let Some(pod_loads) = reading.pod_loads else {
+            return Ok(Evidence::Unmeasured);
         };
+        self.measured_in = reading.window;
+        self.last_report = Some(ServiceReport {
+            pod_set: pod_loads.routing.pod_set(service.namespace()),
+            load_drop: self.baseline.observe(service, pod_loads, reading.window),
+        });
+        if !reading.is_new {
+            Ok(Evidence::Repeated)
+        } else if self.failing_zone(service).is_some() {
+            Ok(Evidence::ZoneFails(pod_loads))
+        } else {
+            Ok(Evidence::Measured(pod_loads))
+        }
+    }
+
+    /// Gives a `review` without an update the hold of a failing or a cordoned zone.
+    pub(super) fn add_hold(&mut self, mut review: Review, reading: ServiceReading<'_>) -> Review {
+        let service = reading.service;
+        if let Ok(None) = review
+            && let Some(failing) = self.failing_zone(service)
+        {
+            review = Err(failing.hold());
+        }
 
         // Only a window with new samples reviews the weights. In between, a cordon goes on holding them.
         let cordoned = &service.snapshot.capacity().facts.cordoned_zones;
@@ -102,36 +122,9 @@ impl Shared {
         review
     }
 
-    fn review_samples(
-        &mut self,
-        pod_loads: &PodLoads<'_>,
-        reading: ServiceReading<'_>,
-        rules: impl FnOnce(&mut Self, Result<Evidence<'_>, Hold>) -> Review,
-    ) -> Review {
-        let service = reading.service;
-        // A failing zone spoils the window only if its load has dropped in this Service too.
-        let load_drop = self.baseline.observe(service, pod_loads, reading.window);
-        let failing = load_drop.as_ref().and_then(|it| service.failing(&it.zone));
-        self.last_report = Some(ServiceReport {
-            pod_set: pod_loads.routing.pod_set(service.namespace()),
-            load_drop,
-        });
-
-        let evidence = if !reading.is_new {
-            Evidence::Repeated
-        } else if failing.is_some() {
-            Evidence::ZoneFails(pod_loads)
-        } else {
-            Evidence::Measured(pod_loads)
-        };
-        let update = rules(self, Ok(evidence))?;
-        // The failing zone is reported as the reason why the weights stay, so only a window without an update has this hold.
-        if update.is_none()
-            && let Some(failing) = failing
-        {
-            return Err(failing.hold());
-        }
-        Ok(update)
+    /// A zone that fails in the cluster counts only if its load has dropped in this Service too.
+    pub(super) fn failing_zone<'a>(&self, service: &CachedService<'a>) -> Option<&'a FailingZone> {
+        service.failing(self.dropped_zone()?)
     }
 
     /// The zone whose load had dropped in the last window.
