@@ -106,7 +106,7 @@ impl Learner {
             has_raised_threshold: false,
             spread: None,
             proposed: None,
-            shared: Shared::new(stored_estimate(service), window),
+            shared: Shared::new(service, window),
             mode: ModeMemory::new(service, window),
         }
     }
@@ -123,7 +123,7 @@ impl Learner {
             // The time without hints has shown nothing, so it counts toward no wait.
             *self = Self::new(service, self.config_hash, window);
         } else if service.is_learned() || service.is_confirmed() {
-            self.shared.demand = stored_estimate(service);
+            self.shared.demand = DemandEstimate::new(service, &service.present);
             // The estimate no longer belongs to any earlier proposal.
             self.proposed = None;
         }
@@ -198,7 +198,7 @@ impl Learner {
         let shared = &mut self.shared;
         // Zones or callers may have changed since the last window.
         let mut estimate = shared.demand.clone();
-        estimate.rebase(service.zones(), &service.starting, service.has_callers());
+        estimate.rebase(service);
         let update = match &mut self.mode {
             ModeMemory::OptIn(it) => it.react(shared, reading, &estimate.shares())?,
             ModeMemory::Net(it) => it.glance(shared, reading, &mut estimate)?,
@@ -301,8 +301,4 @@ impl Learner {
             wait,
         }));
     }
-}
-
-fn stored_estimate(service: &CachedService<'_>) -> DemandEstimate {
-    DemandEstimate::new(service.zones(), &service.starting, &service.present)
 }

@@ -51,10 +51,10 @@ pub(in crate::load) struct Shared {
 }
 
 impl Shared {
-    pub(super) fn new(demand: DemandEstimate, window: usize) -> Self {
+    pub(super) fn new(service: &CachedService<'_>, window: usize) -> Self {
         Self {
             last_cause: None,
-            demand,
+            demand: DemandEstimate::new(service, &service.present),
             measured_in: window,
             response: Response::default(),
             holds: HoldClock::default(),

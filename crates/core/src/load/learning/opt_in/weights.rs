@@ -79,10 +79,7 @@ impl OptInMemory {
         service: &CachedService<'_>,
         hold: Hold,
     ) -> Review {
-        let has_moved = shared
-            .demand
-            .starting_weights_moved(service.zones(), &service.starting)
-            > MAX_CALLER_SHIFT;
+        let has_moved = shared.demand.starting_weights_moved(service) > MAX_CALLER_SHIFT;
         if service.has_callers() && has_moved {
             self.drop_weights(shared);
         }
@@ -100,10 +97,7 @@ impl OptInMemory {
         reading: ServiceReading<'_>,
     ) -> Review {
         let service = reading.service;
-        let callers_moved =
-            shared
-                .demand
-                .rebase(service.zones(), &service.starting, service.has_callers());
+        let callers_moved = shared.demand.rebase(service);
 
         // The write of a return may fail, so it is proposed until it is stored.
         if self.is_dropping && service.is_learned() {
