@@ -11,6 +11,7 @@ pub(super) mod need;
 pub(crate) mod net_meter;
 pub(crate) mod overload_limit;
 mod pod_shares;
+pub(super) mod reading;
 pub(super) mod response;
 pub(crate) mod size;
 pub(crate) mod threads;

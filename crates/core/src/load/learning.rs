@@ -24,40 +24,14 @@ pub(crate) use self::needs::FALL_WINDOWS;
 use self::net::NetMemory;
 use self::opt_in::OptInMemory;
 use self::shared::Shared;
-use super::judge::busy::BusyWatch;
+use super::judge::reading::ServiceReading;
 use super::judge::response::lag::Response;
-use super::sample::measurement::PodLoads;
 use super::sample::namespace::CachedService;
-use super::sample::pods::PodHistory;
-use super::sample::silence::Silence;
 use super::sample::zone_means::mean_load;
 use super::state::cause::ChangeCause;
 use super::state::spread::{SpreadState, SpreadWait};
 use super::state::stance::Stance;
 use crate::cluster::weights::StoredWeights;
-
-/// What one read of the source shows about a Service.
-#[derive(Clone, Copy)]
-pub(super) struct ServiceReading<'a> {
-    pub service: &'a CachedService<'a>,
-    /// The number of the window during which it was made, or which it ends.
-    pub window: usize,
-    /// `None` if the samples can't be used to estimate the demand.
-    pub pod_loads: Option<&'a PodLoads<'a>>,
-    /// Whether they cover time that no window has counted.
-    pub is_new: bool,
-    /// Why there are no `pod_loads`.
-    pub silence: Option<&'a Silence>,
-    pub busy: &'a BusyWatch,
-    pub pods: &'a PodHistory,
-}
-
-impl<'a> ServiceReading<'a> {
-    /// The loads, if they show the zones' shares.
-    fn revealing_loads(self) -> Option<&'a PodLoads<'a>> {
-        self.pod_loads.filter(|it| it.fit.reveals_demand)
-    }
-}
 
 /// What the leader remembers about a Service whose weights follow its load.
 #[derive(Debug)]

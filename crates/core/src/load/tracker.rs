@@ -9,10 +9,11 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::judge::busy::BusyWatch;
 use super::judge::lasting::OverloadedPods;
-use super::judge::net_meter::{MeterInput, NetMeter};
+use super::judge::net_meter::NetMeter;
 use super::judge::overload_limit::OverloadLimit;
+use super::judge::reading::ServiceReading;
+use super::learning::Learner;
 use super::learning::change::Change;
-use super::learning::{Learner, ServiceReading};
 use super::sample::measurement::{Measurement, PodLoads};
 use super::sample::namespace::{CachedService, NamespaceLoad};
 use super::sample::pods::PodHistory;
@@ -91,14 +92,6 @@ impl Tracker {
         self.lasting_pressure = self.busy.end_window(window);
 
         let pod_loads = self.pod_loads(&service);
-        let input = MeterInput {
-            window,
-            pod_loads: pod_loads.as_ref(),
-            shares: &shares,
-            busy: &self.busy,
-            pods: &self.pods,
-        };
-        self.meter.observe(&service, input);
         if let Ok(pod_loads) = &pod_loads {
             self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
             if self.has_new_samples {
@@ -116,17 +109,18 @@ impl Tracker {
             self.overloaded.skip();
         }
 
+        let reading = ServiceReading {
+            service: &service,
+            window,
+            pod_loads: pod_loads.as_ref().ok(),
+            is_new: self.has_new_samples,
+            silence: pod_loads.as_ref().err(),
+            busy: &self.busy,
+            pods: &self.pods,
+        };
+        self.meter.observe(reading, &shares);
         let mut review = Ok(None);
         if let Some(config_hash) = service.config_hash() {
-            let reading = ServiceReading {
-                service: &service,
-                window,
-                pod_loads: pod_loads.as_ref().ok(),
-                is_new: self.has_new_samples,
-                silence: pod_loads.as_ref().err(),
-                busy: &self.busy,
-                pods: &self.pods,
-            };
             let new = || Box::new(Learner::new(&service, config_hash, window));
             let learner = self.learner.get_or_insert_with(new);
             review = learner.observe(config_hash, reading);
@@ -173,14 +167,6 @@ impl Tracker {
         let shares = self.busy.observe(&service, &self.pods, self.window);
 
         let pod_loads = self.pod_loads(&service);
-        let input = MeterInput {
-            window: self.window,
-            pod_loads: pod_loads.as_ref(),
-            shares: &shares,
-            busy: &self.busy,
-            pods: &self.pods,
-        };
-        self.meter.observe(&service, input);
         let reading = ServiceReading {
             service: &service,
             window: self.window,
@@ -190,6 +176,7 @@ impl Tracker {
             busy: &self.busy,
             pods: &self.pods,
         };
+        self.meter.observe(reading, &shares);
         let update = self.learner.as_mut()?.glance(reading)?;
         self.last_trigger.clone_from(&self.busy.fullest);
         Some((update.change, update.stored))

@@ -12,12 +12,12 @@ use super::busy::{BusyWatch, SATURATED};
 use super::need::MeasuredNeed;
 use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
+use super::reading::ServiceReading;
 use crate::cluster::need::RESERVE;
 use crate::cluster::net_reading::{CpuDemand, NetReading, Scale};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::utilization::Utilization;
 use crate::load::sample::estimator::{Peers, Prior, estimate};
-use crate::load::sample::measurement::PodLoads;
 use crate::load::sample::namespace::{CachedService, NamespaceLoad};
 use crate::load::sample::pods::PodHistory;
 use crate::load::sample::routing::{Routing, mean};
@@ -41,18 +41,13 @@ pub(in crate::load) struct NetMeter {
     measured_in: usize,
 }
 
-/// One read of the source.
-#[derive(Clone, Copy)]
-pub(in crate::load) struct MeterInput<'a> {
-    pub window: usize,
-    pub pod_loads: Result<&'a PodLoads<'a>, &'a Silence>,
-    pub shares: &'a BTreeMap<PodId, PodShares>,
-    pub busy: &'a BusyWatch,
-    pub pods: &'a PodHistory,
-}
-
 impl NetMeter {
-    pub(in crate::load) fn observe(&mut self, service: &CachedService<'_>, input: MeterInput<'_>) {
+    pub(in crate::load) fn observe(
+        &mut self,
+        input: ServiceReading<'_>,
+        shares: &BTreeMap<PodId, PodShares>,
+    ) {
+        let service = input.service;
         let earlier = self.reading.take().unwrap_or_default();
         let utilization = input.busy.utilization;
         let mut reading = NetReading {
@@ -73,7 +68,7 @@ impl NetMeter {
         }
 
         reading.before_help.clone_from(&earlier.before_help);
-        if let Some(demand) = measure(service, input) {
+        if let Some(demand) = measure(input, shares) {
             self.measured_in = input.window;
             reading.newest = Some(Arc::new(demand));
             if service.keeps_to_own_zones() {
@@ -102,15 +97,17 @@ impl NamespaceLoad<'_> {
         let mut busy = BusyWatch::default();
         let shares = busy.observe(&service, &pods, 0);
         let pod_loads = service.pod_loads(since, &pods);
-        let input = MeterInput {
+        let input = ServiceReading {
+            service: &service,
             window: 0,
-            pod_loads: pod_loads.as_ref(),
-            shares: &shares,
+            pod_loads: pod_loads.as_ref().ok(),
+            is_new: true,
+            silence: pod_loads.as_ref().err(),
             busy: &busy,
             pods: &pods,
         };
         let mut meter = NetMeter::default();
-        meter.observe(&service, input);
+        meter.observe(input, &shares);
         meter.reading
     }
 }
@@ -129,9 +126,10 @@ fn is_outgrown(demand: &CpuDemand, busy: &BusyWatch) -> bool {
         || need.is_some_and(|it| it.pods > (RESERVE * demand.need()).max(1.0))
 }
 
-fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDemand> {
+fn measure(input: ServiceReading<'_>, shares: &BTreeMap<PodId, PodShares>) -> Option<CpuDemand> {
+    let service = input.service;
     let need = input.busy.measured_need.as_ref()?;
-    if matches!(input.pod_loads, Err(Silence::Idle)) {
+    if input.silence == Some(&Silence::Idle) {
         return Some(CpuDemand {
             by_zone: Box::default(),
             empty_zones: Box::default(),
@@ -140,7 +138,7 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
             is_lower_bound: false,
         });
     }
-    let loads = input.pod_loads.ok()?;
+    let loads = input.pod_loads?;
     // The shares would be those of the nodes. That matters unless one pod could carry all traffic.
     if service.hides_demand() && !service.is_learned() && !need.is_quiet() {
         return None;
@@ -149,7 +147,7 @@ fn measure(service: &CachedService<'_>, input: MeterInput<'_>) -> Option<CpuDema
     // 1. Take the pods whose samples count.
     let mut counted = Vec::new();
     for (pod, load) in loads.routing.pods.iter().zip(&loads.by_pod) {
-        counted.push(load.and(pod.id).and_then(|id| input.shares.get(&id)));
+        counted.push(load.and(pod.id).and_then(|id| shares.get(&id)));
     }
     let highest = |scale| {
         let shares = counted.iter().flatten().map(|it| it.of(scale));

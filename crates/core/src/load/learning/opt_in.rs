@@ -65,10 +65,7 @@ impl OptInMemory {
         }
         self.idle.observe(reading);
         self.effect.follow_steps(service);
-        if let Some(pod_loads) = reading.pod_loads
-            && self.idle.wait().is_none()
-            && self.effect.observe(service, pod_loads, reading.is_new)
-        {
+        if self.idle.wait().is_none() && self.effect.observe(reading) {
             // Kept connections follow a step long after it, and that is no fall of a zone.
             shared.baseline = Baseline::new(reading.window);
         }

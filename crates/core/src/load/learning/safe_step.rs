@@ -87,10 +87,8 @@ fn cost_in_slowest_zone(reading: ServiceReading<'_>) -> f64 {
 /// Whether the pods have the headroom for this `overload`. Without samples of their CPU, only a
 /// stored need can speak against it.
 pub(super) fn is_bearable(overload: f64, reading: ServiceReading<'_>) -> bool {
-    let fullness = reading
-        .busy
-        .fullness
-        .or_else(|| stored_fullness(reading.service));
+    let service = reading.service;
+    let fullness = reading.busy.fullness.or_else(|| stored_fullness(service));
     !fullness.is_some_and(|mean| would_be_busy(mean, overload))
 }
 

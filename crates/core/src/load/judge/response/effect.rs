@@ -14,6 +14,7 @@
 
 use super::LEAST_PLAN;
 use super::step::Step;
+use crate::load::judge::reading::ServiceReading;
 use crate::load::sample::measurement::{PodLoads, overloads};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::outliers;
@@ -103,22 +104,17 @@ impl EffectWatch {
         }
     }
 
-    /// Ends a measured window without idle pods. Returns whether the step is taking effect.
-    pub(in crate::load) fn observe(
-        &mut self,
-        service: &CachedService<'_>,
-        pod_loads: &PodLoads<'_>,
-        is_new: bool,
-    ) -> bool {
-        let Some(wait) = &mut self.wait else {
+    /// Ends a window in which the pods were not idle. Returns whether the step is taking effect.
+    pub(in crate::load) fn observe(&mut self, reading: ServiceReading<'_>) -> bool {
+        let (Some(wait), Some(pod_loads)) = (&mut self.wait, reading.pod_loads) else {
             return false;
         };
         wait.windows += 1;
-        if !is_new {
+        if !reading.is_new {
             return false;
         }
-        if service.is_in_test {
-            wait.add_test(service, pod_loads);
+        if reading.service.is_in_test {
+            wait.add_test(reading.service, pod_loads);
         } else if let Some(mut effect) = wait.before.effect(pod_loads, LEAST_LATER_PLAN) {
             if wait.before.distance(pod_loads) > FAR {
                 effect = 1.0;

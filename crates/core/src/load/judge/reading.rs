@@ -1,0 +1,30 @@
+//! The input of the load loop's rules.
+
+use super::busy::BusyWatch;
+use crate::load::sample::measurement::PodLoads;
+use crate::load::sample::namespace::CachedService;
+use crate::load::sample::pods::PodHistory;
+use crate::load::sample::silence::Silence;
+
+/// What one read of the source shows about a Service.
+#[derive(Clone, Copy)]
+pub(in crate::load) struct ServiceReading<'a> {
+    pub service: &'a CachedService<'a>,
+    /// The number of the window during which it was made, or which it ends.
+    pub window: usize,
+    /// `None` if the samples can't be used to estimate the demand.
+    pub pod_loads: Option<&'a PodLoads<'a>>,
+    /// Whether they cover time that no window has counted.
+    pub is_new: bool,
+    /// Why there are no `pod_loads`.
+    pub silence: Option<&'a Silence>,
+    pub busy: &'a BusyWatch,
+    pub pods: &'a PodHistory,
+}
+
+impl<'a> ServiceReading<'a> {
+    /// The loads, if they show the zones' shares.
+    pub(in crate::load) fn revealing_loads(self) -> Option<&'a PodLoads<'a>> {
+        self.pod_loads.filter(|it| it.fit.reveals_demand)
+    }
+}
