@@ -10,6 +10,9 @@ use super::score::{Figure, Score};
 /// The safe start of Overlap and its steps take about so many windows.
 const START_WINDOWS: usize = 8;
 
+/// A test plays a scene with so many seeds if a bound is on the median.
+const MEDIAN_SEEDS: u64 = 15;
+
 type Step = Box<dyn Fn(&mut Play) + Sync>;
 
 pub struct Scene {
@@ -22,6 +25,8 @@ pub struct Scene {
     steps: Vec<Step>,
     /// The least and the most that is right for the opt-in, with samples every 15 s.
     bounds: Vec<(Figure, f64, f64)>,
+    /// The most that is right for the median of several seeds.
+    median_bounds: Vec<(Figure, f64)>,
 }
 
 /// A Service with so many `pods` in each zone, each with [`APP`] and on average `load` cores of traffic.
@@ -34,6 +39,7 @@ pub fn scene(name: impl Into<String>, pods: &[usize], load: f64) -> Scene {
         pods: pods.to_vec(),
         steps: Vec::new(),
         bounds: Vec::new(),
+        median_bounds: Vec::new(),
     };
     scene.beside(1, load)
 }
@@ -91,12 +97,18 @@ impl Scene {
         play
     }
 
-    /// Describes each bound that zonewise misses with the first seed.
+    /// Describes each bound that zonewise misses with the first seed, or with several for a median.
     pub fn check(&self) -> Vec<String> {
-        self.misses(&[self.play(Router::Zonewise, Scrapes::METRICS_SERVER, 1)])
+        let mut seeds = 1..=MEDIAN_SEEDS;
+        if self.median_bounds.is_empty() {
+            seeds = 1..=1;
+        }
+        let play = |seed| self.play(Router::Zonewise, Scrapes::METRICS_SERVER, seed);
+        let scores: Vec<Score> = seeds.map(play).collect();
+        self.misses(&scores)
     }
 
-    /// Describes each bound that one of the `scores` misses.
+    /// Describes each bound that one of the `scores` misses, or their median.
     pub fn misses(&self, scores: &[Score]) -> Vec<String> {
         let mut misses = Vec::new();
         for &(figure, least, most) in &self.bounds {
@@ -105,6 +117,13 @@ impl Scene {
                 misses.push(format!("{figure:?} {values:.0?} < {least}"));
             } else if values.iter().any(|value| *value > most) {
                 misses.push(format!("{figure:?} {values:.0?} > {most}"));
+            }
+        }
+        for &(figure, most) in &self.median_bounds {
+            let mut values: Vec<f64> = scores.iter().map(|it| it.get(figure).round()).collect();
+            values.sort_by(f64::total_cmp);
+            if values[values.len() / 2] > most {
+                misses.push(format!("median of {figure:?} {values:.0?} > {most}"));
             }
         }
         misses
@@ -119,6 +138,12 @@ impl Scene {
 
     pub fn at_most(mut self, figure: Figure, most: f64) -> Self {
         self.bounds.push((figure, f64::NEG_INFINITY, most));
+        self
+    }
+
+    /// For a figure that chance decides in a single play.
+    pub fn median_at_most(mut self, figure: Figure, most: f64) -> Self {
+        self.median_bounds.push((figure, most));
         self
     }
 

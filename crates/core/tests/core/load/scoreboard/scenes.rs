@@ -56,6 +56,12 @@ fn sized(name: &str, pods: &[usize], percent: u32) -> Scene {
     )
 }
 
+/// The price of the safe start: no step from equal hints is safe if all clients are in one zone. So
+/// the Service may keep no more traffic in its zone than without hints, but no pod may fill.
+fn too_hot_to_start(scene: Scene) -> Scene {
+    scene.at_least(InZoneLeast, 33.).at_most(Harm, 0.)
+}
+
 pub fn all() -> Vec<Scene> {
     cases().into_iter().chain(others()).collect()
 }
@@ -96,8 +102,9 @@ pub fn cases() -> Vec<Scene> {
     };
     vec![
         case("autoscaled-steady", SEVEN, 2.67 / 7.).containers(&[unlimited(0.5, 2.)]).watch(15).at_least(InZoneLeast, 90.),
-        case("leader-among-three", THREE, 0.62).containers(&[guaranteed]).wait(2).pod(1, |it| it.containers[0].base = 0.23)
-            .watch(15).at_least(InZoneLeast, 90.),
+        // Two pods would be at 93 %.
+        too_hot_to_start(case("leader-among-three", THREE, 0.62).containers(&[guaranteed]).wait(2)
+            .pod(1, |it| it.containers[0].base = 0.23).watch(15)),
         case("burst-ends", TWELVE, 0.71).containers(&[guaranteed]).wait(4).clients(&[160, 532, 160]).wait(1).even_clients().wait(1)
             .watch(20).at_most(Harm, 30.).at_least(InZoneEnd, 90.),
         six("large-node-joins").wait(12).everywhere(|it| it.scene.nodes.push(node("a-2", 'a', 64)))
@@ -197,8 +204,9 @@ fn bursts() -> Vec<Scene> {
         sized("burst/repeated", NINE, 73).wait(5).repeat(2, |it| burst(burst(it, TO_B, 1).wait(29), TO_A, 1).wait(29)),
         sized("burst/frequent", SIX, 62).wait(5).repeat(8, |it| burst(it, TO_B, 1).wait(7)),
         sized("burst/in-turn", SIX, 62).wait(5).repeat(4, |it| burst(burst(it, TO_B, 1).wait(7), TO_A, 1).wait(7)).at_most(Spreads, 6.),
-        burst(sized("burst/and-rollout", SIX, 75).containers(&[unlimited(1., 4.)]).watch(4), TO_B, 1).wait(5).rollout().wait(10)
-            .at_least(InZone, 90.),
+        // Five pods would be at 90 % of one core.
+        too_hot_to_start(burst(sized("burst/and-rollout", SIX, 75).containers(&[unlimited(1., 4.)]).watch(4), TO_B, 1)
+            .wait(5).rollout().wait(10)),
     ]);
     scenes
 }
@@ -345,9 +353,12 @@ fn odd_pods() -> Vec<Scene> {
         sized("odd/hot-connection", NINE, 50).wait(5).pod(0, |it| it.containers[0].base = 0.45).watch(40),
         sized("odd/hot-connection", SIX, 40).wait(5).pod(0, |it| it.containers[0].base = 0.55).watch(40),
         sized("odd/costly-canary", SIX, 40).pod(0, costly).pod(2, |it| it.containers[0].work = 0.9).clients(&[38, 31, 31]).watch(40),
-        sized("odd/mostly-idle-slow-zone", SIX, 50).containers(&mostly_idle).pods_in('a', |it| it.containers[0].base = 0.75).watch(150),
     ];
-    scenes.into_iter().map(|scene| scene.at_least(InZone, 90.)).collect()
+    let mut scenes = Vec::from(scenes.map(|scene| scene.at_least(InZone, 90.)));
+    // The pods of zone a are at 80 %, and a fifth more would take them to 96 %.
+    let slow_zone = sized("odd/mostly-idle-slow-zone", SIX, 50).containers(&mostly_idle).pods_in('a', |it| it.containers[0].base = 0.75);
+    scenes.push(too_hot_to_start(slow_zone.watch(150)).at_most(Changes, 0.));
+    scenes
 }
 
 /// The pods have CPU to spare, so the loop goes by their relative load.
@@ -410,7 +421,13 @@ fn surges() -> Vec<Scene> {
                 quiet.repeat(steps.into(), |it| it.traffic_times(factor).seconds(15)).seconds(900 - 15 * usize::from(steps))
             };
             scenes.push(doubled(sized(&format!("surge/{name}"), pods, 35)).at_most(Harm, 0.));
-            scenes.push(doubled(sized(&format!("surge/{name}-with-target"), pods, 35).cpu_target()).at_most(Harm, 60.));
+            let with_target = doubled(sized(&format!("surge/{name}-with-target"), pods, 35).cpu_target());
+            // Chance decides how long six pods stay full: about one play in four takes over 60 s.
+            if steps == 1 && pods == SIX {
+                scenes.push(with_target.median_at_most(Harm, 60.));
+            } else {
+                scenes.push(with_target.at_most(Harm, 60.));
+            }
         }
     }
     scenes
