@@ -1,5 +1,7 @@
 //! Writes `released.rs` from rustdoc's JSON (format 57). `make record-release` runs it.
 
+mod hidden;
+
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
@@ -18,6 +20,8 @@ macro_rules! variants {
 }
 "#;
 
+const RECORDING: &str = "tests/core/released.rs";
+
 /// It meets the bounds of all generic types and traits of the crate.
 const TEXT: &str = "Box<str>";
 
@@ -31,8 +35,19 @@ fn record_the_public_api() {
         described: BTreeSet::new(),
         text: HEAD.to_owned(),
     };
-    api.module("zonewise_core", api.item(&docs["root"]));
-    std::fs::write("tests/core/released.rs", api.text).unwrap();
+    let root = api.item(&docs["root"]);
+
+    let recorded = std::fs::read_to_string(RECORDING).unwrap();
+    let refused = Vec::from_iter(hidden::new_items(&api, root, &recorded));
+    assert!(
+        refused.is_empty(),
+        "A release would freeze these new hidden items:\n{}\n\
+         Export each only from the module `internal`, or make it private, or show it in the documentation.",
+        refused.join("\n")
+    );
+
+    api.module("zonewise_core", root);
+    std::fs::write(RECORDING, api.text).unwrap();
 }
 
 struct Api<'a> {
@@ -40,6 +55,14 @@ struct Api<'a> {
     /// The IDs of the items whose members are written. A re-export needs only its import.
     described: BTreeSet<String>,
     text: String,
+}
+
+/// A name in a module.
+struct Child<'a> {
+    name: &'a str,
+    item: &'a Value,
+    /// The `pub use`, or else the item itself.
+    declaration: &'a Value,
 }
 
 impl<'a> Api<'a> {
@@ -51,28 +74,39 @@ impl<'a> Api<'a> {
         list(ids).iter().map(|id| self.item(id)).collect()
     }
 
-    /// Writes a block for the module, and then one for each module in it.
-    fn module(&mut self, path: &str, module: &Value) {
+    /// What a release promises of the module at `path`, sorted by name.
+    fn children(&self, path: &str, module: &Value) -> Vec<Child<'a>> {
         let mut children = Vec::new();
-        for item in self.items(&module["inner"]["module"]["items"]) {
-            match item["inner"].get("use") {
-                Some(export) => children.push((name(export), self.item(&export["id"]))),
-                None => children.push((name(item), item)),
-            }
+        for declaration in self.items(&module["inner"]["module"]["items"]) {
+            let (name, item) = match declaration["inner"].get("use") {
+                Some(export) => (name(export), self.item(&export["id"])),
+                None => (name(declaration), declaration),
+            };
+            children.push(Child {
+                name,
+                item,
+                declaration,
+            });
         }
         // That module is no promise.
-        children.retain(|(name, _)| (path, *name) != ("zonewise_core", "internal"));
-        children.sort_by_key(|(name, _)| *name);
-        let names: Vec<&str> = children.iter().map(|(name, _)| *name).collect();
+        children.retain(|it| (path, it.name) != ("zonewise_core", "internal"));
+        children.sort_by_key(|it| it.name);
+        children
+    }
+
+    /// Writes a block for the module, and then one for each module in it.
+    fn module(&mut self, path: &str, module: &Value) {
+        let children = self.children(path, module);
+        let names: Vec<&str> = children.iter().map(|it| it.name).collect();
         self.text.push_str("\nconst _: fn() = || {\n");
         self.line(&format!("use {path}::{{{}}};", names.join(", ")));
-        for (name, item) in &children {
+        for Child { name, item, .. } in &children {
             if self.described.insert(item["id"].to_string()) {
                 self.members(name, item);
             }
         }
         self.text.push_str("};\n");
-        for (name, item) in children {
+        for Child { name, item, .. } in children {
             if item["inner"].get("module").is_some() {
                 self.module(&format!("{path}::{name}"), item);
             }
