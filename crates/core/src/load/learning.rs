@@ -25,7 +25,6 @@ use self::net::NetMemory;
 use self::opt_in::OptInMemory;
 use self::shared::Shared;
 use super::judge::reading::ServiceReading;
-use super::judge::response::lag::Response;
 use super::sample::namespace::CachedService;
 use super::sample::zone_means::mean_load;
 use super::state::cause::ChangeCause;
@@ -133,10 +132,8 @@ impl Learner {
         }
         let load_of = |zone: &str| mean_load(reading.pod_loads?, service.zone_number(zone)?);
         shared.response.end_pause_if_due(window, load_of);
-        if shared.has_gap(window)
-            && let Response::Follows { .. } | Response::Lags { .. } = shared.response
-        {
-            shared.response = Response::default();
+        if shared.has_gap(window) {
+            shared.response.forget_lag();
         }
 
         // 2. The rules. A pod's own work has passed for demand, and even hints can't correct that.

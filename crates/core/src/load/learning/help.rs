@@ -97,7 +97,7 @@ impl Shared {
 
         // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.
         let is_measured = reading.pod_loads.is_some() || reading.busy.utilization.is_some();
-        if fixed > present.spread && is_measured && !self.is_paused() {
+        if fixed > present.spread && is_measured && !self.response.is_paused() {
             let tuning = Tuning {
                 spread: fixed,
                 is_start: false,

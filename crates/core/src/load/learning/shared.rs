@@ -132,17 +132,6 @@ impl Shared {
         Some(&self.last_report.as_ref()?.load_drop.as_ref()?.zone)
     }
 
-    pub(super) fn is_paused(&self) -> bool {
-        matches!(self.response, Response::Paused { .. })
-    }
-
-    pub(super) fn is_lagging(&self) -> bool {
-        matches!(
-            self.response,
-            Response::Lags { .. } | Response::Unlent { .. }
-        )
-    }
-
     /// The pods of a zone that has fallen idle may be broken, and new weights would lend them. While the other pods have headroom,
     /// an uneven load is better than lost requests. Under a spread, they are lent already, and `lag.rs` judges them.
     pub(super) fn idle_hold(&self, reading: ServiceReading<'_>) -> Option<Hold> {
@@ -196,7 +185,7 @@ impl Shared {
         // spread, only a pause takes traffic from pods that do no work.
         let follows_help = service.net.is_some() || self.patience.follows_help();
         let can_do_without = now.has_spread || (pods_work && follows_help);
-        if can_do_without && self.is_paused() {
+        if can_do_without && self.response.is_paused() {
             let demand = self.demand.shares();
             let comparison = Comparison::new(service, &demand);
             if let Some(update) = comparison.update_to(None, ChangeCause::Pause)
@@ -234,19 +223,10 @@ impl Shared {
         if reading.busy.is_busy() {
             return Err(SpreadWait::Busy);
         }
-        if let Some(wait) = self.wait_for_load() {
+        if let Some(wait) = self.response.wait() {
             self.patience.restart(reading.window);
             return Err(wait);
         }
         Ok(())
-    }
-
-    /// Whether the load has yet to follow the hints. Pods that lag a little do work, and may just have a faster CPU.
-    fn wait_for_load(&self) -> Option<SpreadWait> {
-        match &self.response {
-            Response::Unlent { .. } => Some(SpreadWait::IdlePods),
-            Response::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
-            _ => None,
-        }
     }
 }

@@ -71,7 +71,7 @@ struct Wait {
 
 impl EffectWatch {
     /// Why the samples may still show the hints before the last step.
-    pub(in crate::load) fn wait(&self) -> Option<SpreadWait> {
+    pub fn wait(&self) -> Option<SpreadWait> {
         if self.wait.as_ref()?.windows < usize::from(LONG_WAIT_WINDOWS) {
             return Some(SpreadWait::Effect);
         }
@@ -79,13 +79,13 @@ impl EffectWatch {
     }
 
     /// Takes note of a step that was planned for this `demand`.
-    pub(in crate::load) fn note_step(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>) {
+    pub fn note_step(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>) {
         let before = self.before.insert(Step::default());
         before.record(pod_loads, demand, 1);
     }
 
     /// The wait begins once a step is stored, and any other spread ends it.
-    pub(in crate::load) fn follow_steps(&mut self, service: &CachedService<'_>) {
+    pub fn follow_steps(&mut self, service: &CachedService<'_>) {
         let spread = service.tuning().spread;
         if spread == self.spread && service.is_in_test == self.is_in_test {
             return;
@@ -105,7 +105,7 @@ impl EffectWatch {
     }
 
     /// Ends a window in which the pods were not idle. Returns whether the step is taking effect.
-    pub(in crate::load) fn observe(&mut self, reading: ServiceReading<'_>) -> bool {
+    pub fn observe(&mut self, reading: ServiceReading<'_>) -> bool {
         let (Some(wait), Some(pod_loads)) = (&mut self.wait, reading.pod_loads) else {
             return false;
         };

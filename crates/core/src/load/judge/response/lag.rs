@@ -12,6 +12,7 @@
 
 use std::sync::Arc;
 
+use crate::load::state::spread::SpreadWait;
 use crate::load::state::stance::Stance;
 
 /// The loop pauses once the windows with lag outnumber those without by this many.
@@ -91,7 +92,7 @@ pub(in crate::load) struct Circumstances {
 
 impl Response {
     /// Counts a window in which the load does not follow the hints.
-    pub(in crate::load) fn add_lag(&mut self, lag: Lag, now: Circumstances) {
+    pub fn add_lag(&mut self, lag: Lag, now: Circumstances) {
         let mut has_stayed = false;
         let mut count = self.count() + 1;
         if let Self::Lags { lag: before, .. } = self {
@@ -126,13 +127,13 @@ impl Response {
     }
 
     /// Counts a window in which it does.
-    pub(in crate::load) fn add_success(&mut self) {
+    pub fn add_success(&mut self) {
         let count = self.count().saturating_sub(1);
         *self = Self::Follows { count };
     }
 
     /// Busy pods can't wait for the end of a pause.
-    pub(in crate::load) fn end_pause(&mut self, window: usize) {
+    pub fn end_pause(&mut self, window: usize) {
         if let Self::Paused { lag, idle_load, .. } = self {
             *self = match *idle_load {
                 Some(idle_load) => Self::Unlent {
@@ -145,7 +146,31 @@ impl Response {
         }
     }
 
-    pub(in crate::load) fn count(&self) -> usize {
+    /// A pause stays.
+    pub fn forget_lag(&mut self) {
+        if let Self::Follows { .. } | Self::Lags { .. } = self {
+            *self = Self::default();
+        }
+    }
+
+    pub fn is_paused(&self) -> bool {
+        matches!(self, Self::Paused { .. })
+    }
+
+    pub fn is_lagging(&self) -> bool {
+        matches!(self, Self::Lags { .. } | Self::Unlent { .. })
+    }
+
+    /// What a step waits for. Pods that lag a little do work, and may just have a faster CPU.
+    pub fn wait(&self) -> Option<SpreadWait> {
+        match self {
+            Self::Unlent { .. } => Some(SpreadWait::IdlePods),
+            Self::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
+            _ => None,
+        }
+    }
+
+    pub fn count(&self) -> usize {
         match self {
             Self::Follows { count } | Self::Lags { count, .. } => *count,
             Self::Paused { .. } | Self::Unlent { .. } => 0,
@@ -153,11 +178,7 @@ impl Response {
     }
 
     /// Ends a pause whose time is up, or whose pods work again. `load_of` gives a zone's mean load.
-    pub(in crate::load) fn end_pause_if_due(
-        &mut self,
-        window: usize,
-        load_of: impl Fn(&str) -> Option<f64>,
-    ) {
+    pub fn end_pause_if_due(&mut self, window: usize, load_of: impl Fn(&str) -> Option<f64>) {
         let is_due = match self {
             Self::Paused { since, .. } => window - *since > PAUSE_WINDOWS,
             Self::Unlent {
@@ -176,7 +197,7 @@ impl Response {
     }
 
     /// What users see; `None` while the load follows the hints.
-    pub(in crate::load) fn stance(&self) -> Option<Stance> {
+    pub fn stance(&self) -> Option<Stance> {
         let paused = |lag: &Lag, windows| Stance::Paused {
             zone: lag.zone.clone(),
             remaining: lag.remaining,

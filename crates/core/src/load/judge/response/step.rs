@@ -22,7 +22,7 @@ struct Load {
 }
 
 impl Step {
-    pub(super) fn record(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>, windows: usize) {
+    pub fn record(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>, windows: usize) {
         let mut pods = relative_loads(pod_loads, &demand);
         for (pod, load) in &mut pods {
             if let Some(before) = self.before(*pod) {
@@ -36,7 +36,7 @@ impl Step {
 
     /// The fraction of the planned move that has taken effect. `None` if the hints plan to move
     /// less than `least_plan` of the average load.
-    pub(super) fn effect(&self, pod_loads: &PodLoads<'_>, least_plan: f64) -> Option<f64> {
+    pub fn effect(&self, pod_loads: &PodLoads<'_>, least_plan: f64) -> Option<f64> {
         // If a zone has come or gone, the recorded demand belongs to other zones.
         if self.demand.len() != pod_loads.routing.serving.len() {
             return None;
@@ -67,14 +67,14 @@ impl Step {
     }
 
     /// The root mean square of how far the pods' loads have moved, as a fraction of the average.
-    pub(super) fn distance(&self, pod_loads: &PodLoads<'_>) -> f64 {
+    pub fn distance(&self, pod_loads: &PodLoads<'_>) -> f64 {
         let pods = relative_loads(pod_loads, &self.demand);
         let moved = |(pod, now): &(PodId, Load)| Some(now.measured - self.load_of(*pod)?);
         mean(pods.iter().filter_map(moved).map(|it| it.powi(2))).sqrt()
     }
 
     /// The recorded load of a pod, as a multiple of the average.
-    pub(super) fn load_of(&self, pod: PodId) -> Option<f64> {
+    pub fn load_of(&self, pod: PodId) -> Option<f64> {
         Some(self.before(pod)?.measured)
     }
 

@@ -20,12 +20,7 @@ pub(in crate::load) struct StepTest {
 
 impl StepTest {
     /// Adds a window under the starting weights to the mean of so many `windows`. `demand` has each zone's estimated share.
-    pub(in crate::load) fn record(
-        &mut self,
-        pod_loads: &PodLoads<'_>,
-        demand: &[f64],
-        windows: usize,
-    ) {
+    pub fn record(&mut self, pod_loads: &PodLoads<'_>, demand: &[f64], windows: usize) {
         let mut seen = demand.to_vec();
         for (share, serving) in seen.iter_mut().zip(&pod_loads.routing.serving) {
             if *serving == 0 {
@@ -41,11 +36,7 @@ impl StepTest {
     ///
     /// Example: the hints should move two pods from 1.8 and 0.6 to 1.2 each. If they measure 1.7 and 0.7, the load has
     /// moved by a sixth of the plan, which is too little.
-    pub(in crate::load) fn find_lag(
-        &self,
-        service: &CachedService<'_>,
-        pod_loads: &PodLoads<'_>,
-    ) -> Option<Lag> {
+    pub fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
         for step in [&self.estimated, &self.without_unseen] {
             let lags = step.effect(pod_loads, LEAST_PLAN)? < LEAST_EFFECT;
             if !lags {
