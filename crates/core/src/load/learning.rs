@@ -24,7 +24,7 @@ pub(crate) use self::needs::FALL_WINDOWS;
 use self::net::NetMemory;
 use self::opt_in::OptInMemory;
 use self::shared::Shared;
-use super::judge::reading::ServiceReading;
+use super::judge::reading::Reading;
 use super::sample::namespace::CachedService;
 use super::sample::zone_means::mean_load;
 use super::state::cause::ChangeCause;
@@ -103,7 +103,7 @@ impl Learner {
     }
 
     /// Ends a window. `config_hash` is that of the Service.
-    pub(super) fn observe(&mut self, config_hash: u64, reading: ServiceReading<'_>) -> Review {
+    pub(super) fn observe(&mut self, config_hash: u64, reading: Reading<'_>) -> Review {
         let service = reading.service;
         let window = reading.window;
         // New callers or zone-weights replace the old assumption, and what was learned about its error.
@@ -159,7 +159,7 @@ impl Learner {
     }
 
     /// A reading between two windows. It counts toward no rule that needs several windows.
-    pub(super) fn glance(&mut self, reading: ServiceReading<'_>) -> Option<WeightsUpdate> {
+    pub(super) fn glance(&mut self, reading: Reading<'_>) -> Option<WeightsUpdate> {
         let service = reading.service;
         // The next window adopts other annotations.
         if service.config_hash() != Some(self.config_hash) {
@@ -201,7 +201,7 @@ impl Learner {
     }
 
     /// Takes note of the update that the Service is about to get.
-    fn note(&mut self, update: &WeightsUpdate, reading: ServiceReading<'_>) {
+    fn note(&mut self, update: &WeightsUpdate, reading: Reading<'_>) {
         let service = reading.service;
         let tuning = update.stored.tuning();
         self.is_learned = update.is_learned;
@@ -244,7 +244,7 @@ impl Learner {
         &mut self,
         stored: Option<&StoredWeights>,
         wait: Option<SpreadWait>,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) {
         let service = reading.service;
         let earlier = self.spread.take();

@@ -11,7 +11,7 @@ use super::judge::busy::BusyWatch;
 use super::judge::lasting::OverloadedPods;
 use super::judge::net_meter::NetMeter;
 use super::judge::overload_limit::OverloadLimit;
-use super::judge::reading::ServiceReading;
+use super::judge::reading::Reading;
 use super::learning::Learner;
 use super::learning::change::Change;
 use super::sample::measurement::{Measurement, PodLoads};
@@ -109,7 +109,7 @@ impl Tracker {
             self.overloaded.skip();
         }
 
-        let reading = ServiceReading {
+        let reading = Reading {
             service: &service,
             window,
             pod_loads: pod_loads.as_ref().ok(),
@@ -167,7 +167,7 @@ impl Tracker {
         let shares = self.busy.observe(&service, &self.pods, self.window);
 
         let pod_loads = self.pod_loads(&service);
-        let reading = ServiceReading {
+        let reading = Reading {
             service: &service,
             window: self.window,
             pod_loads: pod_loads.as_ref().ok(),

@@ -12,7 +12,7 @@ use super::busy::{BusyWatch, SATURATED};
 use super::need::MeasuredNeed;
 use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
-use super::reading::ServiceReading;
+use super::reading::Reading;
 use crate::cluster::need::RESERVE;
 use crate::cluster::net_reading::{CpuDemand, NetReading, Scale};
 use crate::cluster::pod_id::PodId;
@@ -44,7 +44,7 @@ pub(in crate::load) struct NetMeter {
 impl NetMeter {
     pub(in crate::load) fn observe(
         &mut self,
-        input: ServiceReading<'_>,
+        input: Reading<'_>,
         shares: &BTreeMap<PodId, PodShares>,
     ) {
         let service = input.service;
@@ -97,7 +97,7 @@ impl NamespaceLoad<'_> {
         let mut busy = BusyWatch::default();
         let shares = busy.observe(&service, &pods, 0);
         let pod_loads = service.pod_loads(since, &pods);
-        let input = ServiceReading {
+        let input = Reading {
             service: &service,
             window: 0,
             pod_loads: pod_loads.as_ref().ok(),
@@ -126,7 +126,7 @@ fn is_outgrown(demand: &CpuDemand, busy: &BusyWatch) -> bool {
         || need.is_some_and(|it| it.pods > (RESERVE * demand.need()).max(1.0))
 }
 
-fn measure(input: ServiceReading<'_>, shares: &BTreeMap<PodId, PodShares>) -> Option<CpuDemand> {
+fn measure(input: Reading<'_>, shares: &BTreeMap<PodId, PodShares>) -> Option<CpuDemand> {
     let service = input.service;
     let need = input.busy.measured_need.as_ref()?;
     if input.silence == Some(&Silence::Idle) {

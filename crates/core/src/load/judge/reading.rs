@@ -8,7 +8,7 @@ use crate::load::sample::silence::Silence;
 
 /// What one read of the source shows about a Service.
 #[derive(Clone, Copy)]
-pub(in crate::load) struct ServiceReading<'a> {
+pub(in crate::load) struct Reading<'a> {
     pub service: &'a CachedService<'a>,
     /// The number of the window during which it was made, or which it ends.
     pub window: usize,
@@ -22,7 +22,7 @@ pub(in crate::load) struct ServiceReading<'a> {
     pub pods: &'a PodHistory,
 }
 
-impl<'a> ServiceReading<'a> {
+impl<'a> Reading<'a> {
     /// The loads, if they show the zones' shares.
     pub(in crate::load) fn revealing_loads(self) -> Option<&'a PodLoads<'a>> {
         self.pod_loads.filter(|it| it.fit.reveals_demand)

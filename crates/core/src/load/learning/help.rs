@@ -4,7 +4,7 @@
 use super::change::{Comparison, WeightsUpdate};
 use super::safe_step::cause_to_undo_test;
 use super::shared::Shared;
-use super::{ServiceReading, spread};
+use super::{Reading, spread};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
@@ -28,7 +28,7 @@ impl Shared {
     /// The update to a wider spread, if one is due. `need` is stored with the widest.
     pub(super) fn widen(
         &mut self,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
         demand: &[f64],
         need: Option<Need>,
     ) -> Option<WeightsUpdate> {
@@ -47,7 +47,7 @@ impl Shared {
     /// The spread that the Service needs at once, and why.
     fn wider_tuning(
         &self,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
         need: Option<Need>,
     ) -> Option<(Tuning, ChangeCause)> {
         let service = reading.service;
@@ -120,7 +120,7 @@ impl Shared {
 
 /// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs
 /// more than its own pods gets less from a spread, so its pods are lent.
-fn doubtful_zone(reading: ServiceReading<'_>) -> Option<&str> {
+fn doubtful_zone(reading: Reading<'_>) -> Option<&str> {
     let service = reading.service;
     let silent = reading.busy.newly_silent_zone(reading.window);
     for (number, zone) in service.zones().iter().enumerate() {

@@ -1,7 +1,7 @@
 //! The [needs](crate::cluster::need) of the last windows, and when one is worth a write. Each write
 //! makes kube-proxy sync on every node, so a small change is stored only if the hints depend on it.
 
-use super::ServiceReading;
+use super::Reading;
 use super::change::Comparison;
 use crate::cluster::need::{Need, RESERVE};
 use crate::load::sample::measurement::is_overload;
@@ -34,7 +34,7 @@ impl RecentNeeds {
     }
 
     /// `is_spread` says that a spread keeps the need from following the load.
-    pub(super) fn add(&mut self, reading: ServiceReading<'_>, is_spread: bool) {
+    pub(super) fn add(&mut self, reading: Reading<'_>, is_spread: bool) {
         let mut pods = f64::INFINITY;
         self.is_outdated = false;
         if let Some(measured) = &reading.busy.measured_need {

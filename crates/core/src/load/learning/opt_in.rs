@@ -19,7 +19,7 @@ use self::weights::Streak;
 use super::change::{Review, WeightsUpdate};
 use super::help::restore_hints;
 use super::shared::Shared;
-use super::{ServiceReading, spread};
+use super::{Reading, spread};
 use crate::load::judge::baseline::Baseline;
 use crate::load::judge::response::effect::EffectWatch;
 use crate::load::judge::response::step_test::StepTest;
@@ -57,7 +57,7 @@ impl OptInMemory {
     pub(super) fn window(
         &mut self,
         shared: &mut Shared,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) -> (Review, Option<SpreadWait>) {
         let service = reading.service;
         if shared.has_gap(reading.window) {
@@ -116,7 +116,7 @@ impl OptInMemory {
     pub(super) fn react(
         &mut self,
         shared: &mut Shared,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
         estimate: &[f64],
     ) -> Option<WeightsUpdate> {
         let service = reading.service;
@@ -151,11 +151,7 @@ impl OptInMemory {
 }
 
 /// The update to a higher need. `demand` has each zone's share.
-fn higher_need(
-    shared: &Shared,
-    reading: ServiceReading<'_>,
-    demand: &[f64],
-) -> Option<WeightsUpdate> {
+fn higher_need(shared: &Shared, reading: Reading<'_>, demand: &[f64]) -> Option<WeightsUpdate> {
     let service = reading.service;
     // The pods of a zone whose load or samples have just ended may be dead, and a higher need
     // would lend them.

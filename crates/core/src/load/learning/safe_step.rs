@@ -4,7 +4,7 @@
 //! Example: six pods at 72 % serve all zones, so any demand fits. Each zone may be left with five
 //! pods, which all clients would take to 86 %. Four would be at 108 %.
 
-use super::ServiceReading;
+use super::Reading;
 use super::change::{Comparison, WeightsUpdate};
 use super::prediction::Prediction;
 use crate::cluster::need::RESERVE;
@@ -18,11 +18,7 @@ use crate::load::sample::zone_means::mean_load;
 use crate::load::state::cause::ChangeCause;
 
 /// Whether the `update` is safe. `estimate` has each zone's share.
-pub(super) fn is_safe(
-    estimate: &[f64],
-    update: &WeightsUpdate,
-    reading: ServiceReading<'_>,
-) -> bool {
+pub(super) fn is_safe(estimate: &[f64], update: &WeightsUpdate, reading: Reading<'_>) -> bool {
     let overload = worst_overload(estimate, update, reading);
     is_bearable(overload, reading)
 }
@@ -32,7 +28,7 @@ pub(super) fn is_safe(
 pub(super) fn worst_overload(
     estimate: &[f64],
     update: &WeightsUpdate,
-    reading: ServiceReading<'_>,
+    reading: Reading<'_>,
 ) -> f64 {
     let (planned, has_plan) = reading.service.planned_with(update.stored.clone());
     let fitting = FittingDemands::new(estimate, reading.revealing_loads());
@@ -42,7 +38,7 @@ pub(super) fn worst_overload(
 
 /// Why a test must give way to equal hints: it has become even, or unsafe under some demand. The
 /// load can grow for days before the connections follow, and then they all follow at once.
-pub(super) fn cause_to_undo_test(reading: ServiceReading<'_>) -> Option<ChangeCause> {
+pub(super) fn cause_to_undo_test(reading: Reading<'_>) -> Option<ChangeCause> {
     let service = reading.service;
     // Other pods can leave the spread of a test no room. Its next step is then another test.
     if reading.pod_loads.is_some_and(|it| it.peers.len() == 1) {
@@ -75,7 +71,7 @@ fn worst_under(
 
 /// The CPU that the same traffic takes in the slowest zone's pods, as a multiple of the average.
 /// Only equal hints show that. Under others, it passes for demand.
-fn cost_in_slowest_zone(reading: ServiceReading<'_>) -> f64 {
+fn cost_in_slowest_zone(reading: Reading<'_>) -> f64 {
     let Some(pod_loads) = reading.pod_loads.filter(|it| it.peers.len() == 1) else {
         return 1.0;
     };
@@ -86,7 +82,7 @@ fn cost_in_slowest_zone(reading: ServiceReading<'_>) -> f64 {
 
 /// Whether the pods have the headroom for this `overload`. Without samples of their CPU, only a
 /// stored need can speak against it.
-pub(super) fn is_bearable(overload: f64, reading: ServiceReading<'_>) -> bool {
+pub(super) fn is_bearable(overload: f64, reading: Reading<'_>) -> bool {
     let service = reading.service;
     let fullness = reading.busy.fullness.or_else(|| stored_fullness(service));
     !fullness.is_some_and(|mean| would_be_busy(mean, overload))
@@ -96,7 +92,7 @@ pub(super) fn is_bearable(overload: f64, reading: ServiceReading<'_>) -> bool {
 pub(super) fn makes_pods_nearly_busy(
     comparison: &Comparison<'_>,
     update: &WeightsUpdate,
-    reading: ServiceReading<'_>,
+    reading: Reading<'_>,
 ) -> bool {
     let Some(utilization) = &reading.busy.utilization else {
         return false;

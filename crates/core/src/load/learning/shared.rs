@@ -1,6 +1,6 @@
 //! What the leader remembers about a Service in both modes, and the rules that both modes use.
 
-use super::ServiceReading;
+use super::Reading;
 use super::change::{Comparison, Review};
 use super::demand::DemandEstimate;
 use super::needs::RecentNeeds;
@@ -73,10 +73,7 @@ impl Shared {
     }
 
     /// Classifies the window, unless the cluster holds the weights.
-    pub(super) fn classify<'a>(
-        &mut self,
-        reading: ServiceReading<'a>,
-    ) -> Result<Evidence<'a>, Hold> {
+    pub(super) fn classify<'a>(&mut self, reading: Reading<'a>) -> Result<Evidence<'a>, Hold> {
         let service = reading.service;
         self.last_report = None;
         if let Some(hold) = self.holds.hold(service) {
@@ -100,7 +97,7 @@ impl Shared {
     }
 
     /// Gives a `review` without an update the hold of a failing or a cordoned zone.
-    pub(super) fn add_hold(&mut self, mut review: Review, reading: ServiceReading<'_>) -> Review {
+    pub(super) fn add_hold(&mut self, mut review: Review, reading: Reading<'_>) -> Review {
         let service = reading.service;
         if let Ok(None) = review
             && let Some(failing) = self.failing_zone(service)
@@ -134,7 +131,7 @@ impl Shared {
 
     /// The pods of a zone that has fallen idle may be broken, and new weights would lend them. While the other pods have headroom,
     /// an uneven load is better than lost requests. Under a spread, they are lent already, and `lag.rs` judges them.
-    pub(super) fn idle_hold(&self, reading: ServiceReading<'_>) -> Option<Hold> {
+    pub(super) fn idle_hold(&self, reading: Reading<'_>) -> Option<Hold> {
         let service = reading.service;
         if service.tuning().spread > 0 || !reading.busy.has_headroom() {
             return None;
@@ -146,7 +143,7 @@ impl Shared {
     pub(super) fn check_response(
         &mut self,
         pod_loads: &PodLoads<'_>,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
         step_test: Option<&StepTest>,
         awaits_effect: bool,
     ) {
@@ -202,7 +199,7 @@ impl Shared {
     /// What the step waits for.
     pub(super) fn cause_of_step(
         &mut self,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) -> Result<ChangeCause, SpreadWait> {
         self.check_calm(reading)?;
         let windows = self.patience.windows_left(reading.window);
@@ -219,7 +216,7 @@ impl Shared {
     }
 
     /// Checks that no pod is busy, and that the load has followed the hints.
-    pub(super) fn check_calm(&mut self, reading: ServiceReading<'_>) -> Result<(), SpreadWait> {
+    pub(super) fn check_calm(&mut self, reading: Reading<'_>) -> Result<(), SpreadWait> {
         if reading.busy.is_busy() {
             return Err(SpreadWait::Busy);
         }

@@ -14,7 +14,7 @@
 
 use super::LEAST_PLAN;
 use super::step::Step;
-use crate::load::judge::reading::ServiceReading;
+use crate::load::judge::reading::Reading;
 use crate::load::sample::measurement::{PodLoads, overloads};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::outliers;
@@ -105,7 +105,7 @@ impl EffectWatch {
     }
 
     /// Ends a window in which the pods were not idle. Returns whether the step is taking effect.
-    pub fn observe(&mut self, reading: ServiceReading<'_>) -> bool {
+    pub fn observe(&mut self, reading: Reading<'_>) -> bool {
         let (Some(wait), Some(pod_loads)) = (&mut self.wait, reading.pod_loads) else {
             return false;
         };

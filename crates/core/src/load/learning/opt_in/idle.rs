@@ -2,7 +2,7 @@
 //! the same zones, and may do so at once. Pods use some CPU without traffic, and that would pass
 //! for an even demand.
 
-use crate::load::learning::ServiceReading;
+use crate::load::learning::Reading;
 use crate::load::sample::routing::{float, mean};
 use crate::load::sample::silence::Silence;
 use crate::load::state::spread::SpreadWait;
@@ -31,7 +31,7 @@ pub(super) struct IdleWatch {
 
 impl IdleWatch {
     /// Ends a window.
-    pub(super) fn observe(&mut self, reading: ServiceReading<'_>) {
+    pub(super) fn observe(&mut self, reading: Reading<'_>) {
         self.is_mixed = false;
         if reading.silence == Some(&Silence::Idle) {
             self.is_idle = true;

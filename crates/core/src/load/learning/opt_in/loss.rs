@@ -9,7 +9,7 @@ use super::OptInMemory;
 use super::target::lower_threshold;
 use crate::cluster::need::{Need, RESERVE};
 use crate::decide::headroom::NET_TARGET;
-use crate::load::learning::ServiceReading;
+use crate::load::learning::Reading;
 use crate::load::learning::change::{Comparison, WeightsUpdate};
 use crate::load::learning::needs::FALL_WINDOWS;
 use crate::load::learning::safe_step::is_safe;
@@ -23,16 +23,16 @@ use crate::load::state::cause::ChangeCause;
 const LOADED: f64 = 0.5;
 
 /// The pods that the traffic needs at the safety net's target, without a reserve.
-fn measured_pods(reading: ServiceReading<'_>) -> Option<f64> {
+fn measured_pods(reading: Reading<'_>) -> Option<f64> {
     Some(reading.busy.fullness? / NET_TARGET * float(reading.service.ready_pods()))
 }
 
-fn is_loaded(reading: ServiceReading<'_>) -> bool {
+fn is_loaded(reading: Reading<'_>) -> bool {
     reading.busy.fullness.is_some_and(|mean| mean > LOADED)
 }
 
 /// The need of the present traffic, whatever is stored.
-pub(super) fn measured_need(reading: ServiceReading<'_>) -> Option<Need> {
+pub(super) fn measured_need(reading: Reading<'_>) -> Option<Need> {
     if !is_loaded(reading) {
         return None;
     }
@@ -40,7 +40,7 @@ pub(super) fn measured_need(reading: ServiceReading<'_>) -> Option<Need> {
 }
 
 /// The stored need, or a higher one if the traffic has outgrown it.
-pub(super) fn current_need(reading: ServiceReading<'_>) -> Option<Need> {
+pub(super) fn current_need(reading: Reading<'_>) -> Option<Need> {
     let service = reading.service;
     let stored = service.tuning().need;
     // After a scale-out, the samples of the old pods still have the traffic of the new ones.
@@ -56,10 +56,7 @@ pub(super) fn current_need(reading: ServiceReading<'_>) -> Option<Need> {
 }
 
 /// The update to a higher need, which can't wait. `demand` has each zone's share.
-pub(super) fn raise_need_for_loss(
-    reading: ServiceReading<'_>,
-    demand: &[f64],
-) -> Option<WeightsUpdate> {
+pub(super) fn raise_need_for_loss(reading: Reading<'_>, demand: &[f64]) -> Option<WeightsUpdate> {
     let service = reading.service;
     let need = current_need(reading);
     if need == service.tuning().need {
@@ -76,7 +73,7 @@ pub(super) fn raise_need_for_loss(
 
 impl OptInMemory {
     /// Remembers the last window in which the traffic may have needed about the stored pods.
-    pub(super) fn note_need(&mut self, reading: ServiceReading<'_>) {
+    pub(super) fn note_need(&mut self, reading: Reading<'_>) {
         let is_too_high = match (reading.service.tuning().need, measured_pods(reading)) {
             (None, _) => false,
             (Some(_), None) => true,
@@ -92,7 +89,7 @@ impl OptInMemory {
     pub(super) fn lower_need_for_loss(
         &self,
         shared: &Shared,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) -> Option<WeightsUpdate> {
         let service = reading.service;
         let (windows, cause) = match measured_pods(reading) {

@@ -11,7 +11,7 @@
 use super::confirm;
 use crate::cluster::tuning::Tuning;
 use crate::load::judge::lasting::WINDOWS;
-use crate::load::learning::ServiceReading;
+use crate::load::learning::Reading;
 use crate::load::learning::change::{Comparison, WeightsUpdate};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::pods;
@@ -38,7 +38,7 @@ impl StartWatch {
     }
 
     /// Ends a window. Returns the update that begins a start, or prepares the next one.
-    pub(super) fn observe(&mut self, reading: ServiceReading<'_>) -> Option<WeightsUpdate> {
+    pub(super) fn observe(&mut self, reading: Reading<'_>) -> Option<WeightsUpdate> {
         let service = reading.service;
         let mut pods = pods(&service.snapshot).into_iter();
         if pods.any(|(pod, _)| service.current_sample(pod).is_some()) {
@@ -68,10 +68,7 @@ impl StartWatch {
     ///
     /// # Errors
     /// What the step waits for.
-    pub(super) fn cause_of_step(
-        &self,
-        reading: ServiceReading<'_>,
-    ) -> Result<ChangeCause, SpreadWait> {
+    pub(super) fn cause_of_step(&self, reading: Reading<'_>) -> Result<ChangeCause, SpreadWait> {
         if reading.is_new {
             return Ok(ChangeCause::Start);
         }

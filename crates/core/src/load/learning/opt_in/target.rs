@@ -6,7 +6,7 @@
 //! The first need is stored once it raises the threshold, and ends after two windows without samples.
 
 use crate::cluster::need::{Need, RESERVE};
-use crate::load::learning::ServiceReading;
+use crate::load::learning::Reading;
 use crate::load::learning::change::{Comparison, TOLERANCE, WeightsUpdate, tolerance};
 use crate::load::learning::needs::{has_outgrown, is_far_too_high};
 use crate::load::learning::safe_step::is_safe;
@@ -17,7 +17,7 @@ use crate::load::state::cause::ChangeCause;
 /// The update to a higher need, if one raises the threshold. `demand` has each zone's share.
 pub(super) fn raise_need(
     shared: &Shared,
-    reading: ServiceReading<'_>,
+    reading: Reading<'_>,
     demand: &[f64],
 ) -> Option<WeightsUpdate> {
     let service = reading.service;
@@ -50,7 +50,7 @@ pub(super) fn raise_need(
 }
 
 /// The update to a lower need, once it is due.
-pub(super) fn lower_need(shared: &Shared, reading: ServiceReading<'_>) -> Option<WeightsUpdate> {
+pub(super) fn lower_need(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpdate> {
     let service = reading.service;
     let need = Need::of(RESERVE * shared.needs.upper_bound()?);
     let is_due = match service.tuning().need {

@@ -7,7 +7,7 @@ use crate::load::judge::fullness::would_be_busy;
 use crate::load::learning::change::{Comparison, WeightsUpdate};
 use crate::load::learning::safe_step::{is_bearable, is_safe, worst_overload};
 use crate::load::learning::shared::Shared;
-use crate::load::learning::{ServiceReading, spread};
+use crate::load::learning::{Reading, spread};
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::routing::has_twin_zones;
 use crate::load::state::cause::ChangeCause;
@@ -26,7 +26,7 @@ impl OptInMemory {
     pub(super) fn narrow(
         &self,
         shared: &mut Shared,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) -> Result<Option<WeightsUpdate>, SpreadWait> {
         let service = reading.service;
         if let Some(wait) = self.wait_for_evidence() {
@@ -96,7 +96,7 @@ impl OptInMemory {
 
 /// The steps that a Service could take in one window.
 struct Steps<'a> {
-    reading: ServiceReading<'a>,
+    reading: Reading<'a>,
     /// The estimate of each zone's share.
     demand: &'a [f64],
     cause: ChangeCause,

@@ -13,7 +13,7 @@ use crate::cluster::need::Need;
 use crate::load::judge::lasting::WINDOWS;
 use crate::load::judge::response::lag::{COUNT_AFTER_CHANGE, Response};
 use crate::load::judge::response::zones;
-use crate::load::learning::ServiceReading;
+use crate::load::learning::Reading;
 use crate::load::learning::change::{
     Comparison, Review, TOLERANCE, WeightsUpdate, is_slight, return_to_starting_weights, tolerance,
 };
@@ -94,7 +94,7 @@ impl OptInMemory {
         &mut self,
         shared: &mut Shared,
         evidence: Evidence<'_>,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) -> Review {
         let service = reading.service;
         let callers_moved = shared.demand.rebase(service);
@@ -203,7 +203,7 @@ impl OptInMemory {
         &mut self,
         shared: &mut Shared,
         has_evidence: bool,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) -> Review {
         let service = reading.service;
         let demand = shared.demand.shares();
@@ -267,7 +267,7 @@ impl OptInMemory {
 }
 
 /// Whether the samples themselves show an overload that no weights end, and a spread would.
-fn needs_spread(demand: &[f64], reading: ServiceReading<'_>) -> bool {
+fn needs_spread(demand: &[f64], reading: Reading<'_>) -> bool {
     let service = reading.service;
     let Some(pod_loads) = reading.pod_loads else {
         return false;
@@ -284,7 +284,7 @@ fn needs_spread(demand: &[f64], reading: ServiceReading<'_>) -> bool {
 /// Whether even the best weights with a plan would overload a pod under this `demand`, and take it beyond any CPU target.
 ///
 /// Example: two zones have one pod each, and send 72 % and 28 %. No hints keep the ceiling, and own-zone hints give +44 %.
-pub(super) fn has_too_few_pods(demand: &[f64], reading: ServiceReading<'_>) -> bool {
+pub(super) fn has_too_few_pods(demand: &[f64], reading: Reading<'_>) -> bool {
     let service = reading.service;
     let comparison = Comparison::new(service, demand).with_spread(0);
     let Some(nearest) = comparison.nearest_with_plan(demand) else {
@@ -302,7 +302,7 @@ pub(super) fn has_too_few_pods(demand: &[f64], reading: ServiceReading<'_>) -> b
 }
 
 /// Whether the starting weights would do in place of the stored ones. A spread gives traffic back in steps of its own.
-fn starting_weights_would_do(demand: &[f64], reading: ServiceReading<'_>) -> bool {
+fn starting_weights_would_do(demand: &[f64], reading: Reading<'_>) -> bool {
     let service = reading.service;
     if service.tuning().spread > 0 || !is_near(demand, &service.starting) {
         return false;
@@ -325,7 +325,7 @@ fn starting_weights_would_do(demand: &[f64], reading: ServiceReading<'_>) -> boo
 }
 
 /// Weights other than the starting ones that would keep much more traffic in its zone.
-fn more_local_weights(estimate: &[f64], reading: ServiceReading<'_>) -> Option<Vec<f64>> {
+fn more_local_weights(estimate: &[f64], reading: Reading<'_>) -> Option<Vec<f64>> {
     let service = reading.service;
     if service.tuning().spread > 0 {
         return None;
