@@ -143,8 +143,6 @@ pub(super) fn restore_hints(service: &CachedService<'_>) -> Option<WeightsUpdate
     if comparison.with(Some(present))?.has_plan {
         return None;
     }
-    comparison.update_to(
-        Some(&comparison.nearest_with_plan(present)?),
-        ChangeCause::NoPlan,
-    )
+    let nearest = comparison.nearest_with_plan(present)?;
+    comparison.update_to(Some(&nearest), ChangeCause::NoPlan)
 }

@@ -139,7 +139,7 @@ impl Shared {
         self.baseline.hold(service.now)
     }
 
-    /// Counts a measured window toward a pause. Only an opt-in has a `step_test`, or awaits an effect.
+    /// Counts a measured window toward a pause. Only an opt-in has a step test, or awaits effects.
     pub(super) fn check_response(
         &mut self,
         pod_loads: &PodLoads<'_>,

@@ -1,4 +1,4 @@
-//! Finds the hidden items that a release would freeze for the first time. They belong in `internal`.
+//! Finds the new hidden items that a release would freeze. They belong in `internal`.
 //!
 //! An item is *hidden* if every path to it has a `#[doc(hidden)]`. A new variant of a recorded enum
 //! is allowed, because it can't be defined anywhere else.

@@ -31,7 +31,7 @@ pub(in crate::load) const NO_WORK: f64 = 0.5;
 /// The length of a pause.
 const PAUSE_WINDOWS: usize = 120;
 
-/// Unlent pods are lent again after so many windows. Other pods may need them, so this is shorter than a pause.
+/// A zone stays unlent for so many windows. Others may need its pods, so a pause is longer.
 const UNLENT_WINDOWS: usize = 30;
 
 /// Pods that were idle work again once their load has doubled.

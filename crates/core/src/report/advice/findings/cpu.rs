@@ -55,12 +55,8 @@ pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
     if !own_spread(advice)?.is_test || advice.run.needs_write {
         return None;
     }
-    let since = advice
-        .run
-        .snapshot
-        .service()?
-        .stored_weights()?
-        .written_at()?;
+    let stored = advice.run.snapshot.service()?.stored_weights()?;
+    let since = stored.written_at()?;
     // A window is a minute by default.
     let long_wait = SignedDuration::from_mins(LONG_WAIT_WINDOWS.into());
     if advice.run.sampled_with_traffic_at()?.duration_since(since) < long_wait {
