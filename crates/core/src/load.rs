@@ -19,7 +19,8 @@
 //! | peers | pods with the same hints |
 //! | lag | load that has not followed the hints |
 //! | tuning | what the loop stores beside the weights: a *spread*, which is a higher floor, or a *need* of pods, which sets the threshold |
-//! | spared zone | a zone whose pods a spread does not lend, because they may do no work |
+//! | unlent zone | a zone whose pods a spread does not lend, because they may do no work |
+//! | start | the safe start. The *starting weights* are those that apply without the loop |
 //! | glance | a read of the samples between two windows |
 //! | `Hold` | what in the cluster keeps learned weights as they are |
 //! | `Stance` | the loop's state for a Service |
@@ -29,17 +30,16 @@ pub(crate) mod driver;
 pub(crate) mod judge;
 mod learning;
 pub(crate) mod sample;
-mod state;
+pub(crate) mod state;
 mod tracker;
 
-pub(crate) use self::judge::fullness::would_be_busy;
+pub(crate) use self::judge::fullness::would_be_nearly_busy;
 pub use self::judge::hold_clock::NOT_READY_WINDOWS;
 pub use self::judge::lasting::WINDOWS;
+pub(crate) use self::judge::response::effect::LONG_WAIT_WINDOWS;
 pub(crate) use self::learning::FALL_WINDOWS;
-pub use self::learning::TOLERANCE;
-pub use self::learning::change::Change;
+pub use self::learning::change::{Change, TOLERANCE};
 pub(crate) use self::learning::spread::{STEPS, TEST_RESERVE, TESTS};
-pub use self::learning::spread::{SpreadState, SpreadWait};
 pub(crate) use self::sample::measurement::is_overload;
 pub use self::sample::measurement::{Fit, HotPod, MARGIN, Measurement, ZoneLoad};
 pub use self::sample::namespace::NamespaceLoad;
@@ -50,5 +50,6 @@ pub use self::sample::silence::Silence;
 pub use self::state::cause::ChangeCause;
 pub use self::state::failing::{FailingZone, ZoneWatch};
 pub use self::state::hold::Hold;
+pub use self::state::spread::{SpreadState, SpreadWait};
 pub use self::state::stance::Stance;
 pub use self::tracker::{Observation, Tracker, respect_holds};

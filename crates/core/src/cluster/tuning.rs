@@ -13,8 +13,8 @@ use crate::planner::floor::EVEN;
 /// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=65`.
 pub const TUNING: &str = "zonewise.dev/tuning";
 
-/// The key of the spared zone, as in `spread=100,except=eu-1c`. Only the weights have the zone's name, so they write it.
-pub(super) const SPARED: &str = "except";
+/// The key of the unlent zone, as in `spread=100,except=eu-1c`. Only the weights have the zone's name, so they write it.
+pub(super) const UNLENT: &str = "except";
 
 /// A CPU target raises the threshold no further, except under the safety net.
 pub(crate) const MAX_RAISED: Threshold = Threshold::from_millionths(2_000_000);
@@ -29,10 +29,12 @@ pub struct Tuning {
     /// without a need, which 0.1.4 neither reads nor keeps.
     pub threshold: u8,
     /// The zone whose endpoints the spread does not lend to other zones.
-    pub(crate) spared: Option<NameHash>,
+    pub(crate) unlent: Option<NameHash>,
     pub(crate) need: Option<Need>,
     /// Whether the spread is that of the Service's safe start, or one of its steps.
     pub is_start: bool,
+    /// Whether the hints are those of the first step from equal hints. They are uneven on purpose,
+    /// to test whether the load follows them. Release 0.1.9 plans the same spread evenly.
     pub(crate) is_test: bool,
 }
 
@@ -41,17 +43,11 @@ impl Tuning {
     pub(crate) const START: Self = Self {
         spread: EVEN,
         threshold: 0,
-        spared: None,
+        unlent: None,
         need: None,
         is_start: true,
         is_test: false,
     };
-
-    /// Whether the hints are those of the first step from equal hints. They are uneven on purpose,
-    /// to test whether the load follows them. Release 0.1.9 plans the same spread evenly.
-    pub fn is_test(self) -> bool {
-        self.is_test
-    }
 
     /// Reads the annotation beside weights of this `time`. A malformed value counts as absent.
     pub(super) fn parse(text: &str, time: &str) -> Option<Self> {
@@ -61,7 +57,7 @@ impl Tuning {
                 ("spread", value) => tuning.spread = value.parse().ok()?,
                 ("threshold", value) => tuning.threshold = value.parse().ok()?,
                 ("need", value) => tuning.need = Some(Need::parse(value)?),
-                (SPARED, zone) => tuning.spared = Some(NameHash::of(zone)),
+                (UNLENT, zone) => tuning.unlent = Some(NameHash::of(zone)),
                 ("cause", value) => tuning.is_start = value == "start",
                 ("hints", value) => tuning.is_test = value == "test",
                 // A later release may store more.
@@ -77,7 +73,7 @@ impl Tuning {
     pub(crate) fn without_spread(self) -> Self {
         Self {
             spread: 0,
-            spared: None,
+            unlent: None,
             is_start: false,
             is_test: false,
             ..self

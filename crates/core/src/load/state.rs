@@ -3,4 +3,5 @@
 pub(super) mod cause;
 pub(super) mod failing;
 pub(super) mod hold;
+pub(crate) mod spread;
 pub(super) mod stance;

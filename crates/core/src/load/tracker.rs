@@ -9,11 +9,11 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::judge::busy::BusyWatch;
 use super::judge::lasting::OverloadedPods;
-use super::judge::net_meter::{MeterInput, NetMeter};
+use super::judge::net_meter::NetMeter;
 use super::judge::overload_limit::OverloadLimit;
+use super::judge::reading::Reading;
+use super::learning::Learner;
 use super::learning::change::Change;
-use super::learning::spread::SpreadState;
-use super::learning::{Learner, ServiceReading};
 use super::sample::measurement::{Measurement, PodLoads};
 use super::sample::namespace::{CachedService, NamespaceLoad};
 use super::sample::pods::PodHistory;
@@ -22,6 +22,7 @@ use super::sample::silence::Silence;
 use super::state::cause::ChangeCause;
 use super::state::failing::ZoneWatch;
 use super::state::hold::Hold;
+use super::state::spread::SpreadState;
 use super::state::stance::Stance;
 use crate::cluster::store::Cluster;
 use crate::cluster::utilization::{Pressure, Utilization};
@@ -91,14 +92,6 @@ impl Tracker {
         self.lasting_pressure = self.busy.end_window(window);
 
         let pod_loads = self.pod_loads(&service);
-        let input = MeterInput {
-            window,
-            pod_loads: pod_loads.as_ref(),
-            shares: &shares,
-            busy: &self.busy,
-            pods: &self.pods,
-        };
-        self.meter.observe(&service, input);
         if let Ok(pod_loads) = &pod_loads {
             self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
             if self.has_new_samples {
@@ -116,19 +109,21 @@ impl Tracker {
             self.overloaded.skip();
         }
 
+        let reading = Reading {
+            service: &service,
+            window,
+            pod_loads: pod_loads.as_ref().ok(),
+            is_new: self.has_new_samples,
+            silence: pod_loads.as_ref().err(),
+            busy: &self.busy,
+            pods: &self.pods,
+        };
+        self.meter.observe(reading, &shares);
         let mut review = Ok(None);
         if let Some(config_hash) = service.config_hash() {
-            let reading = ServiceReading {
-                window,
-                pod_loads: pod_loads.as_ref().ok(),
-                is_new: self.has_new_samples,
-                silence: pod_loads.as_ref().err(),
-                busy: &self.busy,
-                pods: &self.pods,
-            };
-            let start = || Box::new(Learner::new(&service, config_hash, window));
-            let learner = self.learner.get_or_insert_with(start);
-            review = learner.observe(&service, config_hash, reading);
+            let new = || Box::new(Learner::new(&service, config_hash, window));
+            let learner = self.learner.get_or_insert_with(new);
+            review = learner.observe(config_hash, reading);
         } else {
             self.learner = None;
         }
@@ -172,15 +167,8 @@ impl Tracker {
         let shares = self.busy.observe(&service, &self.pods, self.window);
 
         let pod_loads = self.pod_loads(&service);
-        let input = MeterInput {
-            window: self.window,
-            pod_loads: pod_loads.as_ref(),
-            shares: &shares,
-            busy: &self.busy,
-            pods: &self.pods,
-        };
-        self.meter.observe(&service, input);
-        let reading = ServiceReading {
+        let reading = Reading {
+            service: &service,
             window: self.window,
             pod_loads: pod_loads.as_ref().ok(),
             is_new: false,
@@ -188,7 +176,8 @@ impl Tracker {
             busy: &self.busy,
             pods: &self.pods,
         };
-        let update = self.learner.as_mut()?.glance(&service, reading)?;
+        self.meter.observe(reading, &shares);
+        let update = self.learner.as_mut()?.glance(reading)?;
         self.last_trigger.clone_from(&self.busy.fullest);
         Some((update.change, update.stored))
     }
@@ -262,7 +251,7 @@ impl Tracker {
 
     /// The reason for the last change that this tracker returned.
     pub fn last_cause(&self) -> Option<ChangeCause> {
-        self.learner.as_ref()?.last_cause
+        self.learner.as_ref()?.shared.last_cause
     }
 
     /// Whether the last window had samples that did not mostly repeat earlier ones.
@@ -328,7 +317,8 @@ impl Tracker {
 impl ZoneWatch {
     /// Ends a window. `trackers` are those of all Services in the cluster.
     pub fn observe<'a>(&mut self, trackers: impl Iterator<Item = &'a Tracker>, now: Timestamp) {
-        let reports = trackers.filter_map(|tracker| tracker.learner.as_ref()?.last_report.as_ref());
+        let reports =
+            trackers.filter_map(|tracker| tracker.learner.as_ref()?.shared.last_report.as_ref());
         self.update(reports, now);
     }
 }

@@ -3,57 +3,16 @@
 
 use super::change::{Comparison, WeightsUpdate};
 use super::safe_step::cause_to_undo_test;
-use super::{Learner, ServiceReading};
-use super::{loss, spread};
+use super::shared::Shared;
+use super::{Reading, spread};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::need::Need;
 use crate::cluster::tuning::Tuning;
-use crate::load::judge::lag::Response;
+use crate::load::judge::response::lag::Response;
 use crate::load::sample::namespace::CachedService;
 use crate::load::state::cause::ChangeCause;
 
-impl Learner {
-    /// What can't wait. `estimate` has each zone's share.
-    pub(super) fn react(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-        estimate: &[f64],
-    ) -> Option<WeightsUpdate> {
-        let demand = self.trusted_demand(service, estimate);
-        // Full pods understate the need, so a spread ends it, and the configured threshold applies.
-        if let Some(update) = self.widen(service, reading, demand, None) {
-            return Some(update);
-        }
-        if let Some(update) = self.higher_need(service, reading, demand) {
-            return Some(update);
-        }
-        restore_hints(service)
-    }
-
-    /// The update to a higher need. `demand` has each zone's share.
-    fn higher_need(
-        &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-        demand: &[f64],
-    ) -> Option<WeightsUpdate> {
-        // The pods of a zone whose load or samples have just ended may be dead, and a higher need
-        // would lend them.
-        let is_silent = reading.busy.newly_silent_zone(reading.window).is_some();
-        if is_silent || self.idle_hold(service, reading).is_some() {
-            return None;
-        }
-        if service.is_raised_by(service.tuning()) {
-            return self.raise_need(service, reading, demand);
-        }
-        // No threshold changes the hints of the widest spread, and its next step stores the need.
-        if service.tuning().spread == spread::WIDEST {
-            return None;
-        }
-        loss::raise_need_for_loss(service, reading, demand)
-    }
-
+impl Shared {
     /// The `estimate`, unless the cluster holds the weights.
     pub(super) fn trusted_demand<'a>(
         &self,
@@ -69,65 +28,64 @@ impl Learner {
     /// The update to a wider spread, if one is due. `need` is stored with the widest.
     pub(super) fn widen(
         &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
         demand: &[f64],
         need: Option<Need>,
     ) -> Option<WeightsUpdate> {
-        if reading.busy.need.is_some() {
+        let service = reading.service;
+        if reading.busy.cause_of_help.is_some() {
             self.patience.restart(reading.window);
             self.response.end_pause(reading.window);
         }
-        let (tuning, cause) = self.wider_tuning(service, reading, need)?;
+        let (tuning, cause) = self.wider_tuning(reading, need)?;
         if tuning == service.tuning() {
             return None;
         }
-        let update = Comparison::new(service, demand).lend(tuning, cause)?;
-        self.is_dropping = false;
-        Some(update)
+        Comparison::new(service, demand).lend(tuning, cause)
     }
 
     /// The spread that the Service needs at once, and why.
     fn wider_tuning(
         &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
         need: Option<Need>,
     ) -> Option<(Tuning, ChangeCause)> {
+        let service = reading.service;
         // Without hints, the traffic is spread already. But the hints return with pods that have failed their probes.
         if service.lacks_hints() && !reading.pods.has_lost_pods() {
             return None;
         }
         let present = service.tuning();
         let fixed = service.fixed_spread();
-        let widest = |spared: Option<&str>| Tuning {
+        let widest = |unlent: Option<&str>| Tuning {
             spread: spread::WIDEST,
             need,
-            spared: spared.map(NameHash::of),
+            unlent: unlent.map(NameHash::of),
             ..Tuning::default()
         };
 
-        // A fixed spread promises a bound for every zone, so none is spared. A mere doubt does not change the widest spread.
+        // A fixed spread promises a bound for every zone, so all are lent. A mere doubt does not
+        // change the widest spread.
         let mut idle = None;
         let mut doubtful = None;
         if fixed == 0 {
             idle = self.idle_zone(service);
             if present != widest(None) {
-                doubtful = doubtful_zone(service, reading);
+                doubtful = doubtful_zone(reading);
             }
         }
         if idle.is_some() && present.spread > 0 {
             return Some((widest(idle), ChangeCause::IdlePods));
         }
-        if let Some(cause) = reading.busy.need {
+        if let Some(cause) = reading.busy.cause_of_help {
             return Some((widest(idle.or(doubtful)), cause));
         }
-        if present.spared.is_some() && doubtful.is_none() && reading.is_new {
+        if present.unlent.is_some() && doubtful.is_none() && reading.is_new {
             return Some((widest(None), ChangeCause::LendAgain));
         }
 
         if service.is_in_test
-            && let Some(cause) = cause_to_undo_test(service, reading)
+            && let Some(cause) = cause_to_undo_test(reading)
         {
             let tuning = Tuning {
                 is_start: present.is_start,
@@ -139,7 +97,7 @@ impl Learner {
 
         // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.
         let is_measured = reading.pod_loads.is_some() || reading.busy.utilization.is_some();
-        if fixed > present.spread && is_measured && !self.is_paused() {
+        if fixed > present.spread && is_measured && !self.response.is_paused() {
             let tuning = Tuning {
                 spread: fixed,
                 is_start: false,
@@ -152,22 +110,18 @@ impl Learner {
     }
 
     /// The zone whose pods do no work for this Service.
-    fn idle_zone(&self, service: &CachedService<'_>) -> Option<&str> {
-        if let Response::Sparing { lag, .. } = &self.response {
+    fn idle_zone<'a>(&'a self, service: &CachedService<'a>) -> Option<&'a str> {
+        if let Response::Unlent { lag, .. } = &self.response {
             return Some(&lag.zone);
         }
-        let dropped = &self.last_report.as_ref()?.load_drop.as_ref()?.zone;
-        service.failing(dropped)?;
-        Some(dropped)
+        Some(&self.failing_zone(service)?.zone)
     }
 }
 
 /// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs
-/// more than its own pods gets less from a spread, so it is not spared.
-fn doubtful_zone<'a>(
-    service: &'a CachedService<'_>,
-    reading: ServiceReading<'_>,
-) -> Option<&'a str> {
+/// more than its own pods gets less from a spread, so its pods are lent.
+fn doubtful_zone(reading: Reading<'_>) -> Option<&str> {
+    let service = reading.service;
     let silent = reading.busy.newly_silent_zone(reading.window);
     for (number, zone) in service.zones().iter().enumerate() {
         let is_doubtful = silent == Some(number) || service.failing(&zone.name).is_some();
@@ -189,8 +143,6 @@ pub(super) fn restore_hints(service: &CachedService<'_>) -> Option<WeightsUpdate
     if comparison.with(Some(present))?.has_plan {
         return None;
     }
-    comparison.update_to(
-        Some(&comparison.nearest_with_plan(present)?),
-        ChangeCause::NoPlan,
-    )
+    let nearest = comparison.nearest_with_plan(present)?;
+    comparison.update_to(Some(&nearest), ChangeCause::NoPlan)
 }

@@ -13,7 +13,7 @@ use crate::cluster::slice::SliceRecord;
 use crate::decide::opt_in::AnnotationChange;
 use crate::decide::start::would_start;
 use crate::decide::traffic::{PortTraffic, by_port};
-use crate::load::judge::fullness::{fills_pods, would_be_busy_from};
+use crate::load::judge::fullness::{would_be_busy, would_be_nearly_busy_from};
 use crate::load::{MARGIN, STEPS, TEST_RESERVE, TESTS};
 use crate::planner::counts::ROUNDING;
 use crate::planner::floor::EVEN;
@@ -64,7 +64,7 @@ impl OverlapPlan {
             self.quality.worst_overload + MARGIN * growth
         };
         let gains = self.quality.in_zone > present.quality.in_zone + ROUNDING;
-        gains && !fills_pods(mean, overload)
+        gains && !would_be_busy(mean, overload)
     }
 
     /// `None` if the address type gets no hints.
@@ -118,7 +118,7 @@ fn crowding(ports: &[PortTraffic]) -> f64 {
 /// pod.
 fn is_safe(load: &PeakLoad, crowding: f64) -> bool {
     !load.is_busy()
-        && !would_be_busy_from(load.mean, crowding - 1.0)
+        && !would_be_nearly_busy_from(load.mean, crowding - 1.0)
         && load.busiest * crowding < FULL
 }
 

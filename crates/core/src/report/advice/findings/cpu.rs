@@ -9,8 +9,9 @@ use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{BUSY, Pressure};
 use crate::decide::headroom::bearable_threshold;
 use crate::decide::policy::{Cover, OptInSource, configured_threshold};
-use crate::load::judge::fullness::fills_pods;
-use crate::load::{FALL_WINDOWS, SpreadWait, has_twin_zones, is_overload};
+use crate::load::judge::fullness::would_be_busy;
+use crate::load::state::spread::no_effect_message;
+use crate::load::{FALL_WINDOWS, LONG_WAIT_WINDOWS, has_twin_zones, is_overload};
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
@@ -18,9 +19,6 @@ use crate::planner::reason::Reason;
 use crate::report::facts::slow_samples::SlowSamples;
 use crate::report::trials::dry_run::DryRun;
 use crate::words::{at_least_of_pods, busiest, share};
-
-/// The leader reports [`SpreadWait::NoEffect`] after so long, with windows of the default length.
-const LONG_WAIT: SignedDuration = SignedDuration::from_mins(15);
 
 /// What the load loop has stored, if the Service is planned with it.
 fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
@@ -54,27 +52,22 @@ pub(super) fn start(advice: &Advice<'_>) -> Option<String> {
 
 /// A command can't count the leader's windows, so it goes by the age of the stored step.
 pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
-    if !own_spread(advice)?.is_test() || advice.run.needs_write {
+    if !own_spread(advice)?.is_test || advice.run.needs_write {
         return None;
     }
-    let since = advice
-        .run
-        .snapshot
-        .service()?
-        .stored_weights()?
-        .written_at()?;
-    if advice.run.sampled_with_traffic_at()?.duration_since(since) < LONG_WAIT {
+    let stored = advice.run.snapshot.service()?.stored_weights()?;
+    let since = stored.written_at()?;
+    // A window is a minute by default.
+    let long_wait = SignedDuration::from_mins(LONG_WAIT_WINDOWS.into());
+    if advice.run.sampled_with_traffic_at()?.duration_since(since) < long_wait {
         return None;
     }
-    Some(format!(
-        "The spread stays, because {}.",
-        SpreadWait::NoEffect
-    ))
+    Some(no_effect_message())
 }
 
 /// How the load loop goes on from its spread, as far as one sample shows that.
 fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
-    if tuning.is_test() {
+    if tuning.is_test {
         return "This first step gives some pods more traffic than others on purpose, and may exceed \
                 the threshold. The next step waits until samples show that the load follows."
             .into();
@@ -83,7 +76,7 @@ fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     let least_overload = ratio(1, (advice.ready as u64).saturating_sub(1));
     if tuning.spread == EVEN
         && let Some(mean) = advice.utilization.and_then(|it| it.mean_fullness())
-        && fills_pods(mean, least_overload)
+        && would_be_busy(mean, least_overload)
     {
         return format!(
             "At {} of their CPU capacity, the pods lack headroom for fewer pods in a zone. The spread \
@@ -164,7 +157,7 @@ pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
-pub(super) fn would_be_busy(advice: &Advice<'_>) -> Option<String> {
+pub(super) fn busy_pods(advice: &Advice<'_>) -> Option<String> {
     if !advice.withholds_for_busy_pods {
         return None;
     }

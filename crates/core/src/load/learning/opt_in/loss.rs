@@ -5,14 +5,16 @@
 //! Example: six pods at 77 % lose one. The usual plan for five has a pod at +17 %, which would be
 //! 108 % of its capacity. With the need, all five share the load at 92 %.
 
-use super::change::{Comparison, WeightsUpdate};
-use super::safe_step::is_safe;
-use super::spread::WIDEST;
-use super::target::{FALL_WINDOWS, lower_threshold};
-use super::{Learner, ServiceReading, spread};
+use super::OptInMemory;
+use super::target::lower_threshold;
 use crate::cluster::need::{Need, RESERVE};
 use crate::decide::headroom::NET_TARGET;
-use crate::load::sample::namespace::CachedService;
+use crate::load::learning::Reading;
+use crate::load::learning::change::{Comparison, WeightsUpdate};
+use crate::load::learning::needs::FALL_WINDOWS;
+use crate::load::learning::safe_step::is_safe;
+use crate::load::learning::shared::Shared;
+use crate::load::learning::spread::{HOUR, WIDEST};
 use crate::load::sample::routing::float;
 use crate::load::state::cause::ChangeCause;
 
@@ -21,36 +23,31 @@ use crate::load::state::cause::ChangeCause;
 const LOADED: f64 = 0.5;
 
 /// The pods that the traffic needs at the safety net's target, without a reserve.
-fn measured_pods(service: &CachedService<'_>, reading: ServiceReading<'_>) -> Option<f64> {
-    Some(reading.busy.fullness? / NET_TARGET * float(service.ready_pods()))
+fn measured_pods(reading: Reading<'_>) -> Option<f64> {
+    Some(reading.busy.fullness? / NET_TARGET * float(reading.service.ready_pods()))
 }
 
-fn is_loaded(reading: ServiceReading<'_>) -> bool {
+fn is_loaded(reading: Reading<'_>) -> bool {
     reading.busy.fullness.is_some_and(|mean| mean > LOADED)
 }
 
 /// The need of the present traffic, whatever is stored.
-pub(super) fn measured_need(
-    service: &CachedService<'_>,
-    reading: ServiceReading<'_>,
-) -> Option<Need> {
+pub(super) fn measured_need(reading: Reading<'_>) -> Option<Need> {
     if !is_loaded(reading) {
         return None;
     }
-    Some(Need::of(RESERVE * measured_pods(service, reading)?))
+    Some(Need::of(RESERVE * measured_pods(reading)?))
 }
 
 /// The stored need, or a higher one if the traffic has outgrown it.
-pub(super) fn current_need(
-    service: &CachedService<'_>,
-    reading: ServiceReading<'_>,
-) -> Option<Need> {
+pub(super) fn current_need(reading: Reading<'_>) -> Option<Need> {
+    let service = reading.service;
     let stored = service.tuning().need;
     // After a scale-out, the samples of the old pods still have the traffic of the new ones.
     if service.target_share().is_none()
         && is_loaded(reading)
         && reading.pod_loads.is_some()
-        && let Some(pods) = measured_pods(service, reading)
+        && let Some(pods) = measured_pods(reading)
         && stored < Some(Need::of(pods))
     {
         return Some(Need::of(RESERVE * pods));
@@ -59,12 +56,9 @@ pub(super) fn current_need(
 }
 
 /// The update to a higher need, which can't wait. `demand` has each zone's share.
-pub(super) fn raise_need_for_loss(
-    service: &CachedService<'_>,
-    reading: ServiceReading<'_>,
-    demand: &[f64],
-) -> Option<WeightsUpdate> {
-    let need = current_need(service, reading);
+pub(super) fn raise_need_for_loss(reading: Reading<'_>, demand: &[f64]) -> Option<WeightsUpdate> {
+    let service = reading.service;
+    let need = current_need(reading);
     if need == service.tuning().need {
         return None;
     }
@@ -77,10 +71,10 @@ pub(super) fn raise_need_for_loss(
     lower_threshold(service, demand, need, ChangeCause::NoSpareCpu)
 }
 
-impl Learner {
+impl OptInMemory {
     /// Remembers the last window in which the traffic may have needed about the stored pods.
-    pub(super) fn note_need(&mut self, service: &CachedService<'_>, reading: ServiceReading<'_>) {
-        let is_too_high = match (service.tuning().need, measured_pods(service, reading)) {
+    pub(super) fn note_need(&mut self, reading: Reading<'_>) {
+        let is_too_high = match (reading.service.tuning().need, measured_pods(reading)) {
             (None, _) => false,
             (Some(_), None) => true,
             (Some(stored), Some(pods)) => RESERVE * Need::of(RESERVE * pods).pods() < stored.pods(),
@@ -94,18 +88,19 @@ impl Learner {
     /// The update to a lower need or to none, once it is due.
     pub(super) fn lower_need_for_loss(
         &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
+        shared: &Shared,
+        reading: Reading<'_>,
     ) -> Option<WeightsUpdate> {
-        let (windows, cause) = match measured_pods(service, reading) {
+        let service = reading.service;
+        let (windows, cause) = match measured_pods(reading) {
             Some(_) => (FALL_WINDOWS, ChangeCause::SpareCpu),
-            None => (spread::HOUR, ChangeCause::Unmeasured),
+            None => (HOUR, ChangeCause::Unmeasured),
         };
         if reading.window - self.needed_in < windows {
             return None;
         }
-        let need = measured_need(service, reading);
-        let demand = self.demand.shares();
+        let need = measured_need(reading);
+        let demand = shared.demand.shares();
         let comparison = Comparison::new(service, &demand).with_need(need);
         let mut update = comparison
             .change_to(service.learned_shares(), cause)
@@ -114,7 +109,7 @@ impl Learner {
             update.cause = ChangeCause::Measured;
             return Some(update);
         }
-        if is_safe(service, &demand, &update, reading) {
+        if is_safe(&demand, &update, reading) {
             return Some(update);
         }
         // Equal hints would hide the demand for ever. The steps of a spread can reveal it.

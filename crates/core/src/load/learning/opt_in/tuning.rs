@@ -1,29 +1,30 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
-use super::change::{Comparison, WeightsUpdate};
+use super::OptInMemory;
 use super::loss::{current_need, measured_need};
-use super::safe_step::{is_bearable, is_safe, worst_overload};
-use super::spread::{self, SpreadWait, TEST_RESERVE};
 use super::weights::has_too_few_pods;
-use super::{Learner, ServiceReading};
-use crate::load::judge::fullness::fills_pods;
-use crate::load::judge::lag::{NO_WORK, Response};
+use crate::load::judge::fullness::would_be_busy;
+use crate::load::learning::change::{Comparison, WeightsUpdate};
+use crate::load::learning::safe_step::{is_bearable, is_safe, worst_overload};
+use crate::load::learning::shared::Shared;
+use crate::load::learning::{Reading, spread};
 use crate::load::sample::measurement::is_overload;
-use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::has_twin_zones;
 use crate::load::state::cause::ChangeCause;
+use crate::load::state::spread::SpreadWait;
 use crate::planner::counts::ROUNDING;
 
-impl Learner {
+impl OptInMemory {
     /// The next step toward the usual plan; `None` if the loop has no spread to narrow.
     ///
     /// # Errors
     /// What the step waits for.
     pub(super) fn narrow(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
+        &self,
+        shared: &mut Shared,
+        reading: Reading<'_>,
     ) -> Result<Option<WeightsUpdate>, SpreadWait> {
+        let service = reading.service;
         if let Some(wait) = self.wait_for_evidence() {
             return Err(wait);
         }
@@ -32,14 +33,13 @@ impl Learner {
         }
         let tuning = service.tuning();
         let cause = if tuning.is_start {
-            self.check_calm(reading)?;
+            shared.check_calm(reading)?;
             self.start.cause_of_step(reading)?
         } else {
-            self.cause_of_step(reading)?
+            shared.cause_of_step(reading)?
         };
-        let demand = self.demand.shares();
+        let demand = shared.demand.shares();
         let steps = Steps {
-            service,
             reading,
             demand: &demand,
             cause,
@@ -49,14 +49,15 @@ impl Learner {
         let needs_test = service.fixed_spread() == 0 && !service.has_given_weights();
         if tuning.spread == spread::WIDEST && needs_test && cause != ChangeCause::Unmeasured {
             // Each turn changes the hints, so a load that swings must not bring a test back soon.
-            let windows = self.patience.gain_left(reading.window);
-            if self.last_cause == Some(ChangeCause::NoSpareCpu) && windows > 0 {
+            let windows = shared.patience.gain_left(reading.window);
+            if shared.last_cause == Some(ChangeCause::NoSpareCpu) && windows > 0 {
                 return Err(SpreadWait::Calm(windows));
             }
             return steps.to_test().map(Some);
         }
         // A test of few pods can't tell all zones apart. The even plan of its spread may.
-        if has_twin_zones(&service.snapshot)
+        if tuning.is_test
+            && has_twin_zones(&service.snapshot)
             && let Some(update) = steps.to_end_of_test()
         {
             return Ok(Some(update));
@@ -72,13 +73,13 @@ impl Learner {
         }
 
         // Only the return of the overload would show whether it is over, so the loop tries that as rarely as it tries anything.
-        let windows = self.patience.longest_left(reading.window);
+        let windows = shared.patience.longest_left(reading.window);
         if !is_revealed
             && tuning.spread == spread::NARROWEST
             && !tuning.is_start
             && windows > 0
-            && !self.patience.follows_help()
-            && has_too_few_pods(service, &demand, reading)
+            && !shared.patience.follows_help()
+            && has_too_few_pods(&demand, reading)
         {
             return Err(SpreadWait::Calm(windows));
         }
@@ -87,55 +88,11 @@ impl Learner {
             Err(wait) => steps.to_end_of_test().map(Some).ok_or(wait),
         }
     }
-
-    /// Why a spread that is no start may narrow now.
-    ///
-    /// # Errors
-    /// What the step waits for.
-    pub(super) fn cause_of_step(
-        &mut self,
-        reading: ServiceReading<'_>,
-    ) -> Result<ChangeCause, SpreadWait> {
-        self.check_calm(reading)?;
-        let windows = self.patience.windows_left(reading.window);
-        if windows > 0 {
-            return Err(SpreadWait::Calm(windows));
-        }
-        if reading.is_new {
-            return Ok(ChangeCause::Calm);
-        }
-        if reading.window - self.measured_in >= spread::HOUR {
-            return Ok(ChangeCause::Unmeasured);
-        }
-        Err(SpreadWait::Unmeasured)
-    }
-
-    /// Checks that no pod is busy, and that the load has followed the hints.
-    fn check_calm(&mut self, reading: ServiceReading<'_>) -> Result<(), SpreadWait> {
-        if reading.busy.is_busy() {
-            return Err(SpreadWait::Busy);
-        }
-        if let Some(wait) = self.wait_for_load() {
-            self.patience.restart(reading.window);
-            return Err(wait);
-        }
-        Ok(())
-    }
-
-    /// Whether the load has yet to follow the hints. Pods that lag a little do work, and may just have a faster CPU.
-    fn wait_for_load(&self) -> Option<SpreadWait> {
-        match &self.response {
-            Response::Sparing { .. } => Some(SpreadWait::IdlePods),
-            Response::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
-            _ => None,
-        }
-    }
 }
 
 /// The steps that a Service could take in one window.
 struct Steps<'a> {
-    service: &'a CachedService<'a>,
-    reading: ServiceReading<'a>,
+    reading: Reading<'a>,
     /// The estimate of each zone's share.
     demand: &'a [f64],
     cause: ChangeCause,
@@ -144,8 +101,8 @@ struct Steps<'a> {
 impl Steps<'_> {
     /// A step also stores a higher need, which so takes no write of its own.
     fn comparison(&self) -> Comparison<'_> {
-        let need = current_need(self.service, self.reading);
-        Comparison::new(self.service, self.demand).with_need(need)
+        let need = current_need(self.reading);
+        Comparison::new(self.reading.service, self.demand).with_need(need)
     }
 
     /// The first step from equal hints.
@@ -153,7 +110,7 @@ impl Steps<'_> {
     /// # Errors
     /// Why no test is safe.
     fn to_test(&self) -> Result<WeightsUpdate, SpreadWait> {
-        let service = self.service;
+        let service = self.reading.service;
         let propose = |step, need| {
             let comparison = Comparison::new(service, self.demand).with_need(need);
             let comparison = comparison.narrowed_to(step).with_test();
@@ -163,7 +120,7 @@ impl Steps<'_> {
         // The stored need may be that of an earlier peak, and then allow only equal hints.
         let mut need = service.tuning().need;
         if service.target_share().is_none() && self.reading.busy.fullness.is_some() {
-            need = measured_need(service, self.reading);
+            need = measured_need(self.reading);
         }
 
         let mut least_overload = f64::INFINITY;
@@ -176,9 +133,9 @@ impl Steps<'_> {
                 continue;
             }
             let overload =
-                worst_overload(service, self.demand, &update, self.reading) + TEST_RESERVE;
+                worst_overload(self.demand, &update, self.reading) + spread::TEST_RESERVE;
             // A need allows a little less than a safe step does, and would then even the hints.
-            if is_bearable(service, overload, self.reading)
+            if is_bearable(overload, self.reading)
                 && let Some(update) = propose(step, need)?
                 && self.comparison().gain_of(&update) >= ROUNDING
             {
@@ -191,13 +148,13 @@ impl Steps<'_> {
 
     /// The same spread without the uneven hints of a test.
     fn to_end_of_test(&self) -> Option<WeightsUpdate> {
-        let service = self.service;
+        let service = self.reading.service;
         if !service.tuning().is_test {
             return None;
         }
         let comparison = self.comparison().narrowed_to(service.tuning().spread);
         let update = comparison.change_to(Some(self.demand), self.cause).ok()??;
-        if !is_safe(service, self.demand, &update, self.reading) {
+        if !is_safe(self.demand, &update, self.reading) {
             return None;
         }
         Some(update)
@@ -205,7 +162,7 @@ impl Steps<'_> {
 
     /// The return to the starting weights, if they suit the demand, and their plan is safe.
     fn to_starting_weights(&self) -> Option<WeightsUpdate> {
-        let service = self.service;
+        let service = self.reading.service;
         // Wrong weights can suit the present pods by chance, but not those that a loss leaves.
         let mut zones = self.demand.iter().zip(&service.starting);
         let threshold = service.configured_threshold();
@@ -218,7 +175,7 @@ impl Steps<'_> {
         let update = comparison.change_to(None, self.cause).ok()??;
         let planned = comparison.predict(update.stored.clone()).quality()?;
         if is_overload(planned.worst_overload, service.threshold())
-            || !is_safe(service, self.demand, &update, self.reading)
+            || !is_safe(self.demand, &update, self.reading)
         {
             return None;
         }
@@ -230,7 +187,7 @@ impl Steps<'_> {
     /// # Errors
     /// Why none is safe.
     fn to_narrower_spread(&self) -> Result<WeightsUpdate, SpreadWait> {
-        let service = self.service;
+        let service = self.reading.service;
         let present = service.tuning().spread;
         let is_revealed = self.reading.revealing_loads().is_some();
         // Steps that change nothing, as for one pod, would end a start with weights that no sample
@@ -262,8 +219,8 @@ impl Steps<'_> {
                 if (step > 0 && gain < -ROUNDING) || (must_gain && gain < ROUNDING) {
                     continue;
                 }
-                let overload = worst_overload(service, self.demand, &update, self.reading);
-                if is_bearable(service, overload, self.reading) {
+                let overload = worst_overload(self.demand, &update, self.reading);
+                if is_bearable(overload, self.reading) {
                     return Ok(update);
                 }
                 least_overload = least_overload.min(overload);
@@ -281,7 +238,7 @@ impl Steps<'_> {
         let utilization = self.reading.busy.utilization;
         let of_capacity = utilization.and_then(|it| it.mean_fullness());
         if self.reading.busy.fullness.is_some()
-            && !fills_pods(of_capacity.unwrap_or(0.0), least_overload)
+            && !would_be_busy(of_capacity.unwrap_or(0.0), least_overload)
         {
             return SpreadWait::OneCore;
         }

@@ -3,14 +3,16 @@
 //! | the load lags | then |
 //! |---|---|
 //! | for seven windows | the loop pauses, and the starting weights apply. Busy pods end that |
-//! | for two windows under a spread, and the pods' load has fallen to idle | the loop *spares* their zone: its pods serve no other |
+//! | for two windows under a spread, and the pods' load has fallen to idle | their zone is *unlent*: its pods serve no other |
 //!
 //! A window in which the load comes closer does not count, because that is how pools recycle their connections. Nor does one
 //! with busy pods count toward a pause: open connections look like that, and the next reconnect ends the overload. If a pause
-//! has ended a spread, the next help spares the zone that lagged. No pause begins if it would fill pods again.
+//! has ended a spread, the next help leaves the zone that lagged unlent. No pause begins if it
+//! would fill pods again.
 
 use std::sync::Arc;
 
+use crate::load::state::spread::SpreadWait;
 use crate::load::state::stance::Stance;
 
 /// The loop pauses once the windows with lag outnumber those without by this many.
@@ -29,8 +31,13 @@ pub(in crate::load) const NO_WORK: f64 = 0.5;
 /// The length of a pause.
 const PAUSE_WINDOWS: usize = 120;
 
-/// Spared pods are lent again after so many windows. Other pods may need them, so this is shorter than a pause.
-const SPARED_WINDOWS: usize = 30;
+/// A zone stays unlent for so many windows. Others may need its pods, so a pause is longer.
+const UNLENT_WINDOWS: usize = 30;
+
+/// Pods that were idle work again once their load has doubled.
+pub(in crate::load) fn works_again(load: f64, idle_load: f64) -> bool {
+    NO_WORK * load > idle_load
+}
 
 /// The zone whose pods have the least load, in a window in which the load does not follow the hints.
 #[derive(Debug, Clone)]
@@ -53,10 +60,10 @@ pub(in crate::load) enum Response {
     Paused {
         since: usize,
         lag: Lag,
-        /// The mean load of the zone's pods, if the next spread must spare them.
+        /// The mean load of the zone's pods, if the next spread must not lend them.
         idle_load: Option<f64>,
     },
-    Sparing {
+    Unlent {
         since: usize,
         lag: Lag,
         /// The mean load of the zone's pods when it began.
@@ -74,7 +81,7 @@ impl Default for Response {
 #[derive(Clone, Copy)]
 pub(in crate::load) struct Circumstances {
     pub window: usize,
-    /// Whether the loop has a spread of its own. Under a fixed one, it can spare no zone.
+    /// Whether the loop has a spread of its own. Under a fixed one, it lends every zone.
     pub has_spread: bool,
     /// Whether the starting weights would be worse than the lag.
     pub forbids_pause: bool,
@@ -85,7 +92,7 @@ pub(in crate::load) struct Circumstances {
 
 impl Response {
     /// Counts a window in which the load does not follow the hints.
-    pub(in crate::load) fn add_lag(&mut self, lag: Lag, now: Circumstances) {
+    pub fn add_lag(&mut self, lag: Lag, now: Circumstances) {
         let mut has_stayed = false;
         let mut count = self.count() + 1;
         if let Self::Lags { lag: before, .. } = self {
@@ -102,7 +109,7 @@ impl Response {
         let since = now.window;
         if now.has_spread && now.has_fallen_to_idle && has_stayed {
             let idle_load = now.load;
-            *self = Self::Sparing {
+            *self = Self::Unlent {
                 since,
                 lag,
                 idle_load,
@@ -120,16 +127,16 @@ impl Response {
     }
 
     /// Counts a window in which it does.
-    pub(in crate::load) fn add_success(&mut self) {
+    pub fn add_success(&mut self) {
         let count = self.count().saturating_sub(1);
         *self = Self::Follows { count };
     }
 
     /// Busy pods can't wait for the end of a pause.
-    pub(in crate::load) fn end_pause(&mut self, window: usize) {
+    pub fn end_pause(&mut self, window: usize) {
         if let Self::Paused { lag, idle_load, .. } = self {
             *self = match *idle_load {
-                Some(idle_load) => Self::Sparing {
+                Some(idle_load) => Self::Unlent {
                     since: window,
                     lag: lag.clone(),
                     idle_load,
@@ -139,28 +146,48 @@ impl Response {
         }
     }
 
-    pub(in crate::load) fn count(&self) -> usize {
-        match self {
-            Self::Follows { count } | Self::Lags { count, .. } => *count,
-            Self::Paused { .. } | Self::Sparing { .. } => 0,
+    /// A pause stays.
+    pub fn forget_lag(&mut self) {
+        if let Self::Follows { .. } | Self::Lags { .. } = self {
+            *self = Self::default();
         }
     }
 
-    /// Ends a pause whose time is up. Spared pods whose load has doubled work again. `load_of` gives a zone's mean load.
-    pub(in crate::load) fn end_pause_if_due(
-        &mut self,
-        window: usize,
-        load_of: impl Fn(&str) -> Option<f64>,
-    ) {
+    pub fn is_paused(&self) -> bool {
+        matches!(self, Self::Paused { .. })
+    }
+
+    pub fn is_lagging(&self) -> bool {
+        matches!(self, Self::Lags { .. } | Self::Unlent { .. })
+    }
+
+    /// What a step waits for. Pods that lag a little do work, and may just have a faster CPU.
+    pub fn wait(&self) -> Option<SpreadWait> {
+        match self {
+            Self::Unlent { .. } => Some(SpreadWait::IdlePods),
+            Self::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
+            _ => None,
+        }
+    }
+
+    pub fn count(&self) -> usize {
+        match self {
+            Self::Follows { count } | Self::Lags { count, .. } => *count,
+            Self::Paused { .. } | Self::Unlent { .. } => 0,
+        }
+    }
+
+    /// Ends a pause whose time is up, or whose pods work again. `load_of` gives a zone's mean load.
+    pub fn end_pause_if_due(&mut self, window: usize, load_of: impl Fn(&str) -> Option<f64>) {
         let is_due = match self {
             Self::Paused { since, .. } => window - *since > PAUSE_WINDOWS,
-            Self::Sparing {
+            Self::Unlent {
                 since,
                 lag,
                 idle_load,
             } => {
-                let works = load_of(&lag.zone).is_some_and(|load| NO_WORK * load > *idle_load);
-                works || window - *since > SPARED_WINDOWS
+                let works = load_of(&lag.zone).is_some_and(|load| works_again(load, *idle_load));
+                works || window - *since > UNLENT_WINDOWS
             }
             Self::Follows { .. } | Self::Lags { .. } => false,
         };
@@ -170,7 +197,7 @@ impl Response {
     }
 
     /// What users see; `None` while the load follows the hints.
-    pub(in crate::load) fn stance(&self) -> Option<Stance> {
+    pub fn stance(&self) -> Option<Stance> {
         let paused = |lag: &Lag, windows| Stance::Paused {
             zone: lag.zone.clone(),
             remaining: lag.remaining,
@@ -183,7 +210,7 @@ impl Response {
                 remaining: lag.remaining,
             }),
             Self::Paused { lag, .. } => Some(paused(lag, PAUSE_WINDOWS)),
-            Self::Sparing { lag, .. } => Some(paused(lag, SPARED_WINDOWS)),
+            Self::Unlent { lag, .. } => Some(paused(lag, UNLENT_WINDOWS)),
         }
     }
 }

@@ -8,43 +8,30 @@
 //! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
 
-use super::change::{Comparison, Review, WeightsUpdate};
-use super::demand::{Learning, is_near};
-use super::safe_step::is_safe;
-use super::spread::NARROWEST;
-use super::{Learner, ServiceReading, confirm};
+use super::{OptInMemory, confirm};
 use crate::cluster::need::Need;
-use crate::load::judge::fullness::would_be_busy;
-use crate::load::judge::lag::{COUNT_AFTER_CHANGE, Circumstances, Lag, NO_WORK, Response};
 use crate::load::judge::lasting::WINDOWS;
-use crate::load::judge::response;
-use crate::load::sample::measurement::{MARGIN, PodLoads};
+use crate::load::judge::response::lag::{COUNT_AFTER_CHANGE, Response};
+use crate::load::judge::response::zones;
+use crate::load::learning::Reading;
+use crate::load::learning::change::{
+    Comparison, Review, TOLERANCE, WeightsUpdate, is_slight, return_to_starting_weights, tolerance,
+};
+use crate::load::learning::demand::{Learning, is_near};
+use crate::load::learning::safe_step::is_safe;
+use crate::load::learning::shared::{Evidence, Shared};
+use crate::load::learning::spread::NARROWEST;
+use crate::load::sample::measurement::PodLoads;
 use crate::load::sample::namespace::CachedService;
-use crate::load::sample::zone_means::mean_load;
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::hold::Hold;
 use crate::planner::counts::ROUNDING;
-
-/// The loop leaves the starting weights once an overload lasts more than this above the threshold.
-pub const TOLERANCE: f64 = 0.15;
 
 /// Learned weights are not worth keeping if the estimate would keep this much more traffic in its zone.
 const GAIN: f64 = 0.1;
 
 /// During a hold, learned weights end if the callers move more than this share of their pods.
 const MAX_CALLER_SHIFT: f64 = 0.1;
-
-/// What one window brings.
-#[derive(Clone, Copy)]
-pub(super) enum Evidence<'a> {
-    /// No usable samples.
-    Unmeasured,
-    /// The samples mostly cover time that was already counted.
-    Repeated,
-    /// The load fell in a zone that fails in the whole cluster, so the samples show only a passing demand.
-    ZoneFails(&'a PodLoads<'a>),
-    Measured(&'a PodLoads<'a>),
-}
 
 /// What the estimate says about the present weights.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -58,7 +45,7 @@ enum WeightsVerdict {
 
 /// The reviews in a row with the same verdict. It counts evidence and not time, so a window without a review adds nothing.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Streak {
+pub(in crate::load) struct Streak {
     verdict: WeightsVerdict,
     reviews: usize,
 }
@@ -72,48 +59,32 @@ impl Streak {
         self.reviews += 1;
     }
 
-    pub(super) fn leads_to_change(self) -> bool {
+    pub(super) fn forget_overload(&mut self) {
+        if self.verdict == WeightsVerdict::Overloaded {
+            *self = Self::default();
+        }
+    }
+
+    pub(in crate::load) fn leads_to_change(self) -> bool {
         self.verdict != WeightsVerdict::Fine
     }
 }
 
-impl Learner {
-    /// Returns to the starting weights, whatever holds them.
-    pub(super) fn drop_weights(&mut self) {
-        self.forget();
-        self.is_dropping = true;
-    }
-
-    pub(super) fn forget(&mut self) {
-        self.demand.forget();
-        self.step_test = None;
-        self.streak = Streak::default();
-    }
-
-    /// After more windows without samples than a rollout or a restart explains, an earlier overload or lag says nothing about
-    /// the present.
-    pub(super) fn forget_after_gap(&mut self, window: usize) {
-        if window - self.measured_in <= WINDOWS + 1 {
-            return;
-        }
-        if self.streak.verdict == WeightsVerdict::Overloaded {
-            self.streak = Streak::default();
-        }
-        if let Response::Follows { .. } | Response::Lags { .. } = self.response {
-            self.response = Response::default();
-        }
-    }
-
+impl OptInMemory {
     /// A window in which the cluster holds all weights. Callers would act without the loop, so if they have moved far, the
     /// Service returns to their weights.
-    pub(super) fn observe_hold(&mut self, service: &CachedService<'_>, hold: Hold) -> Review {
-        let has_moved =
-            self.demand.start_moved(service.zones(), &service.starting) > MAX_CALLER_SHIFT;
+    pub(super) fn observe_hold(
+        &mut self,
+        shared: &mut Shared,
+        service: &CachedService<'_>,
+        hold: Hold,
+    ) -> Review {
+        let has_moved = shared.demand.starting_weights_moved(service) > MAX_CALLER_SHIFT;
         if service.has_callers() && has_moved {
-            self.drop_weights();
+            self.drop_weights(shared);
         }
         if self.is_dropping && service.is_learned() {
-            return Ok(start_anew(service));
+            return Ok(force_starting_weights(service));
         }
         Err(hold)
     }
@@ -121,17 +92,16 @@ impl Learner {
     /// A window without a hold on the whole cluster. The numbers are those of the rules at the top of this file.
     pub(super) fn observe_load(
         &mut self,
-        service: &CachedService<'_>,
+        shared: &mut Shared,
         evidence: Evidence<'_>,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) -> Review {
-        let callers_moved =
-            self.demand
-                .rebase(service.zones(), &service.starting, service.has_callers());
+        let service = reading.service;
+        let callers_moved = shared.demand.rebase(service);
 
         // The write of a return may fail, so it is proposed until it is stored.
         if self.is_dropping && service.is_learned() {
-            return Ok(start_anew(service));
+            return Ok(force_starting_weights(service));
         }
         self.is_dropping = false;
 
@@ -139,20 +109,22 @@ impl Learner {
         let has_spread = service.tuning().spread > 0;
         let lacks_evidence = self.wait_for_evidence().is_some();
         if !has_spread && !lacks_evidence && !matches!(evidence, Evidence::Repeated) {
-            self.demand.fade();
+            shared.demand.fade();
         }
 
         // 2. Check that the load follows the hints.
         if let Evidence::Measured(pod_loads) = evidence {
-            self.check_response(service, pod_loads, reading, self.patience.follows_help());
+            let step_test = self.step_test.as_ref();
+            let awaits_effect = self.effect.wait().is_some();
+            shared.check_response(pod_loads, reading, step_test, awaits_effect);
         }
-        match self.response {
+        match shared.response {
             // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
             Response::Paused { .. } => {
-                self.forget();
-                return return_to_start(service, ChangeCause::Pause);
+                self.forget(shared);
+                return return_to_starting_weights(service, ChangeCause::Pause);
             }
-            Response::Sparing { .. } => return Ok(None),
+            Response::Unlent { .. } => return Ok(None),
             // A test shows more than a comparison of zones can.
             Response::Lags { .. } if service.is_in_test => {}
             Response::Lags { .. } if matches!(evidence, Evidence::Measured(_)) => return Ok(None),
@@ -160,7 +132,7 @@ impl Learner {
         }
 
         if !matches!(evidence, Evidence::ZoneFails(_))
-            && let Some(hold) = self.idle_hold(service, reading)
+            && let Some(hold) = shared.idle_hold(reading)
         {
             return Err(hold);
         }
@@ -172,7 +144,7 @@ impl Learner {
                 Ok(None)
             }
             Evidence::Measured(pod_loads) if pod_loads.fit.reveals_demand && !lacks_evidence => {
-                self.demand.learn(service, pod_loads, Learning::default());
+                shared.demand.learn(service, pod_loads, Learning::default());
                 // The load under a test is uneven on purpose, and the next step brings new weights.
                 if service.is_in_test {
                     return Ok(None);
@@ -180,109 +152,33 @@ impl Learner {
                 // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
                 let threshold = service.threshold().as_fraction();
                 let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
-                let review = self.review_weights(service, is_uneven || callers_moved, reading);
-                self.update_step_test(service, pod_loads, &review);
+                let review = self.review_weights(shared, is_uneven || callers_moved, reading);
+                self.update_step_test(shared, service, pod_loads, &review);
                 review
             }
             Evidence::Measured(_) | Evidence::Unmeasured if has_stored_weights => {
-                self.review_weights(service, callers_moved, reading)
+                self.review_weights(shared, callers_moved, reading)
             }
             Evidence::Repeated if service.is_learned() && callers_moved => {
-                self.review_weights(service, true, reading)
+                self.review_weights(shared, true, reading)
             }
             // Pods of the failing zone serve other zones and do no work, so the loop does not wait for the lag to end. Under a
             // spread, the other pods need each other, and `help.rs` takes back only those of that zone.
             Evidence::ZoneFails(pod_loads)
-                if !has_spread && response::find_lag(service, pod_loads).is_some() =>
+                if !has_spread && zones::find_lag(service, pod_loads).is_some() =>
             {
-                self.forget();
-                return_to_start(service, ChangeCause::FailingZone)
+                self.forget(shared);
+                return_to_starting_weights(service, ChangeCause::FailingZone)
             }
             _ => Ok(None),
         }
-    }
-
-    /// The pods of a zone that has fallen idle may be broken, and new weights would lend them. While the other pods have headroom,
-    /// an uneven load is better than lost requests. Under a spread, they are lent already, and `lag.rs` judges them.
-    pub(super) fn idle_hold(
-        &self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<Hold> {
-        if service.tuning().spread > 0 || !reading.busy.has_headroom() {
-            return None;
-        }
-        self.baseline.hold(service.now)
-    }
-
-    /// Rule 2. `was_needed` says that pods were short of CPU before they got the present hints.
-    pub(super) fn check_response(
-        &mut self,
-        service: &CachedService<'_>,
-        pod_loads: &PodLoads<'_>,
-        reading: ServiceReading<'_>,
-        was_needed: bool,
-    ) {
-        if let Response::Paused { .. } | Response::Sparing { .. } = self.response {
-            return;
-        }
-        let Some(lag) = self.find_lag(service, pod_loads) else {
-            self.response.add_success();
-            return;
-        };
-        let zone = service.zone_number(&lag.zone);
-        let load = zone.and_then(|zone| mean_load(pod_loads, zone));
-        let pods_work = lag.remaining >= NO_WORK;
-        let has_fallen_to_idle = self.baseline.idle_zone.as_ref() == Some(&lag.zone);
-        // Only pods that may be broken are worth giving up tested weights for the nodes' guess.
-        let may_be_broken = !pods_work && (has_fallen_to_idle || !self.awaits_effect());
-        let keeps_weights = self.has_tested_weights(service) && !may_be_broken;
-        let now = Circumstances {
-            window: reading.window,
-            has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
-            forbids_pause: reading.busy.is_busy() || keeps_weights,
-            load: load.unwrap_or_default(),
-            has_fallen_to_idle,
-        };
-        self.response.add_lag(lag, now);
-
-        // A pause brings the starting weights back at once, so it does not begin if they would fill pods again. But without a
-        // spread, only a pause takes traffic from pods that do no work.
-        let can_do_without = now.has_spread || (pods_work && was_needed);
-        if can_do_without && self.is_paused() {
-            let demand = self.demand.shares();
-            let comparison = Comparison::new(service, &demand);
-            if let Some(update) = comparison.update_to(None, ChangeCause::Pause)
-                && makes_pods_busy(&comparison, &update, reading)
-            {
-                self.response.end_pause(reading.window);
-            }
-        }
-    }
-
-    /// Whether no step test doubts Overlap's learned weights, and no annotation offers others.
-    fn has_tested_weights(&self, service: &CachedService<'_>) -> bool {
-        service.net.is_none()
-            && service.is_learned()
-            && !service.has_given_weights()
-            && self.step_test.is_none()
-    }
-
-    /// Looks for load that does not follow the hints: by the step test while that runs, and then by comparing zones.
-    fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
-        if let Some(test) = &self.step_test
-            && service.is_learned()
-            && let Some(lag) = test.find_lag(service, pod_loads)
-        {
-            return Some(lag);
-        }
-        response::find_lag(service, pod_loads)
     }
 
     /// The step test records the overloaded windows under the starting weights. It ends when the overload does, or when the
     /// lag count under the learned weights is back at zero.
     fn update_step_test(
         &mut self,
+        shared: &mut Shared,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
         review: &Review,
@@ -291,12 +187,12 @@ impl Learner {
             let test = self.step_test.get_or_insert_default();
             // The cap keeps the mean recent if a hold delays the change.
             let windows = self.streak.reviews.min(WINDOWS);
-            test.record(pod_loads, &self.demand.shares(), windows);
+            test.record(pod_loads, &shared.demand.shares(), windows);
             if matches!(review, Ok(Some(_))) {
                 let count = COUNT_AFTER_CHANGE;
-                self.response = Response::Follows { count };
+                shared.response = Response::Follows { count };
             }
-        } else if !service.is_learned() || self.response.count() == 0 {
+        } else if !service.is_learned() || shared.response.count() == 0 {
             self.step_test = None;
         }
     }
@@ -305,11 +201,12 @@ impl Learner {
     /// shows no overload.
     fn review_weights(
         &mut self,
-        service: &CachedService<'_>,
+        shared: &mut Shared,
         has_evidence: bool,
-        reading: ServiceReading<'_>,
+        reading: Reading<'_>,
     ) -> Review {
-        let demand = self.demand.shares();
+        let service = reading.service;
+        let demand = shared.demand.shares();
         let comparison = Comparison::new(service, &demand);
         let Some(now) = comparison.now() else {
             return Ok(None);
@@ -317,43 +214,43 @@ impl Learner {
 
         // The guess of the idle CPU errs differently under other hints. So weights that were chosen
         // for more traffic in zone can show a slight overload, and the earlier ones a gain again.
-        let is_for_locality = self.last_cause == Some(ChangeCause::Locality);
+        let is_for_locality = shared.last_cause == Some(ChangeCause::Locality);
         let tolerance = if is_for_locality {
             TOLERANCE
         } else {
             tolerance(service)
         };
         let limit = service.threshold().as_fraction() + tolerance;
-        let local = more_local_weights(service, &demand, reading);
+        let local = more_local_weights(&demand, reading);
         let verdict = if has_evidence && now.worst_overload > limit {
             WeightsVerdict::Overloaded
-        } else if local.is_some() || is_back_at_start(service, &demand, reading) {
+        } else if local.is_some() || starting_weights_would_do(&demand, reading) {
             WeightsVerdict::Suboptimal
         } else {
             WeightsVerdict::Fine
         };
         self.streak.add(verdict);
-        let needed = match verdict {
+        let reviews = match verdict {
             // Learned weights have proved that the load follows the hints, so they change sooner.
             WeightsVerdict::Overloaded if service.is_learned() => 1,
             WeightsVerdict::Overloaded | WeightsVerdict::Fine => WINDOWS,
-            WeightsVerdict::Suboptimal => self.patience.gain_windows(),
+            WeightsVerdict::Suboptimal => shared.patience.gain_windows(),
         };
-        if self.streak.reviews < needed {
+        if self.streak.reviews < reviews {
             return Ok(None);
         }
         if verdict == WeightsVerdict::Fine {
             return Ok(confirm::confirm(service));
         }
 
-        if let Response::Follows { count } = &mut self.response {
+        if let Response::Follows { count } = &mut shared.response {
             *count = COUNT_AFTER_CHANGE.min(*count);
         }
         // An overload never leads back to the starting weights. While clients move, the estimate can pass near them, and
         // leaving them again would take another five windows.
         if verdict == WeightsVerdict::Overloaded {
             let update = comparison.change_to(Some(&demand), ChangeCause::Overload)?;
-            if update.is_none() && needs_spread(service, &demand, reading) {
+            if update.is_none() && needs_spread(&demand, reading) {
                 let comparison = comparison.with_spread(NARROWEST);
                 return comparison.change_to(Some(&demand), ChangeCause::TooFewPods);
             }
@@ -365,12 +262,13 @@ impl Learner {
             None if service.is_confirmed() => confirm::end(service, ChangeCause::Confirmed),
             None => comparison.change_to(None, ChangeCause::NearStart)?,
         };
-        Ok(update.filter(|update| is_safe(service, &demand, update, reading)))
+        Ok(update.filter(|update| is_safe(&demand, update, reading)))
     }
 }
 
 /// Whether the samples themselves show an overload that no weights end, and a spread would.
-fn needs_spread(service: &CachedService<'_>, demand: &[f64], reading: ServiceReading<'_>) -> bool {
+fn needs_spread(demand: &[f64], reading: Reading<'_>) -> bool {
+    let service = reading.service;
     let Some(pod_loads) = reading.pod_loads else {
         return false;
     };
@@ -380,17 +278,14 @@ fn needs_spread(service: &CachedService<'_>, demand: &[f64], reading: ServiceRea
     let spread = Comparison::new(service, demand)
         .with_spread(NARROWEST)
         .with(Some(demand));
-    spread.is_some_and(|it| it.has_plan) && has_too_few_pods(service, demand, reading)
+    spread.is_some_and(|it| it.has_plan) && has_too_few_pods(demand, reading)
 }
 
 /// Whether even the best weights with a plan would overload a pod under this `demand`, and take it beyond any CPU target.
 ///
 /// Example: two zones have one pod each, and send 72 % and 28 %. No hints keep the ceiling, and own-zone hints give +44 %.
-pub(super) fn has_too_few_pods(
-    service: &CachedService<'_>,
-    demand: &[f64],
-    reading: ServiceReading<'_>,
-) -> bool {
+pub(super) fn has_too_few_pods(demand: &[f64], reading: Reading<'_>) -> bool {
+    let service = reading.service;
     let comparison = Comparison::new(service, demand).with_spread(0);
     let Some(nearest) = comparison.nearest_with_plan(demand) else {
         return false;
@@ -407,11 +302,8 @@ pub(super) fn has_too_few_pods(
 }
 
 /// Whether the starting weights would do in place of the stored ones. A spread gives traffic back in steps of its own.
-fn is_back_at_start(
-    service: &CachedService<'_>,
-    demand: &[f64],
-    reading: ServiceReading<'_>,
-) -> bool {
+fn starting_weights_would_do(demand: &[f64], reading: Reading<'_>) -> bool {
+    let service = reading.service;
     if service.tuning().spread > 0 || !is_near(demand, &service.starting) {
         return false;
     }
@@ -427,17 +319,14 @@ fn is_back_at_start(
         comparison.now(),
         comparison.with(None).and_then(|it| it.quality()),
     ) {
-        (Some(now), Some(at_start)) => now.in_zone - at_start.in_zone <= GAIN,
+        (Some(now), Some(then)) => now.in_zone - then.in_zone <= GAIN,
         _ => true,
     }
 }
 
 /// Weights other than the starting ones that would keep much more traffic in its zone.
-fn more_local_weights(
-    service: &CachedService<'_>,
-    estimate: &[f64],
-    reading: ServiceReading<'_>,
-) -> Option<Vec<f64>> {
+fn more_local_weights(estimate: &[f64], reading: Reading<'_>) -> Option<Vec<f64>> {
+    let service = reading.service;
     if service.tuning().spread > 0 {
         return None;
     }
@@ -461,44 +350,9 @@ fn more_local_weights(
     Some(sampled)
 }
 
-/// Whether the `update` would make pods busy, under the demand of the `comparison`.
-pub(super) fn makes_pods_busy(
-    comparison: &Comparison<'_>,
-    update: &WeightsUpdate,
-    reading: ServiceReading<'_>,
-) -> bool {
-    let Some(utilization) = &reading.busy.utilization else {
-        return false;
-    };
-    let overload = comparison.worst_overload(update.stored.clone(), reading.pod_loads);
-    overload.is_some_and(|overload| would_be_busy(utilization, overload))
-}
-
-/// Whether an overload by the estimate is so small that the guess of the idle CPU alone can cause it.
-pub(super) fn is_slight(service: &CachedService<'_>, overload: f64) -> bool {
-    overload <= service.threshold().as_fraction() + TOLERANCE
-}
-
-/// How far the estimate must put a pod above the threshold before the weights change. Each step of a spread brings new
-/// weights anyway.
-pub(super) fn tolerance(service: &CachedService<'_>) -> f64 {
-    if service.is_learned() && service.tuning().spread == 0 {
-        MARGIN
-    } else {
-        TOLERANCE
-    }
-}
-
 /// Returns to the starting weights, even if that sends more traffic to a protected zone.
-fn start_anew(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+fn force_starting_weights(service: &CachedService<'_>) -> Option<WeightsUpdate> {
     Comparison::new(service, &service.present).update_to(None, ChangeCause::NewStart)
-}
-
-pub(super) fn return_to_start(service: &CachedService<'_>, cause: ChangeCause) -> Review {
-    if !service.is_learned() {
-        return Ok(None);
-    }
-    Comparison::new(service, &service.present).change_to(None, cause)
 }
 
 /// Whether `demand`, used as weights, would keep much more traffic in its zone than the stored hints do. A demand near the

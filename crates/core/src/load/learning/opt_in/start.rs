@@ -8,16 +8,16 @@
 //! No overload has called for this spread. So its steps need no calm windows, and count toward no
 //! relapse.
 
-use super::ServiceReading;
-use super::change::{Comparison, WeightsUpdate};
 use super::confirm;
-use super::spread::SpreadWait;
 use crate::cluster::tuning::Tuning;
 use crate::load::judge::lasting::WINDOWS;
+use crate::load::learning::Reading;
+use crate::load::learning::change::{Comparison, WeightsUpdate};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::pods;
 use crate::load::sample::silence::Silence;
 use crate::load::state::cause::ChangeCause;
+use crate::load::state::spread::SpreadWait;
 
 /// What the leader has seen of a Service's pods.
 #[derive(Debug)]
@@ -38,11 +38,8 @@ impl StartWatch {
     }
 
     /// Ends a window. Returns the update that begins a start, or prepares the next one.
-    pub(super) fn observe(
-        &mut self,
-        service: &CachedService<'_>,
-        reading: ServiceReading<'_>,
-    ) -> Option<WeightsUpdate> {
+    pub(super) fn observe(&mut self, reading: Reading<'_>) -> Option<WeightsUpdate> {
+        let service = reading.service;
         let mut pods = pods(&service.snapshot).into_iter();
         if pods.any(|(pod, _)| service.current_sample(pod).is_some()) {
             self.gives_up_in = None;
@@ -71,10 +68,7 @@ impl StartWatch {
     ///
     /// # Errors
     /// What the step waits for.
-    pub(super) fn cause_of_step(
-        &self,
-        reading: ServiceReading<'_>,
-    ) -> Result<ChangeCause, SpreadWait> {
+    pub(super) fn cause_of_step(&self, reading: Reading<'_>) -> Result<ChangeCause, SpreadWait> {
         if reading.is_new {
             return Ok(ChangeCause::Start);
         }
