@@ -243,7 +243,10 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
 
 async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let mut view = View::read(&args.request()).await?;
-    let is_preview = args.prepare_preview(&mut view);
+    let is_preview = args.asks_for_preview(&view);
+    if is_preview {
+        args.assume_running(&mut view);
+    }
 
     // 1. Select the Services.
     let known = view.surveyor.cluster.service_names();

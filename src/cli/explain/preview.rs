@@ -31,20 +31,23 @@ impl ExplainArgs {
         self.given.safety_net && self.decisions.cluster_options().safety_net
     }
 
-    /// Returns whether the flags ask for a preview, and gives the `view` what that assumes.
-    pub(super) fn prepare_preview(&self, view: &mut View) -> bool {
-        let surveyor = &mut view.surveyor;
-        let by_target = self.given.target && surveyor.settings.traffic_distribution.is_some();
-        let has_target = surveyor.cluster.options().cpu_target.share().is_some();
-        // A CPU target needs the load loop, which the chart turns on.
-        if by_target && has_target && !self.given.weights_from && view.installed.is_none() {
-            surveyor.settings.weights_from = WeightsFrom::Load;
+    /// Whether the flags ask what `--traffic-distribution` would do.
+    fn previews_target(&self, view: &View) -> bool {
+        self.given.target && view.surveyor.settings.traffic_distribution.is_some()
+    }
+
+    pub(super) fn asks_for_preview(&self, view: &View) -> bool {
+        self.previews_target(view) || self.has_net_flag()
+    }
+
+    /// Gives the `view` what a preview assumes: zonewise runs, with the chart's load loop.
+    pub(super) fn assume_running(&self, view: &mut View) {
+        let has_target = view.surveyor.cluster.options().cpu_target.share().is_some();
+        let needs_loop = has_target && self.previews_target(view);
+        if needs_loop && !self.given.weights_from && view.installed.is_none() {
+            view.surveyor.settings.weights_from = WeightsFrom::Load;
         }
-        let is_asked = by_target || self.has_net_flag();
-        if is_asked {
-            surveyor.installation = NetInstallation::default();
-        }
-        is_asked
+        view.surveyor.installation = NetInstallation::default();
     }
 
     /// Makes the preview of the selected Services. The `view` then has a cluster with what the

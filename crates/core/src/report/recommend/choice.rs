@@ -30,7 +30,8 @@ use crate::cluster::store::ServiceState;
 use crate::decide::Snapshot;
 use crate::decide::policy::{NetSwitch, PlanParams, Policy};
 use crate::decide::start::would_start;
-use crate::load::{Silence, SpreadWait};
+use crate::load::Silence;
+use crate::load::state::spread::no_effect_message;
 use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
@@ -458,8 +459,7 @@ impl Subject<'_> {
     fn under_overlap(&self) -> ActionVerdict {
         // The wait has no end, so the totals expect no further gain.
         if self.row.caveat(NO_EFFECT).is_some() {
-            let message = format!("Its spread stays, because {}.", SpreadWait::NoEffect);
-            return ActionVerdict::none(NOT_SHOWN, message);
+            return ActionVerdict::none(NOT_SHOWN, no_effect_message());
         }
         let tuning = self.snapshot.tuning();
         let spread = tuning.spread;
