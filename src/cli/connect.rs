@@ -51,7 +51,7 @@ impl TargetArgs {
     pub(super) async fn connect(&self) -> Result<ApiConnection, Failure> {
         let connection = self.open(Duration::ZERO).await?;
         if let Some(doubt) = &connection.doubt {
-            tracing::warn!(problem = doubt, "using the pod's service account");
+            tracing::warn!(target: "zonewise::cli::connect", problem = doubt, "using the pod's service account");
         }
         Ok(connection)
     }

@@ -138,7 +138,7 @@ impl ControllerArgs {
         if connection.is_of_pod
             && let Some(warning) = self.namespace_warning(&connection.namespace)
         {
-            tracing::warn!("{warning}");
+            tracing::warn!(target: "zonewise::cli::controller", "{warning}");
         }
         let namespace = self.lease_namespace.as_ref();
         let namespace = namespace.unwrap_or(&connection.namespace).clone();

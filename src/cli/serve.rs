@@ -13,8 +13,7 @@ use super::decisions::DecisionArgs;
 use super::given::is_given;
 use super::price::PriceArgs;
 use super::prometheus::{PrometheusArgs, Sources};
-use super::values;
-use super::{Failure, Signals};
+use super::{Failure, Signals, values};
 use zonewise_core::files;
 use zonewise_core::settings::{Settings, Validation};
 use zonewise_server::app;
@@ -196,7 +195,7 @@ impl LimitArgs {
             .saturating_mul(2)
             .saturating_add(RESERVED);
         if limit < needed {
-            tracing::warn!(
+            tracing::warn!(target: "zonewise::cli::serve",
                 limit,
                 needed,
                 "--max-connections {} on two servers needs more open files than the hard limit (ulimit -Hn) allows: \
@@ -303,13 +302,13 @@ impl ServeArgs {
             return Ok(None);
         };
         if sources.load_query.is_some() && !self.has_leader() {
-            tracing::warn!(
+            tracing::warn!(target: "zonewise::cli::serve",
                 "--load-query has no effect, because only the controller's leader measures; run against a cluster with \
                  --controller true"
             );
         }
         for warning in &sources.warnings {
-            tracing::warn!("{warning}");
+            tracing::warn!(target: "zonewise::cli::serve", "{warning}");
         }
         Ok(Some(sources))
     }
@@ -321,7 +320,7 @@ impl ServeArgs {
         options.lacks_cpu_samples = has_query || !self.controller.is_enabled();
         // The loop needs no samples to end a start, so any leader is enough.
         if options.safe_start && !self.has_leader() {
-            tracing::warn!(
+            tracing::warn!(target: "zonewise::cli::serve",
                 "--safe-start has no effect, because only the controller's leader narrows a spread; \
                  run against a cluster with --controller true"
             );
