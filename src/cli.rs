@@ -33,7 +33,6 @@ mod installed;
 mod interaction;
 mod invalid;
 mod isolate;
-mod plugin;
 mod price;
 mod prometheus;
 mod recommend;
@@ -44,23 +43,19 @@ mod selection;
 mod serve;
 mod simulate;
 mod strip;
+mod support;
 mod traffic_distribution;
 mod values;
 mod variables;
 mod version;
 mod view;
 
-use std::fmt;
 use std::process::ExitCode;
 
 use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-#[cfg(unix)]
-use tokio::signal::unix::{Signal as Interrupt, Signal as Terminate, SignalKind, signal};
-#[cfg(windows)]
-use tokio::signal::windows::{CtrlBreak as Terminate, CtrlC as Interrupt, ctrl_break, ctrl_c};
 
+use self::support::{Failure, plugin};
 use self::variables::with_variable;
-use crate::warning::warn;
 use zonewise_core::words;
 
 /// Keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods.
@@ -112,60 +107,6 @@ enum Command {
     Certs(certs::CertsCommand),
     Completions(completions::CompletionsArgs),
     Version(version::VersionArgs),
-}
-
-/// The error and the exit status of a command.
-///
-/// Only the outermost error is printed, so its message must include what the user needs of its causes.
-#[derive(Debug)]
-enum Failure {
-    /// The command could not run: exit status 2. This is what `?` makes of any error.
-    Usage(anyhow::Error),
-    /// The command ran and found a failure: exit status 1.
-    Failed(anyhow::Error),
-}
-
-impl Failure {
-    fn usage(message: impl Into<String>) -> Self {
-        Self::Usage(anyhow::Error::msg(message.into()))
-    }
-
-    fn failed(message: impl Into<String>) -> Self {
-        Self::Failed(anyhow::Error::msg(message.into()))
-    }
-}
-
-impl<E: Into<anyhow::Error>> From<E> for Failure {
-    fn from(error: E) -> Self {
-        Self::Usage(error.into())
-    }
-}
-
-impl fmt::Display for Failure {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self::Usage(error) | Self::Failed(error)) = self;
-        write!(formatter, "{error}")
-    }
-}
-
-fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    let runtime = tokio::runtime::Runtime::new()?;
-    runtime.block_on(work)
-}
-
-/// A command that a user can paste into a shell.
-fn shell_line(words: &[&str]) -> String {
-    let quoter = shlex::Quoter::new().allow_nul(true);
-    quoter.join(words.iter().copied()).expect("NUL is allowed")
-}
-
-/// A reader such as `head` may close the pipe early.
-fn ignore_closed_pipe(error: std::io::Error) -> Result<(), Failure> {
-    if error.kind() == std::io::ErrorKind::BrokenPipe {
-        Ok(())
-    } else {
-        Err(error.into())
-    }
 }
 
 /// Builds the command line. Each flag of `serve` has an environment variable.
@@ -237,37 +178,6 @@ pub fn main() -> ExitCode {
     match failure {
         Failure::Usage(_) => ExitCode::from(2),
         Failure::Failed(_) => ExitCode::FAILURE,
-    }
-}
-
-/// The stop signals: Ctrl-C and SIGTERM. Windows uses Ctrl-Break instead of SIGTERM.
-struct Signals {
-    terminate: Terminate,
-    interrupt: Interrupt,
-}
-
-impl Signals {
-    #[cfg(windows)]
-    fn new() -> std::io::Result<Self> {
-        Ok(Self {
-            terminate: ctrl_break()?,
-            interrupt: ctrl_c()?,
-        })
-    }
-
-    #[cfg(unix)]
-    fn new() -> std::io::Result<Self> {
-        Ok(Self {
-            terminate: signal(SignalKind::terminate())?,
-            interrupt: signal(SignalKind::interrupt())?,
-        })
-    }
-
-    async fn next(&mut self) {
-        tokio::select! {
-            _ = self.terminate.recv() => {}
-            _ = self.interrupt.recv() => {}
-        }
     }
 }
 

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::controller::ControllerArgs;
-use super::{Failure, values};
+use super::support::Failure;
+use super::values;
 use zonewise_client::certs;
 use zonewise_server::config::{CertificateFiles, CertificateRules, CertificateSource, ClientCa};
 

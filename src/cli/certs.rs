@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use clap::error::ErrorKind;
 
+use super::support::Failure;
+use super::values;
 use super::variables::with_variable;
-use super::{Failure, values};
 use zonewise_client::certs;
 
 /// Generate certificates
@@ -73,7 +74,7 @@ pub(super) fn run(command: &CertsCommand) -> Result<(), Failure> {
         paths.push(path.display().to_string());
     }
     // Printing comes last, so that its failure can't leave a new CA beside an old certificate.
-    writeln!(std::io::stdout(), "{}", paths.join("\n")).or_else(super::ignore_closed_pipe)
+    writeln!(std::io::stdout(), "{}", paths.join("\n")).or_else(super::support::ignore_closed_pipe)
 }
 
 /// Writes a temporary file and renames it, so a server never reads a partial file.

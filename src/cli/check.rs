@@ -11,7 +11,8 @@ use super::given::is_given;
 use super::installed::Discovery;
 use super::render::{self, Cell, Column, Indent, Output, Table};
 use super::repeat::Invocation;
-use super::{Failure, values};
+use super::support::Failure;
+use super::values;
 use crate::check::connections::TestPod;
 use crate::check::report::{
     CheckReport, Line, NamedFinding, Outage, Status, failed_names, failures, inconclusive_lines,
@@ -75,7 +76,7 @@ pub(super) struct CheckArgs {
 }
 
 pub(super) fn run(args: &CheckArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
-    let mut checks = super::block_on(run_checks(args))?;
+    let mut checks = super::support::block_on(run_checks(args))?;
     if let Output::Table = args.output {
         checks.retain(|(_, finding)| finding.outage != Some(Outage::Reported));
     }
@@ -91,7 +92,7 @@ pub(super) fn run(args: &CheckArgs, matches: &clap::ArgMatches) -> Result<(), Fa
         Output::Table => table(&report, &recommend, &mut anstream::stdout().lock()),
         Output::Json => render::json(&report),
     };
-    printed.or_else(super::ignore_closed_pipe)?;
+    printed.or_else(super::support::ignore_closed_pipe)?;
     if !failed.is_empty() {
         let count = words::count(failed.len(), "check");
         let lines = failed.join("\n  ");

@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 
-use super::Failure;
+use super::support::Failure;
 
 /// Print a shell's completion script
 #[derive(Debug, clap::Args)]
@@ -21,5 +21,5 @@ pub(super) fn run(args: &CompletionsArgs) -> Result<(), Failure> {
     clap_complete::generate(args.shell, &mut super::command(), "zonewise", &mut script);
     std::io::stdout()
         .write_all(&script)
-        .or_else(super::ignore_closed_pipe)
+        .or_else(super::support::ignore_closed_pipe)
 }

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::given::{is_given, is_running};
-use super::{Failure, values, warn};
+use super::support::{Failure, warn};
+use super::values;
 use zonewise_client::api::{self, ApiError};
 pub(super) use zonewise_client::connect::ApiConnection;
 use zonewise_client::connect::{Selection, advice_for};

@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use super::connect::ClusterArgs;
 use super::replicas::ReplicaArgs;
-use super::{Failure, Signals};
+use super::support::{Failure, Signals};
 use crate::replicas::{Installation, ReplicaError, ReplicaPod};
 use zonewise_client::status_api::summary::ReplicaIdentity;
 use zonewise_server::status::response::HttpError;
@@ -46,7 +46,7 @@ pub(super) struct DashboardArgs {
 }
 
 pub(super) fn run(args: &DashboardArgs) -> Result<(), Failure> {
-    super::block_on(serve(args))
+    super::support::block_on(serve(args))
 }
 
 async fn serve(args: &DashboardArgs) -> Result<(), Failure> {
@@ -66,7 +66,7 @@ async fn serve(args: &DashboardArgs) -> Result<(), Failure> {
     let mut signals = Signals::new()?;
     tokio::spawn(axum::serve(listener, router).into_future());
 
-    writeln!(io::stdout(), "{url}").or_else(super::ignore_closed_pipe)?;
+    writeln!(io::stdout(), "{url}").or_else(super::support::ignore_closed_pipe)?;
     if !args.no_open && open::that_detached(&url).is_err() {
         anstream::eprintln!("Can't start a browser. Open this address yourself.");
     }

@@ -22,7 +22,8 @@ use self::by_cpu::ByCpu;
 use self::rescue::Rescue;
 use self::server::DemoServer;
 use super::files::{self, FileArgs};
-use super::{Failure, render};
+use super::render;
+use super::support::Failure;
 use crate::survey::Surveyor;
 use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
 use zonewise_core::decide::Verdict;
@@ -63,10 +64,10 @@ pub(super) struct DemoArgs {
 
 pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     if args.files.is_empty() {
-        return super::block_on(play_sample(args));
+        return super::support::block_on(play_sample(args));
     }
     let input = args.files.read(None)?;
-    super::block_on(play_files(args, &input))
+    super::support::block_on(play_files(args, &input))
 }
 
 /// zonewise runs in the sample cluster, so the page shows the webhook's own cache.
@@ -99,7 +100,7 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
         writeln!(out)?;
         recommendation::show(out, &before)
     };
-    print(&mut anstream::stdout()).or_else(super::ignore_closed_pipe)?;
+    print(&mut anstream::stdout()).or_else(super::support::ignore_closed_pipe)?;
     if args.once {
         return Ok(());
     }
@@ -137,7 +138,7 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
         render::wrapped(out, render::PLAIN, text)?;
         show_proof(out, objects.slices.len(), &demo)
     };
-    print(&mut anstream::stdout()).or_else(super::ignore_closed_pipe)?;
+    print(&mut anstream::stdout()).or_else(super::support::ignore_closed_pipe)?;
     if args.once {
         return Ok(());
     }

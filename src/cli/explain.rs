@@ -26,9 +26,10 @@ use super::price::PriceArgs;
 use super::prometheus::PrometheusArgs;
 use super::repeat::Invocation;
 use super::replicas::ReplicaArgs;
+use super::support::{Failure, warn};
 use super::view::data_plane::Interest;
 use super::view::{Origin, Request, View};
-use super::{Failure, invalid, render, selection, values, warn};
+use super::{invalid, render, selection, values};
 use crate::check::data_plane::Detection;
 use crate::survey::metrics::Purpose;
 use zonewise_client::api::PAGE_TIMEOUT;
@@ -234,9 +235,9 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     }
     args.services.selection.check_no_file()?;
     if args.live {
-        super::block_on(live::explain(args))
+        super::support::block_on(live::explain(args))
     } else {
-        super::block_on(explain(args))
+        super::support::block_on(explain(args))
     }
 }
 
@@ -343,7 +344,7 @@ fn answer(
     } else {
         args.show_preview(&candidates, is_alone)
     };
-    printed.or_else(super::ignore_closed_pipe)?;
+    printed.or_else(super::support::ignore_closed_pipe)?;
     if !is_alone {
         return args.show(survey, filter, if_empty, basis);
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use jiff::Timestamp;
 
-use super::Failure;
+use super::support::Failure;
 use zonewise_core::cluster::store::Writer;
 use zonewise_core::files::{FolderRules, Input, Retention, Skipped, Warning};
 use zonewise_core::words::printable;
@@ -141,6 +141,6 @@ fn split_at_commas(path: &Path) -> Vec<PathBuf> {
 /// Prints one line for each kind of problem on standard error.
 pub(super) fn warn(warnings: &[Warning]) {
     for sentence in Warning::sentences(warnings) {
-        super::warn(&sentence);
+        super::support::warn(&sentence);
     }
 }

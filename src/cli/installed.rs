@@ -221,7 +221,7 @@ impl<A: Args> Discovery<A> {
         match scopes {
             Ok(scopes) => scopes,
             Err(why) => {
-                super::warn(&format!(
+                super::support::warn(&format!(
                     "the webhook's selectors are unknown, so zonewise assumes that they select every slice: {why}"
                 ));
                 Vec::new()
@@ -239,11 +239,11 @@ impl<A: Args> Discovery<A> {
 
     /// Fails with the `consequence` if the API server failed to answer. `strip` and `isolate` are for emergencies, so they
     /// first do what they can.
-    pub(super) fn check_read(&self, consequence: &str) -> Result<(), super::Failure> {
+    pub(super) fn check_read(&self, consequence: &str) -> Result<(), super::support::Failure> {
         if !self.has_failed_read {
             return Ok(());
         }
-        Err(super::Failure::usage(format!(
+        Err(super::support::Failure::usage(format!(
             "the installation can't be read, so {consequence}; run the command again"
         )))
     }
@@ -256,7 +256,7 @@ impl<A: Args> Discovery<A> {
     /// A user who names a namespace expects an installation there.
     pub(super) fn warn_if_absent(&self, namespace: &str) {
         if self.is_absent() && is_given("zonewise_namespace") {
-            super::warn(&format!(
+            super::support::warn(&format!(
                 "zonewise is not installed in namespace {namespace}, so this command uses its own settings"
             ));
         }
@@ -268,7 +268,7 @@ impl<A: Args> Discovery<A> {
             anstream::eprintln!("Settings from {}.", words::printable(&installed.origin));
         }
         if let Some(problem) = &self.problem {
-            super::warn(problem);
+            super::support::warn(problem);
         }
     }
 }

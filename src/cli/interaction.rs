@@ -4,7 +4,7 @@ use std::io::IsTerminal as _;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::Failure;
+use super::support::Failure;
 
 /// Fails if [`confirm`] can't ask. `dry_run_shows` completes "--dry-run to see".
 pub(super) fn require_terminal(dry_run_shows: &str) -> Result<(), Failure> {

@@ -19,7 +19,8 @@ use super::given::is_given;
 use super::installed::Discovery;
 use super::render::{self, Output};
 use super::replicas::ReplicaArgs;
-use super::{Failure, ignore_closed_pipe, interaction, values, warn};
+use super::support::{Failure, ignore_closed_pipe, warn};
+use super::{interaction, values};
 use crate::check::data_plane::Detection;
 use crate::isolate::annotation::Annotation;
 use crate::isolate::change::Change;
@@ -97,12 +98,12 @@ pub(super) fn run(args: &IsolateArgs) -> Result<(), Failure> {
         if args.writes() {
             return Err(Failure::usage("files allow only a preview: pass --dry-run"));
         }
-        return super::block_on(preview_files(args));
+        return super::support::block_on(preview_files(args));
     }
     if args.writes() && !args.yes {
         interaction::require_terminal("what would happen")?;
     }
-    super::block_on(isolate(args))
+    super::support::block_on(isolate(args))
 }
 
 /// Shows the isolations in the files, or previews the change on them.

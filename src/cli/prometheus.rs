@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use hyper::header::{AUTHORIZATION, COOKIE, PROXY_AUTHORIZATION};
 
-use super::{Failure, values};
+use super::support::Failure;
+use super::values;
 use zonewise_client::connect::Login;
 use zonewise_client::prometheus::Prometheus;
 use zonewise_client::prometheus::access::{self, Access, Authorization};

@@ -18,9 +18,10 @@ use super::prometheus::PrometheusArgs;
 use super::repeat::Invocation;
 use super::replicas::ReplicaArgs;
 use super::selection::{self, SelectionArgs};
+use super::support::{Failure, ignore_closed_pipe, warn};
 use super::view::input::InputReport;
 use super::view::{Request, View};
-use super::{Failure, ignore_closed_pipe, render, values, warn};
+use super::{render, values};
 use crate::survey::metrics::Purpose;
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::files::Retention;
@@ -149,7 +150,7 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
     args.selection.add_names(names);
     args.selection.check_no_file()?;
     args.selection.default_to_all_namespaces();
-    let answer = super::block_on(answer(&args, invocation))?;
+    let answer = super::support::block_on(answer(&args, invocation))?;
 
     if args.output.is_for_applying() {
         // Standard output is the file, so the caveats go to standard error.

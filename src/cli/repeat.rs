@@ -5,7 +5,7 @@ use std::path::Path;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
 
-use crate::cli::{plugin, shell_line};
+use super::support::{plugin, shell_line};
 use zonewise_core::words::printable;
 
 /// A printed command has its own values for these, or none.

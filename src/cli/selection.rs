@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use clap::builder::BoolishValueParser;
 
-use super::Failure;
+use super::support::Failure;
 use zonewise_core::cluster::selector::{Selector, is_label};
 use zonewise_core::report::Filter;
 use zonewise_core::words;

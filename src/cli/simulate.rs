@@ -14,7 +14,8 @@ use self::demand::DemandArgs;
 use super::controller::SettlingArgs;
 use super::decisions::PlanArgs;
 use super::render::{self, BOLD, Column, Output, Table};
-use super::{Failure, values};
+use super::support::Failure;
+use super::values;
 use zonewise_core::files::decode;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::words;
@@ -174,7 +175,7 @@ pub(super) fn run(args: &SimulateArgs) -> Result<(), Failure> {
         Output::Table => table(&mut anstream::stdout().lock(), &report),
         Output::Json => render::json(&report),
     };
-    printed.or_else(super::ignore_closed_pipe)
+    printed.or_else(super::support::ignore_closed_pipe)
 }
 
 /// Checks that `--svg` and `--write-trace` name different files. Neither may be `-`, because the results go to standard

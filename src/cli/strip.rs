@@ -15,7 +15,8 @@ use super::connect::ClusterArgs;
 use super::decisions::{DecisionArgs, OptInArgs};
 use super::installed::Discovery;
 use super::replicas::ReplicaArgs;
-use super::{Failure, Signals, interaction, values, warn};
+use super::support::{Failure, Signals, warn};
+use super::{interaction, values};
 use crate::replicas::installed::ScopesError;
 use crate::strip::candidate::Candidate;
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptIns};
@@ -108,7 +109,7 @@ pub(super) fn run(args: &StripArgs, matches: &clap::ArgMatches) -> Result<(), Fa
     if !args.dry_run && !args.yes {
         interaction::require_terminal("what would be stripped")?;
     }
-    super::block_on(strip(args, true))
+    super::support::block_on(strip(args, true))
 }
 
 /// The cleanup Job has all settings as flags, so it does not set `reads_installation`.
@@ -316,7 +317,7 @@ fn connection_suffix(args: &StripArgs) -> String {
 }
 
 fn print(text: &str) -> Result<(), Failure> {
-    writeln!(std::io::stdout(), "{text}").or_else(super::ignore_closed_pipe)
+    writeln!(std::io::stdout(), "{text}").or_else(super::support::ignore_closed_pipe)
 }
 
 /// Fails if a dry run shows that hints would be restored at once. With `--dry-run`, that is only a warning.

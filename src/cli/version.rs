@@ -4,10 +4,10 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use super::Failure;
 use super::connect::ClusterArgs;
 use super::render::{self, Column, Output, Table};
 use super::replicas::ReplicaArgs;
+use super::support::Failure;
 use crate::image::image_tag;
 use zonewise_core::VERSION;
 
@@ -75,13 +75,13 @@ pub(super) fn run(args: &VersionArgs) -> Result<(), Failure> {
     let queried = if args.client {
         Ok(())
     } else {
-        super::block_on(report.query(args))
+        super::support::block_on(report.query(args))
     };
     let printed = match args.output {
         Output::Table => report.table(&mut anstream::stdout().lock()),
         Output::Json => render::json(&report),
     };
-    printed.or_else(super::ignore_closed_pipe)?;
+    printed.or_else(super::support::ignore_closed_pipe)?;
     // The client's version is printed even if the API server does not answer.
     queried
 }

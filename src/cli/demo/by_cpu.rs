@@ -12,7 +12,8 @@ use serde_json::Value;
 
 use super::comparison::is_as_planned;
 use super::server::DemoServer;
-use crate::cli::{Failure, render};
+use crate::cli::render;
+use crate::cli::support::Failure;
 use zonewise_core::cluster::store::StoreRules;
 use zonewise_core::files::{Input, Objects};
 use zonewise_core::report::{CapacityReport, Filter, Report};

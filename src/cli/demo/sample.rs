@@ -5,7 +5,7 @@ use std::path::Path;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::cli::Failure;
+use crate::cli::support::Failure;
 use zonewise_core::cluster::split;
 use zonewise_core::cluster::store::{ClusterOptions, Writer};
 use zonewise_core::cluster::weights::StoredWeights;

@@ -14,7 +14,7 @@ use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use serde_json::{Value, json};
 
-use crate::cli::{Failure, Signals, ignore_closed_pipe, shell_line};
+use crate::cli::support::{Failure, Signals, ignore_closed_pipe, shell_line};
 use zonewise_client::certs;
 use zonewise_client::certs::serving::{self, ServingCertificate};
 use zonewise_core::cluster::store::Writer;

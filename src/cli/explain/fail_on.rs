@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::rewrites::ClusterRewrites;
 use crate::cli::invalid::Mistake;
+use crate::cli::render;
+use crate::cli::support::{Failure, warn};
 use crate::cli::view::bytes::ByteStatus;
 use crate::cli::view::input::InputReport;
-use crate::cli::{Failure, render, warn};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
 use zonewise_core::internal::{FullRow, NetPreview, NetReports, NoForecast, uneven_services};

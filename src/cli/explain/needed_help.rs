@@ -1,6 +1,6 @@
 //! What `explain --live` says about the Services that needed a spread in the last day.
 
-use crate::cli::Failure;
+use crate::cli::support::Failure;
 use zonewise_client::status_api::load::{LoadState, LoadSummary, NeededHelp};
 use zonewise_core::words;
 

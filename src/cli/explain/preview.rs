@@ -104,7 +104,7 @@ impl ExplainArgs {
         }
         if !self.is_text() {
             for warning in &warnings {
-                crate::cli::warn(warning);
+                crate::cli::support::warn(warning);
             }
             return Ok(());
         }

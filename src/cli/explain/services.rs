@@ -7,8 +7,9 @@ use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use strum::VariantNames as _;
 
 use crate::cli::selection::{SelectionArgs, exists, no_match_message};
+use crate::cli::support::Failure;
+use crate::cli::values;
 use crate::cli::view::input::InputReport;
-use crate::cli::{Failure, values};
 use zonewise_core::report::{Filter, ServiceRow, Sort};
 
 #[derive(Debug, clap::Args)]

@@ -7,7 +7,8 @@ use anyhow::{anyhow, bail};
 use indicatif::ProgressBar;
 use kube::Client;
 
-use crate::cli::{Failure, Signals, interaction};
+use crate::cli::interaction;
+use crate::cli::support::{Failure, Signals};
 use crate::isolate::preview::{ClusterCopy, Preview};
 use zonewise_client::duration::HumanDuration;
 use zonewise_core::cluster::store::Resource;

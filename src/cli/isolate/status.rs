@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::json;
 
 use crate::cli::render::{self, Output};
-use crate::cli::{Failure, ignore_closed_pipe, warn};
+use crate::cli::support::{Failure, ignore_closed_pipe, warn};
 use zonewise_core::cluster::isolation::Isolation;
 use zonewise_core::report::{IsolatedZoneReport, SCHEMA_VERSION};
 use zonewise_core::words;

@@ -13,7 +13,8 @@ use std::io::{self, Write};
 use serde_json::{Value, json};
 
 use super::{Answer, caveats};
-use crate::cli::{render, warn};
+use crate::cli::render;
+use crate::cli::support::warn;
 use zonewise_core::cluster::split;
 use zonewise_core::internal::ServiceSettings;
 

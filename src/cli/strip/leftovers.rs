@@ -55,5 +55,5 @@ fn command(scope: &Selection, ignored_managers: &[String]) -> String {
         words.extend(["--ignored-slice-managers", &managers]);
     }
     words.extend(scope.names.iter().map(String::as_str));
-    crate::cli::shell_line(&words)
+    crate::cli::support::shell_line(&words)
 }

@@ -8,7 +8,8 @@ use serde::Serialize;
 
 use crate::cli::connect::{ApiConnection, ClusterArgs};
 use crate::cli::prometheus::{PrometheusArgs, Sources};
-use crate::cli::{Failure, render, warn};
+use crate::cli::render;
+use crate::cli::support::{Failure, warn};
 use zonewise_client::pricing::{self, price_for};
 use zonewise_client::prometheus::traffic::Reading;
 use zonewise_client::samples::source::{Cause, SourceError};

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::refusals::Refusals;
-use crate::cli::Failure;
+use crate::cli::support::Failure;
 use zonewise_core::files::{Input, Problem, Warning};
 use zonewise_core::internal::Survey;
 use zonewise_core::planner::reason::ReasonName;
@@ -58,7 +58,7 @@ impl InputReport {
             return None;
         }
         for warning in &warnings {
-            crate::cli::warn(warning);
+            crate::cli::support::warn(warning);
         }
         Some(Self {
             complete: !refusals.lacks_namespace,

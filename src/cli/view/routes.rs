@@ -46,7 +46,7 @@ pub(super) async fn read(
 
 fn warn(plural: &str, error: &ApiError) {
     if !error.is_refusal() && !matches!(error, ApiError::NotFound(_)) {
-        crate::cli::warn(&format!(
+        crate::cli::support::warn(&format!(
             "the gains of the routes' backends may be too high, because listing {plural} failed: {error}"
         ));
     }

@@ -6,13 +6,13 @@ use clap::Command;
 use clap::builder::{Resettable, StyledStr};
 
 /// Whether the program's file has the name of a kubectl plugin.
-pub(super) fn is_plugin() -> bool {
+pub(in crate::cli) fn is_plugin() -> bool {
     let program = PathBuf::from(std::env::args_os().next().unwrap_or_default());
     program.file_stem() == Some("kubectl-zonewise".as_ref())
 }
 
 /// Renames the command in usage and help if the program runs as a plugin.
-pub(super) fn as_invoked(command: Command) -> Command {
+pub(in crate::cli) fn as_invoked(command: Command) -> Command {
     if !is_plugin() {
         return command;
     }
