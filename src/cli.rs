@@ -20,33 +20,21 @@ mod certificates;
 mod certs;
 mod check;
 mod completions;
-mod connect;
-mod controller;
 mod dashboard;
-mod decisions;
 mod demo;
 mod explain;
-mod files;
-mod given;
+mod flags;
 mod help;
 mod installed;
 mod interaction;
 mod invalid;
 mod isolate;
-mod price;
-mod prometheus;
 mod recommend;
 mod render;
-mod repeat;
-mod replicas;
-mod selection;
 mod serve;
 mod simulate;
 mod strip;
 mod support;
-mod traffic_distribution;
-mod values;
-mod variables;
 mod version;
 mod view;
 
@@ -54,8 +42,9 @@ use std::process::ExitCode;
 
 use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use self::flags::variables::with_variable;
+use self::flags::{decisions, given};
 use self::support::{Failure, plugin};
-use self::variables::with_variable;
 use zonewise_core::words;
 
 /// Keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods.

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use clap::error::ErrorKind;
 
+use super::flags::values;
+use super::flags::variables::with_variable;
 use super::support::Failure;
-use super::values;
-use super::variables::with_variable;
 use zonewise_client::certs;
 
 /// Generate certificates

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use kube::Client;
 
-use super::connect::ClusterArgs;
-use super::decisions::DecisionArgs;
-use super::given::is_given;
+use super::flags::connect::ClusterArgs;
+use super::flags::decisions::DecisionArgs;
+use super::flags::given::is_given;
+use super::flags::repeat::Invocation;
+use super::flags::values;
 use super::installed::Discovery;
 use super::render::{self, Cell, Column, Indent, Output, Table};
-use super::repeat::Invocation;
 use super::support::Failure;
-use super::values;
 use crate::check::connections::TestPod;
 use crate::check::report::{
     CheckReport, Line, NamedFinding, Outage, Status, failed_names, failures, inconclusive_lines,

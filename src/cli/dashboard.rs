@@ -11,8 +11,8 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use serde::Deserialize;
 
-use super::connect::ClusterArgs;
-use super::replicas::ReplicaArgs;
+use super::flags::connect::ClusterArgs;
+use super::flags::replicas::ReplicaArgs;
 use super::support::{Failure, Signals};
 use crate::replicas::{Installation, ReplicaError, ReplicaPod};
 use zonewise_client::status_api::summary::ReplicaIdentity;

@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use self::by_cpu::ByCpu;
 use self::rescue::Rescue;
 use self::server::DemoServer;
-use super::files::{self, FileArgs};
+use super::flags::files::{self, FileArgs};
 use super::render;
 use super::support::Failure;
 use crate::survey::Surveyor;

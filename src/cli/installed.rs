@@ -3,9 +3,9 @@
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 
-use super::decisions::DecisionArgs;
-use super::given::is_given;
-use super::traffic_distribution;
+use super::flags::decisions::DecisionArgs;
+use super::flags::given::is_given;
+use super::flags::traffic_distribution;
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::store::ClusterOptions;

@@ -11,17 +11,18 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::connect::ClusterArgs;
-use super::files::FileArgs;
-use super::price::PriceArgs;
-use super::prometheus::PrometheusArgs;
-use super::repeat::Invocation;
-use super::replicas::ReplicaArgs;
-use super::selection::{self, SelectionArgs};
+use super::flags::connect::ClusterArgs;
+use super::flags::files::FileArgs;
+use super::flags::price::PriceArgs;
+use super::flags::prometheus::PrometheusArgs;
+use super::flags::repeat::Invocation;
+use super::flags::replicas::ReplicaArgs;
+use super::flags::selection::{self, SelectionArgs};
+use super::flags::values;
+use super::render;
 use super::support::{Failure, ignore_closed_pipe, warn};
 use super::view::input::InputReport;
 use super::view::{Request, View};
-use super::{render, values};
 use crate::survey::metrics::Purpose;
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::files::Retention;

@@ -11,11 +11,11 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
 use self::demand::DemandArgs;
-use super::controller::SettlingArgs;
-use super::decisions::PlanArgs;
+use super::flags::controller::SettlingArgs;
+use super::flags::decisions::PlanArgs;
+use super::flags::values;
 use super::render::{self, BOLD, Column, Output, Table};
 use super::support::Failure;
-use super::values;
 use zonewise_core::files::decode;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::words;

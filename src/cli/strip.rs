@@ -11,12 +11,13 @@ use std::io::Write as _;
 use kube::Client;
 
 use self::run::StripRun;
-use super::connect::ClusterArgs;
-use super::decisions::{DecisionArgs, OptInArgs};
+use super::flags::connect::ClusterArgs;
+use super::flags::decisions::{DecisionArgs, OptInArgs};
+use super::flags::replicas::ReplicaArgs;
+use super::flags::values;
 use super::installed::Discovery;
-use super::replicas::ReplicaArgs;
+use super::interaction;
 use super::support::{Failure, Signals, warn};
-use super::{interaction, values};
 use crate::replicas::installed::ScopesError;
 use crate::strip::candidate::Candidate;
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptIns};

@@ -4,9 +4,9 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use super::connect::ClusterArgs;
+use super::flags::connect::ClusterArgs;
+use super::flags::replicas::ReplicaArgs;
 use super::render::{self, Column, Output, Table};
-use super::replicas::ReplicaArgs;
 use super::support::Failure;
 use crate::image::image_tag;
 use zonewise_core::VERSION;

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use jiff::Timestamp;
 
-use crate::cli::decisions::DecisionArgs;
+use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::{recommend, render};
 use crate::survey::Surveyor;
 use zonewise_core::cluster::store::Writer;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use strum::VariantNames as _;
 
-use crate::cli::selection::{SelectionArgs, exists, no_match_message};
+use crate::cli::flags::selection::{SelectionArgs, exists, no_match_message};
+use crate::cli::flags::values;
 use crate::cli::support::Failure;
-use crate::cli::values;
 use crate::cli::view::input::InputReport;
 use zonewise_core::report::{Filter, ServiceRow, Sort};
 

@@ -1,8 +1,8 @@
 //! The flags of `serve` that decide what an isolation does. They come from the installation where possible.
 
 use crate::check::data_plane::Detection;
-use crate::cli::decisions::DecisionArgs;
-use crate::cli::values;
+use crate::cli::flags::decisions::DecisionArgs;
+use crate::cli::flags::values;
 use crate::isolate::preview::ClusterCopy;
 use crate::survey::Surveyor;
 use zonewise_core::cluster::store::{ClusterOptions, Writer};

@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use std::path::{self, Path};
 
 use super::{Answer, caveats};
+use crate::cli::flags::repeat::is_repeatable;
 use crate::cli::render;
-use crate::cli::repeat::is_repeatable;
 use crate::cli::support::{shell_line, warn};
 use zonewise_core::internal::ChangeCommands;
 

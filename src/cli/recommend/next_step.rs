@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use super::{Answer, caveats};
+use crate::cli::flags::repeat::unused_file;
 use crate::cli::render;
-use crate::cli::repeat::unused_file;
 use zonewise_client::docs::doc_link;
 use zonewise_core::internal::{Action, Health, WhyNoAction};
 use zonewise_core::words;

@@ -5,9 +5,9 @@ use std::io::{self, Write};
 use clap::builder::RangedU64ValueParser;
 use serde::Serialize;
 
+use crate::cli::flags::values;
 use crate::cli::render::{self, Output};
 use crate::cli::support::{Failure, ignore_closed_pipe};
-use crate::cli::values;
 use zonewise_core::cluster::cpu_annotations::CpuTarget;
 use zonewise_core::words;
 use zonewise_simulator::ReplayConfig;

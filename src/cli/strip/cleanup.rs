@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::{StripArgs, print, strip};
+use crate::cli::flags::values;
 use crate::cli::support::{Failure, Signals, block_on};
-use crate::cli::values;
 use crate::strip::helm_hook;
 use crate::strip::switch_off::switch_off;
 use zonewise_client::api::ApiError;

@@ -7,8 +7,8 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use super::StripArgs;
+use crate::cli::flags::variables::variable_name;
 use crate::cli::support::{Failure, warn};
-use crate::cli::variables::variable_name;
 
 /// The flags that select the cluster or limit the writes.
 const LIMITING_FLAGS: [&str; 5] = ["dry-run", "kubeconfig", "context", "namespace", "selector"];

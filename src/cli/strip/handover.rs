@@ -6,7 +6,7 @@ use kube::Client;
 
 use super::{StripArgs, connection_suffix};
 use crate::check::data_plane::Detection;
-use crate::cli::decisions::DecisionArgs;
+use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::support::warn;
 use crate::strip::opt_ins::OptIns;
 use crate::strip::selection::{Selection, StripPlan};

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::cli::connect::{ApiConnection, ClusterArgs};
-use crate::cli::prometheus::{PrometheusArgs, Sources};
+use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
+use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
 use crate::cli::render;
 use crate::cli::support::{Failure, warn};
 use zonewise_client::pricing::{self, price_for};

@@ -37,7 +37,7 @@ impl InputReport {
         let mut warnings = input.warnings.clone();
         warnings.retain(|warning| warning.service().is_none_or(is_selected));
         warnings.retain(|warning| !survey.repeats(warning));
-        crate::cli::files::warn(&warnings);
+        crate::cli::flags::files::warn(&warnings);
         Self {
             complete: !warnings.iter().any(|warning| warning.problem.is_gap()),
             warnings: Warning::sentences(&warnings),

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::Request;
 use super::refusals::Refusals;
 use crate::check::versions::{Version, kubelet};
-use crate::cli::connect::{ApiConnection, list_failure};
+use crate::cli::flags::connect::{ApiConnection, list_failure};
 use crate::cli::invalid;
 use crate::cli::support::Failure;
 use zonewise_client::api::loader::{Listed, load};

@@ -9,14 +9,14 @@ use clap::parser::ValueSource;
 static COMMAND: OnceLock<(String, ArgMatches)> = OnceLock::new();
 
 /// `main` calls this with the parsed command line.
-pub(super) fn remember(matches: &ArgMatches) {
+pub(in crate::cli) fn remember(matches: &ArgMatches) {
     if let Some((name, arguments)) = matches.subcommand() {
         COMMAND.get_or_init(|| (name.to_owned(), arguments.clone()));
     }
 }
 
 /// Whether the user has set the argument `id` of the running subcommand, by a flag or a variable.
-pub(super) fn is_given(id: &str) -> bool {
+pub(in crate::cli) fn is_given(id: &str) -> bool {
     let Some((_, arguments)) = COMMAND.get() else {
         return false;
     };
@@ -29,6 +29,6 @@ pub(super) fn is_given(id: &str) -> bool {
 }
 
 /// Whether the user has run this subcommand.
-pub(super) fn is_running(subcommand: &str) -> bool {
+pub(in crate::cli) fn is_running(subcommand: &str) -> bool {
     COMMAND.get().is_some_and(|(name, _)| name == subcommand)
 }

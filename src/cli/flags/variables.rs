@@ -1,11 +1,11 @@
 //! The environment variables of flags.
 
-pub(super) fn variable_name(flag: &str) -> String {
+pub(in crate::cli) fn variable_name(flag: &str) -> String {
     format!("ZONEWISE_{}", flag.replace('-', "_").to_uppercase())
 }
 
 /// Gives a visible `--some-flag` the variable `ZONEWISE_SOME_FLAG`. If that is not set, the variable of an alias applies.
-pub(super) fn with_variable(arg: clap::Arg) -> clap::Arg {
+pub(in crate::cli) fn with_variable(arg: clap::Arg) -> clap::Arg {
     if arg.is_hide_set() {
         return arg;
     }

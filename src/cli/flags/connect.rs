@@ -4,16 +4,16 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::given::{is_given, is_running};
-use super::support::{Failure, warn};
 use super::values;
+use crate::cli::support::{Failure, warn};
 use zonewise_client::api::{self, ApiError};
-pub(super) use zonewise_client::connect::ApiConnection;
+pub(in crate::cli) use zonewise_client::connect::ApiConnection;
 use zonewise_client::connect::{Selection, advice_for};
 use zonewise_client::docs::doc_link;
 
 /// The flags of `serve`. Its own `--request-timeout` concerns the webhook's requests.
 #[derive(clap::Args)]
-pub(super) struct TargetArgs {
+pub(in crate::cli) struct TargetArgs {
     /// Kubeconfig of the cluster; defaults to KUBECONFIG, then ~/.kube/config, then the pod's service account
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
@@ -49,7 +49,7 @@ impl std::fmt::Debug for TargetArgs {
 
 impl TargetArgs {
     /// Connects for `serve`, whose tasks have their own time limits and retries.
-    pub(super) async fn connect(&self) -> Result<ApiConnection, Failure> {
+    pub(in crate::cli) async fn connect(&self) -> Result<ApiConnection, Failure> {
         let connection = self.open(Duration::ZERO).await?;
         if let Some(doubt) = &connection.doubt {
             tracing::warn!(target: "zonewise::cli::connect", problem = doubt, "using the pod's service account");
@@ -91,7 +91,7 @@ impl TargetArgs {
 
 /// The flags of all other commands.
 #[derive(Debug, clap::Args)]
-pub(super) struct ClusterArgs {
+pub(in crate::cli) struct ClusterArgs {
     #[command(flatten)]
     target: TargetArgs,
     /// How long one request to the API server may take, with its retries; 0 for no limit
@@ -112,7 +112,7 @@ fn request_timeout(text: &str) -> anyhow::Result<Duration> {
 }
 
 impl ClusterArgs {
-    pub(super) async fn connect(&self) -> Result<ApiConnection, Failure> {
+    pub(in crate::cli) async fn connect(&self) -> Result<ApiConnection, Failure> {
         let connection = self.open().await?;
         if let Some(doubt) = &connection.doubt {
             warn(doubt);
@@ -121,7 +121,7 @@ impl ClusterArgs {
     }
 
     /// Refuses a cluster that the user may not have meant.
-    pub(super) async fn connect_to_write(&self) -> Result<ApiConnection, Failure> {
+    pub(in crate::cli) async fn connect_to_write(&self) -> Result<ApiConnection, Failure> {
         let connection = self.open().await?;
         match &connection.doubt {
             Some(doubt) => Err(Failure::usage(format!(
@@ -137,18 +137,18 @@ impl ClusterArgs {
     }
 
     /// The value of `--kubeconfig`.
-    pub(super) fn kubeconfig(&self) -> Option<&Path> {
+    pub(in crate::cli) fn kubeconfig(&self) -> Option<&Path> {
         let file = self.target.kubeconfig.as_deref();
         file.filter(|it| !it.as_os_str().is_empty())
     }
 
     /// The flags that select the cluster, as in `--context and --as`. Their values may be secret.
-    pub(super) fn given_flags(&self) -> String {
+    pub(in crate::cli) fn given_flags(&self) -> String {
         self.target.given().join(" and ")
     }
 
     /// Warns that the printed kubectl commands lack these flags, so they may hit another cluster.
-    pub(super) fn warn_about_commands(&self) {
+    pub(in crate::cli) fn warn_about_commands(&self) {
         let flags = self.given_flags();
         if !flags.is_empty() {
             warn(&format!(
@@ -159,7 +159,11 @@ impl ClusterArgs {
 }
 
 /// Explains why a list request failed and what to do.
-pub(super) fn list_failure(connection: &ApiConnection, plural: &str, error: &ApiError) -> Failure {
+pub(in crate::cli) fn list_failure(
+    connection: &ApiConnection,
+    plural: &str,
+    error: &ApiError,
+) -> Failure {
     let server = &connection.server;
     let advice = advice_for(error);
     Failure::usage(match error {

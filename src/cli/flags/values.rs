@@ -15,13 +15,13 @@ use zonewise_core::planner::decimal;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::settings::{Mode, Validation, WeightsFrom};
 
-pub(super) struct NamedValue<T> {
+pub(in crate::cli) struct NamedValue<T> {
     name: &'static str,
     value: T,
     help: &'static str,
 }
 
-pub(super) const MODES: &[NamedValue<Mode>] = &[
+pub(in crate::cli) const MODES: &[NamedValue<Mode>] = &[
     NamedValue {
         name: "Active",
         value: Mode::Active,
@@ -39,7 +39,7 @@ pub(super) const MODES: &[NamedValue<Mode>] = &[
     },
 ];
 
-pub(super) const VALIDATIONS: &[NamedValue<Validation>] = &[
+pub(in crate::cli) const VALIDATIONS: &[NamedValue<Validation>] = &[
     NamedValue {
         name: "off",
         value: Validation::Off,
@@ -57,7 +57,7 @@ pub(super) const VALIDATIONS: &[NamedValue<Validation>] = &[
     },
 ];
 
-pub(super) const MEASURES: &[NamedValue<Measure>] = &[
+pub(in crate::cli) const MEASURES: &[NamedValue<Measure>] = &[
     NamedValue {
         name: "cpu",
         value: Measure::Cpu,
@@ -71,7 +71,9 @@ pub(super) const MEASURES: &[NamedValue<Measure>] = &[
 ];
 
 /// Parses one of `choices`. Case is ignored if the flag sets `ignore_case`.
-pub(super) fn one_of<T>(choices: &'static [NamedValue<T>]) -> impl TypedValueParser<Value = T>
+pub(in crate::cli) fn one_of<T>(
+    choices: &'static [NamedValue<T>],
+) -> impl TypedValueParser<Value = T>
 where
     T: Copy + Send + Sync + 'static,
 {
@@ -83,19 +85,19 @@ where
 }
 
 /// The value with this name, ignoring case.
-pub(super) fn named<T: Copy>(choices: &[NamedValue<T>], name: &str) -> Option<T> {
+pub(in crate::cli) fn named<T: Copy>(choices: &[NamedValue<T>], name: &str) -> Option<T> {
     let chosen = choices
         .iter()
         .find(|choice| choice.name.eq_ignore_ascii_case(name))?;
     Some(chosen.value)
 }
 
-pub(super) fn weights_from(text: &str) -> Result<WeightsFrom> {
+pub(in crate::cli) fn weights_from(text: &str) -> Result<WeightsFrom> {
     WeightsFrom::parse(text).context("expected load or capacity")
 }
 
 /// A duration such as `15s`, `5m` or `1h30m`. The limit of 100 years prevents overflow in clock arithmetic.
-pub(super) fn duration(text: &str) -> Result<Duration> {
+pub(in crate::cli) fn duration(text: &str) -> Result<Duration> {
     const MAX: Duration = Duration::from_hours(100 * 365 * 24);
     let parsed: jiff::SignedDuration = text
         .parse()
@@ -105,7 +107,7 @@ pub(super) fn duration(text: &str) -> Result<Duration> {
     Ok(duration)
 }
 
-pub(super) fn duration_in(text: &str, min: Duration, max: Duration) -> Result<Duration> {
+pub(in crate::cli) fn duration_in(text: &str, min: Duration, max: Duration) -> Result<Duration> {
     let duration = duration(text)?;
     ensure!(
         (min..=max).contains(&duration),
@@ -116,27 +118,27 @@ pub(super) fn duration_in(text: &str, min: Duration, max: Duration) -> Result<Du
     Ok(duration)
 }
 
-pub(super) fn delay(text: &str) -> Result<Duration> {
+pub(in crate::cli) fn delay(text: &str) -> Result<Duration> {
     duration_in(text, Duration::ZERO, Duration::from_mins(10))
 }
 
-pub(super) fn resync_period(text: &str) -> Result<Duration> {
+pub(in crate::cli) fn resync_period(text: &str) -> Result<Duration> {
     duration_in(text, Duration::from_secs(10), Duration::from_hours(24))
 }
 
-pub(super) fn isolation(text: &str) -> Result<Duration> {
+pub(in crate::cli) fn isolation(text: &str) -> Result<Duration> {
     duration_in(text, Duration::from_secs(1), Duration::from_hours(168))
 }
 
-pub(super) fn load_window(text: &str) -> Result<Duration> {
+pub(in crate::cli) fn load_window(text: &str) -> Result<Duration> {
     duration_in(text, Duration::from_secs(1), load_query::MAX_WINDOW)
 }
 
-pub(super) fn prometheus_interval(text: &str) -> Result<Duration> {
+pub(in crate::cli) fn prometheus_interval(text: &str) -> Result<Duration> {
     duration_in(text, Duration::from_secs(1), Duration::from_hours(24))
 }
 
-pub(super) fn idle_duration(text: &str) -> Result<Duration> {
+pub(in crate::cli) fn idle_duration(text: &str) -> Result<Duration> {
     let min = Duration::from_mins(2);
     let duration = duration(text)?;
     ensure!(
@@ -147,7 +149,7 @@ pub(super) fn idle_duration(text: &str) -> Result<Duration> {
 }
 
 /// A number of bytes such as `65536`, `64Ki` or `16Mi`.
-pub(super) fn bytes(text: &str) -> Result<usize> {
+pub(in crate::cli) fn bytes(text: &str) -> Result<usize> {
     let units = [("Ki", 1 << 10), ("Mi", 1 << 20), ("Gi", 1 << 30), ("", 1)];
     for (suffix, unit) in units {
         if let Some(count) = text.strip_suffix(suffix)
@@ -160,12 +162,12 @@ pub(super) fn bytes(text: &str) -> Result<usize> {
     bail!("{text:?} is not a number of bytes; write it like 65536, 64Ki or 16Mi")
 }
 
-pub(super) fn qps(text: &str) -> Result<f64> {
+pub(in crate::cli) fn qps(text: &str) -> Result<f64> {
     number(text, 0.001, 1e6)
 }
 
 /// A number from 0 to 1, such as `0.55` or `55%`.
-pub(super) fn fraction(text: &str) -> Result<f64> {
+pub(in crate::cli) fn fraction(text: &str) -> Result<f64> {
     // Only `tolerance` reads percentages, and only `number` reads more than six decimal places.
     match tolerance(text) {
         Ok(millionths) => Ok(f64::from(millionths) / 1e6),
@@ -183,12 +185,12 @@ fn number(text: &str, min: f64, max: f64) -> Result<f64> {
 }
 
 /// An integer from 1 to `max`.
-pub(super) fn up_to<T: TryFrom<u64>>(max: u64) -> RangedU64ValueParser<T> {
+pub(in crate::cli) fn up_to<T: TryFrom<u64>>(max: u64) -> RangedU64ValueParser<T> {
     RangedU64ValueParser::new().range(1..=max)
 }
 
 /// An inclusive range of pod counts, such as `2-14`.
-pub(super) fn pods(text: &str) -> Result<(usize, usize)> {
+pub(in crate::cli) fn pods(text: &str) -> Result<(usize, usize)> {
     const MAX: usize = 1000;
     if let Some((min, max)) = text.split_once('-')
         && let Ok(min) = min.parse()
@@ -202,7 +204,7 @@ pub(super) fn pods(text: &str) -> Result<(usize, usize)> {
     bail!("{text:?} is not MIN-MAX between 1 and {MAX}, as in 2-14")
 }
 
-pub(super) fn heuristic(text: &str) -> Result<Heuristic> {
+pub(in crate::cli) fn heuristic(text: &str) -> Result<Heuristic> {
     for heuristic in Heuristic::ALL {
         if heuristic.as_str().eq_ignore_ascii_case(text) {
             return Ok(heuristic);
@@ -213,9 +215,9 @@ pub(super) fn heuristic(text: &str) -> Result<Heuristic> {
 }
 
 /// For flags that accept the literal `None`. The alias keeps clap from treating the flag as optional.
-pub(super) type OptionalHeuristic = Option<Heuristic>;
+pub(in crate::cli) type OptionalHeuristic = Option<Heuristic>;
 
-pub(super) fn optional_heuristic(text: &str) -> Result<OptionalHeuristic> {
+pub(in crate::cli) fn optional_heuristic(text: &str) -> Result<OptionalHeuristic> {
     if text.eq_ignore_ascii_case("None") {
         return Ok(None);
     }
@@ -224,7 +226,7 @@ pub(super) fn optional_heuristic(text: &str) -> Result<OptionalHeuristic> {
 }
 
 /// An empty string means no label.
-pub(super) fn label_key(text: &str) -> Result<String> {
+pub(in crate::cli) fn label_key(text: &str) -> Result<String> {
     if text.is_empty() {
         return Ok(String::new());
     }
@@ -233,7 +235,7 @@ pub(super) fn label_key(text: &str) -> Result<String> {
 }
 
 /// An empty string means no label.
-pub(super) fn label_value(text: &str) -> Result<String> {
+pub(in crate::cli) fn label_value(text: &str) -> Result<String> {
     ensure!(
         text.is_empty() || selector::is_name(text),
         "{text:?} is not a label value; use at most 63 letters, digits, dashes, underscores and dots"
@@ -241,35 +243,35 @@ pub(super) fn label_value(text: &str) -> Result<String> {
     Ok(text.to_owned())
 }
 
-pub(super) fn node_selector(text: &str) -> Result<Selector> {
+pub(in crate::cli) fn node_selector(text: &str) -> Result<Selector> {
     Ok(Selector::parse(text)?)
 }
 
 /// A decimal between 0 and 1, in millionths.
-pub(super) fn tolerance(text: &str) -> Result<u32> {
+pub(in crate::cli) fn tolerance(text: &str) -> Result<u32> {
     let millionths = decimal::typed(text, 1).and_then(|millionths| millionths.try_into().ok());
     millionths.with_context(|| {
         format!("{text:?} is not a decimal between 0 and 1 with at most six decimal places, such as 0.05 or 5%")
     })
 }
 
-pub(super) fn threshold(text: &str) -> Result<Threshold> {
+pub(in crate::cli) fn threshold(text: &str) -> Result<Threshold> {
     Threshold::parse(text).with_context(|| format!("{text:?} is not a {}", Threshold::FORM))
 }
 
-pub(super) fn cpu_target(text: &str) -> Result<CpuTarget> {
+pub(in crate::cli) fn cpu_target(text: &str) -> Result<CpuTarget> {
     CpuTarget::parse(text).with_context(|| format!("{text:?} is not a {}", CpuTarget::FORM))
 }
 
 /// A [`fraction`] that leaves a finite limit.
-pub(super) fn share_of_limit(text: &str) -> Result<f64> {
+pub(in crate::cli) fn share_of_limit(text: &str) -> Result<f64> {
     let share = fraction(text)?;
     ensure!(share >= 0.01, "{text} is below 0.01");
     Ok(share)
 }
 
 /// A Service as `namespace/name`.
-pub(super) fn service_name(text: &str) -> Result<String> {
+pub(in crate::cli) fn service_name(text: &str) -> Result<String> {
     let parts: Vec<&str> = text.split('/').collect();
     ensure!(
         parts.len() == 2 && !parts.contains(&""),

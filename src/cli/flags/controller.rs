@@ -14,7 +14,7 @@ use zonewise_server::config::{
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Controller")]
-pub(super) struct ControllerArgs {
+pub(in crate::cli) struct ControllerArgs {
     /// Run the controller: the leader resubmits drifted EndpointSlices and posts Events. Without it, nothing checks whether
     /// the webhook configuration trusts the certificate, and zonewise_certificate_trusted is missing
     #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
@@ -67,19 +67,19 @@ const MAX_QUIET_WAIT: Duration = Duration::from_secs(30);
 
 // `serve` and `simulate` share this flag.
 #[derive(Debug, clap::Args)]
-pub(super) struct SettlingArgs {
+pub(in crate::cli) struct SettlingArgs {
     /// Update zone weights only after a caller's endpoint counts have been stable for this long; waits at most 10m
     #[arg(long, default_value = "60s", value_parser = values::delay, value_name = "DURATION")]
-    pub(super) callers_settle: Duration,
+    pub(in crate::cli) callers_settle: Duration,
 }
 
 impl ControllerArgs {
-    pub(super) fn is_enabled(&self) -> bool {
+    pub(in crate::cli) fn is_enabled(&self) -> bool {
         self.controller
     }
 
     /// The webhook configurations named by flags.
-    pub(super) fn configurations(&self) -> Vec<ConfigurationName> {
+    pub(in crate::cli) fn configurations(&self) -> Vec<ConfigurationName> {
         let named = [
             (Kind::Mutating, &self.webhook_configuration),
             (Kind::Validating, &self.validating_webhook_configuration),
@@ -93,7 +93,7 @@ impl ControllerArgs {
         configurations
     }
 
-    pub(super) fn replica_name(&self) -> String {
+    pub(in crate::cli) fn replica_name(&self) -> String {
         self.replica_name.clone().unwrap_or_else(host_name)
     }
 
@@ -114,7 +114,7 @@ impl ControllerArgs {
     }
 
     /// With `--load-query`, the load comes from Prometheus instead of the metrics API.
-    pub(super) fn config(
+    pub(in crate::cli) fn config(
         &self,
         connection: ApiConnection,
         prometheus: Option<&Sources>,

@@ -5,7 +5,7 @@ use std::path::Path;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
 
-use super::support::{plugin, shell_line};
+use crate::cli::support::{plugin, shell_line};
 use zonewise_core::words::printable;
 
 /// A printed command has its own values for these, or none.
@@ -25,7 +25,7 @@ const CLUSTER_FLAGS: [&str; 8] = [
 
 /// A name that no file has. The shell would empty an existing file, which may be an input or the
 /// output for other Services.
-pub(super) fn unused_file(name: &str) -> String {
+pub(in crate::cli) fn unused_file(name: &str) -> String {
     let mut file = name.to_owned();
     while Path::new(&file).exists() {
         file.insert_str(0, "new-");
@@ -35,7 +35,7 @@ pub(super) fn unused_file(name: &str) -> String {
 
 /// The flags that the user has given.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Invocation {
+pub(in crate::cli) struct Invocation {
     flags: Vec<GivenFlag>,
 }
 
@@ -58,7 +58,7 @@ impl GivenFlag {
 impl Invocation {
     /// `matches` are those of the whole command line. clap has taken the Services `names` for
     /// files.
-    pub(super) fn read(matches: &ArgMatches, names: &[String]) -> Self {
+    pub(in crate::cli) fn read(matches: &ArgMatches, names: &[String]) -> Self {
         let mut invocation = Self::default();
         let command = crate::cli::command();
         let Some((name, matches)) = matches.subcommand() else {
@@ -87,7 +87,7 @@ impl Invocation {
     }
 
     /// Acts as if the user had passed only this `value` for the `flag`.
-    pub(super) fn set(&mut self, flag: &'static str, value: String) {
+    pub(in crate::cli) fn set(&mut self, flag: &'static str, value: String) {
         self.flags.retain(|it| it.id != flag);
         self.add(&Arg::new(flag).long(flag), vec![value]);
     }
@@ -140,7 +140,12 @@ impl Invocation {
 
     /// The `subcommand` with those flags of this run that it takes, except the `omitted` ones. The
     /// `arguments` follow.
-    pub(super) fn command(&self, subcommand: &str, omitted: &[&str], arguments: &[&str]) -> String {
+    pub(in crate::cli) fn command(
+        &self,
+        subcommand: &str,
+        omitted: &[&str],
+        arguments: &[&str],
+    ) -> String {
         let root = crate::cli::command();
         let known = root.find_subcommand(subcommand).into_iter();
         let known: Vec<_> = known.flat_map(clap::Command::get_arguments).collect();
@@ -151,12 +156,12 @@ impl Invocation {
     }
 
     /// Like [`Self::command`], with only the flags that select the cluster.
-    pub(super) fn in_same_cluster(&self, subcommand: &str, arguments: &[&str]) -> String {
+    pub(in crate::cli) fn in_same_cluster(&self, subcommand: &str, arguments: &[&str]) -> String {
         zonewise(subcommand, &self.kubectl_flags(), arguments)
     }
 
     /// The flags that select the cluster.
-    pub(super) fn kubectl_flags(&self) -> Vec<String> {
+    pub(in crate::cli) fn kubectl_flags(&self) -> Vec<String> {
         self.words(GivenFlag::selects_cluster)
     }
 
@@ -166,12 +171,12 @@ impl Invocation {
     }
 
     /// What the user must do before a printed command works.
-    pub(super) fn note(&self) -> Option<String> {
+    pub(in crate::cli) fn note(&self) -> Option<String> {
         note(self.flags.iter())
     }
 
     /// The same for commands that only select the cluster.
-    pub(super) fn cluster_note(&self) -> Option<String> {
+    pub(in crate::cli) fn cluster_note(&self) -> Option<String> {
         note(self.flags.iter().filter(|it| it.selects_cluster()))
     }
 }
@@ -211,7 +216,7 @@ fn is_secret(flag: &Arg, value: &str) -> bool {
 }
 
 /// The output escapes control characters, and the file of a shell's `<(...)` ends with this process.
-pub(super) fn is_repeatable(value: &str) -> bool {
+pub(in crate::cli) fn is_repeatable(value: &str) -> bool {
     let is_pipe = value.starts_with("/dev/fd/") || value.starts_with("/proc/self/fd/");
     !is_pipe && printable(value) == value
 }

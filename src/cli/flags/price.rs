@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use zonewise_core::report::Price;
 
 #[derive(Debug, clap::Args)]
-pub(super) struct PriceArgs {
+pub(in crate::cli) struct PriceArgs {
     /// Dollars for a GB (10^9 bytes) that crosses zones, both directions together. By default, the list price of the nodes'
     /// cloud, or else 0.02
     #[arg(long, value_parser = parse, allow_negative_numbers = true, value_name = "DOLLARS")]

@@ -20,7 +20,7 @@ use zonewise_core::settings::{Mode, Settings, WeightsFrom};
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
-pub(super) struct DecisionArgs {
+pub(in crate::cli) struct DecisionArgs {
     /// Active patches; Observe decides, counts and explains, but patches nothing; Off leaves every slice alone
     #[arg(long, default_value = "Active", value_parser = values::one_of(values::MODES), ignore_case = true)]
     mode: Mode,
@@ -70,7 +70,7 @@ pub(super) struct DecisionArgs {
 /// Flags that select the Services and slices to hint.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
-pub(super) struct OptInArgs {
+pub(in crate::cli) struct OptInArgs {
     /// Let a zone of a PreferSameZone or PreferClose Service borrow pods when its own would be nearly full.
     /// zonewise.dev/safety-net overrides this flag, and both override --traffic-distribution
     #[arg(long, default_value_t = false, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set, value_name = "BOOL")]
@@ -92,7 +92,7 @@ pub(super) struct OptInArgs {
 /// Planner flags, which `simulate` takes too.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
-pub(super) struct PlanArgs {
+pub(in crate::cli) struct PlanArgs {
     /// Maximum load of an endpoint above the average: 0.2 is 20%
     #[arg(long, default_value = "0.2", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
     overload_threshold: Threshold,
@@ -111,7 +111,7 @@ pub(super) struct PlanArgs {
 }
 
 impl PlanArgs {
-    pub(super) fn settings(&self) -> Settings {
+    pub(in crate::cli) fn settings(&self) -> Settings {
         Settings {
             threshold: self.overload_threshold,
             region_overload: RegionLimit(self.region_overload),
@@ -123,7 +123,7 @@ impl PlanArgs {
         }
     }
 
-    pub(super) fn cluster_options(&self) -> ClusterOptions {
+    pub(in crate::cli) fn cluster_options(&self) -> ClusterOptions {
         let mut options = ClusterOptions::default();
         options.store.freeze_not_ready = self.freeze_not_ready;
         options
@@ -131,11 +131,11 @@ impl PlanArgs {
 }
 
 impl OptInArgs {
-    pub(super) fn own_service(&self) -> Option<&str> {
+    pub(in crate::cli) fn own_service(&self) -> Option<&str> {
         self.own_service.as_deref()
     }
 
-    pub(super) fn flags(&self) -> OptInFlags {
+    pub(in crate::cli) fn flags(&self) -> OptInFlags {
         OptInFlags {
             settings: self.apply_to(Settings::default()),
             safety_net: self.safety_net,
@@ -155,25 +155,25 @@ impl OptInArgs {
 
 impl DecisionArgs {
     /// Whether the user has set any of these flags.
-    pub(super) fn is_any_given() -> bool {
+    pub(in crate::cli) fn is_any_given() -> bool {
         let command = Self::augment_args(clap::Command::new("decisions"));
         let mut flags = command.get_arguments();
         flags.any(|flag| is_given(flag.get_id().as_str()))
     }
 
     /// As the chart sets them by default.
-    pub(super) fn of_chart() -> Self {
+    pub(in crate::cli) fn of_chart() -> Self {
         let command = Self::augment_args(clap::Command::new("chart"));
         let matches = command.get_matches_from(["chart", "--weights-from=load", "--safe-start"]);
         Self::from_arg_matches(&matches).expect("the flags are valid")
     }
 
     /// zonewise's own Service, as `namespace/name`.
-    pub(super) fn own_service(&self) -> Option<&str> {
+    pub(in crate::cli) fn own_service(&self) -> Option<&str> {
         self.opt_in.own_service()
     }
 
-    pub(super) fn settings(&self) -> Settings {
+    pub(in crate::cli) fn settings(&self) -> Settings {
         Settings {
             mode: self.mode,
             weights_from: self.weights_from,
@@ -183,7 +183,7 @@ impl DecisionArgs {
     }
 
     /// For a command that knows the namespace of the installation. `--own-service` takes precedence.
-    pub(super) fn cluster_options_in(&self, namespace: &str) -> ClusterOptions {
+    pub(in crate::cli) fn cluster_options_in(&self, namespace: &str) -> ClusterOptions {
         let mut options = self.cluster_options();
         if options.store.own_namespace.is_none() {
             options.store.own_namespace = Some(namespace.to_owned());
@@ -191,7 +191,7 @@ impl DecisionArgs {
         options
     }
 
-    pub(super) fn cluster_options(&self) -> ClusterOptions {
+    pub(in crate::cli) fn cluster_options(&self) -> ClusterOptions {
         let mut options = self.plans.cluster_options();
         options.store.own_namespace = self.settings().own_namespace().map(str::to_owned);
         options.cpu_target = self.target_cpu_utilization;

@@ -6,7 +6,7 @@ use crate::replicas::{DEFAULT_SELECTOR, Installation};
 
 /// Flags that select an installation.
 #[derive(Debug, Clone, clap::Args)]
-pub(super) struct ReplicaArgs {
+pub(in crate::cli) struct ReplicaArgs {
     /// Namespace that zonewise is installed in
     #[arg(long, default_value = "zonewise", value_name = "NAMESPACE")]
     pub zonewise_namespace: String,
@@ -21,7 +21,7 @@ pub(super) struct ReplicaArgs {
 
 impl ReplicaArgs {
     /// Without `--zonewise-namespace`, an installation in any namespace will do.
-    pub(super) fn search(&self, own_service: Option<&str>) -> Search {
+    pub(in crate::cli) fn search(&self, own_service: Option<&str>) -> Search {
         Search {
             installation: self.installation(),
             is_anywhere: !is_given("zonewise_namespace"),
@@ -29,7 +29,7 @@ impl ReplicaArgs {
         }
     }
 
-    pub(super) fn installation(&self) -> Installation {
+    pub(in crate::cli) fn installation(&self) -> Installation {
         Installation {
             namespace: self.zonewise_namespace.clone(),
             selector: self.zonewise_selector.clone(),

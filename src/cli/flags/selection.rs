@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use clap::builder::BoolishValueParser;
 
-use super::support::Failure;
+use crate::cli::support::Failure;
 use zonewise_core::cluster::selector::{Selector, is_label};
 use zonewise_core::report::Filter;
 use zonewise_core::words;
 
 #[derive(Debug, clap::Args)]
-pub(super) struct SelectionArgs {
+pub(in crate::cli) struct SelectionArgs {
     /// Show the long form of these Services; NAMESPACE/NAME replaces -n
     #[arg(value_name = "[NAMESPACE/]NAME")]
     names: Vec<String>,
@@ -28,16 +28,16 @@ pub(super) struct SelectionArgs {
 
 impl SelectionArgs {
     /// Covers all namespaces, unless `-n` names one.
-    pub(super) fn default_to_all_namespaces(&mut self) {
+    pub(in crate::cli) fn default_to_all_namespaces(&mut self) {
         self.all_namespaces |= self.namespace.is_none();
     }
 
-    pub(super) fn has_names(&self) -> bool {
+    pub(in crate::cli) fn has_names(&self) -> bool {
         !self.names.is_empty()
     }
 
     /// Fails if an argument can't be a Service, and is probably a file. No Service has a dot in its name.
-    pub(super) fn check_no_file(&self) -> Result<(), Failure> {
+    pub(in crate::cli) fn check_no_file(&self) -> Result<(), Failure> {
         for name in &self.names {
             if !is_name(name) && (split(name).1.contains('.') || Path::new(name).exists()) {
                 return Err(Failure::usage(format!(
@@ -49,19 +49,19 @@ impl SelectionArgs {
     }
 
     /// Adds advice to a `failure` to connect, if a name is also that of a file or folder.
-    pub(super) fn suggest_file(&self, failure: Failure) -> Failure {
+    pub(in crate::cli) fn suggest_file(&self, failure: Failure) -> Failure {
         match self.names.iter().find(|name| Path::new(name).exists()) {
             Some(name) => Failure::usage(format!("{failure}; to read {name}, put -f before it")),
             None => failure,
         }
     }
 
-    pub(super) fn add_names(&mut self, names: Vec<String>) {
+    pub(in crate::cli) fn add_names(&mut self, names: Vec<String>) {
         self.names.extend(names);
     }
 
     /// The namespace of `-n`, unless `-A` overrides it.
-    pub(super) fn namespace(&self) -> Option<&str> {
+    pub(in crate::cli) fn namespace(&self) -> Option<&str> {
         if self.all_namespaces {
             return None;
         }
@@ -69,7 +69,7 @@ impl SelectionArgs {
     }
 
     /// The namespace that has all selected Services, if there is one.
-    pub(super) fn only_namespace(&self, default: &str) -> Option<String> {
+    pub(in crate::cli) fn only_namespace(&self, default: &str) -> Option<String> {
         let filter = self.filter(Some(default.to_owned()), None).ok()?;
         let Some((first, others)) = filter.names.split_first() else {
             return filter.namespace;
@@ -82,7 +82,7 @@ impl SelectionArgs {
     }
 
     /// `known` has the names of all Services, if they are available.
-    pub(super) fn filter(
+    pub(in crate::cli) fn filter(
         &self,
         default_namespace: Option<String>,
         known: Option<&[Arc<str>]>,
@@ -140,7 +140,11 @@ impl SelectionArgs {
     }
 
     /// Fails if a name, or the namespace of `-n`, matches none of the `known` Services (`namespace/name`).
-    pub(super) fn check_exist(&self, filter: &Filter, known: &[Arc<str>]) -> Result<(), Failure> {
+    pub(in crate::cli) fn check_exist(
+        &self,
+        filter: &Filter,
+        known: &[Arc<str>],
+    ) -> Result<(), Failure> {
         for full_name in &filter.names {
             let (namespace, name) = split(full_name);
             if exists(known, namespace, Some(name)) {
@@ -163,7 +167,7 @@ impl SelectionArgs {
 }
 
 /// Whether an argument can be `NAME` or `NAMESPACE/NAME`.
-pub(super) fn is_name(argument: &str) -> bool {
+pub(in crate::cli) fn is_name(argument: &str) -> bool {
     let (prefix, name) = split(argument);
     prefix.is_none_or(is_label) && is_label(name)
 }
@@ -176,7 +180,11 @@ fn split(name: &str) -> (Option<&str>, &str) {
 }
 
 /// Whether a known Service has this namespace and this name. `None` matches any.
-pub(super) fn exists(known: &[Arc<str>], namespace: Option<&str>, name: Option<&str>) -> bool {
+pub(in crate::cli) fn exists(
+    known: &[Arc<str>],
+    namespace: Option<&str>,
+    name: Option<&str>,
+) -> bool {
     known.iter().any(|service| {
         let (its_namespace, its_name) = split(service);
         let has_namespace = namespace.is_none() || namespace == its_namespace;
@@ -185,7 +193,7 @@ pub(super) fn exists(known: &[Arc<str>], namespace: Option<&str>, name: Option<&
 }
 
 /// The message for a filter that matches no Service, with suggestions.
-pub(super) fn no_match_message(
+pub(in crate::cli) fn no_match_message(
     known: &[Arc<str>],
     namespace: Option<&str>,
     name: Option<&str>,

@@ -10,7 +10,7 @@ use zonewise_core::planner::heuristic::Heuristic;
 
 /// The heuristic that the three flags select.
 #[derive(Debug)]
-pub(super) struct TrafficDistribution(pub Option<Heuristic>);
+pub(in crate::cli) struct TrafficDistribution(pub Option<Heuristic>);
 
 #[derive(Args)]
 struct Flags {
@@ -25,7 +25,7 @@ struct Flags {
 }
 
 /// Adds `--traffic-distribution` to the flags of an installation that has only the former ones.
-pub(super) fn translate_former(flags: &mut installed::Flags) {
+pub(in crate::cli) fn translate_former(flags: &mut installed::Flags) {
     let honor = flags.get("honor-traffic-distribution").cloned().flatten();
     let heuristic = flags.get("default-heuristic").cloned().flatten();
     // A former flag that is not set has its default: `true` for the first, and Overlap for the second.

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use hyper::header::{AUTHORIZATION, COOKIE, PROXY_AUTHORIZATION};
 
-use super::support::Failure;
 use super::values;
+use crate::cli::support::Failure;
 use zonewise_client::connect::Login;
 use zonewise_client::prometheus::Prometheus;
 use zonewise_client::prometheus::access::{self, Access, Authorization};
@@ -18,7 +18,7 @@ use zonewise_client::prometheus::traffic::TrafficSource;
 /// Values that may hold a credential are parsed later, because clap's errors quote them.
 #[derive(clap::Args)]
 #[command(next_help_heading = "Prometheus")]
-pub(super) struct PrometheusArgs {
+pub(in crate::cli) struct PrometheusArgs {
     /// Prometheus, Thanos, Mimir or VictoriaMetrics, with its path prefix; its bytes rank and price the Services. explain
     /// and recommend also take NAMESPACE/SERVICE:PORT, and reach it through the API server
     #[arg(
@@ -87,7 +87,7 @@ impl std::fmt::Debug for PrometheusArgs {
     }
 }
 
-pub(super) struct Sources {
+pub(in crate::cli) struct Sources {
     pub prometheus: Prometheus,
     pub traffic: TrafficSource,
     pub load_query: Option<Query>,
@@ -97,7 +97,7 @@ pub(super) struct Sources {
 
 impl Sources {
     /// `None` without `--load-query`. A sample covers at least `window`.
-    pub(super) fn load(&self, window: Duration) -> Option<LoadQuery> {
+    pub(in crate::cli) fn load(&self, window: Duration) -> Option<LoadQuery> {
         let query = self.load_query.clone()?;
         Some(LoadQuery::new(self.prometheus.clone(), query, window))
     }
@@ -105,7 +105,7 @@ impl Sources {
 
 impl PrometheusArgs {
     /// Whether the address is a Service, so that [`Self::sources`] needs an API server.
-    pub(super) fn needs_api_server(&self) -> bool {
+    pub(in crate::cli) fn needs_api_server(&self) -> bool {
         let Some(url) = non_blank(self.url.as_ref()) else {
             return false;
         };
@@ -113,7 +113,7 @@ impl PrometheusArgs {
     }
 
     /// Checks the flags, without reading a file or sending a request. `None` without a URL.
-    pub(super) fn sources(
+    pub(in crate::cli) fn sources(
         &self,
         api_server: Option<&kube::Client>,
     ) -> Result<Option<Sources>, Failure> {

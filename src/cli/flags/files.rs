@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use jiff::Timestamp;
 
-use super::support::Failure;
+use crate::cli::support::Failure;
 use zonewise_core::cluster::store::Writer;
 use zonewise_core::files::{FolderRules, Input, Retention, Skipped, Warning};
 use zonewise_core::words::printable;
@@ -13,7 +13,7 @@ use zonewise_core::words::printable;
 /// Not derived, because the derive macro can't distinguish `-f a b` from `-f a -f b`. In the first form, `b` may be the
 /// name of a Service.
 #[derive(Debug)]
-pub(super) struct FileArgs {
+pub(in crate::cli) struct FileArgs {
     /// The values of each `-f`.
     groups: Vec<Vec<PathBuf>>,
     recursive: bool,
@@ -62,12 +62,12 @@ impl clap::FromArgMatches for FileArgs {
 }
 
 impl FileArgs {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::cli) fn is_empty(&self) -> bool {
         self.groups.is_empty()
     }
 
     /// Removes and returns the values that `is_name` accepts. The first value of each `-f` is always a file.
-    pub(super) fn take_names(&mut self, is_name: fn(&str) -> bool) -> Vec<String> {
+    pub(in crate::cli) fn take_names(&mut self, is_name: fn(&str) -> bool) -> Vec<String> {
         let is_name = |path: &mut PathBuf| path.to_str().is_some_and(is_name);
         let mut names = Vec::new();
         for group in &mut self.groups {
@@ -79,14 +79,14 @@ impl FileArgs {
     }
 
     /// Reads the whole objects, and reports on standard error what it skips.
-    pub(super) fn read(&self, namespace: Option<&str>) -> Result<Input, Failure> {
+    pub(in crate::cli) fn read(&self, namespace: Option<&str>) -> Result<Input, Failure> {
         let input = Input::read(&self.paths(), self.rules(), namespace)?;
         report_skipped(&input.skipped);
         Ok(input)
     }
 
     /// Like [`Self::read`], but fills the store of `writer`, and keeps only what `retention` asks for.
-    pub(super) fn load(
+    pub(in crate::cli) fn load(
         &self,
         namespace: Option<&str>,
         retention: Retention,
@@ -139,8 +139,8 @@ fn split_at_commas(path: &Path) -> Vec<PathBuf> {
 }
 
 /// Prints one line for each kind of problem on standard error.
-pub(super) fn warn(warnings: &[Warning]) {
+pub(in crate::cli) fn warn(warnings: &[Warning]) {
     for sentence in Warning::sentences(warnings) {
-        super::support::warn(&sentence);
+        crate::cli::support::warn(&sentence);
     }
 }
