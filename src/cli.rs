@@ -25,10 +25,8 @@ mod demo;
 mod explain;
 mod flags;
 mod help;
-mod installed;
-mod interaction;
-mod invalid;
 mod isolate;
+mod reading;
 mod recommend;
 mod render;
 mod serve;
@@ -36,7 +34,6 @@ mod simulate;
 mod strip;
 mod support;
 mod version;
-mod view;
 
 use std::process::ExitCode;
 

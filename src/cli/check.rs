@@ -10,7 +10,7 @@ use super::flags::decisions::DecisionArgs;
 use super::flags::given::is_given;
 use super::flags::repeat::Invocation;
 use super::flags::values;
-use super::installed::Discovery;
+use super::reading::installed::Discovery;
 use super::render::{self, Cell, Column, Indent, Output, Table};
 use super::support::Failure;
 use crate::check::connections::TestPod;

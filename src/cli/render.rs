@@ -1,5 +1,6 @@
 //! Prints reports for a terminal. All text from the input passes through `words::printable`.
 
+pub(super) mod interaction;
 mod list;
 mod measured;
 mod no_gain;

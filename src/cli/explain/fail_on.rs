@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::rewrites::ClusterRewrites;
-use crate::cli::invalid::Mistake;
+use crate::cli::reading::invalid::Mistake;
+use crate::cli::reading::view::bytes::ByteStatus;
+use crate::cli::reading::view::input::InputReport;
 use crate::cli::render;
 use crate::cli::support::{Failure, warn};
-use crate::cli::view::bytes::ByteStatus;
-use crate::cli::view::input::InputReport;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::decide::policy::OptInSource;
 use zonewise_core::internal::{FullRow, NetPreview, NetReports, NoForecast, uneven_services};

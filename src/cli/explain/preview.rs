@@ -10,8 +10,8 @@ use std::io::{self, Write};
 
 pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
+use crate::cli::reading::view::View;
 use crate::cli::render::{self, by_text};
-use crate::cli::view::View;
 use zonewise_core::internal::{NetInstallation, NetPreview, Survey, WithoutForecast};
 use zonewise_core::report::Filter;
 use zonewise_core::settings::WeightsFrom;

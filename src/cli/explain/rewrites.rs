@@ -5,8 +5,8 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use serde::Serialize;
 
 use super::patch::is_safe_step;
+use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::support::warn;
-use crate::cli::view::bytes::ByteStatus;
 use zonewise_client::docs::doc_link;
 use zonewise_core::decide::policy::OptInSource;
 use zonewise_core::internal::{

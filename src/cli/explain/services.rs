@@ -8,8 +8,8 @@ use strum::VariantNames as _;
 
 use crate::cli::flags::selection::{SelectionArgs, exists, no_match_message};
 use crate::cli::flags::values;
+use crate::cli::reading::view::input::InputReport;
 use crate::cli::support::Failure;
-use crate::cli::view::input::InputReport;
 use zonewise_core::report::{Filter, ServiceRow, Sort};
 
 #[derive(Debug, clap::Args)]

@@ -10,10 +10,10 @@ use super::patch::PatchFile;
 use super::rewrites::{Budget, Forecast};
 use super::services::cut;
 use super::{ExplainArgs, ExplainOutput};
+use crate::cli::reading::view::bytes::ByteStatus;
+use crate::cli::reading::view::input::InputReport;
 use crate::cli::render;
 use crate::cli::support::{Failure, ignore_closed_pipe};
-use crate::cli::view::bytes::ByteStatus;
-use crate::cli::view::input::InputReport;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_core::internal::{FullRow, NetPreview, Survey, command_totals, recommended_of_record};
 use zonewise_core::report::{

@@ -7,7 +7,7 @@ use anyhow::{anyhow, bail};
 use indicatif::ProgressBar;
 use kube::Client;
 
-use crate::cli::interaction;
+use crate::cli::render::interaction;
 use crate::cli::support::{Failure, Signals};
 use crate::isolate::preview::{ClusterCopy, Preview};
 use zonewise_client::duration::HumanDuration;

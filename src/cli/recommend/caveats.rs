@@ -1,8 +1,8 @@
 //! What a recommendation does not know, the most important first.
 
 use super::Answer;
-use crate::cli::view::data_plane::Interest;
-use crate::cli::view::{Origin, View};
+use crate::cli::reading::view::data_plane::Interest;
+use crate::cli::reading::view::{Origin, View};
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::internal::{
     Action, Health, Recommendation, ServiceAction, Weighing, WhyNoAction,

@@ -7,7 +7,7 @@ use kube::Client;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::{StripArgs, kept_suffix, print, restored};
-use crate::cli::interaction;
+use crate::cli::render::interaction;
 use crate::cli::support::{Failure, Signals};
 use crate::strip::opt_ins::OptIns;
 use crate::strip::selection::StripPlan;

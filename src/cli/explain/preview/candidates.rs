@@ -6,9 +6,9 @@ use serde_json::json;
 
 use super::{BY_HISTORY, BY_SAMPLE, without_forecast};
 use crate::cli::explain::{ExplainArgs, ExplainOutput, patch};
+use crate::cli::reading::view::View;
 use crate::cli::render;
 use crate::cli::support::warn;
-use crate::cli::view::View;
 use zonewise_core::cluster::split;
 use zonewise_core::internal::{
     Candidate, Health, NetPreview, NetSwitch, Survey, traffic_distribution,

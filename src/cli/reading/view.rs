@@ -1,11 +1,11 @@
 //! Reads a cluster or files for `explain` and `recommend`: the objects, the installation's
 //! settings, the data plane, and later the samples and the history.
 
-pub(super) mod bytes;
-pub(super) mod data_plane;
-pub(super) mod input;
+pub(in crate::cli) mod bytes;
+pub(in crate::cli) mod data_plane;
+pub(in crate::cli) mod input;
 mod listing;
-pub(super) mod refusals;
+pub(in crate::cli) mod refusals;
 mod routes;
 
 use std::rc::Rc;
@@ -15,15 +15,15 @@ use self::bytes::ByteStatus;
 use self::input::InputReport;
 use self::listing::Listing;
 use self::refusals::Refusals;
-use super::flags::connect::{ApiConnection, ClusterArgs};
-use super::flags::decisions::DecisionArgs;
-use super::flags::files::FileArgs;
-use super::flags::prometheus::{PrometheusArgs, Sources};
-use super::flags::replicas::ReplicaArgs;
-use super::flags::selection::SelectionArgs;
 use super::installed::Discovery;
-use super::support::Failure;
 use crate::check::data_plane::Detection;
+use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
+use crate::cli::flags::decisions::DecisionArgs;
+use crate::cli::flags::files::FileArgs;
+use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
+use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::flags::selection::SelectionArgs;
+use crate::cli::support::Failure;
 use crate::survey::Surveyor;
 use crate::survey::metrics::{Purpose, reads_all_limits};
 use crate::warning::warn;
@@ -39,7 +39,7 @@ use zonewise_core::internal::{NetInstallation, Recommendation, Recommended};
 use zonewise_core::report::{Category, Depth, Filter, Price, SourceObjects};
 
 /// The arguments that say what to read.
-pub(super) struct Request<'a> {
+pub(in crate::cli) struct Request<'a> {
     pub selection: &'a SelectionArgs,
     pub cluster: &'a ClusterArgs,
     pub files: &'a FileArgs,
@@ -54,7 +54,7 @@ pub(super) struct Request<'a> {
 }
 
 /// A cluster, and how zonewise decides in it.
-pub(super) struct View {
+pub(in crate::cli) struct View {
     pub origin: Origin,
     pub surveyor: Surveyor,
     pub detection: Detection,
@@ -70,13 +70,13 @@ pub(super) struct View {
 }
 
 /// Where the objects come from.
-pub(super) enum Origin {
+pub(in crate::cli) enum Origin {
     Cluster(Box<ListedCluster>),
     Files(Box<Input>),
 }
 
 /// What a command has read from the API server, beside the cache.
-pub(super) struct ListedCluster {
+pub(in crate::cli) struct ListedCluster {
     connection: ApiConnection,
     pub refusals: Refusals,
     objects: Objects,
@@ -85,7 +85,7 @@ pub(super) struct ListedCluster {
 
 /// What the installation has, whatever the flags of this run say.
 #[derive(Clone, Copy)]
-pub(super) struct InstalledFlags {
+pub(in crate::cli) struct InstalledFlags {
     pub state: NetInstallation,
     pub has_net: bool,
     /// Whether the chart has given it no permission to read the pods' metrics.
@@ -93,7 +93,7 @@ pub(super) struct InstalledFlags {
 }
 
 impl View {
-    pub(super) async fn read(request: &Request<'_>) -> Result<Self, Failure> {
+    pub(in crate::cli) async fn read(request: &Request<'_>) -> Result<Self, Failure> {
         let view = if request.files.is_empty() {
             Box::pin(Self::of_cluster(request)).await?
         } else {
@@ -209,14 +209,14 @@ impl View {
         })
     }
 
-    pub(super) fn files(&self) -> Option<&Input> {
+    pub(in crate::cli) fn files(&self) -> Option<&Input> {
         match &self.origin {
             Origin::Cluster(_) => None,
             Origin::Files(input) => Some(input),
         }
     }
 
-    pub(super) fn objects(&self) -> &Objects {
+    pub(in crate::cli) fn objects(&self) -> &Objects {
         match &self.origin {
             Origin::Cluster(listed) => &listed.objects,
             Origin::Files(input) => &input.objects,
@@ -224,7 +224,7 @@ impl View {
     }
 
     /// Files have none.
-    pub(super) fn connection(&self) -> Option<&ApiConnection> {
+    pub(in crate::cli) fn connection(&self) -> Option<&ApiConnection> {
         match &self.origin {
             Origin::Cluster(listed) => Some(&listed.connection),
             Origin::Files(_) => None,
@@ -232,7 +232,7 @@ impl View {
     }
 
     /// Warns of what the input lacks. `None` if a whole cluster was read.
-    pub(super) fn announce_input(&self, filter: &Filter) -> Option<InputReport> {
+    pub(in crate::cli) fn announce_input(&self, filter: &Filter) -> Option<InputReport> {
         let survey = &self.surveyor.survey(None);
         match &self.origin {
             Origin::Cluster(listed) => InputReport::announce_refusals(&listed.refusals),
@@ -241,7 +241,12 @@ impl View {
     }
 
     /// Takes one sample of the selected Services' pods. `timeout` is that of the metrics API.
-    pub(super) async fn sample(&mut self, filter: &Filter, purpose: Purpose, timeout: Duration) {
+    pub(in crate::cli) async fn sample(
+        &mut self,
+        filter: &Filter,
+        purpose: Purpose,
+        timeout: Duration,
+    ) {
         if let Some(source) = self.load_source(timeout) {
             self.surveyor.sample(&*source, filter, purpose).await;
         }
@@ -262,12 +267,12 @@ impl View {
     }
 
     /// Reads the week's peaks of the selected Services.
-    pub(super) async fn read_peaks(&mut self, filter: &Filter) {
+    pub(in crate::cli) async fn read_peaks(&mut self, filter: &Filter) {
         self.surveyor.peaks = self.peaks(filter).await.into();
     }
 
     /// Whether [`Self::ask_recommend`] can leave out this command's flags for decisions.
-    pub(super) fn decides_like_recommend(&self, has_flags: bool) -> bool {
+    pub(in crate::cli) fn decides_like_recommend(&self, has_flags: bool) -> bool {
         if self.installed.is_some() {
             return !has_flags;
         }
@@ -277,7 +282,7 @@ impl View {
     }
 
     /// Whether a selected Service may lack hints, and the samples are those of `recommend`.
-    pub(super) fn can_recommend(&self, filter: &Filter) -> bool {
+    pub(in crate::cli) fn can_recommend(&self, filter: &Filter) -> bool {
         let survey = self.surveyor.survey(None);
         let has_limits = self.files().is_some() || reads_all_limits(survey.cluster, filter);
         if survey.sampling.is_none() || !has_limits {
@@ -292,7 +297,7 @@ impl View {
 
     /// Lets the reports repeat what `recommend` says. Without an installation, that command assumes
     /// the chart's defaults.
-    pub(super) fn ask_recommend(&mut self, filter: &Filter) {
+    pub(in crate::cli) fn ask_recommend(&mut self, filter: &Filter) {
         let mut advisor = self.surveyor.clone();
         if self.installed.is_none() {
             let of_chart = DecisionArgs::of_chart();
@@ -313,7 +318,7 @@ impl View {
     }
 
     /// The status is `None` without Prometheus.
-    pub(super) async fn read_bytes(&mut self, price: Option<Price>) -> Option<ByteStatus> {
+    pub(in crate::cli) async fn read_bytes(&mut self, price: Option<Price>) -> Option<ByteStatus> {
         let Surveyor {
             cluster, settings, ..
         } = &self.surveyor;
@@ -339,7 +344,7 @@ impl View {
     }
 
     /// What the objects show beyond the cache.
-    pub(super) fn source(&self) -> SourceObjects<'_> {
+    pub(in crate::cli) fn source(&self) -> SourceObjects<'_> {
         let listed = match &self.origin {
             Origin::Cluster(listed) => listed,
             Origin::Files(input) => return SourceObjects::of_files(input),
@@ -352,7 +357,7 @@ impl View {
     }
 
     /// The caveat that the backends of routes may be unknown.
-    pub(super) fn unseen_routes(&self) -> Option<String> {
+    pub(in crate::cli) fn unseen_routes(&self) -> Option<String> {
         if !self.lacks_routes {
             return None;
         }

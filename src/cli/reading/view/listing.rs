@@ -11,7 +11,7 @@ use super::Request;
 use super::refusals::Refusals;
 use crate::check::versions::{Version, kubelet};
 use crate::cli::flags::connect::{ApiConnection, list_failure};
-use crate::cli::invalid;
+use crate::cli::reading::invalid;
 use crate::cli::support::Failure;
 use zonewise_client::api::loader::{Listed, load};
 use zonewise_client::api::{ApiError, call};

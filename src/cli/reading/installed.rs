@@ -3,9 +3,9 @@
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 
-use super::flags::decisions::DecisionArgs;
-use super::flags::given::is_given;
-use super::flags::traffic_distribution;
+use crate::cli::flags::decisions::DecisionArgs;
+use crate::cli::flags::given::is_given;
+use crate::cli::flags::traffic_distribution;
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::store::ClusterOptions;
@@ -14,7 +14,7 @@ use zonewise_core::settings::Mode;
 use zonewise_core::words;
 
 /// The result of a command's search for the installation.
-pub(super) struct Discovery<A> {
+pub(in crate::cli) struct Discovery<A> {
     /// The installation, and the flags `A` with its values. `None` if the command's own flags must do.
     pub found: Option<(Installed, A)>,
     /// Why settings may be missing.
@@ -27,7 +27,7 @@ pub(super) struct Discovery<A> {
 
 impl<A: Args> Discovery<A> {
     /// Nothing is installed.
-    pub(super) fn absent() -> Self {
+    pub(in crate::cli) fn absent() -> Self {
         Self {
             found: None,
             problem: None,
@@ -45,12 +45,12 @@ impl<A: Args> Discovery<A> {
     }
 
     /// Takes every flag of `A` except `--mode`: a command shows or removes hints even if the installation writes none.
-    pub(super) async fn run(client: &Client, search: &Search) -> Self {
+    pub(in crate::cli) async fn run(client: &Client, search: &Search) -> Self {
         Self::run_with(client, search, parse, "pass").await
     }
 
     /// The same for a command that does not take the flags of `A` itself.
-    pub(super) async fn without_own_flags(client: &Client, search: &Search) -> Self {
+    pub(in crate::cli) async fn without_own_flags(client: &Client, search: &Search) -> Self {
         Self::run_with(
             client,
             search,
@@ -125,12 +125,16 @@ impl<A: Args> Discovery<A> {
         }
     }
 
-    pub(super) fn installed(&self) -> Option<&Installed> {
+    pub(in crate::cli) fn installed(&self) -> Option<&Installed> {
         self.found.as_ref().map(|(installed, _)| installed)
     }
 
     /// The options of the cache. `namespace` is zonewise's, unless the installation was found.
-    pub(super) fn options(&self, decisions: &DecisionArgs, namespace: &str) -> ClusterOptions {
+    pub(in crate::cli) fn options(
+        &self,
+        decisions: &DecisionArgs,
+        namespace: &str,
+    ) -> ClusterOptions {
         let mut options = decisions.cluster_options_in(self.namespace_or(namespace));
         if let Some(installed) = self.installed() {
             // `serve` decides these in the same way.
@@ -145,7 +149,7 @@ impl<A: Args> Discovery<A> {
     }
 
     /// Whether the safety net can act, as far as the installation's objects show that.
-    pub(super) async fn net_installation(&self, client: &Client) -> NetInstallation {
+    pub(in crate::cli) async fn net_installation(&self, client: &Client) -> NetInstallation {
         let mut installation = self.net_installation_by_deployment();
         if installation.health != Health::NoReplica
             && let Some(installed) = self.installed()
@@ -161,7 +165,7 @@ impl<A: Args> Discovery<A> {
     }
 
     /// The same, for a caller that has already seen the webhook configuration.
-    pub(super) fn net_installation_by_deployment(&self) -> NetInstallation {
+    pub(in crate::cli) fn net_installation_by_deployment(&self) -> NetInstallation {
         let Some(installed) = self.installed() else {
             let health = if self.is_absent() {
                 Health::NotInstalled
@@ -187,20 +191,20 @@ impl<A: Args> Discovery<A> {
 
     /// Flags that the running command does not take, with the installation's values or else their defaults. `None` if
     /// this version does not accept one of those values.
-    pub(super) fn other_args<B: Args>(&self) -> Option<B> {
+    pub(in crate::cli) fn other_args<B: Args>(&self) -> Option<B> {
         let flags = self.installed().map(|it| it.flags.clone());
         let matches = parse_defaults::<B>(&flags.unwrap_or_default()).ok()?;
         B::from_arg_matches(&matches).ok()
     }
 
-    pub(super) fn args_or<'a>(&'a self, own: &'a A) -> &'a A {
+    pub(in crate::cli) fn args_or<'a>(&'a self, own: &'a A) -> &'a A {
         match &self.found {
             Some((_, args)) => args,
             None => own,
         }
     }
 
-    pub(super) fn namespace_or<'a>(&'a self, own: &'a str) -> &'a str {
+    pub(in crate::cli) fn namespace_or<'a>(&'a self, own: &'a str) -> &'a str {
         match self.installed() {
             Some(installed) => &installed.namespace,
             None => own,
@@ -208,7 +212,7 @@ impl<A: Args> Discovery<A> {
     }
 
     /// The selectors of the webhook `configuration`, which defaults to the installation's. Empty if they are unknown.
-    pub(super) async fn scopes_or_warn(
+    pub(in crate::cli) async fn scopes_or_warn(
         &self,
         client: &Client,
         configuration: Option<&str>,
@@ -221,7 +225,7 @@ impl<A: Args> Discovery<A> {
         match scopes {
             Ok(scopes) => scopes,
             Err(why) => {
-                super::support::warn(&format!(
+                crate::cli::support::warn(&format!(
                     "the webhook's selectors are unknown, so zonewise assumes that they select every slice: {why}"
                 ));
                 Vec::new()
@@ -230,7 +234,7 @@ impl<A: Args> Discovery<A> {
     }
 
     /// Whether an installation may have other settings than those found, or other selectors than `scopes`.
-    pub(super) fn lacks_settings(&self, scopes: &[Scope]) -> bool {
+    pub(in crate::cli) fn lacks_settings(&self, scopes: &[Scope]) -> bool {
         let configuration = self
             .installed()
             .and_then(|it| it.flag("webhook-configuration"));
@@ -239,43 +243,46 @@ impl<A: Args> Discovery<A> {
 
     /// Fails with the `consequence` if the API server failed to answer. `strip` and `isolate` are for emergencies, so they
     /// first do what they can.
-    pub(super) fn check_read(&self, consequence: &str) -> Result<(), super::support::Failure> {
+    pub(in crate::cli) fn check_read(
+        &self,
+        consequence: &str,
+    ) -> Result<(), crate::cli::support::Failure> {
         if !self.has_failed_read {
             return Ok(());
         }
-        Err(super::support::Failure::usage(format!(
+        Err(crate::cli::support::Failure::usage(format!(
             "the installation can't be read, so {consequence}; run the command again"
         )))
     }
 
     /// Whether the search has shown that nothing is installed.
-    pub(super) fn is_absent(&self) -> bool {
+    pub(in crate::cli) fn is_absent(&self) -> bool {
         self.found.is_none() && self.problem.is_none()
     }
 
     /// A user who names a namespace expects an installation there.
-    pub(super) fn warn_if_absent(&self, namespace: &str) {
+    pub(in crate::cli) fn warn_if_absent(&self, namespace: &str) {
         if self.is_absent() && is_given("zonewise_namespace") {
-            super::support::warn(&format!(
+            crate::cli::support::warn(&format!(
                 "zonewise is not installed in namespace {namespace}, so this command uses its own settings"
             ));
         }
     }
 
     /// Says on standard error where the settings came from.
-    pub(super) fn announce(&self) {
+    pub(in crate::cli) fn announce(&self) {
         if let Some(installed) = self.installed() {
             anstream::eprintln!("Settings from {}.", words::printable(&installed.origin));
         }
         if let Some(problem) = &self.problem {
-            super::support::warn(problem);
+            crate::cli::support::warn(problem);
         }
     }
 }
 
 /// Parses the command line again with other defaults, and returns the arguments of the subcommand.
 fn parse(defaults: &Flags) -> Result<ArgMatches, clap::Error> {
-    let command = super::command()
+    let command = crate::cli::command()
         .mut_subcommands(|command| command.mut_args(|arg| with_default(arg, defaults)));
     let subcommand = command.try_get_matches()?.remove_subcommand();
     Ok(subcommand.map(|(_, matches)| matches).unwrap_or_default())

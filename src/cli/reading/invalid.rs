@@ -19,7 +19,7 @@ use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::wire::{Metadata, Namespace, Service, Wire as _};
 use zonewise_core::report::Filter;
 
-pub(super) struct Mistake {
+pub(in crate::cli) struct Mistake {
     /// As `shop/web` or `Namespace shop`.
     pub object: String,
     pub problem: String,
@@ -27,7 +27,7 @@ pub(super) struct Mistake {
 
 /// The mistakes of the selected Services and of their Namespaces. A filter without names and labels also selects
 /// Namespaces that have no Service.
-pub(super) fn find<'a>(
+pub(in crate::cli) fn find<'a>(
     services: impl Iterator<Item = Cow<'a, Value>>,
     namespaces: &[Namespace<Box<str>>],
     cluster: &Cluster,
@@ -137,7 +137,7 @@ fn mistake_in_domain(mode: &str) -> Option<&'static str> {
 }
 
 /// Whether an annotation configures hints, or is meant to.
-pub(super) fn is_about_topology(key: &str) -> bool {
+pub(in crate::cli) fn is_about_topology(key: &str) -> bool {
     key.starts_with(OWN_PREFIX) || meant_key(key).is_some()
 }
 

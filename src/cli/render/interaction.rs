@@ -4,10 +4,10 @@ use std::io::IsTerminal as _;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::support::Failure;
+use crate::cli::support::Failure;
 
 /// Fails if [`confirm`] can't ask. `dry_run_shows` completes "--dry-run to see".
-pub(super) fn require_terminal(dry_run_shows: &str) -> Result<(), Failure> {
+pub(in crate::cli) fn require_terminal(dry_run_shows: &str) -> Result<(), Failure> {
     if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
         return Ok(());
     }
@@ -17,7 +17,7 @@ pub(super) fn require_terminal(dry_run_shows: &str) -> Result<(), Failure> {
 }
 
 /// Asks on the terminal, and fails unless the answer is yes.
-pub(super) fn confirm(question: &str) -> Result<(), Failure> {
+pub(in crate::cli) fn confirm(question: &str) -> Result<(), Failure> {
     anstream::eprint!("{question} [y/N] ");
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
@@ -29,7 +29,7 @@ pub(super) fn confirm(question: &str) -> Result<(), Failure> {
 }
 
 /// The bar is drawn on standard error, and only if that is a terminal.
-pub(super) fn progress(slices: usize) -> ProgressBar {
+pub(in crate::cli) fn progress(slices: usize) -> ProgressBar {
     let style = ProgressStyle::with_template("{bar:40} {pos} of {len} slices, {eta} left")
         .expect("the template is valid");
     ProgressBar::new(slices as u64).with_style(style)
