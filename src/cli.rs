@@ -1,10 +1,20 @@
-//! The command line: one file for each subcommand.
+//! The command line. This file parses it, and runs a command. Each part imports only those above it
+//! in this table. A part may also call [`command`], to look up a flag in clap's tree.
+//!
+//! | part | job |
+//! |---|---|
+//! | `support` | a command's failure, its runtime and signals |
+//! | `render` | the printing |
+//! | `flags` | the flags that several commands share |
+//! | `reading` | the reading of a cluster or files, and of an installation |
+//! | `commands` | one module for each subcommand |
+//! | `help` | what `-h` shows |
 //!
 //! # Add a flag
 //!
-//! 1. Declare it in `cli/{serve,controller,certificates}.rs`. If it affects decisions, use `cli/decisions.rs`, which
-//!    `serve`, `explain`, `check` and `isolate` share. Parsers are in `cli/values.rs`. A flag appears in `-h` only if
-//!    `cli/help.rs` lists it.
+//! 1. Declare it in `commands/serve.rs` or `flags/controller.rs`. If it affects decisions, use `flags/decisions.rs`, which
+//!    `serve`, `explain`, `check` and `isolate` share. Parsers are in `flags/values.rs`. A flag appears in `-h` only if
+//!    `help.rs` lists it.
 //! 2. If the core needs it, add a field to `ClusterOptions` in the core's `cluster/store/options.rs`, because `Settings`
 //!    and `StoreRules` can't grow. Give the field the flag's default. Set it in `cluster_options` of `DecisionArgs`, or of
 //!    `PlanArgs` if `simulate` takes the flag.
@@ -16,29 +26,18 @@
 //!    `switches.rs` of the chart's tests.
 //! 5. Run `make reference chart-files chart-readme`.
 
-mod certificates;
-mod certs;
-mod check;
-mod completions;
-mod dashboard;
-mod demo;
-mod explain;
+mod commands;
 mod flags;
 mod help;
-mod isolate;
 mod reading;
-mod recommend;
 mod render;
-mod serve;
-mod simulate;
-mod strip;
 mod support;
-mod version;
 
 use std::process::ExitCode;
 
-use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser};
 
+use self::commands::Command;
 use self::flags::variables::with_variable;
 use self::flags::{decisions, given};
 use self::support::{Failure, plugin};
@@ -76,25 +75,6 @@ struct Cli {
     command: Command,
 }
 
-#[derive(Debug, Subcommand)]
-enum Command {
-    Serve(Box<serve::ServeArgs>),
-    Demo(demo::DemoArgs),
-    Recommend(Box<recommend::RecommendArgs>),
-    Explain(Box<explain::ExplainArgs>),
-    Dashboard(dashboard::DashboardArgs),
-    Check(check::CheckArgs),
-    Isolate(isolate::IsolateArgs),
-    Strip(strip::StripArgs),
-    #[command(hide = true)]
-    Cleanup(strip::cleanup::CleanupArgs),
-    Simulate(simulate::SimulateArgs),
-    #[command(subcommand)]
-    Certs(certs::CertsCommand),
-    Completions(completions::CompletionsArgs),
-    Version(version::VersionArgs),
-}
-
 /// Builds the command line. Each flag of `serve` has an environment variable.
 ///
 /// `explain`, `check`, `isolate`, `strip` and `cleanup` read the variables of the decision flags, so that they agree
@@ -123,7 +103,7 @@ pub fn main() -> ExitCode {
     let parser = help::as_asked(command(), std::env::args_os().skip(1));
     let matches = plugin::as_invoked(parser)
         .try_get_matches()
-        .or_else(|error| certs::parse_with_variables(command(), error))
+        .or_else(|error| commands::parse_with_variables(command(), error))
         .unwrap_or_else(|error| error.exit());
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     given::remember(&matches);
@@ -133,22 +113,7 @@ pub fn main() -> ExitCode {
     let provider = zonewise_client::certs::provider();
     let _ = provider.as_ref().clone().install_default();
 
-    let result = match cli.command {
-        Command::Serve(args) => serve::run(*args),
-        Command::Demo(args) => demo::run(&args),
-        Command::Recommend(args) => recommend::run(*args, &matches),
-        Command::Explain(args) => explain::run(*args, &matches),
-        Command::Dashboard(args) => dashboard::run(&args),
-        Command::Check(args) => check::run(&args, &matches),
-        Command::Isolate(args) => isolate::run(&args),
-        Command::Strip(args) => strip::run(&args, &matches),
-        Command::Cleanup(args) => strip::cleanup::run(&args),
-        Command::Simulate(args) => simulate::run(&args),
-        Command::Certs(command) => certs::run(&command),
-        Command::Completions(args) => completions::run(&args),
-        Command::Version(args) => version::run(&args),
-    };
-    let Err(failure) = result else {
+    let Err(failure) = cli.command.run(&matches) else {
         return ExitCode::SUCCESS;
     };
 

@@ -111,27 +111,37 @@ fn no_part_of_decide_imports_its_parent() {
 
 #[test]
 fn each_part_of_the_reports_uses_only_those_above_it_in_their_table() {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    assert_order("src", "report", &[]);
+}
+
+#[test]
+fn each_part_of_the_command_line_uses_only_those_above_it_in_their_table() {
+    assert_order("../../src", "cli", &["command"]);
+}
+
+/// The comment of the `parent` has the table. Its parts may use only its items that are `allowed`.
+fn assert_order(source: &str, parent: &str, allowed: &[&str]) {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(source);
     let mut texts = BTreeMap::new();
     read(&source, &Vec::new(), &mut texts);
-    let report = vec!["report".to_owned()];
-    let rows = texts[&report]
+    let root = vec![parent.to_owned()];
+    let rows = texts[&root]
         .lines()
         .filter_map(|it| it.strip_prefix("//! | `"));
     let order: Vec<&str> = rows.map(|row| row.split('`').next().unwrap()).collect();
     let rank = |module: &Module| {
-        if !module.starts_with(&report) {
+        if !module.starts_with(&root) {
             return None;
         }
-        let part = module.get(1)?;
+        let part = module.get(1).filter(|it| !allowed.contains(&it.as_str()))?;
         let rank = order.iter().position(|it| it == part);
-        Some(rank.unwrap_or_else(|| panic!("{module:?} is not in the table of report.rs")))
+        Some(rank.unwrap_or_else(|| panic!("{module:?} is not in the table of {parent}.rs")))
     };
 
     let mut compared = 0;
     for (module, text) in &texts {
         let Some(own) = rank(module) else { continue };
-        // A re-export of report.rs would hide its part, so it is no row either.
+        // A re-export of the parent would hide its part, so it is no row either.
         for path in paths(&code(text), module) {
             if let Some(other) = rank(&path) {
                 assert!(other <= own, "{module:?} imports {path:?}");

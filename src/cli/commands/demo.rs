@@ -21,9 +21,9 @@ use serde_json::{Value, json};
 use self::by_cpu::ByCpu;
 use self::rescue::Rescue;
 use self::server::DemoServer;
-use super::flags::files::{self, FileArgs};
-use super::render;
-use super::support::Failure;
+use crate::cli::flags::files::{self, FileArgs};
+use crate::cli::render;
+use crate::cli::support::Failure;
 use crate::survey::Surveyor;
 use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
 use zonewise_core::decide::Verdict;
@@ -51,7 +51,7 @@ Exit status:
   0  every response matches its plan
   1  a response differs from its plan
   2  a file can't be read, the server can't start, or the arguments are wrong")]
-pub(super) struct DemoArgs {
+pub(in crate::cli) struct DemoArgs {
     /// Exit after the report instead of continuing to serve
     #[arg(long, value_parser = BoolishValueParser::new())]
     once: bool,
@@ -64,10 +64,10 @@ pub(super) struct DemoArgs {
 
 pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     if args.files.is_empty() {
-        return super::support::block_on(play_sample(args));
+        return crate::cli::support::block_on(play_sample(args));
     }
     let input = args.files.read(None)?;
-    super::support::block_on(play_files(args, &input))
+    crate::cli::support::block_on(play_files(args, &input))
 }
 
 /// zonewise runs in the sample cluster, so the page shows the webhook's own cache.
@@ -100,7 +100,7 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
         writeln!(out)?;
         recommendation::show(out, &before)
     };
-    print(&mut anstream::stdout()).or_else(super::support::ignore_closed_pipe)?;
+    print(&mut anstream::stdout()).or_else(crate::cli::support::ignore_closed_pipe)?;
     if args.once {
         return Ok(());
     }
@@ -138,7 +138,7 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
         render::wrapped(out, render::PLAIN, text)?;
         show_proof(out, objects.slices.len(), &demo)
     };
-    print(&mut anstream::stdout()).or_else(super::support::ignore_closed_pipe)?;
+    print(&mut anstream::stdout()).or_else(crate::cli::support::ignore_closed_pipe)?;
     if args.once {
         return Ok(());
     }

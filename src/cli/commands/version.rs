@@ -4,10 +4,10 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use super::flags::connect::ClusterArgs;
-use super::flags::replicas::ReplicaArgs;
-use super::render::{self, Column, Output, Table};
-use super::support::Failure;
+use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::render::{self, Column, Output, Table};
+use crate::cli::support::Failure;
 use crate::image::image_tag;
 use zonewise_core::VERSION;
 
@@ -31,7 +31,7 @@ fn commit() -> Option<&'static str> {
 Exit status:
   0  success, even if zonewise is not installed
   2  the arguments are wrong, or the API server does not answer")]
-pub(super) struct VersionArgs {
+pub(in crate::cli) struct VersionArgs {
     /// Print only the version of this client; needs no cluster
     #[arg(long)]
     client: bool,
@@ -75,13 +75,13 @@ pub(super) fn run(args: &VersionArgs) -> Result<(), Failure> {
     let queried = if args.client {
         Ok(())
     } else {
-        super::support::block_on(report.query(args))
+        crate::cli::support::block_on(report.query(args))
     };
     let printed = match args.output {
         Output::Table => report.table(&mut anstream::stdout().lock()),
         Output::Json => render::json(&report),
     };
-    printed.or_else(super::support::ignore_closed_pipe)?;
+    printed.or_else(crate::cli::support::ignore_closed_pipe)?;
     // The client's version is printed even if the API server does not answer.
     queried
 }

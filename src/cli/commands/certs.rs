@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use clap::error::ErrorKind;
 
-use super::flags::values;
-use super::flags::variables::with_variable;
-use super::support::Failure;
+use crate::cli::flags::values;
+use crate::cli::flags::variables::with_variable;
+use crate::cli::support::Failure;
 use zonewise_client::certs;
 
 /// Generate certificates
 #[derive(Debug, clap::Subcommand)]
-pub(super) enum CertsCommand {
+pub(in crate::cli) enum CertsCommand {
     Generate(GenerateArgs),
 }
 
@@ -25,7 +25,7 @@ pub(super) enum CertsCommand {
 #[command(after_help = "Examples:
   zonewise certs generate --dns localhost 127.0.0.1
   zonewise certs generate --dns zonewise.zonewise.svc --dir certs --lifetime 720h")]
-pub(super) struct GenerateArgs {
+pub(in crate::cli) struct GenerateArgs {
     /// Output directory; created if it is missing
     #[arg(long, default_value = "certs", value_name = "DIR")]
     dir: PathBuf,
@@ -39,7 +39,7 @@ pub(super) struct GenerateArgs {
 
 /// Parses the arguments again, with variables, if a required flag is missing and `ZONEWISE_DNS` is set. An earlier release
 /// read each flag of `certs generate` from a variable, and scripts may rely on that.
-pub(super) fn parse_with_variables(
+pub(in crate::cli) fn parse_with_variables(
     command: clap::Command,
     error: clap::Error,
 ) -> Result<clap::ArgMatches, clap::Error> {
@@ -74,7 +74,8 @@ pub(super) fn run(command: &CertsCommand) -> Result<(), Failure> {
         paths.push(path.display().to_string());
     }
     // Printing comes last, so that its failure can't leave a new CA beside an old certificate.
-    writeln!(std::io::stdout(), "{}", paths.join("\n")).or_else(super::support::ignore_closed_pipe)
+    writeln!(std::io::stdout(), "{}", paths.join("\n"))
+        .or_else(crate::cli::support::ignore_closed_pipe)
 }
 
 /// Writes a temporary file and renames it, so a server never reads a partial file.

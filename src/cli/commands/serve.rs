@@ -1,20 +1,22 @@
 //! `zonewise serve`.
 
+mod certificates;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use tokio::task::LocalSet;
 
-use super::certificates::CertificateArgs;
-use super::flags::connect::TargetArgs;
-use super::flags::controller::ControllerArgs;
-use super::flags::decisions::DecisionArgs;
-use super::flags::given::is_given;
-use super::flags::price::PriceArgs;
-use super::flags::prometheus::{PrometheusArgs, Sources};
-use super::flags::values;
-use super::support::{Failure, Signals};
+use self::certificates::CertificateArgs;
+use crate::cli::flags::connect::TargetArgs;
+use crate::cli::flags::controller::ControllerArgs;
+use crate::cli::flags::decisions::DecisionArgs;
+use crate::cli::flags::given::is_given;
+use crate::cli::flags::price::PriceArgs;
+use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
+use crate::cli::flags::values;
+use crate::cli::support::{Failure, Signals};
 use zonewise_core::files;
 use zonewise_core::settings::{Settings, Validation};
 use zonewise_server::app;
@@ -31,7 +33,7 @@ use zonewise_server::telemetry::{self, LogFormat};
 /// endpointslices.discovery.k8s.io. The controller and self-managed certificates need more: docs/security.md#permissions
 /// lists all permissions.
 #[derive(Debug, clap::Args)]
-pub(super) struct ServeArgs {
+pub(in crate::cli) struct ServeArgs {
     #[command(flatten)]
     listen: ListenArgs,
     #[command(flatten)]

@@ -11,18 +11,18 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::flags::connect::ClusterArgs;
-use super::flags::files::FileArgs;
-use super::flags::price::PriceArgs;
-use super::flags::prometheus::PrometheusArgs;
-use super::flags::repeat::Invocation;
-use super::flags::replicas::ReplicaArgs;
-use super::flags::selection::{self, SelectionArgs};
-use super::flags::values;
-use super::reading::view::input::InputReport;
-use super::reading::view::{Request, View};
-use super::render;
-use super::support::{Failure, ignore_closed_pipe, warn};
+use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::files::FileArgs;
+use crate::cli::flags::price::PriceArgs;
+use crate::cli::flags::prometheus::PrometheusArgs;
+use crate::cli::flags::repeat::Invocation;
+use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::flags::selection::{self, SelectionArgs};
+use crate::cli::flags::values;
+use crate::cli::reading::view::input::InputReport;
+use crate::cli::reading::view::{Request, View};
+use crate::cli::render;
+use crate::cli::support::{Failure, ignore_closed_pipe, warn};
 use crate::survey::metrics::Purpose;
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::files::Retention;
@@ -62,7 +62,7 @@ Exit status:
 #[command(mut_arg("names", |it| it.help("Explain the action for these Services; NAMESPACE/NAME replaces -n")))]
 #[command(mut_arg("namespace", |it| it.help("Cover only this namespace")))]
 #[command(mut_arg("all_namespaces", |it| it.help("Cover all namespaces, which is the default")))]
-pub(super) struct RecommendArgs {
+pub(in crate::cli) struct RecommendArgs {
     #[command(flatten)]
     selection: SelectionArgs,
     #[command(flatten)]
@@ -151,7 +151,7 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
     args.selection.add_names(names);
     args.selection.check_no_file()?;
     args.selection.default_to_all_namespaces();
-    let answer = super::support::block_on(answer(&args, invocation))?;
+    let answer = crate::cli::support::block_on(answer(&args, invocation))?;
 
     if args.output.is_for_applying() {
         // Standard output is the file, so the caveats go to standard error.

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use serde_json::json;
 
 use super::{BY_HISTORY, BY_SAMPLE, without_forecast};
-use crate::cli::explain::{ExplainArgs, ExplainOutput, patch};
+use crate::cli::commands::explain::{ExplainArgs, ExplainOutput, patch};
 use crate::cli::reading::view::View;
 use crate::cli::render;
 use crate::cli::support::warn;
@@ -33,7 +33,7 @@ const TURN_ON: &str = "run zonewise with safetyNet.enabled=true, in mode Active"
 const OPT_IN_WINS: &str =
     "Overlap on a Service or its Namespace overrides trafficDistribution and the net.";
 
-pub(in crate::cli::explain) struct Candidates<'a> {
+pub(in crate::cli::commands::explain) struct Candidates<'a> {
     pub args: &'a ExplainArgs,
     pub survey: &'a Survey<'a>,
     pub preview: &'a NetPreview,
@@ -42,7 +42,7 @@ pub(in crate::cli::explain) struct Candidates<'a> {
 
 impl ExplainArgs {
     /// Whether `-o patch` lacks the arguments that ask for annotations.
-    pub(in crate::cli::explain) fn wants_candidate_patch(&self) -> bool {
+    pub(in crate::cli::commands::explain) fn wants_candidate_patch(&self) -> bool {
         matches!(self.output, ExplainOutput::Patch) && !self.services.selects_patches()
     }
 }
@@ -69,7 +69,7 @@ impl Candidates<'_> {
     }
 
     /// Standard output is the patch file, so all explanations go to standard error.
-    pub(in crate::cli::explain) fn print_patch(&self, filter: &Filter) -> io::Result<()> {
+    pub(in crate::cli::commands::explain) fn print_patch(&self, filter: &Filter) -> io::Result<()> {
         let all = &self.preview.candidates;
         let limit = self.args.services.limit.unwrap_or(usize::MAX);
         let chosen = &all[..limit.min(all.len())];

@@ -11,13 +11,13 @@ use std::io::Write as _;
 use kube::Client;
 
 use self::run::StripRun;
-use super::flags::connect::ClusterArgs;
-use super::flags::decisions::{DecisionArgs, OptInArgs};
-use super::flags::replicas::ReplicaArgs;
-use super::flags::values;
-use super::reading::installed::Discovery;
-use super::render::interaction;
-use super::support::{Failure, Signals, warn};
+use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::decisions::{DecisionArgs, OptInArgs};
+use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::flags::values;
+use crate::cli::reading::installed::Discovery;
+use crate::cli::render::interaction;
+use crate::cli::support::{Failure, Signals, warn};
 use crate::replicas::installed::ScopesError;
 use crate::strip::candidate::Candidate;
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptIns};
@@ -70,7 +70,7 @@ Exit status:
 
 The steps and the permissions: ", doc_link!("upgrading.md#strip")))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
-pub(super) struct StripArgs {
+pub(in crate::cli) struct StripArgs {
     /// Strip only the slices of these Services
     names: Vec<String>,
     /// Namespace of the Services; defaults to the namespace of the kubeconfig context
@@ -110,7 +110,7 @@ pub(super) fn run(args: &StripArgs, matches: &clap::ArgMatches) -> Result<(), Fa
     if !args.dry_run && !args.yes {
         interaction::require_terminal("what would be stripped")?;
     }
-    super::support::block_on(strip(args, true))
+    crate::cli::support::block_on(strip(args, true))
 }
 
 /// The cleanup Job has all settings as flags, so it does not set `reads_installation`.
@@ -318,7 +318,7 @@ fn connection_suffix(args: &StripArgs) -> String {
 }
 
 fn print(text: &str) -> Result<(), Failure> {
-    writeln!(std::io::stdout(), "{text}").or_else(super::support::ignore_closed_pipe)
+    writeln!(std::io::stdout(), "{text}").or_else(crate::cli::support::ignore_closed_pipe)
 }
 
 /// Fails if a dry run shows that hints would be restored at once. With `--dry-run`, that is only a warning.

@@ -11,11 +11,11 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
 use self::demand::DemandArgs;
-use super::flags::controller::SettlingArgs;
-use super::flags::decisions::PlanArgs;
-use super::flags::values;
-use super::render::{self, BOLD, Column, Output, Table};
-use super::support::Failure;
+use crate::cli::flags::controller::SettlingArgs;
+use crate::cli::flags::decisions::PlanArgs;
+use crate::cli::flags::values;
+use crate::cli::render::{self, BOLD, Column, Output, Table};
+use crate::cli::support::Failure;
 use zonewise_core::files::decode;
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::words;
@@ -55,7 +55,7 @@ use zonewise_simulator::{Point, ReplayConfig};
 Exit status:
   0  success, regardless of the results
   2  a trace can't be read, a file can't be written, or the arguments are wrong")]
-pub(super) struct SimulateArgs {
+pub(in crate::cli) struct SimulateArgs {
     /// Seed of the first generated trace
     #[arg(
         long,
@@ -175,7 +175,7 @@ pub(super) fn run(args: &SimulateArgs) -> Result<(), Failure> {
         Output::Table => table(&mut anstream::stdout().lock(), &report),
         Output::Json => render::json(&report),
     };
-    printed.or_else(super::support::ignore_closed_pipe)
+    printed.or_else(crate::cli::support::ignore_closed_pipe)
 }
 
 /// Checks that `--svg` and `--write-trace` name different files. Neither may be `-`, because the results go to standard

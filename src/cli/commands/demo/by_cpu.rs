@@ -21,9 +21,9 @@ use zonewise_core::settings::Settings;
 use zonewise_core::words;
 use zonewise_server::status::StatusState;
 
-const CLUSTER: &str = include_str!("../../../examples/cluster.yaml");
-const HINTED: &str = include_str!("../../../examples/reviews/hints.json");
-const STRIPPED: &str = include_str!("../../../examples/reviews/strip.json");
+const CLUSTER: &str = include_str!("../../../../examples/cluster.yaml");
+const HINTED: &str = include_str!("../../../../examples/reviews/hints.json");
+const STRIPPED: &str = include_str!("../../../../examples/reviews/strip.json");
 
 /// What the running webhook has answered to each review.
 pub(super) struct ByCpu {

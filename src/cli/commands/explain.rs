@@ -18,21 +18,21 @@ use self::fail_on::{Basis, FailOn};
 use self::preview::Candidates;
 use self::rewrites::ClusterRewrites;
 use self::services::ServiceArgs;
-use super::flags::connect::ClusterArgs;
-use super::flags::decisions::DecisionArgs;
-use super::flags::files::FileArgs;
-use super::flags::given::is_given;
-use super::flags::price::PriceArgs;
-use super::flags::prometheus::PrometheusArgs;
-use super::flags::repeat::Invocation;
-use super::flags::replicas::ReplicaArgs;
-use super::flags::{selection, values};
-use super::reading::invalid;
-use super::reading::view::data_plane::Interest;
-use super::reading::view::{Origin, Request, View};
-use super::render;
-use super::support::{Failure, warn};
 use crate::check::data_plane::Detection;
+use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::decisions::DecisionArgs;
+use crate::cli::flags::files::FileArgs;
+use crate::cli::flags::given::is_given;
+use crate::cli::flags::price::PriceArgs;
+use crate::cli::flags::prometheus::PrometheusArgs;
+use crate::cli::flags::repeat::Invocation;
+use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::flags::{selection, values};
+use crate::cli::reading::invalid;
+use crate::cli::reading::view::data_plane::Interest;
+use crate::cli::reading::view::{Origin, Request, View};
+use crate::cli::render;
+use crate::cli::support::{Failure, warn};
 use crate::survey::metrics::Purpose;
 use zonewise_client::api::PAGE_TIMEOUT;
 use zonewise_core::files::Retention;
@@ -78,7 +78,7 @@ Exit status:
   1  a Service meets a condition of --fail-on
   2  the cluster or a file can't be read, --fail-on lacks objects, settings or metrics, there is
      no such Service, or the arguments are wrong")]
-pub(super) struct ExplainArgs {
+pub(in crate::cli) struct ExplainArgs {
     #[command(flatten)]
     services: ServiceArgs,
     #[command(flatten)]
@@ -237,9 +237,9 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     }
     args.services.selection.check_no_file()?;
     if args.live {
-        super::support::block_on(live::explain(args))
+        crate::cli::support::block_on(live::explain(args))
     } else {
-        super::support::block_on(explain(args))
+        crate::cli::support::block_on(explain(args))
     }
 }
 
@@ -346,7 +346,7 @@ fn answer(
     } else {
         args.show_preview(&candidates, is_alone)
     };
-    printed.or_else(super::support::ignore_closed_pipe)?;
+    printed.or_else(crate::cli::support::ignore_closed_pipe)?;
     if !is_alone {
         return args.show(survey, filter, if_empty, basis);
     }

@@ -11,7 +11,7 @@ use zonewise_core::cluster::store::{ClusterOptions, Writer};
 use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::files::{Input, Objects, Problem};
 
-const TEXT: &str = include_str!("../../../examples/demo.yaml");
+const TEXT: &str = include_str!("../../../../examples/demo.yaml");
 
 /// The objects in `changes` replace those of the file.
 pub(super) fn read(changes: &[Value]) -> Result<Input, Failure> {

@@ -13,15 +13,15 @@ use kube::Client;
 use serde::Serialize;
 
 use self::installed::InstalledArgs;
-use super::flags::connect::ClusterArgs;
-use super::flags::files::{self, FileArgs};
-use super::flags::given::is_given;
-use super::flags::replicas::ReplicaArgs;
-use super::flags::values;
-use super::reading::installed::Discovery;
-use super::render::{self, Output, interaction};
-use super::support::{Failure, ignore_closed_pipe, warn};
 use crate::check::data_plane::Detection;
+use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::files::{self, FileArgs};
+use crate::cli::flags::given::is_given;
+use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::flags::values;
+use crate::cli::reading::installed::Discovery;
+use crate::cli::render::{self, Output, interaction};
+use crate::cli::support::{Failure, ignore_closed_pipe, warn};
 use crate::isolate::annotation::Annotation;
 use crate::isolate::change::Change;
 use crate::isolate::installation;
@@ -59,7 +59,7 @@ Exit status:
 The limits and the permissions: ", doc_link!("isolate.md")))]
 #[command(group = clap::ArgGroup::new("change").args(["zone", "end"]).multiple(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
-pub(super) struct IsolateArgs {
+pub(in crate::cli) struct IsolateArgs {
     /// The zone, as in the nodes' label topology.kubernetes.io/zone
     zone: Option<String>,
     /// How long the isolation lasts, at most 168h. For a zone that is isolated already, this replaces the expiry
@@ -98,12 +98,12 @@ pub(super) fn run(args: &IsolateArgs) -> Result<(), Failure> {
         if args.writes() {
             return Err(Failure::usage("files allow only a preview: pass --dry-run"));
         }
-        return super::support::block_on(preview_files(args));
+        return crate::cli::support::block_on(preview_files(args));
     }
     if args.writes() && !args.yes {
         interaction::require_terminal("what would happen")?;
     }
-    super::support::block_on(isolate(args))
+    crate::cli::support::block_on(isolate(args))
 }
 
 /// Shows the isolations in the files, or previews the change on them.

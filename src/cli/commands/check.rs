@@ -5,19 +5,19 @@ use std::time::Duration;
 
 use kube::Client;
 
-use super::flags::connect::ClusterArgs;
-use super::flags::decisions::DecisionArgs;
-use super::flags::given::is_given;
-use super::flags::repeat::Invocation;
-use super::flags::values;
-use super::reading::installed::Discovery;
-use super::render::{self, Cell, Column, Indent, Output, Table};
-use super::support::Failure;
 use crate::check::connections::TestPod;
 use crate::check::report::{
     CheckReport, Line, NamedFinding, Outage, Status, failed_names, failures, inconclusive_lines,
 };
 use crate::check::{self, Options, Rules};
+use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::decisions::DecisionArgs;
+use crate::cli::flags::given::is_given;
+use crate::cli::flags::repeat::Invocation;
+use crate::cli::flags::values;
+use crate::cli::reading::installed::Discovery;
+use crate::cli::render::{self, Cell, Column, Indent, Output, Table};
+use crate::cli::support::Failure;
 use crate::replicas::installed::Search;
 use crate::replicas::{DEFAULT_SELECTOR, Installation};
 use zonewise_client::docs::doc_link;
@@ -46,7 +46,7 @@ Exit status:
   2  the arguments are wrong, a read fails, or --wait or the drift check can't see the installation
 
 The checks: ", doc_link!("troubleshooting.md#checks")))]
-pub(super) struct CheckArgs {
+pub(in crate::cli) struct CheckArgs {
     /// Check whether zonewise can be installed on this cluster, and what it would change
     #[arg(long, conflicts_with_all = ["webhook_configuration", "lease_name"])]
     pre: bool,
@@ -76,7 +76,7 @@ pub(super) struct CheckArgs {
 }
 
 pub(super) fn run(args: &CheckArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
-    let mut checks = super::support::block_on(run_checks(args))?;
+    let mut checks = crate::cli::support::block_on(run_checks(args))?;
     if let Output::Table = args.output {
         checks.retain(|(_, finding)| finding.outage != Some(Outage::Reported));
     }
@@ -92,7 +92,7 @@ pub(super) fn run(args: &CheckArgs, matches: &clap::ArgMatches) -> Result<(), Fa
         Output::Table => table(&report, &recommend, &mut anstream::stdout().lock()),
         Output::Json => render::json(&report),
     };
-    printed.or_else(super::support::ignore_closed_pipe)?;
+    printed.or_else(crate::cli::support::ignore_closed_pipe)?;
     if !failed.is_empty() {
         let count = words::count(failed.len(), "check");
         let lines = failed.join("\n  ");

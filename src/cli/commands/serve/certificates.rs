@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::flags::controller::ControllerArgs;
-use super::flags::values;
-use super::support::Failure;
+use crate::cli::flags::controller::ControllerArgs;
+use crate::cli::flags::values;
+use crate::cli::support::Failure;
 use zonewise_client::certs;
 use zonewise_server::config::{CertificateFiles, CertificateRules, CertificateSource, ClientCa};
 

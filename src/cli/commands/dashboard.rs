@@ -11,9 +11,9 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use serde::Deserialize;
 
-use super::flags::connect::ClusterArgs;
-use super::flags::replicas::ReplicaArgs;
-use super::support::{Failure, Signals};
+use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::support::{Failure, Signals};
 use crate::replicas::{Installation, ReplicaError, ReplicaPod};
 use zonewise_client::status_api::summary::ReplicaIdentity;
 use zonewise_server::status::response::HttpError;
@@ -32,7 +32,7 @@ Exit status:
   0  stopped by Ctrl-C
   2  no replica answers, the port is in use, or the arguments are wrong")]
 #[command(mut_arg("zonewise_namespace", |arg| arg.short('n').alias("namespace")))]
-pub(super) struct DashboardArgs {
+pub(in crate::cli) struct DashboardArgs {
     /// Only print the address; do not open the browser
     #[arg(long)]
     no_open: bool,
@@ -46,7 +46,7 @@ pub(super) struct DashboardArgs {
 }
 
 pub(super) fn run(args: &DashboardArgs) -> Result<(), Failure> {
-    super::support::block_on(serve(args))
+    crate::cli::support::block_on(serve(args))
 }
 
 async fn serve(args: &DashboardArgs) -> Result<(), Failure> {
@@ -66,7 +66,7 @@ async fn serve(args: &DashboardArgs) -> Result<(), Failure> {
     let mut signals = Signals::new()?;
     tokio::spawn(axum::serve(listener, router).into_future());
 
-    writeln!(io::stdout(), "{url}").or_else(super::support::ignore_closed_pipe)?;
+    writeln!(io::stdout(), "{url}").or_else(crate::cli::support::ignore_closed_pipe)?;
     if !args.no_open && open::that_detached(&url).is_err() {
         anstream::eprintln!("Can't start a browser. Open this address yourself.");
     }

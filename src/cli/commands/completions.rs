@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 
-use super::support::Failure;
+use crate::cli::support::Failure;
 
 /// Print a shell's completion script
 #[derive(Debug, clap::Args)]
@@ -10,7 +10,7 @@ use super::support::Failure;
   source <(zonewise completions bash)
   zonewise completions zsh > ~/.zfunc/_zonewise
   zonewise completions fish > ~/.config/fish/completions/zonewise.fish")]
-pub(super) struct CompletionsArgs {
+pub(in crate::cli) struct CompletionsArgs {
     /// The shell
     shell: clap_complete::Shell,
 }
@@ -18,8 +18,13 @@ pub(super) struct CompletionsArgs {
 pub(super) fn run(args: &CompletionsArgs) -> Result<(), Failure> {
     // clap_complete panics if a write fails, as it does on a closed pipe. So it writes to memory.
     let mut script = Vec::new();
-    clap_complete::generate(args.shell, &mut super::command(), "zonewise", &mut script);
+    clap_complete::generate(
+        args.shell,
+        &mut crate::cli::command(),
+        "zonewise",
+        &mut script,
+    );
     std::io::stdout()
         .write_all(&script)
-        .or_else(super::support::ignore_closed_pipe)
+        .or_else(crate::cli::support::ignore_closed_pipe)
 }

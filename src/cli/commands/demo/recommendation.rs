@@ -4,8 +4,9 @@ use std::io::{self, Write};
 
 use jiff::Timestamp;
 
+use crate::cli::commands::recommend;
 use crate::cli::flags::decisions::DecisionArgs;
-use crate::cli::{recommend, render};
+use crate::cli::render;
 use crate::survey::Surveyor;
 use zonewise_core::cluster::store::Writer;
 use zonewise_core::files::Input;
