@@ -2,16 +2,12 @@
 
 pub(super) mod interaction;
 mod list;
-mod measured;
-mod no_gain;
-mod placement;
-mod safety_net;
-mod service;
+pub(super) mod measured;
+pub(super) mod safety_net;
 mod stages;
 mod table;
-mod timeline;
 mod totals;
-mod traffic;
+pub(super) mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
@@ -21,10 +17,7 @@ use anstyle::{AnsiColor, Color, Style};
 use serde::Serialize;
 
 pub(super) use self::list::{Moves, gain_notes, gain_totals, gains, list, losses, rows};
-pub(super) use self::no_gain::{no_gains, withheld};
-pub(super) use self::service::service;
 pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
-pub(super) use self::timeline::timeline;
 pub(super) use self::totals::{bypassed, totals};
 pub(super) use self::traffic::{
     amount, is_much_more, method as traffic_method, upper_estimate, without_bytes,
@@ -34,8 +27,7 @@ use zonewise_core::planner::capacity::{Exclusion, Measure};
 use zonewise_core::planner::heuristic::Heuristic;
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{
-    CapacityReport, Category, FullRecord, IgnoredNodeReport, QualityReport, Report, Savings,
-    ServiceRow, Totals,
+    CapacityReport, Category, IgnoredNodeReport, QualityReport, ServiceRow, Totals,
 };
 use zonewise_core::settings::Mode;
 use zonewise_core::words;
@@ -86,7 +78,7 @@ pub(super) fn point_to_recommend(
     command(out, "  ", recommend, width)
 }
 
-const INDENT: &str = "  ";
+pub(super) const INDENT: &str = "  ";
 
 /// The prefixes of a paragraph's lines.
 #[derive(Clone, Copy)]
@@ -97,12 +89,12 @@ pub(super) struct Indent {
 
 impl Indent {
     const NONE: Self = Self::all("");
-    const BLOCK: Self = Self::all(INDENT);
+    pub(super) const BLOCK: Self = Self::all(INDENT);
     pub(super) const HANGING: Self = Self {
         first: INDENT,
         rest: "    ",
     };
-    const BULLET: Self = Self {
+    pub(super) const BULLET: Self = Self {
         first: "  - ",
         rest: "    ",
     };
@@ -144,57 +136,8 @@ pub(super) fn list_width() -> usize {
     terminal_width().unwrap_or(UNLIMITED)
 }
 
-/// Prints the long form of each Service, and then the findings about nodes.
-pub(super) fn details(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
-    services(out, report)?;
-    // The heading is printed only if something follows it, so the findings are collected first.
-    let mut findings = Vec::new();
-    node_problems(&mut findings, &report.capacity, Indent::BLOCK)?;
-    ignored_nodes(&mut findings, &report.capacity.ignored_nodes)?;
-    if !findings.is_empty() {
-        writeln!(out, "\n{BOLD}Nodes{BOLD:#}")?;
-    }
-    out.write_all(&findings)
-}
-
-/// Prints the long form of each Service, the zones, the totals and the legend.
-pub(super) fn wide(
-    out: &mut impl Write,
-    report: &Report<FullRecord>,
-    uneven: usize,
-    savings: Savings,
-) -> io::Result<()> {
-    services(out, report)?;
-    let rows = report.services.iter().map(|record| &record.row);
-    omitted(out, &report.totals, rows)?;
-    writeln!(out)?;
-    capacity(out, &report.capacity)?;
-    totals(out, &report.totals, uneven, savings, width())?;
-    let mut legend = vec![
-        "An arrow leads from the stored hints to a result. Busiest: the busiest pod's load above the average.",
-    ];
-    if report.totals.drifted > 0 {
-        legend.push("Drifted: only a running zonewise writes its decision.");
-    }
-    // With bytes, a last line says how the figures come about.
-    if report.totals.traffic.is_none() {
-        legend.push("The shares are planned, and weighted by ready endpoints.");
-    }
-    wrapped(out, DIM, &legend.join(" "))
-}
-
-fn services(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
-    for (index, record) in report.services.iter().enumerate() {
-        if index > 0 {
-            writeln!(out)?;
-        }
-        service(out, record, &report.capacity)?;
-    }
-    Ok(())
-}
-
 /// Says how many Services of the totals are not among `rows`.
-fn omitted<'a>(
+pub(super) fn omitted<'a>(
     out: &mut impl Write,
     totals: &Totals,
     rows: impl Iterator<Item = &'a ServiceRow>,
@@ -223,7 +166,7 @@ pub(super) fn by_text<T: Ord, S: AsRef<str>>(
         .map(|(text, names)| (text, words::short_list(&names)))
 }
 
-fn service_name(row: &ServiceRow) -> String {
+pub(super) fn service_name(row: &ServiceRow) -> String {
     if row.name.is_empty() {
         return "(slices of no Service)".to_owned();
     }
@@ -239,7 +182,7 @@ pub(super) fn heuristic(name: &str) -> &str {
     }
 }
 
-fn decision(row: &ServiceRow) -> &'static str {
+pub(super) fn decision(row: &ServiceRow) -> &'static str {
     match row.decision {
         Verdict::Hints if row.is_preview() => "Would hint",
         Verdict::Strip if !row.changes => "No hints",
@@ -248,7 +191,7 @@ fn decision(row: &ServiceRow) -> &'static str {
     }
 }
 
-fn decision_style(row: &ServiceRow) -> Style {
+pub(super) fn decision_style(row: &ServiceRow) -> Style {
     if row.is_preview() {
         return PLAIN;
     }
@@ -367,7 +310,7 @@ fn wrap_words<'a>(all: impl Iterator<Item = &'a str>, width: usize) -> Vec<Strin
     lines
 }
 
-fn length(text: &str) -> usize {
+pub(super) fn length(text: &str) -> usize {
     text.chars().count()
 }
 
@@ -419,7 +362,7 @@ pub(super) fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::R
 }
 
 /// Prints the findings that affect every Service.
-fn node_problems(
+pub(super) fn node_problems(
     out: &mut impl Write,
     capacity: &CapacityReport,
     indent: Indent,
@@ -456,7 +399,7 @@ fn node_problems(
     notes(out, &capacity.notes, indent)
 }
 
-fn notes(out: &mut impl Write, notes: &[String], indent: Indent) -> io::Result<()> {
+pub(super) fn notes(out: &mut impl Write, notes: &[String], indent: Indent) -> io::Result<()> {
     for note in notes {
         paragraph(out, DIM, indent, note)?;
     }
@@ -464,7 +407,7 @@ fn notes(out: &mut impl Write, notes: &[String], indent: Indent) -> io::Result<(
 }
 
 /// Lists the ignored nodes, grouped by reason.
-fn ignored_nodes(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Result<()> {
+pub(super) fn ignored_nodes(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Result<()> {
     let mut indent = Indent {
         first: "  Left out: ",
         rest: "            ",
@@ -489,7 +432,7 @@ fn ignored_nodes(out: &mut impl Write, nodes: &[IgnoredNodeReport]) -> io::Resul
 }
 
 /// As in `33.3%`.
-fn exact_share(fraction: f64) -> String {
+pub(super) fn exact_share(fraction: f64) -> String {
     format!("{:.1}%", words::in_percent(fraction))
 }
 
@@ -506,48 +449,7 @@ fn cores(milli: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde::de::DeserializeOwned;
-    use zonewise_core::cluster::store::StoreRules;
-    use zonewise_core::files::{Objects, expand};
-    use zonewise_core::internal::NetReports;
-    use zonewise_core::report::{Depth, Filter, Reporter, Sort};
-    use zonewise_core::settings::Settings;
-
     use super::*;
-
-    fn assert_round_trip<T: Serialize + DeserializeOwned>(
-        report: &T,
-        print: fn(&mut Vec<u8>, &T, Savings) -> io::Result<()>,
-    ) {
-        let parsed = serde_json::from_str(&serde_json::to_string(report).unwrap()).unwrap();
-        let [direct, parsed] = [report, &parsed].map(|report| {
-            let mut out = Vec::new();
-            print(&mut out, report, Savings::default()).unwrap();
-            String::from_utf8(out).unwrap()
-        });
-        assert_eq!(direct, parsed);
-    }
-
-    #[test]
-    fn a_report_prints_the_same_after_a_json_round_trip() {
-        let files =
-            ["examples", "crates/core/tests/cases"].map(|folder| expand(folder.as_ref()).unwrap());
-        for file in files.concat() {
-            let objects = Objects::read(&[file]).unwrap();
-            let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
-            let cluster = writer.cluster();
-            let settings = Settings::default();
-            let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
-            let records = reporter.full_record_list(&Filter::default(), Sort::Name, true);
-            assert_round_trip(&records, |out, it, savings| wide(out, it, 0, savings));
-            let rows = reporter.list(&Filter::default(), Sort::Problems);
-            assert_round_trip(&rows, |out, rows, savings| {
-                list(out, rows, &NetReports::default(), 0, savings)
-            });
-            assert_round_trip(&rows, |out, it, savings| gain_totals(out, it, 0, savings));
-            assert_round_trip(&rows, |out, rows, _| gains(out, rows, Moves::All));
-        }
-    }
 
     #[test]
     fn lines_break_between_words() {

@@ -3,12 +3,15 @@
 mod fail_on;
 mod gains;
 mod live;
+mod long_form;
 mod needed_help;
+mod no_gain;
 mod patch;
 mod preview;
 mod rewrites;
 mod services;
 mod show;
+mod timeline;
 
 use std::borrow::Cow;
 use std::io::{self, Write};

@@ -8,7 +8,7 @@ use zonewise_core::load::Silence;
 use zonewise_core::report::{FullRecord, LoadRemedy, MeasuredDetails, ServiceRow};
 use zonewise_core::words::{busiest, in_percent, share};
 
-pub(super) fn measured(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+pub(in crate::cli) fn measured(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     let indent = Indent::BLOCK;
     if let Some(measured) = &service.row.measured {
         if let Some(details) = &measured.details {
@@ -84,7 +84,11 @@ pub(super) fn source(is_one_sample: bool) -> &'static str {
 }
 
 /// Prints the measured load of the busiest pod, if there is one. `scope` says which pods it is compared with.
-pub(super) fn headline(out: &mut impl Write, service: &FullRecord, scope: &str) -> io::Result<()> {
+pub(in crate::cli) fn headline(
+    out: &mut impl Write,
+    service: &FullRecord,
+    scope: &str,
+) -> io::Result<()> {
     let Some(measured) = &service.row.measured else {
         return Ok(());
     };

@@ -9,13 +9,17 @@ use zonewise_core::words::{busiest, share};
 
 /// Whether the long form compares loads with the average pod. Beside a share of the pods' CPU
 /// capacity, 117% of the average would read as a full pod.
-pub(super) fn is_relative(service: &FullRecord) -> bool {
+pub(in crate::cli) fn is_relative(service: &FullRecord) -> bool {
     net_of_record(service).is_none_or(|net| net.fullest.is_none())
 }
 
 /// Prints the state and the fullest pod. They take the place of the threshold, which the net does
 /// not promise.
-pub(super) fn state(out: &mut impl Write, row: &ServiceRow, net: &NetReport) -> io::Result<()> {
+pub(in crate::cli) fn state(
+    out: &mut impl Write,
+    row: &ServiceRow,
+    net: &NetReport,
+) -> io::Result<()> {
     let state: &str = net.state.into();
     let mut heading = format!("Safety net: {state}");
     if net.state == NetState::Borrowing

@@ -77,7 +77,7 @@ impl Column {
     }
 
     /// The first column of a table of zones or regions.
-    pub(super) fn names(heading: &str) -> Self {
+    pub(in crate::cli) fn names(heading: &str) -> Self {
         Self::left(heading).overflow(Overflow::Shorten)
     }
 
@@ -122,7 +122,7 @@ impl<'a, T> Table<'a, T> {
         }
     }
 
-    pub(super) fn indented(self) -> Self {
+    pub(in crate::cli) fn indented(self) -> Self {
         Self {
             indent: INDENT,
             ..self

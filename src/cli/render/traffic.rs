@@ -107,7 +107,7 @@ pub(super) fn price_of(row: &ServiceRow, in_zone: f64) -> Option<f64> {
 }
 
 /// The planned figures from now to a result, and the price if less traffic stays in its zone. `scope` follows the load.
-pub(super) fn change(row: &ServiceRow, result: QualityReport, scope: &str) -> String {
+pub(in crate::cli) fn change(row: &ServiceRow, result: QualityReport, scope: &str) -> String {
     let Figures { in_zone, busiest } = figures(row.now, result, true);
     let text = format!("in zone {in_zone}, busiest {busiest}{scope}");
     let Some((now, then)) = row.now.in_zone_share.zip(result.in_zone_share) else {
@@ -265,7 +265,7 @@ pub(in crate::cli) fn method(
 }
 
 /// Prints the bytes and the cost in the long form of a Service.
-pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
+pub(in crate::cli) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
     let Some(traffic) = row.traffic.as_deref() else {
         return Ok(());
@@ -285,7 +285,7 @@ pub(super) fn service(out: &mut impl Write, service: &ServiceReport) -> io::Resu
 }
 
 /// Comes last in the long form, because it can overrule the advice that assumes the weights.
-pub(super) fn demand(out: &mut impl Write, demand: &DemandReport) -> io::Result<()> {
+pub(in crate::cli) fn demand(out: &mut impl Write, demand: &DemandReport) -> io::Result<()> {
     let indent = Indent::BLOCK;
     if demand.remedy.is_some() {
         let text = "The planned figures assume the weights, but the clients differ from them.";

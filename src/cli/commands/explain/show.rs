@@ -9,7 +9,7 @@ use super::fail_on::{self, Basis};
 use super::patch::PatchFile;
 use super::rewrites::{Budget, Forecast};
 use super::services::cut;
-use super::{ExplainArgs, ExplainOutput};
+use super::{ExplainArgs, ExplainOutput, long_form, no_gain, timeline};
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
 use crate::cli::render;
@@ -259,16 +259,16 @@ impl ExplainArgs {
         } else if is_wide {
             let uneven = report.services.iter().filter(|it| it.uneven);
             let uneven: BTreeSet<_> = uneven.map(|it| it.row.key()).collect();
-            render::wide(out, report, uneven.len(), basis.savings())?;
+            long_form::wide(out, report, uneven.len(), basis.savings())?;
         } else {
-            render::details(out, report)?;
+            long_form::details(out, report)?;
         }
         if is_wide {
             let shown = report.services.iter().map(|record| &record.row);
             render::bypassed(out, shown.chain(rest))?;
         }
         for (service, timeline) in &basis.timelines {
-            render::timeline(out, service, timeline)?;
+            timeline::timeline(out, service, timeline)?;
         }
         self.print_bytes(out, &report.totals, basis)?;
         if basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {
@@ -322,9 +322,9 @@ pub(super) fn explain_absent(
 ) -> Result<(), Failure> {
     let out = &mut anstream::stderr();
     if has_no_gain {
-        render::no_gains(out, rows, capacity).or_else(ignore_closed_pipe)?;
+        no_gain::no_gains(out, rows, capacity).or_else(ignore_closed_pipe)?;
     }
-    render::withheld(out, rows).or_else(ignore_closed_pipe)
+    no_gain::withheld(out, rows).or_else(ignore_closed_pipe)
 }
 
 /// Also selects the Services that do not gain, so that a list can say why.

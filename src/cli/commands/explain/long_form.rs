@@ -1,14 +1,16 @@
 //! Prints one Service: its numbers by zone, remedies, and threshold trade-offs.
 
+mod placement;
+
 use std::io::{self, Write};
 
-use super::measured::{self, measured};
-use super::placement::{goal, placement};
-use super::safety_net::is_relative;
-use super::{
-    BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, Table, YELLOW, command, decision,
-    decision_style, exact_share, figures, heuristic, length, notes, paragraph, safety_net,
-    service_name, traffic, width,
+use self::placement::{goal, placement};
+use crate::cli::render::measured::{self, measured};
+use crate::cli::render::safety_net::is_relative;
+use crate::cli::render::{
+    self, BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, Table, YELLOW, command,
+    decision, decision_style, exact_share, figures, heuristic, length, notes, paragraph,
+    safety_net, service_name, traffic, width,
 };
 use zonewise_core::decide::Verdict;
 use zonewise_core::internal::{
@@ -20,14 +22,63 @@ use zonewise_core::planner::kube_proxy::TrafficMode;
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::weights::WeightsSource;
 use zonewise_core::report::{
-    CapacityReport, Category, FullRecord, QualityReport, RegionalReport, RemedyReport,
-    ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport, port_list,
+    CapacityReport, Category, FullRecord, QualityReport, RegionalReport, RemedyReport, Report,
+    Savings, ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport, port_list,
 };
 use zonewise_core::settings::Mode;
 use zonewise_core::words::{self, busiest, in_percent, share};
 
+/// Prints the long form of each Service, and then the findings about nodes.
+pub(super) fn details(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
+    services(out, report)?;
+    // The heading is printed only if something follows it, so the findings are collected first.
+    let mut findings = Vec::new();
+    render::node_problems(&mut findings, &report.capacity, Indent::BLOCK)?;
+    render::ignored_nodes(&mut findings, &report.capacity.ignored_nodes)?;
+    if !findings.is_empty() {
+        writeln!(out, "\n{BOLD}Nodes{BOLD:#}")?;
+    }
+    out.write_all(&findings)
+}
+
+/// Prints the long form of each Service, the zones, the totals and the legend.
+pub(super) fn wide(
+    out: &mut impl Write,
+    report: &Report<FullRecord>,
+    uneven: usize,
+    savings: Savings,
+) -> io::Result<()> {
+    services(out, report)?;
+    let rows = report.services.iter().map(|record| &record.row);
+    render::omitted(out, &report.totals, rows)?;
+    writeln!(out)?;
+    render::capacity(out, &report.capacity)?;
+    render::totals(out, &report.totals, uneven, savings, width())?;
+    let mut legend = vec![
+        "An arrow leads from the stored hints to a result. Busiest: the busiest pod's load above the average.",
+    ];
+    if report.totals.drifted > 0 {
+        legend.push("Drifted: only a running zonewise writes its decision.");
+    }
+    // With bytes, a last line says how the figures come about.
+    if report.totals.traffic.is_none() {
+        legend.push("The shares are planned, and weighted by ready endpoints.");
+    }
+    render::wrapped(out, DIM, &legend.join(" "))
+}
+
+fn services(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
+    for (index, record) in report.services.iter().enumerate() {
+        if index > 0 {
+            writeln!(out)?;
+        }
+        service(out, record, &report.capacity)?;
+    }
+    Ok(())
+}
+
 /// Prints the long form. Omits a cluster-wide reason, which is printed with the nodes.
-pub(in crate::cli) fn service(
+fn service(
     out: &mut impl Write,
     service: &FullRecord,
     capacity: &CapacityReport,
@@ -540,4 +591,51 @@ fn exception(zone: &ZoneReport) -> Option<String> {
         TrafficMode::PreferSameNode | TrafficMode::Cluster(_) => "all endpoints",
     };
     Some(format!("nodes without a node hint use {elsewhere}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::de::DeserializeOwned;
+    use zonewise_core::cluster::store::StoreRules;
+    use zonewise_core::files::{Objects, expand};
+    use zonewise_core::internal::NetReports;
+    use zonewise_core::report::{Depth, Filter, Reporter, Sort};
+    use zonewise_core::settings::Settings;
+
+    use super::*;
+    use crate::cli::render::{Moves, gain_totals, gains, list};
+
+    fn assert_round_trip<T: serde::Serialize + DeserializeOwned>(
+        report: &T,
+        print: fn(&mut Vec<u8>, &T, Savings) -> io::Result<()>,
+    ) {
+        let parsed = serde_json::from_str(&serde_json::to_string(report).unwrap()).unwrap();
+        let [direct, parsed] = [report, &parsed].map(|report| {
+            let mut out = Vec::new();
+            print(&mut out, report, Savings::default()).unwrap();
+            String::from_utf8(out).unwrap()
+        });
+        assert_eq!(direct, parsed);
+    }
+
+    #[test]
+    fn a_report_prints_the_same_after_a_json_round_trip() {
+        let files =
+            ["examples", "crates/core/tests/cases"].map(|folder| expand(folder.as_ref()).unwrap());
+        for file in files.concat() {
+            let objects = Objects::read(&[file]).unwrap();
+            let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
+            let cluster = writer.cluster();
+            let settings = Settings::default();
+            let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
+            let records = reporter.full_record_list(&Filter::default(), Sort::Name, true);
+            assert_round_trip(&records, |out, it, savings| wide(out, it, 0, savings));
+            let rows = reporter.list(&Filter::default(), Sort::Problems);
+            assert_round_trip(&rows, |out, rows, savings| {
+                list(out, rows, &NetReports::default(), 0, savings)
+            });
+            assert_round_trip(&rows, |out, it, savings| gain_totals(out, it, 0, savings));
+            assert_round_trip(&rows, |out, rows, _| gains(out, rows, Moves::All));
+        }
+    }
 }

@@ -2,8 +2,8 @@
 
 use std::io::{self, Write};
 
-use super::safety_net::is_relative;
-use super::{BOLD, CYAN, Indent, PLAIN, figures, paragraph, traffic};
+use crate::cli::render::safety_net::is_relative;
+use crate::cli::render::{BOLD, CYAN, Indent, PLAIN, figures, paragraph, traffic};
 use zonewise_core::internal::recommended_of_record;
 use zonewise_core::report::FullRecord;
 use zonewise_core::words::{printable, sentence};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use super::{DIM, Indent, PLAIN, YELLOW, by_text, paragraph, wrapped};
+use crate::cli::render::{DIM, Indent, PLAIN, YELLOW, by_text, paragraph, wrapped};
 use zonewise_core::internal::{FullRow, ignored_hints_caveat};
 use zonewise_core::planner::reason::ReasonName;
 use zonewise_core::report::{CapacityReport, Category};
@@ -16,7 +16,7 @@ fn named(rows: &[FullRow]) -> impl Iterator<Item = &FullRow> {
 }
 
 /// Names the Services that a caveat keeps out of the gains, with one paragraph for each kind of caveat.
-pub(in crate::cli) fn withheld(out: &mut impl Write, rows: &[FullRow]) -> io::Result<()> {
+pub(super) fn withheld(out: &mut impl Write, rows: &[FullRow]) -> io::Result<()> {
     if rows.iter().all(|row| row.doubt_against_opt_in().is_none()) {
         return Ok(());
     }
@@ -30,7 +30,7 @@ pub(in crate::cli) fn withheld(out: &mut impl Write, rows: &[FullRow]) -> io::Re
 }
 
 /// Explains an empty list of gains. It leaves out the Services that [`withheld`] names.
-pub(in crate::cli) fn no_gains(
+pub(super) fn no_gains(
     out: &mut impl Write,
     rows: &[FullRow],
     capacity: &CapacityReport,

@@ -2,11 +2,11 @@
 
 use std::io::{self, Write};
 
-use super::{BOLD, DIM, Indent, PLAIN, YELLOW, paragraph, wrapped};
+use crate::cli::render::{BOLD, DIM, Indent, PLAIN, YELLOW, paragraph, wrapped};
 use zonewise_client::status_api::timeline::{PresentSpread, TimelineReport};
 use zonewise_core::words::share;
 
-pub(in crate::cli) fn timeline(
+pub(super) fn timeline(
     out: &mut impl Write,
     service: &str,
     timeline: &TimelineReport,
