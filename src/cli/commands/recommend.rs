@@ -230,7 +230,6 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
         };
         return Err(Failure::usage(message));
     }
-    check_complete(args.output, input.as_ref())?;
     missing.retain(|name| filter.selects(&cluster, name));
     if args.output == RecommendOutput::Kustomize && view.files().is_some() && !missing.is_empty() {
         return Err(Failure::usage(format!(
@@ -244,7 +243,11 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
     view.sample(&filter, Purpose::Advice, args.metrics_timeout)
         .await;
     view.read_peaks(&filter).await;
-    check_peaks(args.output, &view.surveyor.peaks)?;
+    if args.output.is_for_applying()
+        && let Some(risk) = risk_of_applying(input.as_ref(), &view.surveyor.peaks)
+    {
+        return Err(Failure::usage(risk));
+    }
     view.read_bytes(args.price.price_per_gb).await;
     view.surveyor.measure(&filter);
 
@@ -263,26 +266,22 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
     })
 }
 
-/// An object that the input lacks may be an exclusion, or have a setting that a file must keep.
-fn check_complete(output: RecommendOutput, input: Option<&InputReport>) -> Result<(), Failure> {
-    if !output.is_for_applying() || input.is_none_or(|it| it.complete) {
-        return Ok(());
+/// Why no script or file may be written, as a lowercase clause.
+fn risk_of_applying(input: Option<&InputReport>, peaks: &Peaks) -> Option<String> {
+    // An object that the input lacks may be an exclusion, or have a setting that a file must keep.
+    if input.is_some_and(|it| !it.complete) {
+        let risk = "the changes could miss an exclusion or undo an earlier file, because the input \
+                    is incomplete; see the warnings above";
+        return Some(risk.to_owned());
     }
-    Err(Failure::usage(
-        "the changes could miss an exclusion or undo an earlier file, because the input is \
-         incomplete; see the warnings above",
+    // A day that was not read may have the peak that rules out a change.
+    let Peaks::Failed { problem, .. } = peaks else {
+        return None;
+    };
+    Some(format!(
+        "the changes could fill pods at the week's peak, because the history can't be read: \
+         {problem}"
     ))
-}
-
-/// A day that was not read may have the peak that rules out a change.
-fn check_peaks(output: RecommendOutput, peaks: &Peaks) -> Result<(), Failure> {
-    match peaks {
-        Peaks::Failed { problem, .. } if output.is_for_applying() => Err(Failure::usage(format!(
-            "the changes could fill pods at the week's peak, because the history can't be read: \
-             {problem}"
-        ))),
-        _ => Ok(()),
-    }
 }
 
 fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Result<()> {

@@ -526,7 +526,7 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in [
         "shop/peaky $315 $315 33% → 100% Overlap",
-        "shop/busy 1 $105 too busy",
+        "shop/busy $105 too busy",
         "$420 now; these changes save up to $315.",
     ] {
         assert!(text.contains(part), "{part} in {text}");
@@ -535,8 +535,7 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
         "explain -A -o wide -f a --prometheus-url {}",
         prometheus.url()
     ));
-    for forecast in ["ossible", "all advice", "$105 "] {
-        let totals = stdout(&list).split_once("Traffic in zone").unwrap().1;
-        assert!(!totals.contains(forecast), "{totals}");
+    for forecast in ["ossible", "all advice"] {
+        assert!(!stdout(&list).contains(forecast), "{list:?}");
     }
 }

@@ -138,7 +138,10 @@ async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() 
                 return;
             }
             let list = run("explain -A");
-            assert!(list.contains("may gain: see zonewise recommend"), "{list}");
+            assert!(
+                !list.contains("recommend: ") && list.contains(": zonewise recommend "),
+                "{list}"
+            );
         };
         tokio::task::spawn_blocking(check).await.unwrap();
     }
@@ -150,7 +153,7 @@ fn without_a_sample_the_long_form_keeps_its_command_and_names_recommend() {
     objects.retain(|it| it["kind"] != "PodMetrics");
     let folder = cluster(&objects, &[]);
     let list = folder.run("explain -A -f a");
-    assert!(stdout(&list).contains("may gain: see zonewise recommend"));
+    assert!(stdout(&list).contains(": zonewise recommend -f a"));
     assert!(!stdout(&list).contains("Overlap"), "{list:?}");
     let long = folder.run("explain shop/web -f a");
     for command in ["kubectl annotate", "zonewise recommend -f a shop/web"] {
@@ -175,7 +178,7 @@ fn flags_that_recommend_lacks_never_change_its_action() {
     for (flag, printed) in [
         ("--mode=Observe", "recommend: PreferSameZone"),
         ("--overload-threshold=0.5", "recommend: PreferSameZone"),
-        ("--capacity=nodes", "may gain: see zonewise recommend"),
+        ("--capacity=nodes", "not opted in"),
     ] {
         let list = folder.run(&format!("explain -A -f a {flag}"));
         assert!(stdout(&list).contains(printed), "{list:?}");

@@ -10,7 +10,7 @@ use crate::builders::service;
 
 const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
 
-fn ingress(service: &str) -> Value {
+pub(super) fn ingress(service: &str) -> Value {
     json!({
         "apiVersion": "networking.k8s.io/v1", "kind": "Ingress",
         "metadata": {"name": service, "namespace": "shop"},

@@ -126,9 +126,11 @@ async fn every_output_says_if_zonewise_can_not_act() {
         for format in ["table", "json", "kubectl", "kustomize"] {
             let server = serving(std::slice::from_ref(&web));
             let output = run(installed_with(server, &[flag], ready), format).await;
-            let text = [stdout(&output), stderr(&output)]
-                .concat()
-                .replace('\n', " ");
+            let mut text = stdout(&output).replace('\n', " ");
+            // A script without changes has no heading.
+            if text.contains("There is nothing to change") {
+                text += stderr(&output);
+            }
             match remedy {
                 Some(remedy) => assert!(text.contains(remedy), "{flag} {format}: {text}"),
                 None => assert!(!text.contains("can't change hints"), "{format}: {text}"),

@@ -73,3 +73,21 @@ fn fail_on_judges_a_name_alike_in_every_format() {
         }
     }
 }
+
+#[test]
+fn the_report_and_the_script_name_all_that_a_name_overrules() {
+    let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
+    let owned = json!({"metadata": {"ownerReferences": [{"controller": true}]}});
+    let web = quiet("shop/web").merged(&kafka).merged(&owned);
+    let folder = cluster(&[super::bypass::ingress("web")], &[web]);
+    let report = output(&folder, "web").replace("\n ", "");
+    let script = folder.run("recommend -f a web -o kubectl");
+    for (in_report, in_warning) in [
+        ("Ingress", "may pick pods itself"),
+        ("may stay open", "may stay open"),
+        ("revert a change", "a controller owns it"),
+    ] {
+        assert!(report.contains(in_report), "{report}");
+        assert!(stderr(&script).contains(in_warning), "{script:?}");
+    }
+}

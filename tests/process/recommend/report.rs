@@ -96,11 +96,11 @@ fn every_change_has_a_row_and_the_other_services_one_for_each_reason() {
     assert_eq!(names, expected);
 
     assert_eq!(
-        row(&report, "shop/owned"),
-        "shop/owned-01 20 36% a controller owns it"
+        row(&report, "20, such as shop/owned"),
+        "20, such as shop/owned-01 36% a controller owns it"
     );
-    let of_grpc = row(&report, "shop/grpc");
-    assert!(of_grpc.starts_with("shop/grpc-02 20 36% open connections; could help: a limit"));
+    let of_grpc = row(&report, "20, such as shop/grpc");
+    assert!(of_grpc.contains("grpc-02 36% open connections; could help: a limit"));
     assert!(
         report.lines().all(|it| it.chars().count() <= 80),
         "{report}"
@@ -129,6 +129,30 @@ fn the_report_says_that_a_service_is_done_or_starting() {
         assert!(report.contains(state), "{report}");
         assert_eq!(commands(&report), [""; 0]);
     }
+}
+
+#[test]
+fn missing_metrics_do_not_read_as_nothing_to_gain() {
+    let mut objects = quiet("shop/web").objects();
+    objects.retain(|it| it["kind"] != "PodMetrics");
+    let report = output(&cluster(&objects, &[]), "");
+    assert!(
+        row(&report, "shop/web").ends_with("the pods' metrics"),
+        "{report}"
+    );
+    assert!(
+        report.contains("needs more data to judge 1 Service"),
+        "{report}"
+    );
+}
+
+#[test]
+fn the_report_prints_no_command_that_would_be_refused() {
+    let closed = crate::port::Port::reserve();
+    let flag = format!("--prometheus-url http://127.0.0.1:{}", closed.number());
+    let report = output(&cluster(&[], &[quiet("shop/web")]), &flag);
+    assert_eq!(commands(&report), [""; 0]);
+    assert!(report.contains("writes no script yet"), "{report}");
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn the_list_has_one_line_per_service_and_arrows_only_for_changes() {
         "NAMESPACE/NAME OPT-IN DECISION IN ZONE BUSIEST WHY",
         "shop/checkout zonewise's Auto No hints 35% even needs 2 more pods, or Overlap (65% in zone)",
         "shop/cart zonewise's Auto Strip 75% → 38% +25% → even drifted; less stays in zone; needs 2 more pods, or Overlap (75% in zone)",
-        "shop/blog - - 33% even may gain: see zonewise recommend",
+        "shop/blog - - 33% even not opted in",
         "shop/feed PreferSameZone - 100% +50% left to Kubernetes; planned overload; try 1 more pod (100% in zone), or Overlap (58% in zone)",
     ] {
         assert!(lines.iter().any(|own| own == line), "{line} in {lines:#?}");

@@ -660,10 +660,11 @@ impl<'a> Advice<'a> {
         if !needs_hints {
             // `propose` lists Overlap after more pods and a higher threshold, so Overlap wins if it is advised.
             let best = advised.last()?;
-            if self.run.overall.reason != Some(Reason::NotOptedIn) {
-                return Some(best.summary());
+            // Only `recommend` sees enough to say whether a Service without a mode would gain.
+            if self.run.overall.reason == Some(Reason::NotOptedIn) {
+                return None;
             }
-            return Some("may gain: see zonewise recommend".to_owned());
+            return Some(best.summary());
         }
 
         // The share of more pods is left out, because the line is long enough.

@@ -88,9 +88,12 @@ pub struct ServiceAction {
     /// Whether only the webhook's safe start keeps its first hints from filling a pod.
     #[serde(skip)]
     pub needs_safe_start: bool,
-    /// Whether it has its action only because it was named in spite of a guess.
+    /// The guesses and the owner that its name has overruled, each in a few words.
     #[serde(skip)]
-    pub overrules_guess: bool,
+    pub overruled: Vec<Keyword>,
+    /// What could lead to a gain although it has no action, in a few words.
+    #[serde(skip)]
+    pub remedy: Option<&'static str>,
     /// Whether only a guess or an owner keeps it from an action.
     #[serde(skip)]
     pub can_be_overruled: bool,
@@ -121,11 +124,6 @@ impl ServiceAction {
     pub fn gain(&self) -> f64 {
         let gain = self.in_zone.map_or(0.0, |it| it.end - it.now);
         self.share * gain
-    }
-
-    /// What could lead to a gain although it has no action, in a few words.
-    pub fn remedy(&self) -> Option<&'static str> {
-        verdict::remedy(&self.reason)
     }
 
     /// Whether the action rests on a guess of the pods' CPU capacity.
@@ -229,6 +227,10 @@ impl Choice {
         let bypass = bypass_caveat(&self.row);
         let is_of_owner = self.verdict.why_no_action == Some(WhyNoAction::OtherOwner);
         let mut message = self.verdict.message.clone();
+        if !self.verdict.overruled.is_empty() {
+            let overruled = self.verdict.overruled.join("; ");
+            message = format!("{message} Caveat: {overruled}. Its name has overruled that.");
+        }
         if let Some(bypass) = bypass {
             if bypass.summary != self.verdict.reason {
                 let summary = &bypass.summary;
@@ -244,7 +246,8 @@ impl Choice {
             bypass: bypass.map(|it| it.summary.clone()),
             can_be_overruled: self.if_overruled.is_some() || is_of_owner,
             lacks_forecast: self.verdict.lacks_forecast,
-            overrules_guess: self.verdict.overrules_guess,
+            overruled: self.verdict.overruled.clone(),
+            remedy: self.verdict.remedy,
             is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
             has_upper_estimate: self.upper_bytes(survey).is_some(),
             namespace: namespace.into(),

@@ -1,8 +1,11 @@
 //! What a recommendation does not know, the most important first.
 
+use std::io::{self, Write};
+
 use super::Answer;
 use crate::cli::reading::view::data_plane::Interest;
 use crate::cli::reading::view::{Origin, View};
+use crate::cli::render;
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_core::internal::{
     Action, Health, Recommendation, ServiceAction, Weighing, WhyNoAction,
@@ -19,15 +22,29 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
     Some("These changes need zonewise 0.1.9 or newer, with the chart's defaults.")
 }
 
+/// Prints what a saved script or file must say about the installation, as comments.
+pub(super) fn comment(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
+    if let Some(version) = of_version(&answer.view) {
+        render::comment(out, version)?;
+    }
+    for caveat in of_installation(answer) {
+        render::comment(out, &caveat)?;
+    }
+    Ok(())
+}
+
 /// For the outputs without the report's rows and next step. Each is one or more sentences.
 pub(super) fn all(answer: &Answer) -> Vec<String> {
     let names = |is_affected| names(&answer.recommendation, is_affected);
-    let mut caveats = deciding(answer);
+    let mut caveats = of_installation(answer);
+    caveats.extend(deciding(answer));
     if names(|it| it.needs_safe_start).is_some() {
         caveats.extend(of_version(&answer.view).map(str::to_owned));
     }
     if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::NoData)) {
-        caveats.push(format!("Not enough data: {names}."));
+        caveats.push(format!(
+            "Not enough data: {names}. The report has the cause."
+        ));
     }
     if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::RewriteLimit)) {
         caveats.push(format!(
@@ -52,7 +69,7 @@ pub(super) fn all(answer: &Answer) -> Vec<String> {
     caveats
 }
 
-/// Those that could change a decision.
+/// Those that could change a decision, except [`of_installation`].
 pub(super) fn deciding(answer: &Answer) -> Vec<String> {
     let Answer {
         recommendation,
@@ -61,17 +78,21 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
     } = answer;
     let names = |is_affected| names(recommendation, is_affected);
 
-    let mut caveats = of_installation(answer);
+    let mut caveats = Vec::new();
     if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::UnsafeSettings)) {
         caveats.push(format!(
             "Set a spread before zonewise runs, or its first hints could fill a pod of {names}. \
              The Service's reason has the spread."
         ));
     }
-    if let Some(names) = names(|it| it.overrules_guess) {
+    for service in recommendation
+        .changed()
+        .filter(|it| !it.overruled.is_empty())
+    {
         caveats.push(format!(
-            "Naming {names} has overruled a guess that hints can't help. Apply the change only if \
-             you know better."
+            "Naming {} has overruled this: {}. Apply the change only if you know better.",
+            service.key(),
+            service.overruled.join("; ")
         ));
     }
     let of_data_plane = view
@@ -94,8 +115,8 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
     ));
     if let Some(names) = names(|it| it.assumes_one_thread) {
         caveats.push(format!(
-            "One core counts, in case the pods have one thread: {names}. If they can use more, \
-             set zonewise.dev/cpu-capacity."
+            "The pods of {names} may have one thread, so they count as full at one core. If they \
+             can use more, set zonewise.dev/cpu-capacity."
         ));
     }
     if let Some(names) = names(ServiceAction::assumes_capacity) {
@@ -126,7 +147,7 @@ fn names(
 }
 
 /// Why an installation can't act. Hints that are right at present do not last without it.
-fn of_installation(answer: &Answer) -> Vec<String> {
+pub(super) fn of_installation(answer: &Answer) -> Vec<String> {
     const RISK: &str = "Until then, the safety net protects no Service, and Overlap has no effect.";
     let view = &answer.view;
     let installation = view.surveyor.installation;

@@ -98,9 +98,7 @@ pub(super) fn print(
     let target = Target::of(answer, kubeconfig)?;
 
     out.write_all(HEADING.as_bytes())?;
-    if let Some(version) = caveats::of_version(view) {
-        render::comment(out, version)?;
-    }
+    caveats::comment(out, answer)?;
     if target.flags.is_empty() {
         render::comment(
             out,

@@ -99,9 +99,7 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
     }
 
     out.write_all(HEADING.as_bytes())?;
-    if let Some(version) = caveats::of_version(&answer.view) {
-        render::comment(out, version)?;
-    }
+    caveats::comment(out, answer)?;
     let Some(first) = entries.first() else {
         return Ok(());
     };

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use super::{Answer, caveats};
+use super::{Answer, caveats, risk_of_applying};
 use crate::cli::flags::repeat::unused_file;
 use crate::cli::render;
 use zonewise_client::docs::doc_link;
@@ -18,7 +18,13 @@ struct Step {
 impl Answer {
     pub(super) fn print_next_step(&self, out: &mut impl Write) -> io::Result<()> {
         writeln!(out)?;
-        render::wrapped(out, render::PLAIN, &self.state())?;
+        let faults = caveats::of_installation(self);
+        for fault in &faults {
+            render::wrapped(out, render::RED, &format!("Mend this first: {fault}"))?;
+        }
+        if faults.is_empty() {
+            render::wrapped(out, render::PLAIN, &self.state())?;
+        }
         if self.count(WhyNoAction::UnsafeSettings) > 0 {
             let text = "Before you go on, fix each Service that says \"set a spread first\".";
             render::wrapped(out, render::BOLD, text)?;
@@ -27,9 +33,14 @@ impl Answer {
 
         let mut steps = Vec::from_iter(self.apply());
         steps.extend(self.overrule());
-        if !steps.is_empty()
-            && let Some(note) = self.invocation.note()
-        {
+        if steps.is_empty() {
+            return Ok(());
+        }
+        if let Some(risk) = risk_of_applying(self.input.as_ref(), &self.view.surveyor.peaks) {
+            let text = format!("zonewise writes no script yet: {risk}.");
+            return render::wrapped(out, render::PLAIN, &text);
+        }
+        if let Some(note) = self.invocation.note() {
             render::wrapped(out, render::YELLOW, &note)?;
         }
         for step in steps {
@@ -63,10 +74,14 @@ impl Answer {
             let done = services(WhyNoAction::Done);
             sentences.push(format!("The hints of {done} are as they should be."));
         }
-        if sentences.is_empty() {
+        if self.count(WhyNoAction::NoData) > 0 {
+            let unknown = services(WhyNoAction::NoData);
+            sentences.push(format!("zonewise needs more data to judge {unknown}."));
+        } else if sentences.is_empty() {
             return "There is no safe change to make.".to_owned();
+        } else {
+            sentences.push("You have nothing more to apply.".to_owned());
         }
-        sentences.push("You have nothing more to apply.".to_owned());
         sentences.join(" ")
     }
 

@@ -1,6 +1,7 @@
 //! Prints a recommendation for people: the changes, the reasons for the other Services, the caveats
 //! and the totals.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
@@ -90,7 +91,21 @@ fn print_changes(
         .with(Column::left("ACTION").overflow(Overflow::Wrap), |it| {
             action(it)
         })
-        .print(out, render::width())
+        .print(out, render::width())?;
+
+    let actions: BTreeSet<Action> = changed.iter().map(|it| it.action).collect();
+    let legend: Vec<_> = actions.into_iter().map(meaning).collect();
+    render::wrapped(out, render::DIM, &legend.join(" "))
+}
+
+fn meaning(action: Action) -> &'static str {
+    match action {
+        Action::PreferSameZone => "PreferSameZone keeps traffic in its zone, with the safety net.",
+        Action::Overlap => "Overlap keeps as much in zone as the pods' headroom allows.",
+        Action::RemoveSpread => "RemoveSpread lets Overlap keep more in zone.",
+        Action::SafetyNet => "SafetyNet lets a zone borrow pods before its own are full.",
+        Action::None => "",
+    }
 }
 
 fn dollars(amount: Option<f64>) -> String {
@@ -112,9 +127,9 @@ fn action(service: &ServiceAction) -> Cell {
         "; may bypass hints"
     } else if service.lacks_forecast {
         "; gain unknown, as pods just changed"
-    } else if service.action == Action::SafetyNet {
-        "; against overloads"
-    } else if service.in_zone.is_some_and(|it| it.end <= it.now) {
+    } else if service.action == Action::Overlap
+        && service.in_zone.is_some_and(|it| it.end <= it.now)
+    {
         "; gains at a lower load"
     } else {
         ""
@@ -182,7 +197,7 @@ impl<'a> Group<'a> {
     }
 
     fn reason_and_remedy(&self) -> String {
-        match self.largest.remedy() {
+        match self.largest.remedy {
             Some(remedy) => format!("{}; could help: {remedy}", self.reason),
             None => self.reason.to_owned(),
         }
@@ -190,11 +205,11 @@ impl<'a> Group<'a> {
 }
 
 fn print_groups(out: &mut impl Write, groups: &[Group<'_>], has_dollars: bool) -> io::Result<()> {
-    let mut table = Table::of(groups)
-        .with(Column::left("LARGEST").overflow(Overflow::OwnLine), |it| {
-            it.largest.key()
-        })
-        .with(Column::right("SERVICES"), |it| it.services.to_string());
+    let names = Column::left("SERVICES").overflow(Overflow::OwnLine);
+    let mut table = Table::of(groups).with(names, |it| match it.services {
+        1 => it.largest.key(),
+        services => format!("{services}, such as {}", it.largest.key()),
+    });
     if has_dollars {
         table = table.with(Column::right(COST), Group::cost);
     } else {
@@ -230,7 +245,9 @@ pub(in crate::cli) fn print_totals(
         text = format!("Traffic in zone: {now} now, up to {end} with {changes}.");
     }
     render::wrapped(out, render::BOLD, &text)?;
-    if let Some(cost) = totals.monthly_cost {
+    if let Some(cost) = totals.monthly_cost
+        && totals.weighed_by == Weighing::Bytes
+    {
         let text = format!("Cost a month: {}.", cost_and_saving(cost, changes));
         render::wrapped(out, render::BOLD, &text)?;
     }
@@ -254,13 +271,16 @@ fn cost_and_saving(cost: Steps, changes: &str) -> String {
 }
 
 fn assumptions(totals: &StepTotals, has_forecast: bool) -> String {
-    let measure = match totals.weighed_by {
-        Weighing::Bytes => "bytes",
-        Weighing::Cpu => "CPU",
-        Weighing::Pods => "pods",
+    let basis = match (totals.weighed_by, totals.estimated_at) {
+        (Weighing::Bytes, Some(price)) => format!(
+            "The bytes are estimated from the pods' counters, at ${price} a GB. One row can be far \
+             off, and headless Services do not count."
+        ),
+        (Weighing::Bytes, None) => "Each Service counts by its bytes.".to_owned(),
+        (Weighing::Cpu, _) => "Each Service counts by its CPU use.".to_owned(),
+        (Weighing::Pods, _) => "Each Service counts by its number of pods.".to_owned(),
     };
-    let mut text =
-        format!("This weighs by {measure}, and assumes clients that are spread like the nodes");
+    let mut text = format!("{basis} The clients are taken to be spread like the nodes");
     if totals.knows_some_clients {
         text.push_str(", except where zonewise has measured them");
     }

@@ -18,12 +18,12 @@ use super::assumption::with_field;
 use super::demand::{Container, Demand};
 use super::history::{Peaks, Week};
 use super::loss::ZonePods;
-use super::outlook::{InZoneGain, Protection, outlook, stays_open};
+use super::outlook::{InZoneGain, Protection, keeps_only_grpc, outlook};
 use super::peak_load::{Fullness, usable_cores};
 use super::zoneless::require_zones;
 use super::{FULL, NetPreview, NoForecast, WithoutForecast, caveats};
 use crate::cluster::service::TrafficDistribution;
-use crate::cluster::store::Cluster;
+use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::Snapshot;
 use crate::decide::headroom::NET_TARGET;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
@@ -92,17 +92,13 @@ impl Survey<'_> {
         pods.values().filter(|count| **count > 0).count() < self.cluster.node_zones().len()
     }
 
-    /// Whether the Service `namespace/name` keeps only connections of gRPC open, and new hints would
-    /// break none of them.
-    pub(crate) fn keeps_only_grpc(&self, name: &str) -> bool {
-        let state = self.cluster.service(name).unwrap_or_default();
-        let would_break = match self.platform.broken_connections {
+    /// Whether new hints could make the data plane break open connections to this Service.
+    pub(in crate::report) fn breaks_connections(&self, state: &ServiceState) -> bool {
+        match self.platform.broken_connections {
             BrokenConnections::None => false,
             BrokenConnections::AtNodePorts => state.facts.has_node_port,
             BrokenConnections::All => true,
-        };
-        let mut slices = state.slices.iter();
-        !would_break && stays_open(&state) && slices.all(|it| state.facts.keeps_only_grpc_open(it))
+        }
     }
 
     /// A pod's load under `PreferSameZone` as a multiple of the average, if all clients of the
@@ -137,9 +133,10 @@ impl NetPreview {
         if Cover::of(&snapshot, name, survey.settings) != Some(Cover::Protected) {
             return Ok(());
         }
-        let is_grpc = survey.keeps_only_grpc(name);
+        let state = survey.cluster.service(name).unwrap_or_default();
+        let is_grpc = keeps_only_grpc(&state);
         let mut outlook = outlook(survey, name);
-        if is_grpc {
+        if is_grpc && !survey.breaks_connections(&state) {
             outlook.traffic_caveats.retain(|it| it != STAY_OPEN);
         }
         if outlook.protection != Protection::Possible || !outlook.traffic_caveats.is_empty() {

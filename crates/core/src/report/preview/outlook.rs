@@ -83,6 +83,12 @@ pub(in crate::report) fn stays_open(state: &ServiceState) -> bool {
     slices.any(|it| state.facts.open_port(it).is_some())
 }
 
+/// Whether it has such ports, and all of them say gRPC.
+pub(in crate::report) fn keeps_only_grpc(state: &ServiceState) -> bool {
+    let mut slices = state.slices.iter();
+    stays_open(state) && slices.all(|it| state.facts.keeps_only_grpc_open(it))
+}
+
 fn gain(row: &FullRow) -> Option<InZoneGain> {
     let in_zone_now = row.without_hints.in_zone_share?;
     let in_zone_after = row.after.in_zone_share?;

@@ -21,13 +21,12 @@ use std::sync::Arc;
 use super::change::{ServiceChange, other_owner};
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
-use super::verdict::{
-    Action, ActionVerdict, Choice, NO_STEP, OPEN_CONNECTIONS, TOO_BUSY, WhyNoAction,
-};
+use super::verdict::{Action, ActionVerdict, Choice, MORE_CPU, WhyNoAction};
 use crate::cluster::annotations::{SPREAD, TopologyMode};
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::ServiceState;
 use crate::decide::Snapshot;
+use crate::decide::headroom::NET_TARGET;
 use crate::decide::policy::{NetSwitch, PlanParams, Policy};
 use crate::decide::start::would_start;
 use crate::load::Silence;
@@ -41,7 +40,7 @@ use crate::report::advice::findings::{NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
 use crate::report::advice::output::DoubtReport;
 use crate::report::input::observer::Health;
 use crate::report::input::survey::{Depth, Observer, Survey};
-use crate::report::preview::outlook::{Protection, outlook, stays_open};
+use crate::report::preview::outlook::{Protection, keeps_only_grpc, outlook, stays_open};
 use crate::report::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
 use crate::report::records::category::Category;
 use crate::report::records::full_row::{FullRow, has_unseen_opt_in};
@@ -68,13 +67,8 @@ pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, may_overrule: bool) -
         let overruled = survey.assuming(name, ServiceState::following_hints, |it| judge(it, name));
         choice = choice.or_overruled(overruled.flatten()?, &guesses, may_overrule);
     }
-
-    if !may_overrule
-        && choice.verdict.action != Action::None
-        && let Some(reason) = other_owner(name, &state)
-    {
-        let message = "Whatever manages this Service would probably revert a change.";
-        choice.verdict = ActionVerdict::held_back(WhyNoAction::OtherOwner, reason, message);
+    if let Some(owner) = other_owner(name, &state) {
+        choice = choice.respecting(owner, may_overrule);
     }
     Some(choice)
 }
@@ -145,7 +139,7 @@ impl Subject<'_> {
         }
         if self.uses_overlap() && self.row.facts.pressure.is_some() {
             let message = "A pod is nearly full. If that lasts, add pods or CPU.";
-            return ActionVerdict::none(TOO_BUSY, message);
+            return ActionVerdict::too_busy(message);
         }
         if self.uses_overlap()
             && let Some(spread) = self.state.starting_spread()
@@ -235,7 +229,16 @@ impl Subject<'_> {
     fn lacks_data(&self, why: &NoForecast) -> ActionVerdict {
         let cause = why.cause(self.survey.platform.is_from_files);
         let message = format!("Its headroom is unknown, because {cause}.");
-        ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, message)
+        let remedy = match why {
+            NoForecast::Load(Silence::MissingSamples { .. }) => Some("the pods' metrics"),
+            NoForecast::Load(Silence::RecentChange | Silence::Rollout) => Some("a later sample"),
+            NoForecast::Resources => Some("the pods' limits"),
+            _ => None,
+        };
+        ActionVerdict {
+            remedy,
+            ..ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, message)
+        }
     }
 
     fn second_step(&self, spread: u8) -> ActionVerdict {
@@ -402,7 +405,7 @@ impl Subject<'_> {
         let stays = |message: String| {
             if self.row.is_overloaded() {
                 let message = format!("{message} A pod is nearly full, so add pods or CPU.");
-                return ActionVerdict::none(TOO_BUSY, message);
+                return ActionVerdict::too_busy(message);
             }
             fine(message)
         };
@@ -483,7 +486,8 @@ impl Subject<'_> {
             && let Some(even) = self.trial.plan(EVEN)
             && !self.forecast_steps(&mut verdict, &even, &load)
         {
-            verdict.reason = NO_STEP.into();
+            verdict.reason = "no step is safe".into();
+            verdict.remedy = Some(MORE_CPU);
             verdict.why_no_action = None;
             return verdict.noting_guess(&load);
         }
@@ -635,13 +639,35 @@ impl Subject<'_> {
                            Hints can't move those away from a full pod, so first limit their age \
                            to about a minute."
                 .to_owned();
-        if self.survey.keeps_only_grpc(self.name)
-            && let Ok(load) = self.measure()
-        {
-            let needed = self.in_one_pod(&load);
-            message = format!("{message} All of them would take one pod to {needed}.");
+        if let Some(obstacle) = self.obstacle_to_grpc() {
+            message = format!("{message} {obstacle}");
         }
-        ActionVerdict::none(OPEN_CONNECTIONS, message)
+        ActionVerdict {
+            remedy: Some("a limit on their age"),
+            ..ActionVerdict::none("open connections", message)
+        }
+    }
+
+    /// Why the exception for a small gRPC Service does not apply, as a sentence.
+    fn obstacle_to_grpc(&self) -> Option<String> {
+        if self.survey.breaks_connections(self.state) {
+            return Some("The data plane also breaks open connections when hints change.".into());
+        }
+        if !keeps_only_grpc(self.state) {
+            return None;
+        }
+        let state = match self.measure() {
+            Ok(load) => format!("It would be at {}", self.in_one_pod(&load)),
+            Err(why) => {
+                let cause = why.cause(self.survey.platform.is_from_files);
+                format!("That is unknown, because {cause}")
+            }
+        };
+        let target = share(Some(NET_TARGET));
+        Some(format!(
+            "For gRPC, it can be enough that one pod would stay under {target} with all of the \
+             traffic. {state}."
+        ))
     }
 
     /// How full the smallest pod would be with all of the traffic.

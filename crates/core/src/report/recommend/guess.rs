@@ -1,10 +1,10 @@
-//! In a script, a file or JSON, a name overrules a guess, but no fact.
+//! In a script, a file or JSON, a name overrules a guess or an owner, but no fact.
 //!
 //! A route, a headless twin, a port or a resource claim only suggests that hints can't help. The
 //! owner knows better, so a named Service gets the action that it would have without those signs.
 //! That action records the decision in an annotation, and later reports drop the guesses.
 
-use super::verdict::{Action, Choice, WhyNoAction};
+use super::verdict::{Action, ActionVerdict, Choice, WhyNoAction};
 use crate::cluster::store::ServiceState;
 use crate::report::advice::findings::STAY_OPEN;
 use crate::report::preview::outlook::stays_open;
@@ -40,18 +40,30 @@ impl Choice {
         }
         if !may_overrule {
             self.if_overruled = overruled.in_zone();
-            self.verdict.message += " zonewise only guesses that hints can't help.";
+            // The reason names one guess, but a name would overrule all of them.
+            let mut signs = String::new();
+            if guesses.len() > 1 {
+                signs = format!(" Its signs: {}.", guesses.join("; "));
+            }
+            self.verdict.message +=
+                &format!(" zonewise only guesses that hints are useless or unsafe here.{signs}");
             return self;
         }
-        let verdict = &mut overruled.verdict;
-        verdict.change.follow_hints();
-        verdict.message = format!(
-            "{} Caveat: {}. Naming the Service has overruled that, so apply the change only if \
-             you know better.",
-            verdict.message,
-            guesses.join("; ")
-        );
-        verdict.overrules_guess = true;
+        overruled.verdict.change.follow_hints();
+        overruled.verdict.overruled = guesses.to_vec();
         overruled
+    }
+
+    /// The `owner` would revert an action, unless a name overrules that.
+    pub(super) fn respecting(mut self, owner: &'static str, may_overrule: bool) -> Self {
+        const REVERTS: &str = "Whatever manages this Service would probably revert a change.";
+        if self.if_overruled.is_some() {
+            self.verdict.message = format!("{} {REVERTS}", self.verdict.message);
+        } else if self.verdict.action != Action::None && may_overrule {
+            self.verdict.overruled.push(owner.into());
+        } else if self.verdict.action != Action::None {
+            self.verdict = ActionVerdict::held_back(WhyNoAction::OtherOwner, owner, REVERTS);
+        }
+        self
     }
 }

@@ -28,6 +28,9 @@ pub struct StepTotals {
     /// Whether the figures of some Services rest on where zonewise has found their clients.
     #[serde(skip)]
     pub knows_some_clients: bool,
+    /// The price of a GB, if the bytes are only estimated from the counters of pods.
+    #[serde(skip)]
+    pub estimated_at: Option<f64>,
     /// The number of Services that have each action.
     pub actions: BTreeMap<Action, usize>,
 }
@@ -55,6 +58,9 @@ impl StepTotals {
                 let upper = bytes.upper.unwrap_or(bytes.served);
                 add_cost(&mut totals.monthly_cost, bytes.served);
                 add_cost(&mut totals.upper_monthly_cost, upper);
+                if bytes.report.upper_bound {
+                    totals.estimated_at = Some(bytes.report.price_per_gb);
+                }
                 upper_bytes += upper;
                 upper_in_zone.add(in_zone, |it| upper * it);
             }

@@ -13,18 +13,7 @@ use crate::report::preview::PeakLoad;
 use crate::report::records::full_row::{FullRow, ignored_hints_caveat};
 use crate::words::Keyword;
 
-pub(super) const TOO_BUSY: &str = "too busy";
-pub(super) const NO_STEP: &str = "no step is safe";
-pub(super) const OPEN_CONNECTIONS: &str = "open connections";
-
-/// What could lead to a gain in spite of the `reason` for no action, in a few words.
-pub(super) fn remedy(reason: &str) -> Option<&'static str> {
-    match reason {
-        TOO_BUSY | NO_STEP => Some("more pods or CPU"),
-        OPEN_CONNECTIONS => Some("a limit on their age"),
-        _ => None,
-    }
-}
+pub(super) const MORE_CPU: &str = "more pods or CPU";
 
 /// What to change on a Service.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Display)]
@@ -69,13 +58,14 @@ pub(super) struct ActionVerdict {
     pub action: Action,
     pub reason: Keyword,
     pub message: String,
+    pub remedy: Option<&'static str>,
     pub change: ServiceChange,
     pub added_rewrites: i64,
     pub why_no_action: Option<WhyNoAction>,
     pub load: Option<PeakLoad>,
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
-    pub overrules_guess: bool,
+    pub overruled: Vec<Keyword>,
     pub lacks_forecast: bool,
     /// The traffic in zone after the first step and in the end. `None` stands for the decided
     /// hints.
@@ -100,6 +90,13 @@ impl ActionVerdict {
         Self {
             why_no_action: Some(why_no_action),
             ..Self::none(reason, message)
+        }
+    }
+
+    pub(super) fn too_busy(message: impl Into<String>) -> Self {
+        Self {
+            remedy: Some(MORE_CPU),
+            ..Self::none("too busy", message)
         }
     }
 

@@ -6,7 +6,7 @@ use crate::report::advice::judge::MIN_CHANGE;
 use crate::report::preview::{NoForecast, PeakLoad};
 use crate::report::recommend::change::ServiceChange;
 use crate::report::recommend::overlap::OverlapPlan;
-use crate::report::recommend::verdict::{Action, ActionVerdict, TOO_BUSY, WhyNoAction};
+use crate::report::recommend::verdict::{Action, ActionVerdict, WhyNoAction};
 use crate::words::share;
 
 impl Subject<'_> {
@@ -78,7 +78,7 @@ impl Subject<'_> {
                 "{in_one_zone} With {pods}, no hints both gain and leave headroom wherever the \
                  clients are. Add pods or CPU."
             );
-            ActionVerdict::none(TOO_BUSY, message)
+            ActionVerdict::too_busy(message)
         };
 
         let mut spread = None;
