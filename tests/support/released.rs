@@ -272,12 +272,15 @@ pub fn assert_kept(
     for release in releases() {
         for (subject, facts) in release.facts(file) {
             let found = observe(&release, &subject);
-            let missing = facts.difference(&found);
+            let missing = facts.difference(&found).filter(|it| !it.starts_with(DATA));
             lost.extend(missing.map(|fact| format!("{release:?}, {file}: {subject}: {fact}")));
         }
     }
     assert!(lost.is_empty(), "a release offered:\n{}", lost.join("\n"));
 }
+
+/// The keys under this path are data: the annotations that `recommend` sets for a given input.
+const DATA: &str = ".services[].change.annotations.";
 
 /// The path of each key, with the type of its value, such as `.services[].name string`. A null has only its path.
 pub fn json_keys(value: &Value) -> Facts {
@@ -300,7 +303,7 @@ pub fn json_keys(value: &Value) -> Facts {
                 " object"
             }
         };
-        if !path.is_empty() {
+        if !path.is_empty() && !path.starts_with(DATA) {
             facts.insert(format!("{path}{kind}"));
             if recording().is_none() {
                 facts.insert(path.to_owned());

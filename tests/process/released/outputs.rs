@@ -1,14 +1,14 @@
 //! The exit codes, JSON keys, routes, log fields and make targets of each release.
 
 use std::collections::HashMap;
-use std::fs;
-use std::path::Path;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use zonewise_test_support::released::{Facts, Released, assert_kept, json_keys, releases, series};
+use zonewise_test_support::workloads::{Workload, dump, nodes};
 
 use crate::binary::{Serve, Setup};
 use crate::cluster;
+use crate::dumps::Folder;
 use crate::program::zonewise;
 use crate::wait::blocking::until;
 
@@ -61,9 +61,6 @@ const CALLS: [&str; 41] = [
 fn released_calls_keep_their_exit_code_and_json_keys() {
     assert_kept("calls.txt", &CALLS, |release, call| {
         let inputs = release.inputs();
-        if call.starts_with("recommend") {
-            keep_web_from_starting(&inputs.path().join("demo.yaml"));
-        }
         let mut program = zonewise();
         let output = program.args(call.split(' ')).current_dir(inputs.path());
         let output = output.output().unwrap();
@@ -77,13 +74,29 @@ fn released_calls_keep_their_exit_code_and_json_keys() {
     });
 }
 
-/// The keys of a starting spread appear only for a Service without a safe start, so the demo's
-/// `web` gets weights that do not follow the load.
-fn keep_web_from_starting(demo: &Path) {
-    let web = "metadata: {name: web, namespace: shop";
-    let annotated = format!("{web}, annotations: {{zonewise.dev/weights-from: capacity}}");
-    let text = fs::read_to_string(demo).unwrap();
-    fs::write(demo, text.replace(web, &annotated)).unwrap();
+/// The recorded calls leave out these keys, because the input decides which of them appear.
+#[test]
+fn the_annotations_of_the_actions_keep_their_names() {
+    let loaded = |key| Workload::new(key, [2; 3], 450);
+    let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
+    let workloads = [
+        loaded("shop/spread").annotated("zonewise.dev/weights-from", "capacity"),
+        Workload::new("shop/guess", [2; 3], 100).merged(&kafka),
+    ];
+    let folder = Folder::with("a", dump(&nodes([8; 3]), &workloads));
+    let output = folder.run("recommend spread guess -o json -f a");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let of_spread = json!({
+        "service.kubernetes.io/topology-mode": "zonewise.dev/Overlap",
+        "zonewise.dev/spread": "66%",
+        "recommend.zonewise.dev/starting-spread": "66%",
+    });
+    let of_guess = json!({
+        "zonewise.dev/safety-net": "true",
+        "recommend.zonewise.dev/follows-hints": "true",
+    });
+    assert_eq!(report["services"][0]["change"]["annotations"], of_spread);
+    assert_eq!(report["services"][1]["change"]["annotations"], of_guess);
 }
 
 const ROUTES: [&str; 19] = [
