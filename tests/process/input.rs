@@ -1,19 +1,11 @@
 //! Files as people have them, through `explain`, `demo`, `simulate` and `serve --from-files`.
 
 mod arguments;
-mod budget;
 mod folders;
 mod forms;
-mod full_pods;
 mod gaps;
-mod gate;
 mod limits;
-mod lists;
 mod metrics;
-pub mod net_state;
-mod patch;
-mod preview;
-mod remote;
 
 use serde_json::{Value, json};
 

@@ -9,6 +9,7 @@ mod binary;
 mod check;
 mod docs;
 mod events;
+mod explain;
 mod exposition;
 mod golden;
 mod input;

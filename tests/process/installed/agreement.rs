@@ -13,7 +13,7 @@ use crate::api_server::fixed::FixedServer;
 use crate::api_server::watches::Resource;
 use crate::binary::{stderr, stdout};
 use crate::builders::Build as _;
-use crate::input::net_state::{objects, with_need};
+use crate::explain::net_state::{objects, with_need};
 use crate::load;
 use crate::wait::eventually;
 

@@ -8,7 +8,7 @@ use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
 use crate::binary::stderr;
 use crate::builders::Build as _;
-use crate::input::net_state::{LENT, UNEVEN, objects, with_need};
+use crate::explain::net_state::{LENT, UNEVEN, objects, with_need};
 
 const WEBHOOK: &str = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/z";
 

@@ -4,9 +4,8 @@
 mod answers;
 mod certificates;
 mod clients;
-mod commands;
+pub mod commands;
 mod connections;
-mod explain;
 mod files;
 mod flags;
 mod many_zones;

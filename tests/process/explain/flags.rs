@@ -11,11 +11,11 @@ use zonewise_core::settings::Settings;
 use zonewise_core::words::share;
 use zonewise_server::controller::evaluation::evaluate;
 
-use super::commands::{assert_failure, assert_success, repository, unwrapped, yaml};
 use crate::binary::{run_with_input, stderr, stdout};
 use crate::builders::{Build as _, node, service, zoneless_node};
 use crate::cluster::{self, ZONES, document, endpoints, hinted, slice_of};
 use crate::program::zonewise;
+use crate::serve::commands::{assert_failure, assert_success, repository, unwrapped, yaml};
 
 fn example() -> String {
     std::fs::read_to_string(repository("examples/cluster.yaml")).unwrap()

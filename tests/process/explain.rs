@@ -1,0 +1,11 @@
+//! `zonewise explain`. `input.rs` has the files that several commands read.
+
+mod budget;
+mod flags;
+mod full_pods;
+mod gate;
+mod lists;
+pub mod net_state;
+mod patch;
+mod preview;
+mod remote;
