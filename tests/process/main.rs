@@ -6,12 +6,17 @@
 
 mod api_server;
 mod binary;
+mod certs;
 mod check;
+mod commands;
+mod completions;
+mod demo;
 mod docs;
 mod events;
 mod explain;
 mod exposition;
 mod golden;
+mod help;
 mod input;
 mod installed;
 mod invocation;

@@ -14,8 +14,8 @@ use zonewise_server::controller::evaluation::evaluate;
 use crate::binary::{run_with_input, stderr, stdout};
 use crate::builders::{Build as _, node, service, zoneless_node};
 use crate::cluster::{self, ZONES, document, endpoints, hinted, slice_of};
+use crate::commands::{assert_failure, assert_success, repository, unwrapped, yaml};
 use crate::program::zonewise;
-use crate::serve::commands::{assert_failure, assert_success, repository, unwrapped, yaml};
 
 fn example() -> String {
     std::fs::read_to_string(repository("examples/cluster.yaml")).unwrap()

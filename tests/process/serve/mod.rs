@@ -4,7 +4,6 @@
 mod answers;
 mod certificates;
 mod clients;
-pub mod commands;
 mod connections;
 mod files;
 mod flags;
