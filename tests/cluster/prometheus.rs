@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional};
 use tokio::net::{TcpStream, UnixListener};
 
-use crate::check::command::run;
+use crate::support::command::run;
 use crate::support::objects;
 use crate::support::plane::ClientLimits;
 use crate::support::plane::Plane;

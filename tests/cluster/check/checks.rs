@@ -11,7 +11,7 @@ use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 use zonewise_test_support::kubeconfig;
 
-use super::command::{check, check_as, check_until, run, start, wait};
+use crate::support::command::{check, check_as, check_until, run, start, wait};
 use crate::support::documented;
 use crate::support::endpoint;
 use crate::support::env::TestEnv;

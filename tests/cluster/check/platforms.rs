@@ -8,7 +8,7 @@ use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 
 use super::checks::{each_line_is_documented, grant};
-use super::command::{check, check_as, check_until, run};
+use crate::support::command::{check, check_as, check_until, run};
 use crate::support::endpoint::spread;
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;

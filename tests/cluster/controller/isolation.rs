@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::ISOLATE;
 
 use super::env::{ControllerEnv, metric_is, node_name};
-use crate::check::command::{CommandOutput, check_as, run};
+use crate::support::command::{CommandOutput, check_as, run};
 use crate::support::objects::{self, from_json};
 use crate::support::wait::eventually;
 use crate::support::{plane, slices, unmanaged};

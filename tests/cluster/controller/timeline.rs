@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::{CPU_CAPACITY, HEURISTIC, WEIGHTS_FROM};
 
 use super::env::{ControllerEnv, metric_is, node_name};
-use crate::check::command::run;
+use crate::support::command::run;
 use crate::support::metrics_api::MetricsApi;
 use crate::support::objects::ZONES;
 use crate::support::port_forward::replica_pod;

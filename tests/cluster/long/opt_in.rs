@@ -19,9 +19,9 @@ use zonewise_core::cluster::tuning::TUNING;
 
 use self::bystanders::{Bystanders, POLL};
 use crate::chart::helm::output_of;
-use crate::check::command::run;
 use crate::controller::env::{ControllerEnv, metric_is, names, node_name, number};
 use crate::controller::timeline::report_cpu;
+use crate::support::command::run;
 use crate::support::env::say;
 use crate::support::namespaced::{Namespaced, create_all, create_namespace};
 use crate::support::objects::{self, TOPOLOGY_MODE, ZONES};

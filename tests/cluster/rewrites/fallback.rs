@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::controller::{key, selecting, start_env};
-use crate::check::command::{check, check_as, run};
+use crate::support::command::{check, check_as, run};
 use crate::support::kube_proxy::KubeProxy;
 use crate::support::namespace::TestNamespace;
 use crate::support::objects::{mode, service, traffic};

@@ -7,7 +7,7 @@ use kube::api::ListParams;
 use serde_json::json;
 
 use super::controller::{Controller, Updates, key, selecting, start_env};
-use crate::check::command::{check, check_as};
+use crate::support::command::{check, check_as};
 use crate::support::namespace::TestNamespace;
 use crate::support::objects::{mode, service};
 use crate::support::slices;

@@ -4,6 +4,7 @@
 //! A [`env::TestEnv`] also runs a replica as the webhook, and gives each test a [`namespace::TestNamespace`].
 
 pub mod audit;
+pub mod command;
 pub mod endpoint;
 pub mod env;
 pub mod history;

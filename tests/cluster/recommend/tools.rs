@@ -14,7 +14,7 @@ use zonewise_test_support::workloads::{
     SAFETY_NET, SPREAD, STARTING_SPREAD, Workload, dump, nodes,
 };
 
-use super::recommend::{build, in_shop, loaded, manifest, quiet, settings, zonewise};
+use super::outputs::{build, in_shop, loaded, manifest, quiet, settings, zonewise};
 use crate::chart::helm::{Helm, output_of, text};
 use crate::chart::tools::{text_of, tool};
 use crate::support::plane::{self, Plane};

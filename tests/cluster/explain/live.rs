@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 
-use super::command::{CommandOutput, check_as, run};
+use crate::support::command::{CommandOutput, check_as, run};
 use crate::support::endpoint::spread;
 use crate::support::env::{ENV_LABEL, TestEnv};
 use crate::support::namespace::TestNamespace;

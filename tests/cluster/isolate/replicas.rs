@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
 
-use super::command::run;
+use crate::support::command::run;
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;
 use crate::support::wait::eventually;

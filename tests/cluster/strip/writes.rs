@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use zonewise_core::cluster::annotations::{TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE};
 use zonewise_core::cluster::weights::WEIGHTS;
 
-use super::checks::delete_webhook;
-use super::command::{CommandOutput, run, start, wait};
+use crate::check::checks::delete_webhook;
+use crate::support::command::{CommandOutput, run, start, wait};
 use crate::support::endpoint::{With as _, ready, uneven};
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;

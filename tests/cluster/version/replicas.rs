@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 use zonewise_core::VERSION;
 
-use super::command::run;
+use crate::support::command::run;
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;
 use crate::support::port::Port;

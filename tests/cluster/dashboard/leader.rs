@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
-use super::command::{run, start, wait};
+use crate::support::command::{run, start, wait};
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;
 use crate::support::wait::eventually;

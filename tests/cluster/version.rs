@@ -1,0 +1,5 @@
+//! `zonewise version`.
+
+mod replicas;
+
+tests![replicas::version_queries_the_ready_replicas()];
