@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use tempfile::TempDir;
 
 use crate::binary::{generate_certificates, run};
-use crate::builders::Build as _;
 use crate::commands::{assert_failure, assert_ok_with_closed_pipe};
 
 #[test]

@@ -8,7 +8,8 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::binary::{replace, stderr, stdout};
-use crate::cluster::{self, balanced, endpoints, slice_of};
+use crate::builders::Build as _;
+use crate::cluster::{self, balanced, endpoints, hinted, slice_of};
 use crate::program::zonewise;
 
 /// The sample cluster with a slice that is hinted and one that is not.
@@ -104,4 +105,11 @@ pub fn assert_ok_with_closed_pipe(arguments: &[&str]) {
         status.success() && message.is_empty(),
         "{arguments:?}: {status}: {message}"
     );
+}
+
+/// A slice with such skewed hints that no sibling can compensate.
+pub fn web_in_b(name: &str) -> Value {
+    let endpoints = (10..16).map(|number| cluster::endpoint(number, "zone-b"));
+    let slice = cluster::web(endpoints.collect()).with("/metadata/name", name);
+    hinted(&slice, &["zone-b"; 6])
 }

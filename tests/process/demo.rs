@@ -14,7 +14,7 @@ use crate::builders::Build as _;
 use crate::cluster::{self, ZONES, balanced, hinted};
 use crate::commands::{
     Folder, assert_failure, assert_ok_with_closed_pipe, assert_success, cluster_with_slices,
-    narrow_list, repository, unwrapped, yaml,
+    narrow_list, repository, unwrapped, web_in_b, yaml,
 };
 use crate::port::Port;
 use crate::program::zonewise;
@@ -209,13 +209,6 @@ fn the_demo_sends_slices_in_the_order_in_which_they_are_planned() {
 fn the_report_and_the_webhook_use_the_same_slices() {
     let malformed = web_in_b("web-2").with("/addressType", 7);
     assert_demo(&[balanced(), malformed]);
-}
-
-/// A slice with such skewed hints that no sibling can compensate.
-fn web_in_b(name: &str) -> Value {
-    let endpoints = (10..16).map(|number| cluster::endpoint(number, "zone-b"));
-    let slice = cluster::web(endpoints.collect()).with("/metadata/name", name);
-    hinted(&slice, &["zone-b"; 6])
 }
 
 #[test]

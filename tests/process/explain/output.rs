@@ -10,7 +10,7 @@ use crate::builders::{Build as _, service, zoneless_node};
 use crate::cluster::{self, ZONES, balanced, document, endpoints, hinted, slice_of};
 use crate::commands::{
     Folder, assert_failure, assert_ok_with_closed_pipe, assert_success, cluster_with_slices,
-    repository, unwrapped, yaml,
+    repository, unwrapped, web_in_b, yaml,
 };
 use crate::program::zonewise;
 
