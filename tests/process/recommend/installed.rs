@@ -193,12 +193,17 @@ async fn both_headings_name_the_version_that_an_assumed_safe_start_needs() {
 }
 
 #[tokio::test]
-async fn an_unknown_data_plane_is_a_caveat_and_stops_no_action() {
+async fn an_unknown_data_plane_is_a_caveat_and_stops_only_the_action_for_grpc() {
     let failure = json!({"kind": "Status", "status": "Failure", "code": 400}).to_string();
-    let server = serving(&[loaded("shop/large"), quiet("shop/web")]);
+    let grpc = json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}});
+    let rpc = Workload::new("shop/rpc", TWO_EACH, 50).merged(&grpc);
+    let server = serving(&[loaded("shop/large"), quiet("shop/web"), rpc]);
     let server = server.with_fault("/apis/apps/v1/daemonsets", Fault::Answer(400, failure));
     let report = ask_json(server).await;
-    assert_eq!(outcomes(&report), "large=Overlap, web=PreferSameZone");
+    assert_eq!(
+        outcomes(&report),
+        "large=Overlap, web=PreferSameZone, rpc=open connections"
+    );
     let caveat = report["caveats"][0].as_str().unwrap();
     assert!(caveat.contains("data plane is unknown"), "{caveat}");
 }

@@ -55,6 +55,7 @@ fn a_guess_offers_neither_a_command_nor_a_remedy_if_another_obstacle_remains() {
 fn the_script_for_several_names_has_only_the_changes_that_the_report_shows() {
     let folder = mixed();
     let report = output(&folder, "shop/web data/kafka kube-system/dns");
+    assert!(!report.contains("kustomize"), "{report}");
     assert!(paste(&folder, &commands(&report)[0]).status.success());
     let calls = std::fs::read_to_string(folder.0.path().join("calls")).unwrap();
     assert!(

@@ -132,6 +132,17 @@ fn the_report_says_that_a_service_is_done_or_starting() {
 }
 
 #[test]
+fn a_service_that_needs_a_spread_first_is_not_followed_by_an_all_clear() {
+    let done = quiet("shop/done")
+        .in_same_zone()
+        .annotated(SAFETY_NET, "true");
+    let auto = loaded("shop/web").annotated(TOPOLOGY_MODE, "Auto");
+    let report = output(&cluster(&[], &[done, auto]), "");
+    assert!(report.contains("Before you go on"), "{report}");
+    assert!(!report.contains("nothing more to apply"), "{report}");
+}
+
+#[test]
 fn missing_metrics_do_not_read_as_nothing_to_gain() {
     let mut objects = quiet("shop/web").objects();
     objects.retain(|it| it["kind"] != "PodMetrics");

@@ -36,8 +36,6 @@ use crate::cluster::weights::StoredWeights;
 #[derive(Debug)]
 pub(super) struct Learner {
     config_hash: u64,
-    /// The window from which on the waits of a new mode count.
-    began_in: usize,
     /// As of the last window.
     pub stance: Stance,
     /// Whether the Service has learned weights, once the last change is stored.
@@ -73,7 +71,6 @@ impl Learner {
     pub(super) fn new(service: &CachedService<'_>, config_hash: u64, window: usize) -> Self {
         Self {
             config_hash,
-            began_in: window,
             stance: Stance::Content,
             is_learned: false,
             has_raised_threshold: false,
@@ -120,7 +117,7 @@ impl Learner {
                 opt_in.drop_weights(&mut self.shared);
             }
         }
-        self.follow_mode(service);
+        self.follow_mode(reading);
         self.is_learned = service.is_learned();
         self.has_raised_threshold = service.is_raised_by(service.tuning());
 
@@ -165,7 +162,7 @@ impl Learner {
         if service.config_hash() != Some(self.config_hash) {
             return None;
         }
-        self.follow_mode(service);
+        self.follow_mode(reading);
         let shared = &mut self.shared;
         // Zones or callers may have changed since the last window.
         let mut estimate = shared.demand.clone();
@@ -179,9 +176,11 @@ impl Learner {
         Some(update)
     }
 
-    fn follow_mode(&mut self, service: &CachedService<'_>) {
+    /// The waits of a new mode begin now, as they do for a new leader.
+    fn follow_mode(&mut self, reading: Reading<'_>) {
+        let service = reading.service;
         if service.net.is_some() != matches!(self.mode, ModeMemory::Net(_)) {
-            self.mode = ModeMemory::new(service, self.began_in);
+            self.mode = ModeMemory::new(service, reading.window);
         }
     }
 

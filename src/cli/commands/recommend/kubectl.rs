@@ -58,7 +58,8 @@ impl Target {
     }
 }
 
-/// The assignment that repeats `KUBECONFIG` with absolute paths. It is empty if that is not set.
+/// The assignment that repeats `KUBECONFIG` with absolute paths. If that is not set, its value is
+/// empty, so that another shell's value can't replace the default file.
 fn variable() -> io::Result<String> {
     let list = env::var_os(KUBECONFIG).unwrap_or_default();
     let mut files = Vec::new();
@@ -68,7 +69,7 @@ fn variable() -> io::Result<String> {
         }
     }
     if files.is_empty() {
-        return Ok(String::new());
+        return Ok(format!("{KUBECONFIG}= "));
     }
     // A path can't be joined if the current folder has the list's separator in its name.
     let mut value = "FILES".to_owned();

@@ -63,7 +63,9 @@ impl Answer {
                 services(WhyNoAction::Starts)
             ));
         }
-        if self.recommendation.has_changes() {
+        let needs_mending =
+            self.count(WhyNoAction::UnsafeSettings) + self.count(WhyNoAction::Unprotected) > 0;
+        if self.recommendation.has_changes() || needs_mending {
             return sentences.join(" ");
         }
         if self.count(WhyNoAction::Waits) > 0 {
@@ -120,11 +122,16 @@ impl Answer {
         {
             text.push_str("After ten minutes, this report has any second step. ");
         }
-        text.push_str("Apply the changes with -o kustomize, or with a script that has their undo:");
 
-        // In the script, the name of a Service without an action would overrule its reason.
+        // In a script or a file for Kustomize, the name of a Service without an action would
+        // overrule its reason. So only the script is offered, which has the right names.
         let mut names = Vec::new();
-        if !self.filter.names.is_empty() {
+        if self.filter.names.is_empty() {
+            text.push_str(
+                "Apply the changes with -o kustomize, or with a script that has their undo:",
+            );
+        } else {
+            text.push_str("Apply the changes with a script that has their undo:");
             names.extend(changed.iter().map(|it| it.key()));
         }
         // An earlier script has the undo of its changes, so it must stay, even if the user repeats

@@ -75,14 +75,11 @@ fn print_changes(
     let names = Column::left("NAMESPACE/NAME").overflow(Overflow::OwnLine);
     let mut table = Table::of(changed).with(names, |it| it.key());
     if has_dollars {
-        let saving = |it: &ServiceAction| it.monthly_cost.map(|cost| cost.now - cost.end);
         table = table
             .with(Column::right(COST), |it| {
                 dollars(it.monthly_cost.map(|cost| cost.now))
             })
-            .with(Column::right("SAVES/MO"), |it| {
-                dollars(saving(it).filter(|_| !it.lacks_forecast))
-            });
+            .with(Column::right("SAVES/MO"), |it| dollars(saving(it)));
     } else {
         table = table.with(Column::right(SHARE), |it| words::share(Some(it.share)));
     }
@@ -96,6 +93,14 @@ fn print_changes(
     let actions: BTreeSet<Action> = changed.iter().map(|it| it.action).collect();
     let legend: Vec<_> = actions.into_iter().map(meaning).collect();
     render::wrapped(out, render::DIM, &legend.join(" "))
+}
+
+fn saving(service: &ServiceAction) -> Option<f64> {
+    if service.lacks_forecast {
+        return None;
+    }
+    let cost = service.monthly_cost?;
+    Some(cost.now - cost.end)
 }
 
 fn meaning(action: Action) -> &'static str {
@@ -141,6 +146,8 @@ fn action(service: &ServiceAction) -> Cell {
 struct Group<'a> {
     reason: &'a str,
     largest: &'a ServiceAction,
+    /// What could help every one of them.
+    remedy: Option<&'static str>,
     services: usize,
     share: f64,
     monthly_cost: Option<Steps>,
@@ -176,6 +183,7 @@ impl<'a> Group<'a> {
         Self {
             reason,
             largest,
+            remedy: largest.remedy,
             services: 1,
             share: largest.share,
             monthly_cost: largest.monthly_cost,
@@ -184,6 +192,9 @@ impl<'a> Group<'a> {
 
     fn add(&mut self, service: &ServiceAction) {
         self.services += 1;
+        if service.remedy != self.remedy {
+            self.remedy = None;
+        }
         self.share += service.share;
         if let Some(cost) = service.monthly_cost {
             self.monthly_cost.get_or_insert_default().add(cost, |it| it);
@@ -196,8 +207,16 @@ impl<'a> Group<'a> {
         render::change(cost.map(|it| it.now), cost.map(|it| it.end), dollars)
     }
 
+    /// A Service to which hints do not apply has no share.
+    fn share(&self) -> String {
+        if self.largest.in_zone.is_none() {
+            return words::share(None);
+        }
+        words::share(Some(self.share))
+    }
+
     fn reason_and_remedy(&self) -> String {
-        match self.largest.remedy {
+        match self.remedy {
             Some(remedy) => format!("{}; could help: {remedy}", self.reason),
             None => self.reason.to_owned(),
         }
@@ -213,9 +232,7 @@ fn print_groups(out: &mut impl Write, groups: &[Group<'_>], has_dollars: bool) -
     if has_dollars {
         table = table.with(Column::right(COST), Group::cost);
     } else {
-        table = table.with(Column::right(SHARE), |it| {
-            words::share(it.largest.in_zone.and(Some(it.share)))
-        });
+        table = table.with(Column::right(SHARE), Group::share);
     }
     let reasons = Column::left("REASON").overflow(Overflow::Wrap);
     table

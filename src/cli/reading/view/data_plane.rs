@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use crate::check::data_plane::Detection;
 use crate::check::report::Finding;
 use crate::check::versions::{self, Version};
-use zonewise_core::internal::{IgnoringNodes, Platform, Requirement, has_unseen_opt_in};
+use zonewise_core::internal::{
+    BrokenConnections, IgnoringNodes, Platform, Requirement, has_unseen_opt_in,
+};
 use zonewise_core::report::ServiceRow;
 
 const UNKNOWN: &str = "the data plane is unknown, so it may ignore hints";
@@ -33,6 +35,8 @@ impl Detection {
         if let Ok(guess) = &self.0 {
             platform.refuses_unnamed_zones = guess.refuses_unnamed_zones;
             platform.broken_connections = guess.broken_connections;
+        } else if self.unread().is_some() {
+            platform.broken_connections = BrokenConnections::All;
         }
         platform
     }

@@ -71,7 +71,7 @@ pub enum BrokenConnections {
     None,
     /// Those that come through a node port.
     AtNodePorts,
-    /// Any of them.
+    /// Any of them. A data plane that can't be read counts as such.
     All,
 }
 

@@ -55,6 +55,7 @@ const OPTED_OUT: &str = "opted out";
 const FEW_PODS: &str = "too few pods";
 const IGNORED: &str = "hints are ignored";
 const NO_DATA: &str = "not enough data";
+const NO_SAFE_STEP: &str = "no step is safe";
 const UNPROTECTED: &str = "the net can't protect it";
 const BORROWS: &str = "it borrows pods";
 
@@ -287,6 +288,15 @@ impl Subject<'_> {
             .in_zone_after(&plan, fixed, self.mean_for_loop()?)
     }
 
+    /// Whether the pods' load is known, and a lower one would allow a step from the `present` spread.
+    fn would_narrow_if_idle(&self, present: u8) -> bool {
+        let Some(plan) = self.trial.plan(present) else {
+            return false;
+        };
+        let if_idle = self.trial.in_zone_after(&plan, self.own_spread(), 0.0);
+        if_idle.is_some() && self.mean_for_loop().is_some()
+    }
+
     /// The average pod's share of the capacity that the load loop gives it.
     fn mean_for_loop(&self) -> Option<f64> {
         self.survey.loads.cpu(self.name).pods?.mean_fullness()
@@ -476,6 +486,17 @@ impl Subject<'_> {
             }
             verdict = ActionVerdict::held_back(why, "the loop narrows its spread", message);
             verdict.end = self.in_zone_once_narrowed(spread, self.own_spread());
+            if spread < EVEN && verdict.end.is_none() && self.would_narrow_if_idle(spread) {
+                let message = format!(
+                    "It has Overlap, with a spread of {spread}%. At the present load, a narrower \
+                     one could fill a pod. So expect no more gain until the load falls, or you \
+                     add pods or CPU."
+                );
+                return ActionVerdict {
+                    remedy: Some(MORE_CPU),
+                    ..ActionVerdict::none(NO_SAFE_STEP, message)
+                };
+            }
         }
 
         // An even load does not show where the clients are, so the loop may find no safe step.
@@ -486,7 +507,7 @@ impl Subject<'_> {
             && let Some(even) = self.trial.plan(EVEN)
             && !self.forecast_steps(&mut verdict, &even, &load)
         {
-            verdict.reason = "no step is safe".into();
+            verdict.reason = NO_SAFE_STEP.into();
             verdict.remedy = Some(MORE_CPU);
             verdict.why_no_action = None;
             return verdict.noting_guess(&load);
@@ -634,11 +655,10 @@ impl Subject<'_> {
     }
 
     fn open_connections(&self) -> ActionVerdict {
-        let mut message =
-            "A port suggests connections that stay open, as with gRPC or a database. \
-                           Hints can't move those away from a full pod, so first limit their age \
-                           to about a minute."
-                .to_owned();
+        let mut message = String::from(
+            "A port suggests connections that stay open, as with gRPC or a database. Hints can't \
+             move those away from a full pod, so first limit their age to about a minute.",
+        );
         if let Some(obstacle) = self.obstacle_to_grpc() {
             message = format!("{message} {obstacle}");
         }
@@ -651,7 +671,9 @@ impl Subject<'_> {
     /// Why the exception for a small gRPC Service does not apply, as a sentence.
     fn obstacle_to_grpc(&self) -> Option<String> {
         if self.survey.breaks_connections(self.state) {
-            return Some("The data plane also breaks open connections when hints change.".into());
+            return Some(
+                "The data plane may also break open connections when hints change.".into(),
+            );
         }
         if !keeps_only_grpc(self.state) {
             return None;

@@ -381,7 +381,7 @@ fn an_isolated_zone_gets_no_traffic_while_the_others_help_each_other() {
 
 /// Plays three Services, in all of which zone c fails during the `outage`. It gets traffic for one window at most. Its clients move to the
 /// other zones, which each send `demand`.
-fn assert_failed_zone_is_spared(
+fn assert_failed_zone_is_not_lent(
     pods: &str,
     set_up: impl Fn(&mut World),
     outage: Range<usize>,
@@ -415,8 +415,8 @@ fn assert_failed_zone_is_spared(
 }
 
 #[test]
-fn a_zone_that_fails_in_all_services_is_soon_spared_although_the_others_are_busy() {
-    let services = assert_failed_zone_is_spared(SIX, |world| world.limit = Some(1.6), 6..30, 1.5);
+fn a_zone_that_fails_in_all_services_is_soon_not_lent_although_the_others_are_busy() {
+    let services = assert_failed_zone_is_not_lent(SIX, |world| world.limit = Some(1.6), 6..30, 1.5);
     assert_eq!(services[0].tracker.lasting_pressure(), Some(Pressure::Busy));
 }
 
@@ -428,7 +428,7 @@ fn a_threshold_that_falls_does_not_go_on_sending_traffic_to_a_zone_that_fails() 
         world.request = Some(2.0);
         world.limit = Some(2.0);
     };
-    assert_failed_zone_is_spared("a a b b c c c c", with_target, 35..50, 1.6);
+    assert_failed_zone_is_not_lent("a a b b c c c c", with_target, 35..50, 1.6);
 }
 
 #[test]
@@ -482,7 +482,7 @@ fn a_sample_that_no_pod_could_have_is_ignored() {
 }
 
 #[test]
-fn pods_that_fall_to_idle_are_spared_while_the_others_stay_busy_and_lent_again_once_they_work() {
+fn pods_that_fall_to_idle_are_not_lent_while_the_others_stay_busy_and_lent_again_once_they_work() {
     let mut world = loaded(SIX);
     world.idle = 0.05;
     let demand = [2.4, 0.7, 0.3];
@@ -519,7 +519,7 @@ fn a_fixed_spread_that_is_lowered_or_removed_narrows_in_steps() {
 }
 
 #[test]
-fn a_spared_zone_does_not_cancel_an_isolation() {
+fn a_zone_that_is_not_lent_does_not_cancel_an_isolation() {
     let mut world = World::new("a a b b");
     world.scene.nodes.pop();
     let stored = annotations(&mut world.scene.slices[0]);
