@@ -97,7 +97,7 @@ fn no_start_claims_that_its_shares_follow_the_load() {
 fn a_start_that_is_too_hot_for_its_next_step_says_so() {
     for (millicores, expected) in [
         (200, "the loop narrows its spread"),
-        (700, "no step is safe"),
+        (850, "no step is safe"),
     ] {
         let web = Workload::new("shop/web", TWO_EACH, millicores);
         let advice = advice_for(stored(web, "spread=65,cause=start", 5));

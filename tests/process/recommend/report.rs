@@ -124,6 +124,7 @@ fn the_report_says_that_a_service_is_done_or_starting() {
         (done, "1 Service are as they should be"),
         (starting, "zonewise is starting 1 Service"),
         (Workload::new("shop/web", [1, 0, 0], 100), "no safe change"),
+        (Workload::new("shop/web", TWO_EACH, 970), "reasons above"),
     ] {
         let report = output(&cluster(&[], &[web]), "");
         assert!(report.contains(state), "{report}");
@@ -136,10 +137,10 @@ fn a_service_that_needs_a_spread_first_is_not_followed_by_an_all_clear() {
     let done = quiet("shop/done")
         .in_same_zone()
         .annotated(SAFETY_NET, "true");
-    let auto = loaded("shop/web").annotated(TOPOLOGY_MODE, "Auto");
+    let auto = Workload::new("shop/web", TWO_EACH, 600).annotated(TOPOLOGY_MODE, "Auto");
     let report = output(&cluster(&[], &[done, auto]), "");
     assert!(report.contains("Before you go on"), "{report}");
-    assert!(!report.contains("nothing more to apply"), "{report}");
+    assert!(!report.contains("no further change"), "{report}");
 }
 
 #[test]

@@ -73,11 +73,11 @@ async fn the_script_and_its_undo_read_the_same_kubeconfig_in_another_shell_and_f
     let folder = Folder::with("it's mine", kubeconfig::on_port(server.port()).to_string());
     let own = folder.0.path().canonicalize().unwrap().join("it's mine");
     let own = own.to_str().unwrap();
-    let home = folder.0.path();
+    let home = &folder.0.path().canonicalize().unwrap();
     std::fs::create_dir(home.join(".kube")).unwrap();
     std::fs::copy(own, home.join(".kube/config")).unwrap();
     for (variable, flag, expected) in [
-        ("", "-A", " ".to_owned()),
+        ("", "-A", format!("{}/.kube/config ", home.display())),
         ("it's mine", "-A", format!("{own} ")),
         ("/no/file::it's mine", "-A", format!("/no/file:{own} ")),
         (

@@ -58,8 +58,8 @@ impl Target {
     }
 }
 
-/// The assignment that repeats `KUBECONFIG` with absolute paths. If that is not set, its value is
-/// empty, so that another shell's value can't replace the default file.
+/// The assignment that repeats `KUBECONFIG` with absolute paths. If that is not set, it names the
+/// default file, because another shell may have another value or home.
 fn variable() -> io::Result<String> {
     let list = env::var_os(KUBECONFIG).unwrap_or_default();
     let mut files = Vec::new();
@@ -68,8 +68,10 @@ fn variable() -> io::Result<String> {
             files.push(absolute(&file)?);
         }
     }
-    if files.is_empty() {
-        return Ok(format!("{KUBECONFIG}= "));
+    if files.is_empty()
+        && let Some(home) = env::home_dir()
+    {
+        files.push(absolute(&home.join(".kube").join("config"))?);
     }
     // A path can't be joined if the current folder has the list's separator in its name.
     let mut value = "FILES".to_owned();

@@ -80,9 +80,13 @@ impl Answer {
             let unknown = services(WhyNoAction::NoData);
             sentences.push(format!("zonewise needs more data to judge {unknown}."));
         } else if sentences.is_empty() {
-            return "There is no safe change to make.".to_owned();
+            sentences.push("zonewise has no safe change to offer.".to_owned());
         } else {
-            sentences.push("You have nothing more to apply.".to_owned());
+            sentences.push("zonewise has no further change to offer.".to_owned());
+        }
+        let mut services = self.recommendation.services.iter();
+        if services.any(|it| it.why_no_action.is_none()) {
+            sentences.push("The reasons above may ask you to mend something.".to_owned());
         }
         sentences.join(" ")
     }
