@@ -1,4 +1,5 @@
-//! One module for each subcommand, with the files that only it uses.
+//! One module for each subcommand, with the files that only it uses. The demo also prints with those
+//! of `recommend`.
 
 mod certs;
 mod check;
