@@ -24,7 +24,11 @@ pub(in crate::cli) enum CertsCommand {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise certs generate --dns localhost 127.0.0.1
-  zonewise certs generate --dns zonewise.zonewise.svc --dir certs --lifetime 720h")]
+  zonewise certs generate --dns zonewise.zonewise.svc --dir certs --lifetime 720h
+
+Exit status:
+  0  success
+  2  a file can't be written, or the arguments are wrong")]
 pub(in crate::cli) struct GenerateArgs {
     /// Output directory; created if it is missing
     #[arg(long, default_value = "certs", value_name = "DIR")]

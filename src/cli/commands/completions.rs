@@ -9,7 +9,11 @@ use crate::cli::support::Failure;
 #[command(after_help = "Examples:
   source <(zonewise completions bash)
   zonewise completions zsh > ~/.zfunc/_zonewise
-  zonewise completions fish > ~/.config/fish/completions/zonewise.fish")]
+  zonewise completions fish > ~/.config/fish/completions/zonewise.fish
+
+Exit status:
+  0  success
+  2  the script can't be written, or the arguments are wrong")]
 pub(in crate::cli) struct CompletionsArgs {
     /// The shell
     shell: clap_complete::Shell,

@@ -33,6 +33,10 @@ use zonewise_server::telemetry::{self, LogFormat};
 /// endpointslices.discovery.k8s.io. The controller and self-managed certificates need more: docs/security.md#permissions
 /// lists all permissions.
 #[derive(Debug, clap::Args)]
+#[command(after_help = "Exit status:
+  0  it has shut down after a signal
+  1  a task has failed, or a second signal has cut the shutdown short
+  2  the arguments are wrong, or a file, a port or the kubeconfig can't be used")]
 pub(in crate::cli) struct ServeArgs {
     #[command(flatten)]
     listen: ListenArgs,
