@@ -20,6 +20,11 @@
 //! Without hints, all zones would use the dead endpoints. So a Service keeps hints even if the other endpoints have no plan,
 //! and these then share all traffic. For the same reason, each slice gets its part of the target without waiting for its
 //! siblings.
+//!
+//! Dead endpoints count like any others while capacity is frozen, if no other endpoint is ready, if
+//! the Service's `zonewise.dev/mode` is invalid, or if the safety net has stored no measurement for
+//! it. If a deleted Node's zone has other Nodes, its pods can stay lent until Kubernetes removes
+//! them.
 
 use super::snapshot::Snapshot;
 use super::verdict::{Planned, Verdict};

@@ -4,6 +4,14 @@
 //! The webhook stores that spread in the same write as the hints, as if the load loop had set it.
 //! The value needs no clock, so all replicas write the same one, and any value of the leader
 //! replaces it. `load/learning/opt_in/start.rs` says when the loop narrows it.
+//!
+//! A Service gets a start if no weights say where its clients are, and:
+//!
+//! - it has no hints, as after an opt-in or a scale from zero;
+//! - its slices store nothing, and Overlap would change which pods it lends; or
+//! - its stored weights name only zones without nodes.
+//!
+//! The weights of removed callers stay, and count as learned.
 
 use jiff::Timestamp;
 

@@ -10,6 +10,10 @@
 //! 4. `Watching`: a lost pod would get help now.
 //!
 //! No state waits. The alert does.
+//!
+//! Among the replicas, only the leader knows the state. A command that finds no metrics just after
+//! a change of the pods reports `Unknown`, and only later `Unprotected`. For files and in the
+//! preview, the state says what would happen once zonewise runs.
 
 pub(crate) mod borrowing;
 mod obstacle;

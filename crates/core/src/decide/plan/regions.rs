@@ -2,6 +2,9 @@
 //!
 //! The heuristics treat each region like a cluster, with one extra rule: every zone with weight (a share of the
 //! traffic) must appear in a hint. Otherwise kube-proxy in that zone would use the endpoints of all regions.
+//!
+//! If Overlap finds no plan for a region of up to 8 zones, each of its endpoints serves the whole
+//! region. If another heuristic finds none, the Service loses its hints.
 
 use super::ports;
 use crate::decide::heuristics::{Area, Endpoint};

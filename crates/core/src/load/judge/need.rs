@@ -3,6 +3,9 @@
 //!
 //! Example: six pods use 40 % of their size on average, and the target is 80 %. Each does half of
 //! what it may, so the traffic needs three.
+//!
+//! The busiest region sets the need, but the threshold counts the pods of all regions. So with
+//! several regions, a loss can take a pod further beyond the target than the reserve would.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,9 @@
 //! How full the pods of a Service are if all of them share its traffic: in the sample, or at the
 //! week's peak. Advice multiplies that by the load that hints would give the busiest pod.
+//!
+//! The CPU of pods that are not ready counts as traffic, because their clients can move to the
+//! ready pods. If such a pod lacks a container of the ready pods, all of its CPU counts toward that
+//! container.
 
 use std::sync::Arc;
 

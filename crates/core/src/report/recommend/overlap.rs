@@ -6,6 +6,11 @@
 //!
 //! Example: 2/2/2 pods are at 45 %. Overlap would give each zone two pods, which all clients would
 //! take to 135 %. A spread of 66 % gives each zone four, which stay at 68 %.
+//!
+//! The forecast follows the steps of the load loop. The first must be safe wherever the clients
+//! are, and each later one under the planned load and its noise. With several regions, the pods of
+//! the smallest must be able to carry all traffic, because even the first hints keep traffic in its
+//! region.
 
 use std::sync::Arc;
 

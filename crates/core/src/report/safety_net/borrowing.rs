@@ -2,6 +2,10 @@
 //!
 //! The figure comes from the last measurement before the help. Example: a zone's two pods used 60 %
 //! of their CPU. The one that is left would have needed 120 %.
+//!
+//! The figure takes all CPU use for traffic. It is too low in a surge, because the sample includes
+//! the time before. It is too high for traffic that ignores hints, and can be wrong if a zone has
+//! no pods.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -4,6 +4,9 @@
 //! An autoscaler or a rollout starts and ends a borrowing many times. All of that is one *rescue*,
 //! which ends once the Service has not borrowed for ten windows. Followers keep track too, so that
 //! a new leader repeats nothing.
+//!
+//! Events can be missing. A restart can lose the end of a rescue, a borrowing of a few seconds can
+//! go unseen, and one that begins while no replica leads has no Event for its start.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -7,6 +7,9 @@
 //!
 //! No overload has called for this spread. So its steps need no calm windows, and count toward no
 //! relapse.
+//!
+//! A start lasts while the pods are idle, because all traffic may arrive at once. It also lasts
+//! while they all run in one zone, because no sample can then show where the clients are.
 
 use super::confirm;
 use crate::cluster::tuning::Tuning;
