@@ -8,8 +8,8 @@
 //! highest daily peaks were 1.0, 0.7 and 0.6 cores. So at the peak, a loss would take it to 120 %.
 //!
 //! The history assumes today's number of pods, and the zones' shares in the sample. If a later
-//! query fails, the days that were read still count. Only the column `PEAK LOSS`, the order and the
-//! candidates depend on the history, and the exit codes do not.
+//! query fails, the days that were read still count. The preview's exit codes do not depend on the
+//! history.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
