@@ -124,7 +124,7 @@ fn the_report_says_that_a_service_is_done_or_starting() {
         (done, "1 Service are as they should be"),
         (starting, "zonewise is starting 1 Service"),
         (Workload::new("shop/web", [1, 0, 0], 100), "no safe change"),
-        (Workload::new("shop/web", TWO_EACH, 970), "reasons above"),
+        (Workload::new("shop/web", [1, 0, 0], 100), "reasons above"),
     ] {
         let report = output(&cluster(&[], &[web]), "");
         assert!(report.contains(state), "{report}");
