@@ -5,16 +5,20 @@ use std::ops::Range;
 
 use zonewise_core::internal::{Action, ServiceAction};
 
-use super::super::world::{Router, Scrapes};
+use super::super::world::{Router, Scrapes, TICKS_IN_WINDOW};
 use super::event::DAILY_SWING;
 use super::judge::Plays;
 use super::play::WayIn;
 use super::random::RandomScene;
 use super::scene::{Scene, scene};
 use super::sums::Comparison;
+use super::variable;
 
 /// The autoscaler has followed the traffic after so many minutes.
 const MINUTES_AT_PEAK: usize = 15;
+
+/// Clients that keep their connections roll out so often.
+const FOUR_HOURS: usize = 4 * 60 * TICKS_IN_WINDOW;
 
 /// The manual asks users to run `recommend` at the peak of their traffic.
 fn ask_at_peak(service: Scene, scrapes: Scrapes, seed: u64) -> ServiceAction {
@@ -43,7 +47,11 @@ fn play_day(service: RandomScene, way_in: Option<WayIn>, scrapes: Scrapes) -> Pl
         router = Router::Zonewise;
     }
     // The Service has just got its mode, so the steps of the safe start are a part of the day.
-    let steps = day.scene().without_warm_up();
+    let mut steps = day.at_start().without_warm_up();
+    if variable("TRAFFIC") == "kept" {
+        steps = steps.then(|world| world.keep_connections(None, FOUR_HOURS));
+    }
+    let steps = day.add_events(steps);
     Plays::of_steps(day, &steps, router, scrapes)
 }
 

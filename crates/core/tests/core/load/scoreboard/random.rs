@@ -186,7 +186,11 @@ impl RandomScene {
     }
 
     pub fn scene(&self) -> Scene {
-        let mut scene = self.at_start().phase("at rest").wait(self.minutes_at_rest);
+        self.add_events(self.at_start())
+    }
+
+    pub fn add_events(&self, start: Scene) -> Scene {
+        let mut scene = start.phase("at rest").wait(self.minutes_at_rest);
         for event in &self.events {
             scene = event.add_to(scene);
         }
