@@ -92,13 +92,14 @@ function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...st
   if (pricePerGb === 0) return figure(COST, "$0", "Traffic between zones is free.");
   const saved = (withoutHints ?? 0) - (stages.now ?? 0);
   const isAllOwn = isSomething(saved) && dollars(saved) === dollars(byZonewise);
+  const pending = otherStages(stages, cost);
   const label = h("span.labelled",
     h("span", COST), " ",
     h("span.badges",
       source?.state === "Sample" && h("span.badge.warn", "Sample data"), " ",
       upperBound && h("span.badge.quiet", "Estimate")));
   return figure(label, cost(stages.now),
-    h("p", otherStages(stages, cost)),
+    pending !== "" && h("p", pending),
     isSomething(saved) && h("p", `Present hints ${saved < 0 ? "add" : "save"} ${dollars(Math.abs(saved))} against no hints${isAllOwn ? ", all of it due to zonewise" : ""}.`),
     isSomething(byZonewise) && !isAllOwn && h("p", againstKubernetes(byZonewise ?? 0)));
 }
