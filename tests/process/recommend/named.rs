@@ -35,7 +35,7 @@ fn a_guess_or_an_owner_ends_with_the_command_that_overrules_it() {
             "{report}"
         );
         let command = format!("zonewise recommend -f a {name} -o kubectl");
-        assert_eq!(commands(&report), [command.clone()]);
+        assert_eq!(commands(&report), [command.as_str()]);
         assert!(report.trim_end().ends_with(&command), "{report}");
         let script = paste(&folder, &command);
         assert!(stdout(&script).contains(&format!("PreferSameZone: {name}")));

@@ -40,13 +40,12 @@ impl Choice {
         }
         if !may_overrule {
             self.if_overruled = overruled.in_zone();
+            let message = &mut self.verdict.message;
+            message.push_str(" zonewise only guesses that hints are useless or unsafe here.");
             // The reason names one guess, but a name would overrule all of them.
-            let mut signs = String::new();
             if guesses.len() > 1 {
-                signs = format!(" Its signs: {}.", guesses.join("; "));
+                *message = format!("{message} Its signs: {}.", guesses.join("; "));
             }
-            self.verdict.message +=
-                &format!(" zonewise only guesses that hints are useless or unsafe here.{signs}");
             return self;
         }
         overruled.verdict.change.follow_hints();
