@@ -9,6 +9,7 @@ mod installed;
 mod named;
 mod one_step;
 mod random;
+mod readme;
 mod report;
 mod tools;
 

@@ -141,7 +141,7 @@ func lostPodScenes() []scene {
 		lostPod(service{name: spotControlService, title: "no hints", isKubernetes: true}, secondRound, spotLoss),
 		lostPod(service{name: spotSameZoneService, title: sameZone, isKubernetes: true, distribution: sameZone}, secondRound, spotLoss),
 		lostPod(service{name: spotService, title: "Overlap", annotations: kube.OverlapAsMode}, secondRound, spotLoss),
-		lostPod(service{name: netSpotService, title: "with the safety net", distribution: sameZone}, 0, netLoss),
+		lostPod(service{name: netSpotService, title: "zonewise", distribution: sameZone}, 0, netLoss),
 		quiet,
 	}
 }

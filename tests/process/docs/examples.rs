@@ -52,17 +52,6 @@ fn the_sample_list_has_rows_that_explain_prints() {
 }
 
 #[test]
-fn the_readme_shows_rows_that_its_command_prints() {
-    let page = read("README.md");
-    let (_, rest) = page.split_once("\ntarget/debug/zonewise ").unwrap();
-    let command = rest.lines().next().unwrap();
-    let output = zonewise().args(command.split(' ')).output().unwrap();
-    let printed = String::from_utf8(output.stdout).unwrap();
-    let rows = block(&page, "text\n");
-    assert!(printed.starts_with(rows), "{rows}\nis not in\n{printed}");
-}
-
-#[test]
 fn the_manual_shows_the_preview_of_the_demo() {
     let arguments = ["explain", "-A", "--safety-net", "-f", "examples/demo.yaml"];
     let output = zonewise().args(arguments).output().unwrap();
