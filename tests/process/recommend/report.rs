@@ -124,7 +124,6 @@ fn the_report_says_that_a_service_is_done_or_starting() {
         (done, "1 Service are as they should be"),
         (starting, "zonewise is starting 1 Service"),
         (Workload::new("shop/web", [1, 0, 0], 100), "no safe change"),
-        (Workload::new("shop/web", [1, 0, 0], 100), "reasons above"),
     ] {
         let report = output(&cluster(&[], &[web]), "");
         assert!(report.contains(state), "{report}");
@@ -133,14 +132,26 @@ fn the_report_says_that_a_service_is_done_or_starting() {
 }
 
 #[test]
-fn a_service_that_needs_a_spread_first_is_not_followed_by_an_all_clear() {
+fn a_service_that_must_be_mended_replaces_the_all_clear() {
     let done = quiet("shop/done")
         .in_same_zone()
         .annotated(SAFETY_NET, "true");
+    let report = output(&cluster(&[], std::slice::from_ref(&done)), "");
+    let all_clear = "no further change";
+    assert!(report.contains(all_clear), "{report}");
+
     let auto = Workload::new("shop/web", TWO_EACH, 600).annotated(TOPOLOGY_MODE, "Auto");
-    let report = output(&cluster(&[], &[done, auto]), "");
-    assert!(report.contains("Before you go on"), "{report}");
-    assert!(!report.contains("no further change"), "{report}");
+    let unprotected = without_start(quiet("shop/web").in_same_zone());
+    let asks_for_net = unprotected.clone().annotated(SAFETY_NET, "true");
+    for (web, ending) in [
+        (auto, "Before you go on"),
+        (unprotected, "can't protect shop/web"),
+        (asks_for_net, "can't protect shop/web"),
+    ] {
+        let report = output(&cluster(&[], &[done.clone(), web]), "");
+        assert!(report.contains(ending), "{report}");
+        assert!(!report.contains(all_clear), "{report}");
+    }
 }
 
 #[test]

@@ -29,6 +29,14 @@ impl Answer {
             let text = "Before you go on, fix each Service that says \"set a spread first\".";
             render::wrapped(out, render::BOLD, text)?;
         }
+        let unprotected = self
+            .recommendation
+            .names(|it| it.why_no_action == Some(WhyNoAction::Unprotected));
+        if !unprotected.is_empty() {
+            let names = words::short_list(&unprotected);
+            let text = format!("The safety net can't protect {names}. The full reason says why.");
+            render::wrapped(out, render::BOLD, &text)?;
+        }
         self.install(out)?;
 
         let mut steps = Vec::from_iter(self.apply());
@@ -83,10 +91,6 @@ impl Answer {
             sentences.push("zonewise has no safe change to offer.".to_owned());
         } else {
             sentences.push("zonewise has no further change to offer.".to_owned());
-        }
-        let mut services = self.recommendation.services.iter();
-        if services.any(|it| it.why_no_action.is_none()) {
-            sentences.push("The reasons above may ask you to mend something.".to_owned());
         }
         sentences.join(" ")
     }

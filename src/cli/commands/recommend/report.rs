@@ -291,7 +291,7 @@ fn assumptions(totals: &StepTotals, has_forecast: bool) -> String {
     let basis = match (totals.weighed_by, totals.estimated_at) {
         (Weighing::Bytes, Some(price)) => format!(
             "The bytes are estimated from the pods' counters, at ${price} a GB. One row can be far \
-             off, and headless Services do not count."
+             off, and pods that have only a headless Service do not count."
         ),
         (Weighing::Bytes, None) => "Each Service counts by its bytes.".to_owned(),
         (Weighing::Cpu, _) => "Each Service counts by its CPU use.".to_owned(),

@@ -453,7 +453,9 @@ impl Subject<'_> {
         if let Some(outlook) = outlook {
             match outlook.protection {
                 Protection::Possible => {}
-                Protection::Prevented(why) => return ActionVerdict::none(UNPROTECTED, why),
+                Protection::Prevented(why) => {
+                    return ActionVerdict::held_back(WhyNoAction::Unprotected, UNPROTECTED, why);
+                }
                 Protection::IgnoredHints => {
                     return ActionVerdict::none(
                         IGNORED,

@@ -40,7 +40,7 @@ pub enum WhyNoAction {
     Starts,
     /// Its settings are complete, and zonewise has yet to act.
     Waits,
-    /// It has asked for the safety net, which can't protect it.
+    /// It has `PreferSameZone`, and the safety net can't protect it.
     Unprotected,
     /// It has no hints yet, and those that its own settings ask for could fill a pod.
     UnsafeSettings,
