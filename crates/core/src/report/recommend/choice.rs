@@ -30,8 +30,8 @@ use crate::decide::headroom::NET_TARGET;
 use crate::decide::policy::{NetSwitch, PlanParams, Policy};
 use crate::decide::start::would_start;
 use crate::load::Silence;
+use crate::load::sample::routing::float;
 use crate::load::state::spread::no_effect_message;
-use crate::planner::counts::ratio;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::ReasonName;
@@ -659,7 +659,8 @@ impl Subject<'_> {
     fn open_connections(&self) -> ActionVerdict {
         let mut message = String::from(
             "A port suggests connections that stay open, as with gRPC or a database. Hints can't \
-             move those away from a full pod, so first limit their age to about a minute.",
+             move those away from a full pod, so first limit their age to about a minute, as in \
+             docs/connections.md.",
         );
         if let Some(obstacle) = self.obstacle_to_grpc() {
             message = format!("{message} {obstacle}");
@@ -673,9 +674,9 @@ impl Subject<'_> {
     /// Why the exception for a small gRPC Service does not apply, as a sentence.
     fn obstacle_to_grpc(&self) -> Option<String> {
         if self.survey.breaks_connections(self.state) {
-            return Some(
-                "The data plane may also break open connections when hints change.".into(),
-            );
+            let risk = "The data plane may also break open connections when hints change. That \
+                        counts for any data plane whose DaemonSets can't be read.";
+            return Some(risk.into());
         }
         if !keeps_only_grpc(self.state) {
             return None;
@@ -696,8 +697,7 @@ impl Subject<'_> {
 
     /// How full the smallest pod would be with all of the traffic.
     fn in_one_pod(&self, load: &PeakLoad) -> String {
-        let pods = ratio(self.row.ready_endpoints as u64, 1);
-        share(Some(load.mean * pods))
+        share(Some(load.mean * float(self.row.ready_endpoints)))
     }
 
     /// The sentence that says how full `PreferSameZone` could make a pod.

@@ -409,6 +409,7 @@ fn why(
     let recommended = facts.recommended.as_deref();
     let brief = advice.brief(row.category == Category::Stripped);
     let action = recommended.map(Recommended::brief);
+    let reason = run.overall.reason.as_ref().map(brief_reason);
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
         Category::Idle if facts.fault.is_some() => {}
@@ -419,7 +420,7 @@ fn why(
         Category::Stripped if advice.is_futile() => {}
         _ if brief.is_some() => {}
         Category::NotOptedIn if action.is_some() => {}
-        _ => parts.extend(run.overall.reason.as_ref().map(brief_reason)),
+        _ => parts.extend(reason.as_deref()),
     }
 
     parts.extend(facts.fault.map(ObjectFault::brief));
@@ -461,9 +462,10 @@ fn why(
 }
 
 /// The reason in a few words. A rare reason keeps its name.
-fn brief_reason(reason: &Reason) -> &'static str {
-    match reason {
-        Reason::InRegion { reason, .. } => brief_reason(reason),
+fn brief_reason(reason: &Reason) -> String {
+    let words = match reason {
+        Reason::InRegion { reason, .. } => return brief_reason(reason),
+        Reason::InvalidAnnotation { key, .. } => return format!("invalid annotation {key}"),
         Reason::InsufficientNodeInfo { .. } | Reason::NodesReadyInOneZoneOnly { .. } => {
             "nodes allow no hints"
         }
@@ -482,8 +484,8 @@ fn brief_reason(reason: &Reason) -> &'static str {
         Reason::Headless => "no cluster IP",
         Reason::ReservedService => "system Service, always left alone",
         Reason::ModeOff => "mode Off",
-        Reason::InvalidAnnotation { .. } => "invalid annotation",
         Reason::UnreadableObject { .. } => ObjectFault::MalformedObject.brief(),
         _ => reason.as_str(),
-    }
+    };
+    words.to_owned()
 }

@@ -138,7 +138,7 @@ fn invalid_annotations_are_named() {
     let notes = |scene: Scene| record(&scene).notes.join(" ");
     let mistyped = record(&with(scene(), SPREAD, "100"));
     assert!(mistyped.row.problem);
-    assert_names(&mistyped.row.why, &["invalid annotation"]);
+    assert_names(&mistyped.row.why, &["invalid annotation", SPREAD]);
     let overridden = with(scene(), SPREAD, "100%");
     let overridden = with(overridden, "zonewise.dev/overload-threshold", "much");
     assert_names(&notes(overridden), &["\"much\""]);
