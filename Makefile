@@ -36,9 +36,9 @@ lint: need-rust-and-go ## Fail on code that is not formatted, and on warnings
 # Tests often wait, and many builds use only one core. The idle time builds the control plane, and then runs these steps
 # without output. They run again at the end, where their caches answer at once and any failure shows.
 IDLE_STEPS := lint-rust docs test-peers lint-go
-# lint-layers reuses the build of the tests.
-CI_STEPS := prometheus-tools chart-tools $(filter-out lint-layers $(IDLE_STEPS),$(LINT_STEPS)) test lint-layers test-ignored \
-	test-page quantities test-connections test-cluster-ci $(IDLE_STEPS)
+# lint-layers reuses the build of the tests. A step of tests comes last, so that the output ends with their result.
+CI_STEPS := prometheus-tools chart-tools $(filter-out lint-layers $(IDLE_STEPS),$(LINT_STEPS)) test lint-layers \
+	test-page quantities test-connections test-cluster-ci $(IDLE_STEPS) test-ignored
 
 # Cargo locks its folder, so these steps would hold up the tests.
 ifdef IN_CI
