@@ -68,15 +68,23 @@ func createLoadedWeb(t *testing.T, load int, annotations string) {
 
 // hasStartingSpread checks that a Service stores the start, and that each zone uses all six pods.
 func hasStartingSpread(t *testing.T, service string) error {
+	if err := sharesAllPods(t, service); err != nil {
+		return err
+	}
+	tuning := storedTuning(t, service)
+	if !strings.Contains(tuning, "spread=100") || !strings.Contains(tuning, "cause=start") {
+		return fmt.Errorf("%s has the tuning %q", service, tuning)
+	}
+	return nil
+}
+
+// sharesAllPods checks that each zone uses all six pods.
+func sharesAllPods(t *testing.T, service string) error {
 	endpoints := endpointsOf(t, service)
 	for _, zone := range zones {
 		if usedBy(endpoints, zone) != 6 {
 			return fmt.Errorf("%s has the hints %q", service, kube.Hints(endpoints))
 		}
-	}
-	tuning := storedTuning(t, service)
-	if !strings.Contains(tuning, "spread=100") || !strings.Contains(tuning, "cause=start") {
-		return fmt.Errorf("%s has the tuning %q", service, tuning)
 	}
 	return nil
 }

@@ -67,6 +67,8 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	// The pods are idle, so this version leaves the start to the release.
 	createService(t, "starting", kube.Overlap)
 	eventually(t, func() error { return hasStartingSpread(t, "starting") })
+	// This is the changelog's step before a rollback.
+	run(t, "kubectl", "-n", shop, "annotate", "service", "held", "zonewise.dev/spread=100%")
 	helm("rollback", "zonewise", "1")
 	check(t, hasStartingSpread(t, "starting"))
 	if image := runningImage(t); image != oldImage {
@@ -82,6 +84,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	awaitNarrowedStart(t, "starting", "spread=100")
 	// The release ignores hints=test, so it does not wait for the load to follow.
 	awaitNarrowedStart(t, "uneven", "spread=83")
+	check(t, sharesAllPods(t, "held"))
 }
 
 // zoneWithFewestPods returns the zone that uses fewer pods of web. If the clients moved to a zone that
@@ -125,6 +128,7 @@ var otherForms = map[string]struct{ weights, tuning, hints string }{
 	"needed":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "threshold=100,need=3", inZone},
 	"spared":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=100,except=zone-c", "a:ab,ab b:ab,ab c:c,c"},
 	"uneven":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=83,cause=start,hints=test", "a:ab,abc b:abc,bc c:abc,ac"},
+	"held":      {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=83,cause=start,hints=test", "a:ab,abc b:abc,bc c:abc,ac"},
 }
 
 // storeOtherForms writes them as a restore would, and waits until this version plans by them.
