@@ -316,9 +316,11 @@ fn only_a_large_headless_service_with_pods_of_its_own_is_named_as_left_out() {
         without_ip(loaded("shop/broker")),
         without_ip(Workload::new("shop/tiny", TWO_EACH, 10)),
     ];
-    let report = recommend(&cluster(&twin(&web, "ring", &headless()), &workloads), "");
-    let caveats = report["caveats"].to_string();
+    let folder = cluster(&twin(&web, "ring", &headless()), &workloads);
+    let caveats = recommend(&folder, "")["caveats"].to_string();
     assert!(caveats.contains("use hints: shop/broker."), "{caveats}");
+    let text = output(&folder, "").replace('\n', " ");
+    assert!(text.contains("use hints: shop/broker."), "{text}");
 }
 
 #[test]

@@ -92,3 +92,32 @@ fn the_report_and_the_script_name_all_that_a_name_overrules() {
         assert!(stderr(&script).contains(in_warning), "{script:?}");
     }
 }
+
+#[test]
+fn only_kafka_gets_no_advice_to_limit_the_age_of_connections() {
+    for (port, is_kafka) in [
+        (json!({"name": "tcp-kafka", "port": 9093}), true),
+        (json!({"name": "clients", "port": 9092}), true),
+        (json!({"name": "grpc", "port": 9092}), false),
+        (json!({"name": "postgres", "port": 5432}), false),
+    ] {
+        let ports = json!({"spec": {"ports": [port]}});
+        let folder = cluster(&[], &[loaded("shop/web").merged(&ports)]);
+        let report = output(&folder, "-n shop");
+        assert_eq!(report.contains("Kafka ignores hints"), is_kafka, "{report}");
+        assert_eq!(report.contains("their age"), !is_kafka, "{report}");
+        let explained = stdout(&folder.run("explain -f a shop/web"));
+        assert_eq!(explained.contains("Kafka"), is_kafka, "{explained}");
+    }
+}
+
+#[test]
+fn an_invalid_annotation_is_the_reason_with_or_without_an_opt_in() {
+    let mistyped = || loaded("shop/web").annotated("zonewise.dev/spread", "lots");
+    let opted_in = mistyped().annotated("zonewise.dev/heuristic", "Overlap");
+    for workload in [mistyped(), opted_in] {
+        let report = output(&cluster(&[], &[workload]), "web");
+        assert!(report.contains("(an annotation is invalid)"), "{report}");
+        assert!(report.contains("zonewise.dev/spread"), "{report}");
+    }
+}

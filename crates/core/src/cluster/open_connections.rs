@@ -32,6 +32,8 @@ const HTTP_2: [&str; 3] = ["h2", "h2c", "http2"];
 
 const ISTIOD_WITH_TLS: i64 = 15012;
 
+const KAFKA: i64 = 9092;
+
 const NUMBERS: [i64; 21] = [
     1433,  // SQL Server
     1521,  // Oracle
@@ -48,7 +50,7 @@ const NUMBERS: [i64; 21] = [
     6432,  // PgBouncer
     8883,  // MQTT with TLS
     9042,  // Cassandra
-    9092,  // Kafka
+    KAFKA, // Kafka
     11211, // memcached
     15010, // istiod
     26257, // CockroachDB
@@ -88,11 +90,18 @@ impl Port<'_> {
 
     /// Whether its name or its `appProtocol` says gRPC, and neither names another protocol.
     pub fn declares_grpc(&self) -> bool {
-        let says =
-            |words: &[&str]| has_word(self.name, words) || has_word(self.app_protocol, words);
         let mut others = PROTOCOLS.to_vec();
         others.retain(|it| !GRPC.contains(it) && !HTTP_2.contains(it));
-        says(&GRPC) && !says(&others)
+        self.says(&GRPC) && !self.says(&others)
+    }
+
+    /// Whether it names Kafka, or has Kafka's number and names no other protocol.
+    pub fn suggests_kafka(&self) -> bool {
+        self.says(&["kafka"]) || (self.number == KAFKA && !self.says(&PROTOCOLS))
+    }
+
+    fn says(&self, words: &[&str]) -> bool {
+        has_word(self.name, words) || has_word(self.app_protocol, words)
     }
 
     pub fn declares_http(&self) -> bool {

@@ -65,6 +65,7 @@ struct OpenPort {
     /// The name, or else the number.
     label: String,
     is_grpc: bool,
+    is_kafka: bool,
 }
 
 impl OpenPort {
@@ -73,6 +74,7 @@ impl OpenPort {
             name: port.name.to_owned(),
             label: port.label(),
             is_grpc: port.declares_grpc(),
+            is_kafka: port.suggests_kafka(),
         }
     }
 }
@@ -129,6 +131,11 @@ impl ServiceFacts {
     /// Whether each port whose connections stay open says gRPC.
     pub fn keeps_only_grpc_open(&self, slice: &SliceRecord) -> bool {
         self.all_open_ports(slice).iter().all(|it| it.is_grpc)
+    }
+
+    /// Whether one of the ports whose connections stay open suggests Kafka.
+    pub fn has_kafka_port(&self, slice: &SliceRecord) -> bool {
+        self.all_open_ports(slice).iter().any(|it| it.is_kafka)
     }
 
     /// Those of the Service, and then the others of this slice, which has the pods' numbers.

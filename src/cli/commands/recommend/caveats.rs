@@ -61,11 +61,6 @@ pub(super) fn all(answer: &Answer) -> Vec<String> {
     {
         caveats.push(format!("No bytes count, so the totals leave out {names}."));
     }
-    if let Some(names) = names(|it| it.is_large_and_left_out) {
-        caveats.push(format!(
-            "The totals leave out large Services that are headless or can't use hints: {names}."
-        ));
-    }
     caveats
 }
 
@@ -131,6 +126,11 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
     }
     if recommendation.has_changes() {
         caveats.extend(view.unseen_routes());
+    }
+    if let Some(names) = names(|it| it.is_large_and_left_out) {
+        caveats.push(format!(
+            "The totals leave out large Services that are headless or can't use hints: {names}."
+        ));
     }
     caveats
 }

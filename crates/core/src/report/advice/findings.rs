@@ -146,6 +146,8 @@ pub(super) const ACCELERATOR: &str = "Accelerator";
 pub(super) const RESOURCE_CLAIM: &str = "ResourceClaim";
 pub(in crate::report) const ONE_MORE_POD: &str = "OneMorePod";
 pub(in crate::report) const OPEN_CONNECTIONS: &str = "OpenConnections";
+pub(in crate::report) const KAFKA_IGNORES_HINTS: &str = "A port suggests Kafka. Its clients pick their brokers themselves, so hints do not move their traffic.";
+pub(in crate::report) const INVALID_ANNOTATION: &str = "an annotation is invalid";
 pub(in crate::report) const BUSY_GAIN: &str = "BusyGain";
 pub(in crate::report) const METRICS_PORTS: &str = "MetricsPorts";
 pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
@@ -174,7 +176,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::needs_auto),
     rule(Blocker, "NoZones", "the nodes are not in two zones", nodes::no_zones),
     rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
-    rule(Blocker, "InvalidAnnotation", "an annotation is invalid", invalid_annotation),
+    rule(Blocker, "InvalidAnnotation", INVALID_ANNOTATION, invalid_annotation),
     rule(Blocker, ISTIO_MESH, "Istio ignores hints", bypass::istio_mesh),
     rule(Blocker, KUMA_MESH, "Kuma ignores hints", bypass::kuma_mesh),
     rule(Blocker, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
@@ -183,7 +185,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "PodsOnNotReadyNodes", "dead pods are still marked ready", nodes::pods_on_not_ready_nodes),
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
-    rule(Blocker, "InvalidAnnotation", "an annotation is invalid", spread::even_by_mistake),
+    rule(Blocker, "InvalidAnnotation", INVALID_ANNOTATION, spread::even_by_mistake),
     rule(Blocker, NO_EFFECT, NOT_SHOWN, cpu::no_effect),
     rule(Blocker, "Spread", "the Service is starting", cpu::start),
     rule(Blocker, "Spread", "the slices lack the spread for busy pods", cpu::missing_spread),
@@ -317,10 +319,13 @@ fn open_connections(advice: &Advice<'_>) -> Option<String> {
     if !advice.has_advice() {
         return None;
     }
-    let mut slices = advice.run.before.iter();
+    let slices = &advice.run.before;
     let cached = &advice.run.snapshot.service()?.facts;
     let facts = advice.signs.facts.as_ref().unwrap_or(cached);
-    let port = slices.find_map(|slice| facts.open_port(slice))?;
+    let port = slices.iter().find_map(|slice| facts.open_port(slice))?;
+    if slices.iter().any(|slice| facts.has_kafka_port(slice)) {
+        return Some(KAFKA_IGNORES_HINTS.into());
+    }
     Some(format!(
         "Port {port} suggests connections that stay open, as those of gRPC, databases and brokers do. Hints move no open \
          connections, so they can't relieve an overloaded pod. First let the server close connections after about a minute."

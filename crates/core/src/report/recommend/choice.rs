@@ -36,7 +36,9 @@ use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::ReasonName;
 use crate::planner::zone_set::ZoneSet;
-use crate::report::advice::findings::{NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
+use crate::report::advice::findings::{
+    INVALID_ANNOTATION, KAFKA_IGNORES_HINTS, NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN,
+};
 use crate::report::advice::output::DoubtReport;
 use crate::report::input::observer::Health;
 use crate::report::input::survey::{Depth, Observer, Survey};
@@ -345,6 +347,9 @@ impl Subject<'_> {
         } else if self.row.category == Category::Hinted {
             let message = self.with_why("It has hints, but they do not solve its problem.");
             ActionVerdict::none("its hints do not suffice", message)
+        } else if self.row.reason_name() == Some(ReasonName::InvalidAnnotation) {
+            let message = "zonewise plans no hints until an annotation is corrected.";
+            ActionVerdict::none(INVALID_ANNOTATION, self.with_why(message))
         } else {
             ActionVerdict::none("no hints are safe", self.with_why("It gets no hints."))
         }
@@ -657,6 +662,10 @@ impl Subject<'_> {
     }
 
     fn open_connections(&self) -> ActionVerdict {
+        let mut slices = self.state.slices.iter();
+        if slices.any(|it| self.state.facts.has_kafka_port(it)) {
+            return ActionVerdict::none("Kafka ignores hints", KAFKA_IGNORES_HINTS);
+        }
         let mut message = String::from(
             "A port suggests connections that stay open, as with gRPC or a database. Hints can't \
              move those away from a full pod, so first limit their age to about a minute, as in \
