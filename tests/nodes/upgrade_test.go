@@ -67,8 +67,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	// The pods are idle, so this version leaves the start to the release.
 	createService(t, "starting", kube.Overlap)
 	eventually(t, func() error { return hasStartingSpread(t, "starting") })
-	// This is the changelog's step before a rollback.
-	run(t, "kubectl", "-n", shop, "annotate", "service", "held", "zonewise.dev/spread=100%")
+	followStepBeforeRollback(t, "held")
 	helm("rollback", "zonewise", "1")
 	check(t, hasStartingSpread(t, "starting"))
 	if image := runningImage(t); image != oldImage {
@@ -85,6 +84,18 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	// The release ignores hints=test, so it does not wait for the load to follow.
 	awaitNarrowedStart(t, "uneven", "spread=83")
 	check(t, sharesAllPods(t, "held"))
+}
+
+// followStepBeforeRollback finds a Service at its uneven step with the changelog's command, and fixes its spread.
+func followStepBeforeRollback(t *testing.T, service string) {
+	changelog, err := os.ReadFile("../../CHANGELOG.md")
+	check(t, err)
+	command := regexp.MustCompile(`(?m)^kubectl .* grep hints=test$`).Find(changelog)
+	listed := run(t, "sh", "-c", string(command))
+	if !slices.Contains(strings.Fields(listed), service) {
+		t.Fatalf("the command %q lists %q", command, listed)
+	}
+	run(t, "kubectl", "-n", shop, "annotate", "service", service, "zonewise.dev/spread=100%")
 }
 
 // zoneWithFewestPods returns the zone that uses fewer pods of web. If the clients moved to a zone that
