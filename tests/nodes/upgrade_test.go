@@ -90,7 +90,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 func followStepBeforeRollback(t *testing.T, service string) {
 	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	check(t, err)
-	command := regexp.MustCompile(`(?m)^kubectl .* grep hints=test$`).Find(changelog)
+	command := regexp.MustCompile(`(?m)^kubectl .* grep 'spread=.*$`).Find(changelog)
 	listed := run(t, "sh", "-c", string(command))
 	if !slices.Contains(strings.Fields(listed), service) {
 		t.Fatalf("the command %q lists %q", command, listed)

@@ -207,7 +207,7 @@ async fn an_unknown_data_plane_is_a_caveat_and_stops_only_the_action_for_grpc() 
     let caveat = report["caveats"][0].as_str().unwrap();
     assert!(caveat.contains("data plane is unknown"), "{caveat}");
     let message = report["services"][2]["message"].as_str().unwrap();
-    assert!(message.contains("DaemonSets can't be read"), "{message}");
+    assert!(message.contains("list DaemonSets"), "{message}");
     assert!(message.contains("docs/connections.md"), "{message}");
 }
 

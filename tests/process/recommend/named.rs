@@ -98,15 +98,17 @@ fn only_kafka_gets_no_advice_to_limit_the_age_of_connections() {
     for (port, is_kafka) in [
         (json!({"name": "tcp-kafka", "port": 9093}), true),
         (json!({"name": "clients", "port": 9092}), true),
+        (json!({"appProtocol": "kafka", "port": 9094}), true),
         (json!({"name": "grpc", "port": 9092}), false),
         (json!({"name": "postgres", "port": 5432}), false),
     ] {
         let ports = json!({"spec": {"ports": [port]}});
         let folder = cluster(&[], &[loaded("shop/web").merged(&ports)]);
         let report = output(&folder, "-n shop");
-        assert_eq!(report.contains("Kafka ignores hints"), is_kafka, "{report}");
+        assert_eq!(report.contains("Kafka"), is_kafka, "{report}");
         assert_eq!(report.contains("their age"), !is_kafka, "{report}");
-        let explained = stdout(&folder.run("explain -f a shop/web"));
+        let explanation = folder.run("explain -f a shop/web");
+        let explained = stdout(&explanation);
         assert_eq!(explained.contains("Kafka"), is_kafka, "{explained}");
     }
 }

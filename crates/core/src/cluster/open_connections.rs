@@ -32,7 +32,7 @@ const HTTP_2: [&str; 3] = ["h2", "h2c", "http2"];
 
 const ISTIOD_WITH_TLS: i64 = 15012;
 
-const KAFKA: i64 = 9092;
+const KAFKA_PORT: i64 = 9092;
 
 const NUMBERS: [i64; 21] = [
     1433,  // SQL Server
@@ -50,7 +50,7 @@ const NUMBERS: [i64; 21] = [
     6432,  // PgBouncer
     8883,  // MQTT with TLS
     9042,  // Cassandra
-    KAFKA, // Kafka
+    9092,  // Kafka
     11211, // memcached
     15010, // istiod
     26257, // CockroachDB
@@ -97,7 +97,7 @@ impl Port<'_> {
 
     /// Whether it names Kafka, or has Kafka's number and names no other protocol.
     pub fn suggests_kafka(&self) -> bool {
-        self.says(&["kafka"]) || (self.number == KAFKA && !self.says(&PROTOCOLS))
+        self.says(&["kafka"]) || (self.number == KAFKA_PORT && !self.says(&PROTOCOLS))
     }
 
     fn says(&self, words: &[&str]) -> bool {

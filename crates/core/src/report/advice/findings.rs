@@ -146,14 +146,14 @@ pub(super) const ACCELERATOR: &str = "Accelerator";
 pub(super) const RESOURCE_CLAIM: &str = "ResourceClaim";
 pub(in crate::report) const ONE_MORE_POD: &str = "OneMorePod";
 pub(in crate::report) const OPEN_CONNECTIONS: &str = "OpenConnections";
-pub(in crate::report) const KAFKA_IGNORES_HINTS: &str = "A port suggests Kafka. Its clients pick their brokers themselves, so hints do not move their traffic.";
-pub(in crate::report) const INVALID_ANNOTATION: &str = "an annotation is invalid";
 pub(in crate::report) const BUSY_GAIN: &str = "BusyGain";
 pub(in crate::report) const METRICS_PORTS: &str = "MetricsPorts";
 pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
 pub(in crate::report) const STAY_OPEN: &str =
     "connections may stay open, and hints can't move them";
+pub(in crate::report) const KAFKA_IGNORES_HINTS: &str = "A port suggests Kafka. Its clients pick their brokers themselves, so hints do not move their traffic.";
+pub(in crate::report) const INVALID_ANNOTATION: &str = "an annotation is invalid";
 
 pub(in crate::report) const NOT_SHOWN: &str = "the load may not follow hints";
 

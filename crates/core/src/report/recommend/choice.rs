@@ -664,7 +664,7 @@ impl Subject<'_> {
     fn open_connections(&self) -> ActionVerdict {
         let mut slices = self.state.slices.iter();
         if slices.any(|it| self.state.facts.has_kafka_port(it)) {
-            return ActionVerdict::none("Kafka ignores hints", KAFKA_IGNORES_HINTS);
+            return ActionVerdict::none("may be Kafka, which ignores hints", KAFKA_IGNORES_HINTS);
         }
         let mut message = String::from(
             "A port suggests connections that stay open, as with gRPC or a database. Hints can't \
@@ -683,8 +683,8 @@ impl Subject<'_> {
     /// Why the exception for a small gRPC Service does not apply, as a sentence.
     fn obstacle_to_grpc(&self) -> Option<String> {
         if self.survey.breaks_connections(self.state) {
-            let risk = "The data plane may also break open connections when hints change. That \
-                        counts for any data plane whose DaemonSets can't be read.";
+            let risk = "The data plane may also break open connections when hints change. \
+                        zonewise also assumes this if it may not list DaemonSets.";
             return Some(risk.into());
         }
         if !keeps_only_grpc(self.state) {
