@@ -79,7 +79,7 @@ func (s step) run(t *testing.T, terminal terminal) {
 	}
 	// The page tells its reader to wait for samples and for the load loop.
 	start := time.Now()
-	check(t, kube.Eventually(narrowingTime, func() error {
+	check(t, kube.Eventually(defaultNarrowingTime, func() error {
 		output, err := terminal.run(s.command)
 		if err != nil {
 			return err

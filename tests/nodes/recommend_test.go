@@ -20,9 +20,11 @@ const (
 	preview   = "zonewise explain -A --safety-net"
 	// settlingTime is how long the Services run under their first changes before a test looks for the result.
 	settlingTime = 6 * time.Minute
-	// narrowingTime is how long the load loop may take to end a start under short connections, even with the
-	// default window of a minute.
+	// narrowingTime is how long the load loop may take to end a start under short connections, with windows of 15 s.
 	narrowingTime = 10 * time.Minute
+	// defaultNarrowingTime is the same with the default window of a minute. The pods of these tests get few
+	// requests, so their samples are noisy, and the loop needs many to see the effect of a step.
+	defaultNarrowingTime = 30 * time.Minute
 	// proxyDelay is how long kube-proxy may take to apply a slice.
 	proxyDelay = 3 * time.Second
 )
@@ -95,17 +97,19 @@ func awaitStart(t *testing.T) {
 	awaitHints(t, "loaded", "a:abc,abc b:abc,abc c:abc,abc")
 }
 
-// expectNarrowing waits for as long as the report says, and then checks the result.
+// expectNarrowing waits for the end of the start, and then checks the result.
 func expectNarrowing(t *testing.T, terminal terminal, period string) {
 	t.Helper()
+	began := time.Now()
 	time.Sleep(settlingTime)
-	check(t, kube.Eventually(narrowingTime-settlingTime, func() error {
+	check(t, kube.Eventually(defaultNarrowingTime-settlingTime, func() error {
 		if share := shareByHints(t, "loaded"); share < inTheEnd["loaded"] {
 			return fmt.Errorf("the hints keep %.2f in zone, and the tuning is %q", share, storedTuning(t, "loaded"))
 		}
 		// The first step of a start already keeps that share.
 		return hasNoStart(t, "loaded")
 	}))
+	t.Logf("%s: the start has ended within %s", period, time.Since(began).Round(time.Second))
 	show(t, terminal, recommend+" shop/loaded")
 	expectRequests(t, period+", the narrowing")
 	expectShares(t, period+", in the end", inTheEnd)

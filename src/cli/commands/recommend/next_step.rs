@@ -67,7 +67,7 @@ impl Answer {
         if self.count(WhyNoAction::Starts) > 0 {
             sentences.push(format!(
                 "zonewise is starting {}. It keeps more traffic in zone step by step, which takes \
-                 about ten minutes.",
+                 ten minutes or more.",
                 services(WhyNoAction::Starts)
             ));
         }
