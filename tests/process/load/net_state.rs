@@ -138,7 +138,8 @@ async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timel
 async fn a_restarted_leader_knows_of_a_rescue_and_does_not_repeat_its_event() {
     let api = covered();
     set_limit(&api, "300m");
-    report(&api, EVEN, "one");
+    // With headroom, the borrowing would count as a rescue only until the first sample.
+    report(&api, [150, 100, 130], "one");
     set_borrowing(&api, true);
     let serve = start(&api, &FLAGS).await;
     has_state(&serve, "Borrowing").await;
