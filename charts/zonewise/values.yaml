@@ -123,7 +123,7 @@ measureLoad: true
 weightsFrom: auto
 
 # -- Give a Service's first hints a spread of 100 % if its weights follow its load. The leader narrows the spread once it has measured the
-# pods, so new hints take ten minutes or more to become local. Without the controller, this has no effect. A missing or empty key means `true`.
+# pods, so new hints take five minutes or more to become local. Without the controller, this has no effect. A missing or empty key means `true`.
 # @section -- Behavior
 safeStart: true
 

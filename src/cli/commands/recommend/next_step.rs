@@ -66,8 +66,8 @@ impl Answer {
         let mut sentences = Vec::new();
         if self.count(WhyNoAction::Starts) > 0 {
             sentences.push(format!(
-                "zonewise is starting {}. It keeps more traffic in zone step by step, which takes \
-                 ten minutes or more.",
+                "zonewise is starting {}. It keeps more traffic in zone step by step, which can \
+                 take over ten minutes.",
                 services(WhyNoAction::Starts)
             ));
         }
