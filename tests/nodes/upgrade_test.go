@@ -117,7 +117,11 @@ func awaitSpreadOfUnevenStep(t *testing.T) {
 				return fmt.Errorf("uneven has the hints %q", kube.Hints(endpoints))
 			}
 		}
-		return isAtUnevenStep(t, "uneven")
+		// The release writes the tuning without the keys that it does not know, such as hints=test.
+		if tuning := storedTuning(t, "uneven"); !strings.Contains(tuning, "spread=83,cause=start") {
+			return fmt.Errorf("uneven has the tuning %q", tuning)
+		}
+		return nil
 	})
 }
 
