@@ -18,7 +18,10 @@ func theSafetyNetSurvivesAnUpgradeAndARollback(t *testing.T) {
 		run(t, "kubectl", "-n", shop, "patch", "service", name, "-p", `{"spec":{"trafficDistribution":"PreferSameZone"}}`)
 		awaitHints(t, name, inZone)
 	}
+	// Until kube-proxy has applied the new Service, requests to it fail.
+	time.Sleep(proxyDelay)
 	learn(t, unevenRates, "zone-a")
+	expectNoFailedRequest(t)
 
 	// The upgrade keeps the switch. Then the two values of 0.1.5, which also select the net, replace it.
 	for _, arguments := range [][]string{
