@@ -4,7 +4,7 @@
 TARGET := $(abspath $(or $(CARGO_TARGET_DIR),target))
 DIST := $(TARGET)/dist/zonewise
 # The commit of the latest release.
-RELEASED := 886d29833e6a07be816177b296caaa8fcf83d1f4
+RELEASED := da66cacdfb7523bdf389a41bc3fd97422c18de5e
 
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
