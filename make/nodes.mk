@@ -19,7 +19,7 @@ test-nodes: need-go $(if $(NODES_KUBECONFIG),,node-tools $(CONTROLPLANE)) node-i
 	@go test -C tests/nodes ./bench ./workload
 	@$(NODES_ENV) NODES_RELEASED_CHART=$(abspath $(RELEASED_BUILD))/chart \
 		$(if $(NODES_KUBECONFIG),NODES_KUBECONFIG='$(abspath $(NODES_KUBECONFIG))',$(WITH_NODES)) \
-		go test -C tests/nodes -v -count 1 -timeout 3h -run '/($(TESTS))'
+		go test -C tests/nodes -v -count 1 -timeout 4h -run '/($(TESTS))'
 	@$(if $(NODES_KUBECONFIG)$(TESTS),,$(NODES_ENV) tests/nodes/test-cleanup $(NODES_FOLDER))
 
 .PHONY: bench-nodes

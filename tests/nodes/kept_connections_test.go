@@ -21,10 +21,10 @@ const (
 // would leave zone-a its own two pods, and the next restart of the clients would fill them.
 func keptConnectionsLoseNoRequestInTwoRestarts(t *testing.T) {
 	install(t, chart, currentImage(), fmt.Sprintf("loadWindowSeconds=%.0f", startWindow.Seconds()))
-	createLoadedWeb(t, halfFull, "")
+	createLoadedWeb(t, skewedRates, halfFull, "")
 	awaitHints(t, "web", unhinted)
 	time.Sleep(proxyDelay)
-	restartClients(t)
+	restartClients(t, skewedRates, wholeLife)
 	// The Service has not opted in, so requests that fail here show that the machine is too busy.
 	expectKeptAnswers(t, "the control, without hints", 4*startWindow, keptConnections)
 
@@ -33,20 +33,20 @@ func keptConnectionsLoseNoRequestInTwoRestarts(t *testing.T) {
 
 	// The first restart may let the loop take a step, and the second moves the load to that step.
 	for _, period := range []string{"after the first restart", "after the second restart"} {
-		restartClients(t)
+		restartClients(t, skewedRates, wholeLife)
 		expectKeptAnswers(t, period, 6*startWindow, keptConnections)
 	}
 }
 
-// restartClients replaces the callers of each zone with new ones, which keep their connections.
-// An old caller finishes its request, as in a graceful shutdown. The pods stay, so that no count
-// is lost.
-func restartClients(t *testing.T) {
+// restartClients replaces the callers of each zone with new ones, which keep a connection for its
+// lifetime. An old caller finishes its request, as in a graceful shutdown. The pods stay, so that no
+// count is lost.
+func restartClients(t *testing.T, from rates, lifetime time.Duration) {
 	t.Helper()
 	address := addressOf(t, "web")
 	for _, zone := range zones {
-		for _, rate := range []float64{0, skewedRates[zone]} {
-			target := control.Target{Address: address, RequestsPerSecond: rate, Lifetime: wholeLife}
+		for _, rate := range []float64{0, from[zone]} {
+			target := control.Target{Address: address, RequestsPerSecond: rate, Lifetime: lifetime}
 			counts, err := kube.Steer(shop, zone, control.Targets{"web": target})
 			check(t, err)
 			if failed := counts["web"].Errors; failed > 0 {
@@ -58,7 +58,7 @@ func restartClients(t *testing.T) {
 
 // expectTheLoopToWait checks that the start stays at its first step, and that explain says why.
 func expectTheLoopToWait(t *testing.T) {
-	eventually(t, func() error { return isAtUnevenStep(t, "web") })
+	awaitUnevenStep(t)
 	awaitExplanation(t, "it narrows once samples show that the load has followed the last step")
 	// The explanation changes after 15 windows with traffic.
 	for part := range 5 {
@@ -67,6 +67,12 @@ func expectTheLoopToWait(t *testing.T) {
 	}
 	awaitExplanation(t, "no sample has shown that the load follows the hints")
 	check(t, isAtUnevenStep(t, "web"))
+}
+
+// awaitUnevenStep waits until the loop has measured the pods of web, and has taken its first step.
+func awaitUnevenStep(t *testing.T) {
+	t.Helper()
+	check(t, kube.Eventually(narrowingTime, func() error { return isAtUnevenStep(t, "web") }))
 }
 
 // isAtUnevenStep checks that a start has the hints that show whether the load follows them.

@@ -31,7 +31,7 @@ func aBareOptInLosesNoRequest(t *testing.T) {
 	}
 	install(t, chart, currentImage(), fmt.Sprintf("loadWindowSeconds=%.0f", startWindow.Seconds()))
 
-	createLoadedWeb(t, load, "")
+	createLoadedWeb(t, skewedRates, load, "")
 	awaitHints(t, "web", unhinted)
 	time.Sleep(proxyDelay)
 	call(t, "web", skewedRates)
@@ -44,7 +44,7 @@ func aBareOptInLosesNoRequest(t *testing.T) {
 
 	// The new slice has nothing that the loop has learned.
 	run(t, "kubectl", "delete", "namespace", shop, "--timeout", patience.String())
-	createLoadedWeb(t, load, kube.OverlapAsMode)
+	createLoadedWeb(t, skewedRates, load, kube.OverlapAsMode)
 	eventually(t, func() error { return hasStartingSpread(t, "web") })
 	time.Sleep(lateTraffic)
 	check(t, hasStartingSpread(t, "web"))
@@ -53,10 +53,11 @@ func aBareOptInLosesNoRequest(t *testing.T) {
 }
 
 // createLoadedWeb applies the Service together with its pods, as a GitOps tool does. Without hints,
-// skewedRates make the pods use load percent of their limit.
-func createLoadedWeb(t *testing.T, load int, annotations string) {
-	const pods, limit, requestsPerSecond = 6, 60 * time.Millisecond, 50
-	cost := pods * limit / requestsPerSecond * time.Duration(load) / 100
+// these rates make the pods use load percent of their limit.
+func createLoadedWeb(t *testing.T, from rates, load int, annotations string) {
+	const pods, limit = 6, 60 * time.Millisecond
+	requestsPerSecond := from["zone-a"] + from["zone-b"] + from["zone-c"]
+	cost := pods * limit / time.Duration(requestsPerSecond) * time.Duration(load) / 100
 	manifests := serviceManifest("web", "web", annotations) +
 		kube.LimitedServers("web", pods, cost, fmt.Sprintf("%dm", limit.Milliseconds()))
 	for _, zone := range zones {
@@ -122,10 +123,16 @@ func expectSafeNarrowing(t *testing.T, period string, load int) {
 // expectAnswers waits, and then checks the requests to web since the last count.
 func expectAnswers(t *testing.T, period string, wait time.Duration) traffic {
 	t.Helper()
+	return expectAnswersOf(t, "web", skewedRates, period, wait)
+}
+
+// expectAnswersOf is expectAnswers for any Service and rates.
+func expectAnswersOf(t *testing.T, service string, from rates, period string, wait time.Duration) traffic {
+	t.Helper()
 	time.Sleep(wait)
-	counted := call(t, "web", skewedRates)
+	counted := call(t, service, from)
 	t.Logf("%s: %d answers, %.0f %% in zone, and %d failed; hints %s; tuning %q", period, counted.total,
-		100*counted.inZone(), counted.errors, kube.Hints(endpointsOf(t, "web")), storedTuning(t, "web"))
+		100*counted.inZone(), counted.errors, kube.Hints(endpointsOf(t, service)), storedTuning(t, service))
 	if counted.errors > 0 || counted.total == 0 {
 		t.Errorf("%s: %d requests failed, and %d got an answer", period, counted.errors, counted.total)
 	}

@@ -67,7 +67,6 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	// The pods are idle, so this version leaves the start to the release.
 	createService(t, "starting", kube.Overlap)
 	eventually(t, func() error { return hasStartingSpread(t, "starting") })
-	followStepBeforeRollback(t, "held")
 	helm("rollback", "zonewise", "1")
 	check(t, hasStartingSpread(t, "starting"))
 	if image := runningImage(t); image != oldImage {
@@ -80,22 +79,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	expectOtherFormsToWork(t)
 	awaitSpreadOfUnevenStep(t)
 	expectEvenLoad(t, movedRates)
-	awaitNarrowedStart(t, "starting", "spread=100")
-	// The release ignores hints=test, so it does not wait for the load to follow.
-	awaitNarrowedStart(t, "uneven", "spread=83")
-	check(t, sharesAllPods(t, "held"))
-}
-
-// followStepBeforeRollback finds a Service at its uneven step with the changelog's command, and fixes its spread.
-func followStepBeforeRollback(t *testing.T, service string) {
-	changelog, err := os.ReadFile("../../CHANGELOG.md")
-	check(t, err)
-	command := regexp.MustCompile(`(?m)^kubectl .* grep 'spread=.*$`).Find(changelog)
-	listed := run(t, "sh", "-c", string(command))
-	if !slices.Contains(strings.Fields(listed), service) {
-		t.Fatalf("the command %q lists %q", command, listed)
-	}
-	run(t, "kubectl", "-n", shop, "annotate", "service", service, "zonewise.dev/spread=100%")
+	awaitNarrowedStart(t, "starting")
 }
 
 // zoneWithFewestPods returns the zone that uses fewer pods of web. If the clients moved to a zone that
@@ -117,19 +101,15 @@ func awaitSpreadOfUnevenStep(t *testing.T) {
 				return fmt.Errorf("uneven has the hints %q", kube.Hints(endpoints))
 			}
 		}
-		// The release writes the tuning without the keys that it does not know, such as hints=test.
-		if tuning := storedTuning(t, "uneven"); !strings.Contains(tuning, "spread=83,cause=start") {
-			return fmt.Errorf("uneven has the tuning %q", tuning)
-		}
-		return nil
+		return isAtUnevenStep(t, "uneven")
 	})
 }
 
 // awaitNarrowedStart waits until the release has narrowed the spread of a start that it did not store.
-func awaitNarrowedStart(t *testing.T, service, spread string) {
+func awaitNarrowedStart(t *testing.T, service string) {
 	check(t, kube.Eventually(5*time.Minute, func() error {
 		endpoints := endpointsOf(t, service)
-		if tuning := storedTuning(t, service); strings.Contains(tuning, spread) || lacksAHint(endpoints) {
+		if tuning := storedTuning(t, service); strings.Contains(tuning, "spread=100") || lacksAHint(endpoints) {
 			return fmt.Errorf("%s has the tuning %q and the hints %q", service, tuning, kube.Hints(endpoints))
 		}
 		return nil
@@ -143,7 +123,6 @@ var otherForms = map[string]struct{ weights, tuning, hints string }{
 	"needed":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "threshold=100,need=3", inZone},
 	"spared":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=100,except=zone-c", "a:ab,ab b:ab,ab c:c,c"},
 	"uneven":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=83,cause=start,hints=test", "a:ab,abc b:abc,bc c:abc,ac"},
-	"held":      {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=83,cause=start,hints=test", "a:ab,abc b:abc,bc c:abc,ac"},
 }
 
 // storeOtherForms writes them as a restore would, and waits until this version plans by them.

@@ -68,7 +68,7 @@ func (s *server) answerHTTP(requests *bufio.Reader, answers io.Writer) bool {
 	deadline, err := time.Parse(time.RFC3339Nano, request.Header.Get(deadlineHeader))
 	if err != nil {
 		s.cpu.burn(0)
-	} else if !s.cpu.burnBefore(deadline, s.cost) {
+	} else if !s.cpu.burnBefore(deadline, time.Duration(s.cost.Load())) {
 		return false
 	}
 	_, err = fmt.Fprintf(answers, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(s.pod), s.pod)

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -77,9 +78,10 @@ func (b *burner) fade(amount time.Duration) {
 }
 
 type server struct {
-	pod  string
-	cpu  *burner
-	cost time.Duration
+	pod string
+	cpu *burner
+	// cost is the CPU time of a request, in nanoseconds.
+	cost atomic.Int64
 }
 
 func startServer(arguments []string) {
@@ -91,7 +93,8 @@ func startServer(arguments []string) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	s := &server{pod: pod, cpu: &burner{due: usedCPU()}, cost: *cost}
+	s := &server{pod: pod, cpu: &burner{due: usedCPU()}}
+	s.cost.Store(int64(*cost))
 	if *warmUp > 0 {
 		s.cpu.burn(*warmUp)
 		go s.cpu.fade(*warmUp)
@@ -102,6 +105,10 @@ func startServer(arguments []string) {
 	}
 	handle(control.IdlePath, func(millicores float64) struct{} {
 		go s.cpu.idle(millicores)
+		return struct{}{}
+	})
+	handle(control.SlowPath, func(factor float64) struct{} {
+		s.cost.Store(int64(factor * float64(*cost)))
 		return struct{}{}
 	})
 	go func() {
@@ -137,7 +144,7 @@ func (s *server) answer(requests *bufio.Reader, answers io.Writer) bool {
 	if err := binary.Read(requests, binary.BigEndian, &deadline); err != nil {
 		return false
 	}
-	if !s.cpu.burnBefore(time.Unix(0, deadline), s.cost) {
+	if !s.cpu.burnBefore(time.Unix(0, deadline), time.Duration(s.cost.Load())) {
 		return false
 	}
 	_, err := fmt.Fprintln(answers, s.pod)

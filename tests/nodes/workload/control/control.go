@@ -10,6 +10,8 @@ const (
 	Port = 8081
 	// IdlePath sets the millicores that a server uses without any request.
 	IdlePath = "/idle"
+	// SlowPath makes each request cost a server this multiple of its -cost.
+	SlowPath = "/slow"
 	// TargetsPath gives a client its Targets. It returns the Counts since the last call.
 	TargetsPath = "/targets"
 	// SchedulePath gives a client its Schedule, once.

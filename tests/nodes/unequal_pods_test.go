@@ -1,0 +1,37 @@
+package nodes
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"zonewise.dev/nodes/kube"
+	"zonewise.dev/nodes/workload/control"
+)
+
+// The node of zone-c stands for an older generation. Under the first step, its pods share their
+// hints with faster ones, and that difference must not hide the effect of the step.
+func aStartEndsWithPodsThatDiffer(t *testing.T) {
+	// The fast pods use 42 % of their limit and the slow ones 59 %, so the average is halfFull.
+	const fastLoad, slowness = 42, 1.4
+	install(t, chart, currentImage(), fmt.Sprintf("loadWindowSeconds=%.0f", startWindow.Seconds()))
+	createLoadedWeb(t, skewedRates, fastLoad, "")
+	awaitHints(t, "web", unhinted)
+	for _, endpoint := range endpointsOf(t, "web") {
+		if endpoint.Zone == "zone-c" {
+			eventually(t, func() error {
+				_, err := kube.Call(shop, endpoint.TargetRef.Name, control.SlowPath, slowness)
+				return err
+			})
+		}
+	}
+	time.Sleep(proxyDelay)
+	call(t, "web", skewedRates)
+	// The Service has not opted in, so requests that fail here show that the machine is too busy.
+	expectAnswers(t, "the control, without hints", 4*startWindow)
+	t.Logf("Without hints, the pods use:\n%s", run(t, "kubectl", "-n", shop, "top", "pods", "-l", "app=web"))
+
+	create(t, serviceManifest("web", "web", kube.OverlapAsMode))
+	eventually(t, func() error { return hasStartingSpread(t, "web") })
+	expectSafeNarrowing(t, "after the opt-in", halfFull)
+}
