@@ -7,7 +7,9 @@ use super::report::{Finding, ok, warning};
 use zonewise_client::docs::doc_link;
 use zonewise_client::duration::HumanDuration;
 use zonewise_client::samples::source::Cause;
-use zonewise_client::status_api::load::{BusyService, Held, LoadState, LoadSummary, Overloaded};
+use zonewise_client::status_api::load::{
+    BusyService, Held, LoadState, LoadSummary, Overloaded, StayingSpread,
+};
 use zonewise_client::status_api::summary::SettingsReport;
 use zonewise_core::cluster::annotations::{CPU_CAPACITY, SPREAD, WEIGHTS_FROM};
 use zonewise_core::internal::FullPod;
@@ -87,7 +89,8 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     // Only a pause has a known end.
     let (paused, held): (Vec<_>, Vec<_>) = load.holds.iter().partition(|hold| hold.until.is_some());
 
-    let mut problems = Vec::from_iter(full_pods(load));
+    let mut problems = Vec::from_iter(guessed_threads(load));
+    problems.extend(full_pods(load));
     problems.extend(short_of_cpu(load));
     problems.extend(source(load));
     // A failing zone holds weights itself, so its warning replaces that of the holds.
@@ -101,6 +104,7 @@ fn check(load: &LoadSummary) -> Option<Finding> {
     }
     let (uneven, overloaded): (Vec<_>, Vec<_>) = load.overloaded.iter().partition(|it| it.uneven);
     problems.extend(overloads(load, &overloaded));
+    problems.extend(staying_spreads(load));
     problems.extend(slow_cpu_targets(load));
     for problem in problems {
         finding = finding.and(problem);
@@ -121,6 +125,36 @@ fn check(load: &LoadSummary) -> Option<Finding> {
         finding = finding.noting(remark);
     }
     Some(finding)
+}
+
+/// The warning about the Services whose pods may have more CPU than the other warnings assume.
+fn guessed_threads(load: &LoadSummary) -> Option<Finding> {
+    let guessed = load.busy.iter().filter(|it| it.assumes_one_thread);
+    let services: Vec<_> = guessed.map(|it| &it.service).collect();
+    if services.is_empty() {
+        return None;
+    }
+    Some(warning(
+        format!(
+            "the pods of {} are short of CPU only if they have one thread, which is a guess",
+            words::short_list(&services)
+        ),
+        format!("if they can use several cores, set {CPU_CAPACITY}"),
+    ))
+}
+
+/// The warning for the Event `SpreadStays`. It names the Services, and gives the cause for the first.
+fn staying_spreads(load: &LoadSummary) -> Option<Finding> {
+    let StayingSpread { service, why } = load.staying_spreads.first()?;
+    let names: Vec<_> = load.staying_spreads.iter().map(|it| &it.service).collect();
+    let names = words::short_list(&names);
+    Some(warning(
+        format!("the spread of {names} does not narrow ({service}: {why})"),
+        concat!(
+            "see ",
+            doc_link!("troubleshooting.md#a-spread-does-not-narrow")
+        ),
+    ))
 }
 
 /// The warning that names the pods that stay nearly full.
@@ -431,6 +465,30 @@ mod tests {
         let named = "shop/web (pod web-3, no longer ready)";
         assert!(finding.message.contains(named), "{finding:?}");
         assert_eq!(finding.advice.as_deref(), Some(FullPod::ADVICE));
+    }
+
+    #[test]
+    fn pods_that_are_full_by_a_guess_name_the_annotation() {
+        for full_pod in [json!({"name": "web-3", "ready": true}), Value::Null] {
+            for is_guess in [true, false] {
+                let busy = json!({
+                    "service": "shop/web", "utilization": 1, "allFull": false,
+                    "fullPod": full_pod, "assumesOneThread": is_guess,
+                });
+                let finding = finding(&json!({"busy": [busy]})).unwrap();
+                assert_eq!(finding.message.contains("one thread"), is_guess);
+                assert_eq!(finding.advice.unwrap().contains(CPU_CAPACITY), is_guess);
+            }
+        }
+    }
+
+    #[test]
+    fn a_spread_that_stays_is_a_warning_with_its_cause() {
+        let staying = json!({"service": "shop/web", "why": "the cause"});
+        let finding = finding(&json!({"stayingSpreads": [staying]})).unwrap();
+        assert_eq!(finding.status, Status::Warning);
+        let cause = "shop/web: the cause";
+        assert!(finding.message.contains(cause), "{finding:?}");
     }
 
     #[test]

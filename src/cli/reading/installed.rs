@@ -1,11 +1,14 @@
 //! Gives a command the settings of the installation. They replace the defaults, so a flag or a variable wins.
 
+use std::time::Duration;
+
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::given::is_given;
 use crate::cli::flags::traffic_distribution;
+use crate::cli::flags::values;
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_core::cluster::store::ClusterOptions;
@@ -127,6 +130,11 @@ impl<A: Args> Discovery<A> {
 
     pub(in crate::cli) fn installed(&self) -> Option<&Installed> {
         self.found.as_ref().map(|(installed, _)| installed)
+    }
+
+    /// `None` unless the installation has a valid `--load-window`.
+    pub(in crate::cli) fn load_window(&self) -> Option<Duration> {
+        values::load_window(self.installed()?.flag("load-window")?).ok()
     }
 
     /// The options of the cache. `namespace` is zonewise's, unless the installation was found.

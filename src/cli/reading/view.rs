@@ -180,6 +180,7 @@ impl View {
         surveyor.set_scopes(scopes);
         surveyor.installation = discovery.net_installation(client).await;
         surveyor.platform = detection.platform(kubelet, false);
+        surveyor.platform.load_window = discovery.load_window();
         surveyor.steady = listing.steady;
         let installed = discovery.installed().map(|installed| {
             let has_net = matches!(installed.flag("safety-net"), Some("" | "true"));

@@ -354,3 +354,31 @@ async fn a_full_pod_is_named_once_and_stays_named_when_it_fails_its_probes() {
     report(&api, EVEN, "one");
     shows(&serve, "summary", "/load/busy", json!([])).await;
 }
+
+#[tokio::test]
+async fn a_pod_that_is_full_only_by_the_guess_of_one_thread_names_the_annotation() {
+    for (limit, is_guess) in [("4", true), ("1", false)] {
+        let api = cluster();
+        add(&api, "shop/web", "Overlap", "load");
+        let resources = json!({"limits": {"cpu": limit}, "requests": {"cpu": "1"}});
+        let pod = json!({"spec": {"containers": [{"name": "app", "resources": resources}]}});
+        api.calls().pod = Some(Fault::Answer(200, pod.to_string()));
+        let usage = |number| if number == 4 { 1000 } else { 200 };
+        report_by_pod(&api, usage, "one", "100ms");
+        let serve = start(&api, &[]).await;
+        let name = "/load/busy/0/fullPod/name";
+        shows(&serve, "summary", name, json!("web-4")).await;
+        at_least("an Event", 1, || events(&api, "PodsBusy").len()).await;
+
+        let busy = status(&serve, "summary", "/load/busy/0");
+        assert_eq!(busy["assumesOneThread"] == true, is_guess, "{busy}");
+        let event = events(&api, "PodsBusy").remove(0);
+        let notes = status(&serve, "services/shop/web", "/services/0/notes");
+        for text in [event["note"].to_string(), notes.to_string()] {
+            let names_guess = text.contains(
+                "one thread. If they can use several cores, set zonewise.dev/cpu-capacity",
+            );
+            assert_eq!(names_guess, is_guess, "{text}");
+        }
+    }
+}

@@ -88,6 +88,8 @@ async fn a_first_step_that_the_load_does_not_follow_has_one_normal_event() {
     };
     assert_eq!(event["type"], "Normal");
     assert!(event["note"].as_str().unwrap().contains(&why), "{event}");
+    let staying = json!([{"service": "shop/web", "why": why}]);
+    shows(&serve, "summary", "/load/stayingSpreads", staying).await;
     let repeats = [("result", "already_exists")];
     assert_eq!(serve.count("zonewise_events_total", &repeats), 0);
     let all = api.calls().events.clone();

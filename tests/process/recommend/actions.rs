@@ -95,7 +95,7 @@ fn a_service_without_an_action_has_its_reason() {
             without_start(Workload::new("shop/web", [40; 3], 900)),
             "too busy",
         ),
-        (without_start(one_hot_pod), "too busy"),
+        (without_start(one_hot_pod), "a hot pod"),
         (
             with_spec(json!({"ports": [{"name": "grpc"}]})),
             "open connections",
@@ -350,6 +350,28 @@ fn a_pod_at_its_limit_hides_the_demand_so_its_service_is_too_busy() {
 }
 
 #[test]
+fn a_full_pod_needs_more_pods_only_if_the_others_are_loaded_too() {
+    let kinds: [fn(Workload) -> Workload; 3] = [
+        without_start,
+        |web| web.in_same_zone().annotated(SAFETY_NET, "true"),
+        |mut web| {
+            web.hint_own_zones();
+            web.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap")
+        },
+    ];
+    for kind in kinds {
+        for (others, needs_pods) in [(300, false), (700, true)] {
+            let mut web = Workload::new("shop/web", [1; 3], others);
+            web.pods[0].1 = 990;
+            let advice = advice_for(kind(web));
+            let message = advice["message"].as_str().unwrap();
+            assert_eq!(message.contains("add pods"), needs_pods, "{advice}");
+            assert_eq!(message.contains("connections"), !needs_pods, "{advice}");
+        }
+    }
+}
+
+#[test]
 fn an_uneven_load_is_fine_while_every_pod_has_headroom() {
     let with_busiest = |millicores| {
         let mut web = quiet("shop/web").annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
@@ -362,7 +384,7 @@ fn an_uneven_load_is_fine_while_every_pod_has_headroom() {
     for (millicores, is_uneven, reason) in [
         (140, false, "fine as it is"),
         (150, true, "fine as it is"),
-        (950, false, "too busy"),
+        (950, false, "a hot pod"),
     ] {
         let folder = cluster(&[], &[with_busiest(millicores)]);
         let record = &folder.report("-f a")["services"][0];

@@ -5,6 +5,7 @@ use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::load::SpreadWait;
 
 use super::actions::EVEN_WEIGHTS;
+use super::installed::{ask_json, installed_with, serving};
 use super::*;
 
 const OF_START: &str = "spread=83,cause=start,hints=test";
@@ -12,11 +13,15 @@ const AFTER_HELP: &str = "spread=83,hints=test";
 
 /// `web` with the hints for this `tuning`, which was stored so many `minutes` before the samples.
 fn stored(web: Workload, tuning: &str, minutes: u32) -> Workload {
+    stored_with(web, EVEN_WEIGHTS, tuning, minutes)
+}
+
+fn stored_with(web: Workload, weights: &str, tuning: &str, minutes: u32) -> Workload {
     let web = web.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
     let mut web = web.annotated("zonewise.dev/weights-from", "load");
     let time = format!("2026-01-01T00:{:02}:00Z", 60 - minutes);
     web.annotations = json!({
-        WEIGHTS: format!("{time} {EVEN_WEIGHTS}"),
+        WEIGHTS: format!("{time} {weights}"),
         TUNING: format!("{time} {tuning}"),
     });
     let decided = cluster(&[], std::slice::from_ref(&web)).run("explain -o slices -f a");
@@ -81,15 +86,53 @@ fn only_a_load_beyond_the_first_step_is_an_overload() {
 }
 
 #[test]
-fn no_start_claims_that_its_shares_follow_the_load() {
-    for (tuning, is_claimed) in [
-        (OF_START, false),
-        ("spread=65,cause=start", false),
-        ("spread=65", true),
+fn shares_follow_the_load_only_if_something_was_learned() {
+    let learned = "zone-a=36.6,zone-b=31.7,zone-c=31.7";
+    for (weights, tuning, expected) in [
+        (EVEN_WEIGHTS, OF_START, "are provisional"),
+        (learned, "spread=65,cause=start", "are provisional"),
+        (EVEN_WEIGHTS, "spread=100", "follow capacity"),
+        (EVEN_WEIGHTS, "spread=65", "follow capacity"),
+        (learned, "spread=100", "follow the measured load"),
+        (learned, "spread=65", "follow the measured load"),
     ] {
-        let text = explain(stored(loaded("shop/web"), tuning, 5));
-        let has_claim = text.contains("follow the measured load");
-        assert_eq!(has_claim, is_claimed, "{text}");
+        let text = explain(stored_with(loaded("shop/web"), weights, tuning, 5));
+        assert!(text.contains(&format!("Shares {expected}")), "{text}");
+    }
+}
+
+/// The slices keep `hints=test` until the leader writes them again.
+#[test]
+fn a_fixed_spread_ends_the_first_step_in_every_report() {
+    let mut web = loaded("shop/web").annotated(SPREAD, "50%");
+    for (pod, millicores) in web.pods.iter_mut().zip([400, 400, 250, 250, 250, 250]) {
+        pod.1 = millicores;
+    }
+    let report = cluster(&[], &[stored(web, AFTER_HELP, 30)]).report("shop/web -f a");
+    let record = &report["services"][0];
+    assert_eq!(record["spread"]["firstStep"], Value::Null, "{record}");
+    assert_eq!(record["measured"]["overloaded"], true, "{record}");
+    for claim in ["This first step", &SpreadWait::NoEffect.to_string()] {
+        assert!(!record.to_string().contains(claim), "{record}");
+    }
+}
+
+#[tokio::test]
+async fn the_long_wait_counts_the_windows_of_the_installation() {
+    for (window, minutes, is_reported) in [("15s", 5, true), ("60s", 5, false), ("300s", 30, false)]
+    {
+        let mut web = stored(Workload::new("shop/web", TWO_EACH, 450), OF_START, 1);
+        let second = jiff::Timestamp::now().as_second() - 60 * minutes;
+        let time = jiff::Timestamp::from_second(second).unwrap();
+        web.annotations = json!({
+            WEIGHTS: format!("{time} {EVEN_WEIGHTS}"),
+            TUNING: format!("{time} {OF_START}"),
+        });
+        let flag = format!("--load-window={window}");
+        let report = ask_json(installed_with(serving(&[web]), &[&flag], 1)).await;
+        let message = report["services"][0]["message"].as_str().unwrap();
+        let wait = SpreadWait::NoEffect.to_string();
+        assert_eq!(message.contains(&wait), is_reported, "{window}: {message}");
     }
 }
 

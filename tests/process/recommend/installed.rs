@@ -45,7 +45,7 @@ pub(super) fn serving_objects(objects: &[Value]) -> FixedServer {
     server
 }
 
-fn installed_with(server: FixedServer, flags: &[&str], ready: u32) -> FixedServer {
+pub(super) fn installed_with(server: FixedServer, flags: &[&str], ready: u32) -> FixedServer {
     let arguments = [&["serve"], flags].concat();
     let container = json!({"name": "zonewise", "args": arguments});
     let deployment = json!({

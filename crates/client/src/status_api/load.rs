@@ -47,6 +47,9 @@ pub struct LoadSummary {
     /// The Services whose pods have been short of CPU for three windows, the fullest first.
     #[serde(default)]
     pub busy: Vec<BusyService>,
+    /// The Services whose spread has long waited for the load to follow.
+    #[serde(default)]
+    pub staying_spreads: Vec<StayingSpread>,
     /// `None` if the replica has no timelines, as on a follower, or is too old to count.
     pub needed_help: Option<NeededHelp>,
 }
@@ -72,6 +75,16 @@ pub struct BusyService {
     /// A pod that stays nearly full although hints don't explain it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub full_pod: Option<NamedPod>,
+    /// Whether the pods are short of CPU only by the guess that they have one thread.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub assumes_one_thread: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct StayingSpread {
+    pub service: Arc<str>,
+    /// A lowercase clause that also says what would end the wait.
+    pub why: String,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

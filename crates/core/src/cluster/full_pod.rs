@@ -5,6 +5,16 @@ use std::sync::Arc;
 
 use crate::words;
 
+/// What reports add if pods are short of CPU only by the guess of one thread.
+pub const ONE_THREAD: &str = "This assumes that the pods have one thread. If they can use several \
+                              cores, set zonewise.dev/cpu-capacity.";
+
+/// Whether the `busiest` pod uses so much more than the `mean` that more pods would not relieve it.
+/// Example: beside a full pod, the average pod has more than a third of its capacity left.
+pub(crate) fn is_among_idle_pods(busiest: f64, mean: f64) -> bool {
+    busiest > 1.5 * mean
+}
+
 /// A pod that became nearly full while it was ready, and has stayed so for several windows.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FullPod {
@@ -16,6 +26,8 @@ pub struct FullPod {
     pub share: f64,
     /// A noun such as "CPU limit".
     pub(crate) capacity: &'static str,
+    /// Whether that capacity is only the guess that the pod has one thread.
+    pub assumes_one_thread: bool,
 }
 
 impl FullPod {
@@ -31,12 +43,16 @@ impl FullPod {
         } else {
             ", and is no longer ready"
         };
+        let advice = if self.assumes_one_thread {
+            format!("{ONE_THREAD} If they can't, {}.", Self::ADVICE)
+        } else {
+            words::sentence(Self::ADVICE)
+        };
         format!(
-            "Pod {} stays at {} of its {}{state}. {}",
+            "Pod {} stays at {} of its {}{state}. {advice}",
             self.name,
             words::share(Some(self.share)),
             self.capacity,
-            words::sentence(Self::ADVICE)
         )
     }
 }

@@ -92,6 +92,12 @@ impl Usage {
         }
     }
 
+    /// Whether the capacity is only the guess of one thread. With its runtime's helpers, a thread
+    /// uses up to 1.1 cores.
+    pub(crate) fn assumes_one_thread(&self) -> bool {
+        self.basis == Basis::Assumed && (LEAST_GUESS..1.1).contains(&self.size)
+    }
+
     /// The share of the limit, the request or the annotation, as reports show it.
     pub(crate) fn share(&self) -> f64 {
         self.cores / self.size

@@ -397,8 +397,10 @@ impl LoadLoop {
         {
             notices::hold(&self.events, &self.cluster, service, reason.report());
         }
-        if window.announces_wait {
-            notices::no_effect(&self.events, &self.cluster, service);
+        if window.announces_wait
+            && let Some(wait) = &entry.long_wait
+        {
+            notices::spread_stays(&self.events, &self.cluster, service, wait);
         }
         if window.announces_busy_pods {
             if let Some(pod) = &entry.full_pod {

@@ -67,6 +67,7 @@ impl FullPods {
                     is_ready: endpoint.ready,
                     share: usage.share(),
                     capacity: usage.basis.noun(),
+                    assumes_one_thread: usage.assumes_one_thread(),
                 };
                 unexplained.push((pod, since));
             }

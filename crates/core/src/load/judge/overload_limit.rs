@@ -4,7 +4,6 @@
 //! headroom, so there a pod at twice the average and 10 % of its limit is not overloaded.
 
 use super::size::DISPROVED;
-use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{BUSY, Utilization};
 use crate::decide::Snapshot;
 use crate::decide::policy::{Net, Policy, configured_threshold};
@@ -35,8 +34,8 @@ impl OverloadLimit {
         let configured = configured_threshold(snapshot, settings);
         let net = policy.net;
         let covered_pods = policy.cover.and(utilization);
-        if policy.params().is_some_and(|params| params.learns()) {
-            planned = allowing_first_step(planned, snapshot.tuning());
+        if policy.is_in_test(snapshot) {
+            planned = allowing_first_step(planned, snapshot.tuning().spread);
         }
         Self::new(net, covered_pods, planned, configured)
     }
@@ -48,8 +47,8 @@ impl OverloadLimit {
     ) -> Self {
         let configured = service.configured_threshold();
         let mut planned = service.threshold();
-        if service.learns() {
-            planned = allowing_first_step(planned, service.tuning());
+        if service.is_in_test {
+            planned = allowing_first_step(planned, service.tuning().spread);
         }
         Self::new(
             service.net,
@@ -87,11 +86,8 @@ impl OverloadLimit {
 
 /// The first step is uneven on purpose, so the `threshold` counts from the most that its spread
 /// allows. Example: under 80 %, a pod can have 1.25 times the average, and 20 % more is +50 %.
-fn allowing_first_step(threshold: Threshold, tuning: Tuning) -> Threshold {
-    if !tuning.is_test {
-        return threshold;
-    }
-    let most = 100.0 / f64::from(tuning.spread);
+fn allowing_first_step(threshold: Threshold, spread: u8) -> Threshold {
+    let most = 100.0 / f64::from(spread);
     Threshold::at_least(most * (1.0 + threshold.as_fraction()) - 1.0).unwrap_or(threshold)
 }
 

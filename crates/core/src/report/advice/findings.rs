@@ -19,7 +19,7 @@
 //! | `OneMorePod` | Overlap gives a Service that is not opted in no hints, but would with one more pod | none |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the Service is starting, the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
-//! | `NoEffect` | by one sample, a Service with traffic has been at the first step of its spread for 15 minutes. The leader says that in the timeline | no advice |
+//! | `NoEffect` | by one sample, a Service with traffic has been at the first step of its spread for 15 windows. The leader says that in the timeline | no advice |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
 //! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
 //! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | Overlap is advised, even if less stays in zone |

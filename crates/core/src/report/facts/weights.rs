@@ -9,11 +9,15 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::split;
 use crate::cluster::weights::StoredWeights;
 use crate::decide::callers::{CallerCounts, CallerProblem};
+use crate::decide::params_for;
 use crate::decide::policy::PlanParams;
 use crate::planner::counts::ratio;
 use crate::planner::entries::rounded_weights;
 use crate::report::trials::dry_run::DryRun;
 use crate::words;
+
+/// Stored percentages are rounded, so two shares that differ by less than this are the same.
+const SAME_SHARE: f64 = 0.001;
 
 /// Where a Service's zone weights come from.
 #[derive(Debug, Serialize, Deserialize)]
@@ -87,12 +91,15 @@ impl WeightsReport {
         // A start has learned nothing until the load has followed its first step.
         let is_guess = learns
             && stored.as_ref().is_some_and(|stored| {
-                let tuning = stored.tuning();
-                stored.is_first_of_start() || (tuning.is_start && tuning.is_test)
+                stored.is_first_of_start() || (stored.tuning().is_start && run.is_in_test())
             });
-        let source = if run.is_by_capacity() || is_guess {
+        let unchanged = unchanged_starting_params(run);
+        let is_still_by_capacity = unchanged
+            .as_ref()
+            .is_some_and(|it| it.zone_weights.is_none());
+        let source = if run.is_by_capacity() || is_guess || is_still_by_capacity {
             WeightsSource::Capacity
-        } else if uses_stored {
+        } else if uses_stored && unchanged.is_none() {
             WeightsSource::Stored
         } else if counts.is_some() {
             WeightsSource::Callers
@@ -150,6 +157,28 @@ impl WeightsReport {
             .chain(callers)
             .collect()
     }
+}
+
+/// The parameters without stored weights, if the load loop has stored only their shares. It does so
+/// because a spread can't be stored without weights.
+fn unchanged_starting_params(run: &DryRun<'_>) -> Option<PlanParams> {
+    run.learned_weights()?;
+    // The safety net has no starting weights, and stores only what it has measured.
+    if run.net().is_some() {
+        return None;
+    }
+    let shares = |params: &PlanParams| -> Vec<f64> {
+        let weights = params.zones(run.snapshot.capacity()).weights;
+        let total = weights.iter().sum();
+        weights.iter().map(|weight| ratio(*weight, total)).collect()
+    };
+    let starting = params_for(&run.snapshot.with_stored(None), run.service, run.settings)?;
+    let present = shares(run.params.as_ref()?);
+    let mut zones = present.into_iter().zip(shares(&starting));
+    if zones.any(|(present, starting)| (present - starting).abs() > SAME_SHARE) {
+        return None;
+    }
+    Some(starting)
 }
 
 impl CallerReport {

@@ -4,6 +4,7 @@
 //! so neither the commands' reader nor the server builds until it says what it knows.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::history::History;
 use super::observer::{HoldReport, NetInstallation, ReplicaFacts, ServiceLoad};
@@ -61,6 +62,8 @@ pub struct Platform {
     pub broken_connections: BrokenConnections,
     /// Whether the objects come from files, which changes the remedy for missing data.
     pub is_from_files: bool,
+    /// The installation's `--load-window`.
+    pub load_window: Option<Duration>,
 }
 
 /// The open TCP connections that a data plane breaks if their pod stops serving their zone.

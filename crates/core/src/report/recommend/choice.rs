@@ -23,6 +23,7 @@ use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
 use super::verdict::{Action, ActionVerdict, Choice, MORE_CPU, WhyNoAction};
 use crate::cluster::annotations::{SPREAD, TopologyMode};
+use crate::cluster::full_pod::ONE_THREAD;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::store::ServiceState;
 use crate::decide::Snapshot;
@@ -141,8 +142,7 @@ impl Subject<'_> {
             return ActionVerdict::none("CPU may not be its limit", self.in_full(caveat));
         }
         if self.uses_overlap() && self.row.facts.pressure.is_some() {
-            let message = "A pod is nearly full. If that lasts, add pods or CPU.";
-            return ActionVerdict::too_busy(message);
+            return self.with_full_pod("A pod is nearly full.");
         }
         if self.uses_overlap()
             && let Some(spread) = self.state.starting_spread()
@@ -169,6 +169,17 @@ impl Subject<'_> {
             && let Ok(load) = self.measure()
         {
             return verdict.noting_guess(&load);
+        }
+        verdict
+    }
+
+    /// The verdict on a Service with hints, whose `facts` say that a pod is nearly full.
+    fn with_full_pod(&self, facts: &str) -> ActionVerdict {
+        let pods = self.survey.loads.cpu(self.name).pods;
+        let (busiest, mean) = pods.map_or((1.0, 1.0), |it| (it.busiest, it.mean));
+        let mut verdict = ActionVerdict::short_of_cpu(facts, busiest, mean);
+        if pods.is_some_and(|it| it.assumes_one_thread) {
+            verdict.message = format!("{} {ONE_THREAD}", verdict.message);
         }
         verdict
     }
@@ -419,8 +430,7 @@ impl Subject<'_> {
         }
         let stays = |message: String| {
             if self.row.is_overloaded() {
-                let message = format!("{message} A pod is nearly full, so add pods or CPU.");
-                return ActionVerdict::too_busy(message);
+                return self.with_full_pod(&format!("{message} A pod is nearly full."));
             }
             fine(message)
         };

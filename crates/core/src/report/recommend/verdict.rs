@@ -6,6 +6,7 @@ use serde::Serialize;
 use strum::Display;
 
 use super::change::ServiceChange;
+use crate::cluster::full_pod::{FullPod, ONE_THREAD, is_among_idle_pods};
 use crate::report::input::survey::Survey;
 use crate::report::input::traffic::Price;
 use crate::report::lists::bypassed::bypass_caveat;
@@ -93,11 +94,20 @@ impl ActionVerdict {
         }
     }
 
-    pub(super) fn too_busy(message: impl Into<String>) -> Self {
-        Self {
-            remedy: Some(MORE_CPU),
-            ..Self::none("too busy", message)
+    /// Adds the remedy to the `facts` about a Service whose `busiest` pod lacks headroom.
+    pub(super) fn short_of_cpu(facts: &str, busiest: f64, mean: f64) -> Self {
+        if !is_among_idle_pods(busiest, mean) {
+            let message = format!("{facts} If that lasts, add pods or CPU.");
+            return Self {
+                remedy: Some(MORE_CPU),
+                ..Self::none("too busy", message)
+            };
         }
+        let message = format!(
+            "{facts} Other pods have headroom. Unless hints cause that, {}.",
+            FullPod::ADVICE
+        );
+        Self::none("a hot pod", message)
     }
 
     pub(super) fn act(
@@ -117,10 +127,7 @@ impl ActionVerdict {
     pub(super) fn noting_guess(mut self, load: &PeakLoad) -> Self {
         self.assumes_one_thread = load.assumes_one_thread;
         if load.assumes_one_thread {
-            self.message.push_str(
-                " This assumes that the pods have one thread. If they can use several cores, set \
-                 zonewise.dev/cpu-capacity.",
-            );
+            self.message = format!("{} {ONE_THREAD}", self.message);
         } else if load.is_capacity_assumed {
             self.message.push_str(
                 " The pods have no CPU limit, so their capacity is a guess. If they can use more, \

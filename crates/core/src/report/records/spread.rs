@@ -70,7 +70,7 @@ impl SpreadReport {
             fixed,
             safe: SafeSpread::of(run, record),
             starting: of_loop.is_start,
-            first_step: of_loop.is_test,
+            first_step: run.is_in_test(),
         })
     }
 

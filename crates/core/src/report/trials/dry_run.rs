@@ -1,6 +1,7 @@
 //! Applies decisions to the slices of one Service in memory, until they stop changing.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::Timestamp;
 
@@ -291,6 +292,11 @@ impl<'a> DryRun<'a> {
         Policy::of(self.snapshot, self.service, self.settings).net
     }
 
+    /// Whether the hints are those of the load loop's first step from equal hints.
+    pub fn is_in_test(&self) -> bool {
+        Policy::of(self.snapshot, self.service, self.settings).is_in_test(self.snapshot)
+    }
+
     /// Whether `--traffic-distribution` would replace Kubernetes' hints.
     pub fn takes_over(&self) -> bool {
         let source = self.overall.params.as_ref().map(|params| params.source);
@@ -318,6 +324,11 @@ impl<'a> DryRun<'a> {
     pub fn sampled_with_traffic_at(&self) -> Option<Timestamp> {
         self.survey.loads.load(self.service)?.measurement.ok()?;
         Some(self.survey.sampling?.now)
+    }
+
+    /// How often the leader reads the load, if a command has seen the installation set that.
+    pub fn load_window(&self) -> Option<Duration> {
+        self.survey.platform.load_window
     }
 
     /// Whether the load loop has raised the threshold.

@@ -311,7 +311,12 @@ impl ServiceHistory {
             mean_share: utilization.map(|it| it.mean),
             lacks_capacity: utilization.is_none() && !self.tracker.is_warming_up(),
             lasting_pressure,
+            assumes_one_thread: match &full_pod {
+                Some(pod) => pod.assumes_one_thread,
+                None => utilization.is_some_and(|it| it.assumes_one_thread),
+            },
             full_pod,
+            long_wait: self.long_wait(),
         };
         ServiceWindow {
             service: self.name.clone(),
@@ -337,14 +342,22 @@ impl ServiceHistory {
     /// Returns whether the wait for the load needs an Event now. Each step gets at most one, even
     /// if an idle night or a hold interrupts its wait.
     fn announce_wait(&mut self) -> bool {
-        let spread = self.tracker.spread();
-        let percent = spread.as_ref().map(|it| it.percent);
+        let percent = self.tracker.spread().map(|it| it.percent);
         if self.announced_spread == percent {
             return false;
         }
-        let has_no_effect = spread.is_some_and(|it| it.wait == SpreadWait::NoEffect);
-        self.announced_spread = if has_no_effect { percent } else { None };
-        has_no_effect
+        let is_long = self.long_wait().is_some();
+        self.announced_spread = if is_long { percent } else { None };
+        is_long
+    }
+
+    /// The wait that the Event `SpreadStays` and `check` report.
+    fn long_wait(&self) -> Option<SpreadWait> {
+        let wait = self.tracker.spread()?.wait;
+        if self.is_active && matches!(wait, SpreadWait::NoEffect) {
+            return Some(wait);
+        }
+        None
     }
 
     /// Lets the timeline know how full the pods are.

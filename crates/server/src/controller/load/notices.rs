@@ -3,8 +3,8 @@
 use crate::log;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::utilization::Utilization;
-use zonewise_core::internal::{FullPod, no_effect_message};
-use zonewise_core::load::FailingZone;
+use zonewise_core::internal::{FullPod, ONE_THREAD};
+use zonewise_core::load::{FailingZone, SpreadWait};
 use zonewise_core::report::HoldReport;
 use zonewise_core::words;
 
@@ -21,18 +21,21 @@ pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: Hold
     );
 }
 
-pub(super) fn no_effect(events: &Events, cluster: &Cluster, service: &str) {
-    let message = no_effect_message();
+pub(super) fn spread_stays(events: &Events, cluster: &Cluster, service: &str, wait: &SpreadWait) {
+    let message = format!("The spread stays, because {wait}.");
     announce(events, cluster, service, EventState::SpreadStays, message);
 }
 
 pub(super) fn busy_pods(events: &Events, cluster: &Cluster, service: &str, pods: Utilization) {
-    let message = format!(
+    let mut message = format!(
         "Some pods stay busy while others have headroom. The busiest uses {} of its CPU capacity, and the average pod {}. Run \
          `zonewise explain --live` for this Service.",
         words::share(Some(pods.busiest)),
         words::share(Some(pods.mean)),
     );
+    if pods.assumes_one_thread {
+        message = format!("{message} {ONE_THREAD}");
+    }
     log::warn!(service, "{message}");
     announce(events, cluster, service, EventState::PodsBusy, message);
 }

@@ -18,7 +18,7 @@ use zonewise_core::internal::{
     FullPod, Health, NetInstallation, ReplicaFacts, RescueChange, Rescues, SampleProblem, Sighting,
     SlowSamples,
 };
-use zonewise_core::load::{FailingZone, MARGIN, ZoneLoad};
+use zonewise_core::load::{FailingZone, MARGIN, SpreadWait, ZoneLoad};
 use zonewise_core::report::{HoldReport, ServiceLoad};
 
 #[derive(Debug)]
@@ -94,6 +94,10 @@ pub(super) struct Entry {
     pub slow_samples: Option<SlowSamples>,
     pub lasting_pressure: Option<Pressure>,
     pub full_pod: Option<FullPod>,
+    /// Whether the capacity of the full or busiest pod is only the guess of one thread.
+    pub assumes_one_thread: bool,
+    /// Why the spread stays, if the owner should hear of that.
+    pub long_wait: Option<SpreadWait>,
 }
 
 impl Entry {
@@ -356,6 +360,8 @@ impl LoadStore {
             slow_samples: None,
             lasting_pressure: None,
             full_pod: None,
+            assumes_one_thread: false,
+            long_wait: None,
         };
         self.set_entry(service, entry);
     }

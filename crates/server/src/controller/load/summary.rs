@@ -10,7 +10,7 @@ use super::store::{LoadStore, Loads};
 use super::timeline::count_needed_help;
 use crate::controller::lease::Leadership;
 use zonewise_client::status_api::load::{
-    BusyService, FailingZone, Held, LoadState, LoadSummary, NamedPod, Overloaded,
+    BusyService, FailingZone, Held, LoadState, LoadSummary, NamedPod, Overloaded, StayingSpread,
 };
 use zonewise_core::cluster::utilization::Pressure;
 use zonewise_core::internal::SlowSamples;
@@ -83,6 +83,7 @@ impl LoadStore {
                 without_capacity: measured.filter(|entry| entry.lacks_capacity).count(),
                 capacity_problem: capacity_problem.cloned(),
                 busy: busy(loads),
+                staying_spreads: staying_spreads(loads),
                 needed_help: count_needed_help(timelines, Timestamp::now()),
             })
         })
@@ -110,9 +111,20 @@ fn busy(loads: &Loads) -> Vec<BusyService> {
             utilization,
             all_full: entry.lasting_pressure? == Pressure::Full,
             full_pod,
+            assumes_one_thread: entry.assumes_one_thread,
         })
     });
     short_of_cpu.take(MAX_LISTED).collect()
+}
+
+fn staying_spreads(loads: &Loads) -> Vec<StayingSpread> {
+    let waiting = loads.services.iter().filter_map(|(service, entry)| {
+        Some(StayingSpread {
+            service: service.clone(),
+            why: entry.long_wait.as_ref()?.to_string(),
+        })
+    });
+    waiting.take(MAX_LISTED).collect()
 }
 
 /// The Services whose weights are held or paused.

@@ -1,9 +1,10 @@
 //! Findings about the pods' CPU capacity, and about what the load loop does with it.
 
-use jiff::SignedDuration;
+use std::time::Duration;
 
 use super::super::Advice;
 use crate::cluster::annotations::{CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU};
+use crate::cluster::full_pod::ONE_THREAD;
 use crate::cluster::signs::PodSign;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{BUSY, Pressure};
@@ -19,6 +20,9 @@ use crate::planner::reason::Reason;
 use crate::report::facts::slow_samples::SlowSamples;
 use crate::report::trials::dry_run::DryRun;
 use crate::words::{at_least_of_pods, busiest, share};
+
+/// The default of `--load-window`, for files and for an installation that can't be read.
+const USUAL_WINDOW: Duration = Duration::from_mins(1);
 
 /// What the load loop has stored, if the Service is planned with it.
 fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
@@ -52,14 +56,15 @@ pub(super) fn start(advice: &Advice<'_>) -> Option<String> {
 
 /// A command can't count the leader's windows, so it goes by the age of the stored step.
 pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
-    if !own_spread(advice)?.is_test || advice.run.needs_write {
+    if !advice.run.is_in_test() || advice.run.needs_write {
         return None;
     }
     let stored = advice.run.snapshot.service()?.stored_weights()?;
     let since = stored.written_at()?;
-    // A window is a minute by default.
-    let long_wait = SignedDuration::from_mins(LONG_WAIT_WINDOWS.into());
-    if advice.run.sampled_with_traffic_at()?.duration_since(since) < long_wait {
+    let window = advice.run.load_window().unwrap_or(USUAL_WINDOW);
+    let long_wait = window * u32::from(LONG_WAIT_WINDOWS);
+    let waited = advice.run.sampled_with_traffic_at()?.duration_since(since);
+    if waited.as_secs_f64() < long_wait.as_secs_f64() {
         return None;
     }
     Some(no_effect_message())
@@ -67,7 +72,7 @@ pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
 
 /// How the load loop goes on from its spread, as far as one sample shows that.
 fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
-    if tuning.is_test {
+    if advice.run.is_in_test() {
         return "This first step gives some pods more traffic than others on purpose, and may exceed \
                 the threshold. The next step waits until samples show that the load follows."
             .into();
@@ -150,11 +155,16 @@ pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
         Some(Pressure::Full) => " All pods are nearly full, so hints can't help: add pods or CPU.",
         None => "",
     };
-    Some(format!(
+    let message = format!(
         "The busiest pod uses {} of {capacity}, and the average pod {}.{pressure}",
         share(Some(pods.busiest)),
         share(Some(pods.mean))
-    ))
+    );
+    // The finding about a full pod names the guess itself.
+    if pods.pressure.is_some() && pods.assumes_one_thread && advice.run.cpu.full_pod.is_none() {
+        return Some(format!("{message} {ONE_THREAD}"));
+    }
+    Some(message)
 }
 
 pub(super) fn busy_pods(advice: &Advice<'_>) -> Option<String> {

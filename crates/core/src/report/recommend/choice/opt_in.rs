@@ -76,9 +76,9 @@ impl Subject<'_> {
             }
             let message = format!(
                 "{in_one_zone} With {pods}, no hints both gain and leave headroom wherever the \
-                 clients are. Add pods or CPU."
+                 clients are."
             );
-            ActionVerdict::too_busy(message)
+            ActionVerdict::short_of_cpu(&message, load.busiest, load.mean)
         };
 
         let mut spread = None;
