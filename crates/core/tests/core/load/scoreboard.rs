@@ -10,6 +10,7 @@
 //! | `SCENES=random/17` | describes the random scene of this seed, and its misses |
 //! | `SCENES=random/day` | plays an ordinary day for the autoscaled Services of 100 random scenes, or of `RANDOM_SCENES`. Without `WAY`, each gets the action of `recommend` |
 //! | `TRAFFIC=kept` | lets the clients of that day keep their connections until they roll out, every four hours |
+//! | `PODS=mixed` | lets the pods of that day differ in speed |
 //! | `WAY=net`, `WAY=opt-in` | plays all scenes with this way in, and prints a line for each random one |
 //! | `SAMPLES=60` | selects the seconds between samples |
 //! | `SEEDS=3` | how often each named scene is played |
@@ -40,6 +41,9 @@ use self::scene::Scene;
 use self::sums::Comparison;
 use super::world::Scrapes;
 
+/// Of pods that differ in speed, the slowest needs up to 40 % more CPU than the fastest.
+const MIXED_VARIATION: f64 = 0.167;
+
 fn variable(name: &str) -> String {
     std::env::var(name).unwrap_or_default()
 }
@@ -55,6 +59,10 @@ fn number(name: &str, default: u64) -> u64 {
 
 fn is_traced() -> bool {
     !variable("TRACE").is_empty()
+}
+
+fn has_mixed_pods() -> bool {
+    variable("PODS") == "mixed"
 }
 
 fn chosen_way_in() -> Option<WayIn> {

@@ -12,7 +12,7 @@ use super::play::WayIn;
 use super::random::RandomScene;
 use super::scene::{Scene, scene};
 use super::sums::Comparison;
-use super::variable;
+use super::{MIXED_VARIATION, has_mixed_pods, variable};
 
 /// The autoscaler has followed the traffic after so many minutes.
 const MINUTES_AT_PEAK: usize = 15;
@@ -48,6 +48,9 @@ fn play_day(service: RandomScene, way_in: Option<WayIn>, scrapes: Scrapes) -> Pl
     }
     // The Service has just got its mode, so the steps of the safe start are a part of the day.
     let mut steps = day.at_start().without_warm_up();
+    if has_mixed_pods() {
+        steps = steps.then(|world| world.pod_variation = MIXED_VARIATION);
+    }
     if variable("TRAFFIC") == "kept" {
         steps = steps.then(|world| world.keep_connections(None, FOUR_HOURS));
     }

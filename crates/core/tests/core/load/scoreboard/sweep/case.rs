@@ -7,7 +7,7 @@ use strum::VariantArray as _;
 
 use super::super::super::world::{Router, Scrapes, TICKS_IN_WINDOW, World, float};
 use super::super::play::{Play, WayIn};
-use super::super::{is_traced, number};
+use super::super::{MIXED_VARIATION, is_traced, number};
 use super::phase::{Phase, fullest_in_own_zones};
 
 /// The mean load of the pods before the event, in percent of their limit.
@@ -88,7 +88,8 @@ struct Zone {
 
 /// It is written as `lose:221:112:60:15`: the event, each zone's pods, each zone's clients, the
 /// load, and the seconds between samples. `:grown` follows if the Service began at half that load.
-/// The kind of traffic comes last, as in `:kept`, unless it is `short`.
+/// `:mixed` follows if its pods differ in speed. The kind of traffic comes last,
+/// as in `:kept`, unless it is `short`.
 pub struct Case {
     pub way_in: WayIn,
     pub event: Event,
@@ -98,6 +99,7 @@ pub struct Case {
     /// Overlap keeps a Service spread that is hot from its start. Only growth brings it to a high
     /// load with its traffic in zone.
     pub has_grown: bool,
+    pub is_mixed: bool,
     pub traffic: Traffic,
 }
 
@@ -131,6 +133,7 @@ impl Case {
                         load,
                         scrapes,
                         has_grown,
+                        is_mixed: false,
                         traffic: Traffic::Short,
                     }));
                 }
@@ -145,6 +148,7 @@ impl Case {
         let traffic = kinds.find(|it| name.ends_with(&format!(":{it}")));
         for mut case in Self::all(way_in, zones) {
             case.traffic = traffic.unwrap_or(Traffic::Short);
+            case.is_mixed = name.contains(":mixed");
             if case.to_string() == name {
                 return case;
             }
@@ -185,12 +189,17 @@ impl Case {
             let all: usize = pods.iter().sum();
             fewest = fewest.min(all - (all / 6).max(1));
         }
+        let slowest = if self.is_mixed {
+            1.0 + MIXED_VARIATION
+        } else {
+            1.0
+        };
         let suits_own_zones = !pods.contains(&0)
             && fullest_in_own_zones(&pods, &demand) * (1.0 + POD_VARIATION) < 1.0;
         (self.way_in == WayIn::OptIn || suits_own_zones)
             && self.event != Event::Move
             && !matches!(self.traffic, Traffic::Few | Traffic::Rolled)
-            && demand.iter().sum::<f64>() / float(fewest) < NO_ROOM - 1e-9
+            && slowest * demand.iter().sum::<f64>() / float(fewest) < NO_ROOM - 1e-9
     }
 
     /// The event begins the second phase. The last one takes so many `minutes`.
@@ -201,7 +210,11 @@ impl Case {
         let mut play = Play::new(router, self.way_in, self.scrapes, seed);
         play.is_traced = is_traced();
         play.add_service(&self.pods(), 0.0);
-        play.services[0].pod_variation = POD_VARIATION;
+        play.services[0].pod_variation = if self.is_mixed {
+            MIXED_VARIATION
+        } else {
+            POD_VARIATION
+        };
         play.services[0].demand = self.demand();
 
         let world = &mut play.services[0];
@@ -241,6 +254,11 @@ impl Case {
             play.services[0].workload.revision += 1;
         }
         phases.push(Phase::play(&mut play, minutes));
+        if self.is_mixed {
+            for phase in &mut phases {
+                phase.even *= phase.slowest;
+            }
+        }
         phases
     }
 
@@ -273,6 +291,9 @@ impl fmt::Display for Case {
         write!(f, "{}:{pods}:{clients}:{}:{seconds}", self.event, self.load)?;
         if self.has_grown {
             f.write_str(":grown")?;
+        }
+        if self.is_mixed {
+            f.write_str(":mixed")?;
         }
         if self.traffic != Traffic::Short {
             write!(f, ":{}", self.traffic)?;

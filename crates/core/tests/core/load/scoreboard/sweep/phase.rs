@@ -22,8 +22,10 @@ const SAMPLED_TICKS: usize = 3 * TICKS_IN_WINDOW;
 pub struct Phase {
     /// The fullest pod under Kubernetes' hints.
     pub without_help: f64,
-    /// Each pod without any hints.
+    /// Each pod without any hints. If the pods differ in speed, it is the slowest.
     pub even: f64,
+    /// The highest factor on a pod's CPU.
+    pub slowest: f64,
     /// Whether the leader said `Watching` just before the phase.
     pub was_watching: bool,
     pub begins_with_help: bool,
@@ -85,6 +87,13 @@ impl Phase {
             rescues: Vec::from_iter(Rescue::of(world)),
             without_help: fullest_in_own_zones(&pods_by_zone(world), &world.demand),
             even: world.demand.iter().sum::<f64>() / float(world.pods.len()),
+            slowest: 1.0
+                + world.pod_variation
+                    * world
+                        .pods
+                        .iter()
+                        .map(|it| it.variation)
+                        .fold(-1.0, f64::max),
             in_zone: world.in_zone(),
             ..Self::default()
         };

@@ -139,6 +139,8 @@ impl Tally {
             return;
         }
         if case.has_even_clients() {
+            // The webhook takes the pods for equal when it plans for a loss.
+            let scope = if case.is_mixed { Scope::Counted } else { scope };
             self.judge(case, scope, Miss::FullAmongEvenClients, after.begins_full);
         } else {
             let miss = Miss::FullAmongUnevenClients;
