@@ -10,6 +10,7 @@ pub(super) mod lasting;
 pub(super) mod need;
 pub(crate) mod net_meter;
 pub(crate) mod overload_limit;
+pub(super) mod pod_means;
 mod pod_shares;
 pub(super) mod reading;
 pub(super) mod response;

@@ -36,6 +36,7 @@ use crate::cluster::weights::StoredWeights;
 #[derive(Debug)]
 pub(super) struct Learner {
     config_hash: u64,
+    has_callers: bool,
     /// As of the last window.
     pub stance: Stance,
     /// Whether the Service has learned weights, once the last change is stored.
@@ -71,6 +72,7 @@ impl Learner {
     pub(super) fn new(service: &CachedService<'_>, config_hash: u64, window: usize) -> Self {
         Self {
             config_hash,
+            has_callers: service.has_callers(),
             stance: Stance::Content,
             is_learned: false,
             has_raised_threshold: false,
@@ -105,16 +107,18 @@ impl Learner {
         let window = reading.window;
         // New callers or zone-weights replace the old assumption, and what was learned about its error.
         if self.config_hash != config_hash {
+            let had_callers = self.has_callers;
             *self = Self {
                 // A proposal for the old annotations may still be stored, and must not pass for that of another leader.
                 proposed: self.proposed.take(),
                 ..Self::new(service, config_hash, window)
             };
             // The nodes are a worse guess than what removed callers or the load have shown.
-            if service.has_given_weights()
-                && let ModeMemory::OptIn(opt_in) = &mut self.mode
-            {
-                opt_in.drop_weights(&mut self.shared);
+            if let ModeMemory::OptIn(opt_in) = &mut self.mode {
+                if service.has_given_weights() {
+                    opt_in.drop_weights(&mut self.shared);
+                }
+                opt_in.start.is_due = !had_callers;
             }
         }
         self.follow_mode(reading);
@@ -217,7 +221,7 @@ impl Learner {
                 tuning.spread == 0 && !is_slight(service, update.change.overload)
             }
             ChangeCause::NoSpareCpu => service.net.is_some(),
-            ChangeCause::FixedSpread | ChangeCause::IdlePods => false,
+            ChangeCause::FixedSpread | ChangeCause::IdlePods | ChangeCause::Untested => false,
             _ => tuning.spread > service.tuning().spread,
         };
         // The safety net has no other attempt at more traffic in zone, and a load near the target would repeat this one.

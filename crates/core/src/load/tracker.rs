@@ -117,6 +117,7 @@ impl Tracker {
             silence: pod_loads.as_ref().err(),
             busy: &self.busy,
             pods: &self.pods,
+            highest_cost: None,
         };
         self.meter.observe(reading, &shares);
         let mut review = Ok(None);
@@ -175,6 +176,7 @@ impl Tracker {
             silence: pod_loads.as_ref().err(),
             busy: &self.busy,
             pods: &self.pods,
+            highest_cost: None,
         };
         self.meter.observe(reading, &shares);
         let update = self.learner.as_mut()?.glance(reading)?;

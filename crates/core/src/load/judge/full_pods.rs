@@ -1,7 +1,7 @@
 //! Follows each pod that became nearly full while it was ready, until it has headroom or ends.
 //!
-//! Help goes by groups of ready pods, so it overlooks a single pod with kept connections. That pod
-//! can also fail its probes and stay full, because its connections stay open.
+//! Help overlooks a pod whose hints give it no more than the average traffic, as with kept
+//! connections. That pod can also fail its probes and stay full, because its connections stay open.
 
 use std::collections::BTreeMap;
 

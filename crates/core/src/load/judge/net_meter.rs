@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::busy::{BusyWatch, SATURATED};
+use super::busy::BusyWatch;
+use super::fullness::SATURATED;
 use super::need::MeasuredNeed;
 use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
@@ -105,6 +106,7 @@ impl NamespaceLoad<'_> {
             silence: pod_loads.as_ref().err(),
             busy: &busy,
             pods: &pods,
+            highest_cost: None,
         };
         let mut meter = NetMeter::default();
         meter.observe(input, &shares);

@@ -20,6 +20,8 @@ pub(in crate::load) struct Reading<'a> {
     pub silence: Option<&'a Silence>,
     pub busy: &'a BusyWatch,
     pub pods: &'a PodHistory,
+    /// The [highest cost](super::pod_means) of a pod. Only an opt-in knows it.
+    pub highest_cost: Option<f64>,
 }
 
 impl<'a> Reading<'a> {

@@ -6,8 +6,8 @@
 //! | check | applies | compares | the load follows if it shows | otherwise |
 //! |---|---|---|---|---|
 //! | `zones` | always, and alone under the safety net | a zone's pods with others that serve the same clients | 70 % of their CPU | lag |
-//! | `step_test` | to the first weights that an overload brings | each pod with itself before (`step`) | 35 % of the planned move | lag |
-//! | `effect` | to the first step from equal hints | the pods that serve all zones with the others | 40 % of the planned gap | wait |
+//! | `effect` | to the first weights that an overload brings | each pod with itself before (`step`) | 35 % of the planned move | lag |
+//! | `effect` | to the first step from equal hints | the pods that serve all zones with the others, each by its cost | 40 % of the planned gap | wait |
 //! | `effect` | to each later step of a spread | each pod with itself before (`step`) | 40 % of the planned move | wait |
 //!
 //! A *lag* needs evidence that the load has not followed, and pauses the loop if it lasts (`lag`).
@@ -16,7 +16,6 @@
 pub(in crate::load) mod effect;
 pub(in crate::load) mod lag;
 mod step;
-pub(in crate::load) mod step_test;
 pub(in crate::load) mod zones;
 
 /// Noise would decide a check whose plan is less than this fraction of the average load.

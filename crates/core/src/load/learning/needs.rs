@@ -4,8 +4,10 @@
 use super::Reading;
 use super::change::Comparison;
 use crate::cluster::need::{Need, RESERVE};
+use crate::decide::headroom::NET_TARGET;
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
+use crate::load::sample::routing::float;
 
 /// The need falls to the highest of so many windows in a row.
 pub(crate) const FALL_WINDOWS: usize = 3;
@@ -43,6 +45,12 @@ impl RecentNeeds {
             if !measured.may_be_higher && !reading.busy.is_busy() && !is_spread {
                 pods = measured.pods;
             }
+        } else if let Some(measured) = measured_pods(reading) {
+            self.sampled_in = reading.window;
+            // Full pods understate the need, and young ones may lack their share.
+            if !reading.busy.is_busy() && !reading.pods.has_young_pods() {
+                pods = measured;
+            }
         }
         self.pods.rotate_right(1);
         self.pods[0] = pods;
@@ -61,6 +69,11 @@ impl RecentNeeds {
         }
         Some(highest)
     }
+}
+
+/// The pods that the traffic of a Service without a target needs at that of the safety net.
+pub(super) fn measured_pods(reading: Reading<'_>) -> Option<f64> {
+    Some(reading.busy.fullness? / NET_TARGET * float(reading.service.ready_pods()))
 }
 
 /// Whether a higher need is worth a write although it changes no hint. A small need gets the

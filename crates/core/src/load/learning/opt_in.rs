@@ -21,8 +21,8 @@ use super::help::restore_hints;
 use super::shared::Shared;
 use super::{Reading, spread};
 use crate::load::judge::baseline::Baseline;
+use crate::load::judge::pod_means::PodMeans;
 use crate::load::judge::response::effect::EffectWatch;
-use crate::load::judge::response::step_test::StepTest;
 use crate::load::state::spread::SpreadWait;
 
 /// What only an opt-in remembers about a Service.
@@ -32,12 +32,10 @@ pub(super) struct OptInMemory {
     /// Whether learned weights are still stored although they no longer apply, for example because
     /// the callers changed.
     is_dropping: bool,
-    step_test: Option<StepTest>,
+    means: PodMeans,
     pub effect: EffectWatch,
     idle: IdleWatch,
-    start: StartWatch,
-    /// Without a CPU target: the last window in which the stored need was not too high.
-    needed_in: usize,
+    pub start: StartWatch,
 }
 
 impl OptInMemory {
@@ -45,11 +43,10 @@ impl OptInMemory {
         Self {
             streak: Streak::default(),
             is_dropping: false,
-            step_test: None,
+            means: PodMeans::default(),
             effect: EffectWatch::default(),
             idle: IdleWatch::default(),
             start: StartWatch::new(window),
-            needed_in: window,
         }
     }
 
@@ -65,16 +62,24 @@ impl OptInMemory {
         }
         self.idle.observe(reading);
         self.effect.follow_steps(service);
-        if self.idle.wait().is_none() && self.effect.observe(reading) {
-            // Kept connections follow a step long after it, and that is no fall of a zone.
-            shared.baseline = Baseline::new(reading.window);
+        if self.idle.wait().is_none() {
+            self.means.observe(reading);
+            if self.effect.observe(reading, &mut self.means) {
+                // Kept connections follow a step long after it, and that is no fall of a zone.
+                shared.baseline = Baseline::new(reading.window);
+            }
         }
+        let steady = reading.pod_loads.map(|it| self.means.steady(it));
+        let reading = Reading {
+            pod_loads: steady.as_ref(),
+            highest_cost: self.means.highest_cost,
+            ..reading
+        };
         if let Some(update) = self.start.observe(reading) {
             self.forget(shared);
             return (Ok(Some(update)), None);
         }
         shared.needs.add(reading, service.tuning().spread > 0);
-        self.note_need(reading);
         let review = match shared.classify(reading) {
             Ok(evidence) => self.observe_load(shared, evidence, reading),
             Err(hold) => self.observe_hold(shared, service, hold),
@@ -93,12 +98,13 @@ impl OptInMemory {
             match self.narrow(shared, reading) {
                 Ok(Some(step)) => {
                     if let Some(pod_loads) = reading.pod_loads {
-                        self.effect.note_step(pod_loads, shared.demand.shares());
+                        self.effect
+                            .note_step(pod_loads, &self.means, shared.demand.shares());
                     }
                     review = Ok(Some(step));
                 }
                 Ok(None) if service.target_share().is_none() => {
-                    review = Ok(self.lower_need_for_loss(shared, reading));
+                    review = Ok(loss::lower_need_for_loss(shared, reading));
                 }
                 Ok(None) => review = Ok(target::lower_need(shared, reading)),
                 // A leader without samples would end the start, unless a need shows it the load.
@@ -116,9 +122,10 @@ impl OptInMemory {
     pub(super) fn react(
         &mut self,
         shared: &mut Shared,
-        reading: Reading<'_>,
+        mut reading: Reading<'_>,
         estimate: &[f64],
     ) -> Option<WeightsUpdate> {
+        reading.highest_cost = self.means.highest_cost;
         let service = reading.service;
         let demand = shared.trusted_demand(service, estimate);
         // Full pods understate the need, so a spread ends it, and the configured threshold applies.
@@ -140,7 +147,7 @@ impl OptInMemory {
 
     pub(super) fn forget(&mut self, shared: &mut Shared) {
         shared.demand.forget();
-        self.step_test = None;
+        self.effect.before_weights = None;
         self.streak = Streak::default();
     }
 

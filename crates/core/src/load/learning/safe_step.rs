@@ -1,5 +1,6 @@
 //! The rule for every change of Overlap that can wait: it must keep all pods under 90 % of their
-//! CPU capacity, under every demand that fits the load.
+//! CPU capacity, under every demand that fits the load. The slowest pod may reach 95 %, because
+//! chance alone puts some pod above the others.
 //!
 //! Example: six pods at 72 % serve all zones, so any demand fits. Each zone may be left with five
 //! pods, which all clients would take to 86 %. Four would be at 108 %.
@@ -8,13 +9,14 @@ use super::Reading;
 use super::change::{Comparison, WeightsUpdate};
 use super::prediction::Prediction;
 use crate::cluster::need::RESERVE;
+use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
 use crate::decide::headroom::NET_TARGET;
-use crate::load::judge::fullness::{would_be_busy, would_be_nearly_busy};
+use crate::load::judge::fullness::{SATURATED, would_be_busy, would_be_nearly_busy};
 use crate::load::sample::fitting::FittingDemands;
+use crate::load::sample::measurement::MARGIN;
 use crate::load::sample::namespace::CachedService;
-use crate::load::sample::routing::{float, mean};
-use crate::load::sample::zone_means::mean_load;
+use crate::load::sample::routing::float;
 use crate::load::state::cause::ChangeCause;
 
 /// Whether the `update` is safe. `estimate` has each zone's share.
@@ -33,7 +35,7 @@ pub(super) fn worst_overload(
     let (planned, has_plan) = reading.service.planned_with(update.stored.clone());
     let fitting = FittingDemands::new(estimate, reading.revealing_loads());
     let worst = worst_under(&planned, estimate, &fitting, has_plan);
-    (1.0 + worst) * cost_in_slowest_zone(reading) - 1.0
+    of_slowest_pod(worst, reading)
 }
 
 /// Why a test must give way to equal hints: it has become even, or unsafe under some demand. The
@@ -46,7 +48,7 @@ pub(super) fn cause_to_undo_test(reading: Reading<'_>) -> Option<ChangeCause> {
     }
     let fitting = FittingDemands::new(&service.present, None);
     let overload = worst_under(&service.snapshot, &service.present, &fitting, true);
-    if is_bearable(overload, reading) {
+    if is_bearable(of_slowest_pod(overload, reading), reading) {
         return None;
     }
     Some(ChangeCause::NoSpareCpu)
@@ -69,15 +71,14 @@ fn worst_under(
     worst
 }
 
-/// The CPU that the same traffic takes in the slowest zone's pods, as a multiple of the average.
-/// Only equal hints show that. Under others, it passes for demand.
-fn cost_in_slowest_zone(reading: Reading<'_>) -> f64 {
-    let Some(pod_loads) = reading.pod_loads.filter(|it| it.peers.len() == 1) else {
-        return 1.0;
-    };
-    let average = mean(pod_loads.by_pod.iter().flatten().copied());
-    let zones = (0..reading.service.zones().len()).filter_map(|zone| mean_load(pod_loads, zone));
-    zones.map(|load| load / average).fold(1.0, f64::max)
+/// The `overload` of average pods that is as dangerous as this one is for the slowest pod. Any pod
+/// can get the busiest hints once others come and go. Even hints leave it as it is without any.
+fn of_slowest_pod(overload: f64, reading: Reading<'_>) -> f64 {
+    if overload <= MARGIN {
+        return overload;
+    }
+    let cost = reading.highest_cost.unwrap_or(1.0) * BUSY / SATURATED;
+    (1.0 + overload) * cost.max(1.0) - 1.0
 }
 
 /// Whether the pods have the headroom for this `overload`. Without samples of their CPU, only a

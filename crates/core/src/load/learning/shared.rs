@@ -9,8 +9,8 @@ use super::spread::{HOUR, Patience};
 use crate::load::judge::baseline::Baseline;
 use crate::load::judge::hold_clock::HoldClock;
 use crate::load::judge::lasting::WINDOWS;
+use crate::load::judge::response::effect::EffectWatch;
 use crate::load::judge::response::lag::{Circumstances, NO_WORK, Response};
-use crate::load::judge::response::step_test::StepTest;
 use crate::load::judge::response::zones;
 use crate::load::sample::measurement::PodLoads;
 use crate::load::sample::namespace::CachedService;
@@ -139,23 +139,20 @@ impl Shared {
         self.baseline.hold(service.now)
     }
 
-    /// Counts a measured window toward a pause. Only an opt-in has a step test, or awaits effects.
+    /// Counts a measured window toward a pause. Only an opt-in watches the `effect` of its changes.
     pub(super) fn check_response(
         &mut self,
         pod_loads: &PodLoads<'_>,
         reading: Reading<'_>,
-        step_test: Option<&StepTest>,
-        awaits_effect: bool,
+        effect: &EffectWatch,
     ) {
         let service = reading.service;
         if let Response::Paused { .. } | Response::Unlent { .. } = self.response {
             return;
         }
         let mut lag = None;
-        if let Some(test) = step_test
-            && service.is_learned()
-        {
-            lag = test.find_lag(service, pod_loads);
+        if service.is_learned() {
+            lag = effect.find_lag(service, pod_loads);
         }
         let Some(lag) = lag.or_else(|| zones::find_lag(service, pod_loads)) else {
             self.response.add_success();
@@ -166,8 +163,9 @@ impl Shared {
         let pods_work = lag.remaining >= NO_WORK;
         let has_fallen_to_idle = self.baseline.idle_zone() == Some(&*lag.zone);
         // Only pods that may be broken are worth giving up tested weights for the nodes' guess.
-        let may_be_broken = !pods_work && (has_fallen_to_idle || !awaits_effect);
-        let is_tested = service.net.is_none() && service.is_learned() && step_test.is_none();
+        let may_be_broken = !pods_work && (has_fallen_to_idle || effect.wait().is_none());
+        let is_tested =
+            service.net.is_none() && service.is_learned() && effect.before_weights.is_none();
         let keeps_weights = is_tested && !service.has_given_weights() && !may_be_broken;
         let now = Circumstances {
             window: reading.window,

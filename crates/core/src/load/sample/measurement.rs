@@ -94,7 +94,7 @@ impl Fit {
 }
 
 /// The current samples of a Service whose pods are not idle, and the demand that is fitted to them.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct PodLoads<'a> {
     pub routing: &'a Routing,
     /// The sample of each pod, in the order of `routing.pods`.

@@ -59,6 +59,8 @@ pub enum ChangeCause {
     NoPods,
     /// The first step from equal hints is undone, because it has become even.
     EvenStep,
+    /// The spread widens for a first step, because a fixed spread or `zone-weights` had spared it one.
+    Untested,
 }
 
 impl ChangeCause {
@@ -122,6 +124,7 @@ impl fmt::Display for ChangeCause {
             Self::Start => "the load of the starting Service was measured",
             Self::NoTraffic => "the pods are idle, so nothing shows where the clients are",
             Self::EvenStep => "the first step of the spread does not suit the present pods",
+            Self::Untested => "the fixed spread was lowered or the zone-weights were removed, so the load must first show where the clients are",
             Self::NoPods => "the Service has no pods",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })

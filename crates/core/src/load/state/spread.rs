@@ -51,6 +51,10 @@ pub enum SpreadWait {
     Effect,
     /// That has lasted for 15 windows with traffic.
     NoEffect,
+    /// Samples show an effect of the last step, and have given this percentage of the evidence.
+    Evidence(u8),
+    /// The same after 15 windows, for pods whose noise explains the long wait.
+    Noisy(u8),
 }
 
 /// What the finding and the Event say about [`SpreadWait::NoEffect`].
@@ -87,6 +91,14 @@ impl fmt::Display for SpreadWait {
                 write!(f, "it narrows in steps; the next waits for {samples} of pods that have warmed up")
             }
             Self::Effect => f.write_str("it narrows once samples show that the load has followed the last step"),
+            Self::Evidence(percent) => write!(
+                f,
+                "it narrows once samples show that the load has followed the last step; they have given {percent}% of that evidence"
+            ),
+            Self::Noisy(percent) => write!(
+                f,
+                "the pods' load is noisy, so the loop needs more time to see whether it follows the hints; samples have given {percent}% of the evidence"
+            ),
             Self::NoEffect => f.write_str(
                 "no sample has shown that the load follows the hints, probably because clients keep their connections, traffic bypasses the hints, little of the CPU use comes from traffic, or the pods are few or noisy; unless traffic bypasses the hints, limit the age of connections, or name the callers in zonewise.dev/callers",
             ),

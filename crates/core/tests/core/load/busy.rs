@@ -28,7 +28,7 @@ fn loaded(pods: &str) -> World {
     world
 }
 
-/// No pod fills up, and half of the traffic stays in its zone after ten windows, or twelve with pools. Without hints, a
+/// No pod fills up, and half of the traffic stays in its zone after ten windows, or thirteen with pools. Without hints, a
 /// third does.
 fn assert_returns(world: &mut World, demand: &[f64], case: &str) {
     let mut in_zone = Vec::new();
@@ -38,7 +38,7 @@ fn assert_returns(world: &mut World, demand: &[f64], case: &str) {
         assert!(world.overload() < 0.6, "{case}: {}", world.overload());
         in_zone.push(world.in_zone());
     }
-    let windows = if world.connection_minutes > 1 { 12 } else { 10 };
+    let windows = if world.connection_minutes > 1 { 13 } else { 10 };
     let is_back = in_zone[windows - 1..].iter().all(|it| *it > 0.499);
     assert!(is_back, "{case}: {in_zone:.2?}");
 }
@@ -91,7 +91,8 @@ fn the_return_waits_ten_windows_if_the_same_pods_are_busy_again_but_not_after_a_
         spreads.filter(|spread| *spread > 0).count()
     };
     let [first, moved, again] = [SKEWED, MOVED, MOVED].map(&mut windows_of_spread);
-    assert_eq!([moved, again], [first, first + 8]);
+    // Without a relapse, the first step waits for three samples.
+    assert_eq!([moved, again], [first, first + 7]);
 }
 
 #[test]
@@ -205,7 +206,7 @@ fn a_service_whose_bursts_recur_tries_to_return_ever_more_rarely() {
         windows
     };
     let waits = [(); 5].map(|()| windows_of_spread(&mut world));
-    assert_eq!(waits.map(|it| it - waits[0]), [0, 8, 18, 38, 78]);
+    assert_eq!(waits.map(|it| it - waits[0]), [0, 7, 17, 37, 77]);
 
     // A calm hour resets the wait.
     world.play(61, EVEN);
@@ -514,8 +515,8 @@ fn a_fixed_spread_that_is_lowered_or_removed_narrows_in_steps() {
         spreads
     };
     assert_eq!(spreads_after(Some("100%")), [100]);
-    assert_eq!(spreads_after(Some("60%")), [65, 60]);
-    assert_eq!(spreads_after(None), [50, 0]);
+    assert_eq!(spreads_after(Some("60%")), [83, 65, 60]);
+    assert_eq!(spreads_after(None), [100, 83, 65, 50, 0]);
 }
 
 #[test]

@@ -8,15 +8,15 @@ use super::start::{HALF_EVEN, HALF_IN_A, IDLE, fullest, starting, wait};
 use super::world::{NINE, SIX, Variability, World, annotations};
 use crate::dice::Dice;
 
-const NEVER: usize = usize::MAX;
+pub const NEVER: usize = usize::MAX;
 
-fn is_in_test(world: &World) -> bool {
+pub fn is_in_test(world: &World) -> bool {
     let tuning = world.stored_annotation(TUNING);
     tuning.is_some_and(|it| it.contains("hints=test"))
 }
 
 /// A Service that has taken its first step, and whose clients keep their connections.
-fn waiting(pods: &str, demand: &[f64]) -> World {
+pub fn waiting(pods: &str, demand: &[f64]) -> World {
     let mut world = starting(pods);
     world.demand = demand.to_vec();
     world.keep_connections(None, NEVER);
@@ -25,7 +25,7 @@ fn waiting(pods: &str, demand: &[f64]) -> World {
     world
 }
 
-fn restart_clients(world: &mut World) {
+pub fn restart_clients(world: &mut World) {
     for pod in &mut world.pods {
         pod.connections.clear();
     }
@@ -57,6 +57,7 @@ fn the_first_step_gives_some_pods_more_traffic_under_every_demand() {
 #[test]
 fn kept_connections_teach_nothing_and_the_wait_has_no_end() {
     let mut world = waiting(SIX, HALF_IN_A);
+    world.play(1, HALF_IN_A);
     assert_eq!(wait(&world), SpreadWait::Effect);
     assert_eq!(world.play(15, HALF_IN_A), 0);
     assert_eq!(wait(&world), SpreadWait::NoEffect);
@@ -94,7 +95,8 @@ fn a_limit_on_the_age_of_connections_ends_the_wait() {
     let mut world = waiting(SIX, HALF_IN_A);
     world.play(20, HALF_IN_A);
     world.limit_connections(2);
-    assert!(fullest(&mut world, 20, HALF_IN_A) < 0.9);
+    // The effect must last for twice as long as it took to appear.
+    assert!(fullest(&mut world, 40 + 20, HALF_IN_A) < 0.9);
     assert!(world.spread() == 0 && world.in_zone() > 0.4);
 }
 
@@ -178,7 +180,8 @@ fn cpu_that_is_no_traffic_ends_no_start() {
     world.idle = 0.03;
     world.play(30, &[0.0; 3]);
     assert!(is_in_test(&world));
-    assert!(fullest(&mut world, 20, HALF_IN_A) < 0.9);
+    // The effect is late, so it must last.
+    assert!(fullest(&mut world, 50 + 20, HALF_IN_A) < 0.9);
     assert_eq!(world.spread(), 0);
 }
 

@@ -4,6 +4,7 @@ use zonewise_core::cluster::tuning::TUNING;
 use zonewise_core::cluster::weights::WEIGHTS;
 use zonewise_core::load::{ChangeCause, SpreadWait};
 
+use super::effect::{NEVER, is_in_test};
 use super::world::{EVEN, NINE, SIX, World, annotations};
 use crate::builders::{Build as _, node};
 
@@ -160,11 +161,15 @@ fn with_short_connections_a_start_ends_two_samples_after_its_first_step() {
         crate::now() + super::MINUTE
     );
 
+    assert_eq!(world.play(1, HALF_EVEN), 0);
+    assert_eq!(wait(&world), SpreadWait::Samples(2));
+    assert_eq!(world.play(1, HALF_EVEN), 0);
     assert_eq!(world.play(1, HALF_EVEN), 1);
     assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Start));
     let tuning = world.stored_annotation(TUNING);
     assert_eq!(tuning.as_deref(), Some("spread=83,cause=start,hints=test"));
     assert_eq!(world.play(1, HALF_EVEN), 0);
+    assert_eq!(wait(&world), SpreadWait::Evidence(50));
     world.play(1, HALF_EVEN);
     assert!(world.has_kubernetes_hints());
     assert_eq!(world.stored_annotation(TUNING), None);
@@ -248,7 +253,7 @@ fn the_samples_of_one_pod_end_no_start() {
 #[test]
 fn busy_pods_soon_after_the_start_are_no_relapse() {
     let mut world = starting(SIX);
-    world.play(7, HALF_EVEN);
+    world.play(9, HALF_EVEN);
     world.play(1, HALF_IN_A);
     assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Busy));
     // After a relapse, the first step alone would wait for ten windows.
@@ -402,4 +407,71 @@ fn kubernetes_hints_pass_for_a_start_only_under_traffic() {
     without_safe_start.scene.services[0]["spec"]["trafficDistribution"] = "PreferSameZone".into();
     without_safe_start.idle = 0.0;
     assert_eq!(without_safe_start.play(10, IDLE), 0);
+}
+
+#[test]
+fn a_lowered_fixed_spread_leads_through_the_first_step() {
+    for (before, after) in [("100%", "30%"), ("66%", "30%"), ("66%", "0%")] {
+        let mut world = unhinted(SIX);
+        annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = before.into();
+        world.publish();
+        world.play(15, HALF_IN_A);
+        world.keep_connections(None, NEVER);
+        annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = after.into();
+        world.play(25, HALF_IN_A);
+        assert!(is_in_test(&world), "{before} to {after}");
+
+        // A limit on the age of connections comes with new pods.
+        world.rename_pods(1);
+        world.limit_connections(1);
+        assert!(fullest(&mut world, 60, HALF_IN_A) < 0.9);
+        assert!(world.spread() <= 30, "{before} to {after}");
+    }
+}
+
+#[test]
+fn a_fixed_spread_that_leaves_no_room_for_the_first_step_needs_none() {
+    let mut world = unhinted("a b c");
+    annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "66%".into();
+    world.publish();
+    world.play(10, &[0.3; 3]);
+    assert_eq!(world.spread(), 66);
+}
+
+#[test]
+fn removed_zone_weights_of_a_namespace_lead_to_a_start() {
+    for weights_from in ["load", "capacity"] {
+        let mut world = unhinted(SIX);
+        annotations(&mut world.scene.services[0])["zonewise.dev/weights-from"].take();
+        let inherited = annotations(&mut world.scene.namespace);
+        inherited["zonewise.dev/zone-weights"] = "a=8,b=1,c=1".into();
+        inherited["zonewise.dev/weights-from"] = weights_from.into();
+        world.publish();
+        // Pods that are over half full make the loop store a need.
+        let demand = [1.44, 0.18, 0.18];
+        world.play(10, &demand);
+
+        let inherited = annotations(&mut world.scene.namespace);
+        inherited["zonewise.dev/zone-weights"].take();
+        inherited["zonewise.dev/weights-from"] = "load".into();
+        world.publish();
+        assert!(world.overload() < 0.21, "{weights_from}");
+        world.play(1, &demand);
+        assert!(world.tracker.spread().is_some(), "{weights_from}");
+        assert_eq!(world.spread(), 100, "{weights_from}");
+        assert!(fullest(&mut world, 20, &demand) < 0.9, "{weights_from}");
+    }
+}
+
+#[test]
+fn a_spread_for_busy_pods_stays_while_their_samples_are_missing() {
+    let mut world = starting(SIX);
+    world.play(15, HALF_EVEN);
+    world.play(1, HALF_IN_A);
+    world.is_sampled = false;
+    assert_eq!(world.play(200, HALF_IN_A), 0);
+    assert_eq!(
+        (world.spread(), wait(&world)),
+        (100, SpreadWait::Unmeasured)
+    );
 }

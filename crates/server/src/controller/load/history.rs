@@ -57,8 +57,9 @@ struct ServiceHistory {
     was_busy: bool,
     /// The name of the full pod in the last window.
     full_pod: Option<Arc<str>>,
-    /// The present spread in percent, once its wait for the load has an Event.
-    announced_spread: Option<u8>,
+    /// The present spread in percent once its wait for the load has an Event, and whether that
+    /// Event has only asked for more time.
+    announced_wait: Option<(u8, bool)>,
 }
 
 /// One read of the source, in one namespace.
@@ -339,22 +340,28 @@ impl ServiceHistory {
         is_news
     }
 
-    /// Returns whether the wait for the load needs an Event now. Each step gets at most one, even
-    /// if an idle night or a hold interrupts its wait.
+    /// Returns whether the wait for the load needs an Event now. Each step gets at most one that
+    /// asks for more time and one with remedies, even if an idle night or a hold interrupts its wait.
     fn announce_wait(&mut self) -> bool {
         let percent = self.tracker.spread().map(|it| it.percent);
-        if self.announced_spread == percent {
+        self.announced_wait.take_if(|(it, _)| Some(*it) != percent);
+        let (Some(percent), Some(wait)) = (percent, self.long_wait()) else {
+            return false;
+        };
+        let needs_time = wait != SpreadWait::NoEffect;
+        if let Some((_, has_asked_for_time)) = self.announced_wait
+            && (needs_time || !has_asked_for_time)
+        {
             return false;
         }
-        let is_long = self.long_wait().is_some();
-        self.announced_spread = if is_long { percent } else { None };
-        is_long
+        self.announced_wait = Some((percent, needs_time));
+        true
     }
 
     /// The wait that the Event `SpreadStays` and `check` report.
     fn long_wait(&self) -> Option<SpreadWait> {
         let wait = self.tracker.spread()?.wait;
-        if self.is_active && matches!(wait, SpreadWait::NoEffect) {
+        if self.is_active && matches!(wait, SpreadWait::NoEffect | SpreadWait::Noisy(_)) {
             return Some(wait);
         }
         None

@@ -4,25 +4,34 @@
 //! The *effect* of a step is the part of its plan that a sample shows:
 //!
 //! - The first step from equal hints is [a test](crate::cluster::tuning::Tuning::is_test). It plans
-//!   more load for the pods that serve all zones than for the others. New pods and a new leader
-//!   need no history to see that gap.
+//!   more load for the pods that serve all zones than for the others. Each load is divided by the
+//!   pod's [cost](crate::load::judge::pod_means). New pods and a new leader have no costs, and
+//!   compare the loads as they are.
 //! - A later step plans to move each pod's load, as the estimate of the demand predicts.
 //!
 //! Each sample adds its effect beyond [`LEAST_EFFECT`] to a sum, in units of the Service's noise.
 //! Example: effects of 0.9 and 0.9 end the wait. If the effect swings by 0.3 from sample to
 //! sample, as it does for noisy pods, that takes about ten samples.
+//!
+//! The first weights that an overload brings get no wait. If they have no effect, that is a lag.
 
 use super::LEAST_PLAN;
+use super::lag::Lag;
 use super::step::Step;
+use crate::load::judge::pod_means::{PodMeans, variance_among_peers};
 use crate::load::judge::reading::Reading;
 use crate::load::sample::measurement::{PodLoads, overloads};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::outliers;
-use crate::load::sample::routing::{float, mean};
+use crate::load::sample::routing::{Routing, float, mean};
+use crate::load::sample::zone_means::{quietest, zone_means};
 use crate::load::state::spread::SpreadWait;
 
 /// Idle CPU does not move, and can be nearly half of a pod's load.
 const LEAST_EFFECT: f64 = 0.4;
+
+/// The first weights lag if they have less than this effect.
+const LEAST_EFFECT_OF_WEIGHTS: f64 = 0.35;
 
 /// The gap of a test must also be so many times what the differences between peers give by chance.
 /// Few connections make those differences large, and they last.
@@ -32,11 +41,18 @@ const DEVIATIONS: f64 = 2.0;
 /// million. One sample adds at most half of it.
 const ENOUGH: f64 = 100.0;
 
+/// A test needs less, because its effect must also last.
+const ENOUGH_FOR_TEST: f64 = 25.0;
+
+/// A noisy neighbour can look like a late effect of a test. So that effect must last for twice as
+/// long as it took to appear, but for at most so many windows.
+const LONGEST_PROOF: usize = 60;
+
 /// The noise is the mean square of the effect's changes. It begins as that of calm pods.
 const FIRST_NOISE: f64 = 0.008;
 
 /// The noise is the mean of about so many samples.
-const NOISE_SAMPLES: u8 = 60;
+const NOISE_SAMPLES: usize = 60;
 
 /// A later step needs no wait if it plans to move less than this fraction of the average load.
 const LEAST_LATER_PLAN: f64 = 0.3;
@@ -56,32 +72,81 @@ pub(in crate::load) struct EffectWatch {
     /// The load before the step that the loop has proposed last.
     before: Option<Step>,
     wait: Option<Box<Wait>>,
+    /// The load before the first weights, with and without the demand of zones that use all pods.
+    /// Those may have no clients, and then their new hints move nothing.
+    pub before_weights: Option<[Step; 2]>,
 }
 
 #[derive(Debug, Default)]
 struct Wait {
+    is_test: bool,
     before: Step,
     /// The windows with traffic.
     windows: usize,
+    /// The last of them without any evidence.
+    began_in: usize,
     sum: f64,
     last_effect: Option<f64>,
     noise: f64,
-    samples: u8,
+    samples: usize,
+    is_noisy: bool,
 }
 
 impl EffectWatch {
     /// Why the samples may still show the hints before the last step.
     pub fn wait(&self) -> Option<SpreadWait> {
-        if self.wait.as_ref()?.windows < usize::from(LONG_WAIT_WINDOWS) {
-            return Some(SpreadWait::Effect);
+        let wait = self.wait.as_ref()?;
+        let percent = wait.percent();
+        let is_long = wait.windows >= usize::from(LONG_WAIT_WINDOWS);
+        // Noise can hide an effect for a long time.
+        if is_long && wait.is_noisy && (percent > 0 || wait.windows < LONGEST_PROOF) {
+            return Some(SpreadWait::Noisy(percent));
         }
-        Some(SpreadWait::NoEffect)
+        if percent > 0 {
+            return Some(SpreadWait::Evidence(percent));
+        }
+        if is_long {
+            return Some(SpreadWait::NoEffect);
+        }
+        Some(SpreadWait::Effect)
     }
 
     /// Takes note of a step that was planned for this `demand`.
-    pub fn note_step(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>) {
-        let before = self.before.insert(Step::default());
-        before.record(pod_loads, demand, 1);
+    pub fn note_step(&mut self, pod_loads: &PodLoads<'_>, means: &PodMeans, demand: Vec<f64>) {
+        self.before = Some(Step::new(
+            pod_loads.routing,
+            &means.means(pod_loads),
+            demand,
+        ));
+    }
+
+    /// The same for the first weights.
+    pub fn note_weights(&mut self, pod_loads: &PodLoads<'_>, means: &PodMeans, demand: Vec<f64>) {
+        let mut seen = demand.clone();
+        for (share, serving) in seen.iter_mut().zip(&pod_loads.routing.serving) {
+            if *serving == 0 {
+                *share = 0.0;
+            }
+        }
+        let loads = means.means(pod_loads);
+        self.before_weights =
+            Some([demand, seen].map(|it| Step::new(pod_loads.routing, &loads, it)));
+    }
+
+    /// Judges a window under the first weights. If the pods were replaced meanwhile, or their hints
+    /// barely changed, it finds nothing.
+    ///
+    /// Example: the hints should move two pods from 1.8 and 0.6 to 1.2 each. If they measure 1.7
+    /// and 0.7, the load has moved by a sixth of the plan, which is too little.
+    pub fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
+        for step in self.before_weights.as_ref()? {
+            if step.effect(pod_loads, LEAST_PLAN)? >= LEAST_EFFECT_OF_WEIGHTS {
+                return None;
+            }
+        }
+        let (quietest, remaining) = quietest(&zone_means(pod_loads))?;
+        let zone = service.zones()[quietest.zone].name.clone();
+        Some(Lag { zone, remaining })
     }
 
     /// The wait begins once a step is stored, and any other spread ends it.
@@ -98,6 +163,7 @@ impl EffectWatch {
         self.wait = None;
         if is_step || service.is_in_test {
             self.wait = Some(Box::new(Wait {
+                is_test: service.is_in_test,
                 before: before.unwrap_or_default(),
                 ..Wait::default()
             }));
@@ -105,77 +171,109 @@ impl EffectWatch {
     }
 
     /// Ends a window in which the pods were not idle. Returns whether the step is taking effect.
-    pub fn observe(&mut self, reading: Reading<'_>) -> bool {
+    pub fn observe(&mut self, reading: Reading<'_>, means: &mut PodMeans) -> bool {
         let (Some(wait), Some(pod_loads)) = (&mut self.wait, reading.pod_loads) else {
             return false;
         };
         wait.windows += 1;
+        wait.is_noisy = means.is_noisy();
         if !reading.is_new {
             return false;
         }
-        if reading.service.is_in_test {
-            wait.add_test(reading.service, pod_loads);
+        if wait.is_test {
+            wait.add_test(reading.service, pod_loads, means);
         } else if let Some(mut effect) = wait.before.effect(pod_loads, LEAST_LATER_PLAN) {
             if wait.before.distance(pod_loads) > FAR {
                 effect = 1.0;
             }
-            wait.add(effect, LEAST_EFFECT);
+            wait.add(effect, LEAST_EFFECT, 0.0);
+            // The next step must not rest on samples from before the effect.
+            if wait.sum == 0.0 {
+                means.restart();
+            }
         } else {
             // The step has moved little, or new pods have replaced the old connections.
             self.wait = None;
             return false;
         }
 
-        let sum = wait.sum;
-        if sum >= ENOUGH {
+        if wait.sum == 0.0 {
+            wait.began_in = wait.windows;
+            return false;
+        }
+        if wait.percent() == 100 {
             self.wait = None;
         }
-        sum > 0.0
+        true
     }
 }
 
 impl Wait {
+    fn enough(&self) -> f64 {
+        if self.is_test {
+            ENOUGH_FOR_TEST
+        } else {
+            ENOUGH
+        }
+    }
+
+    /// How much of the evidence the samples have given.
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
+    fn percent(&self) -> u8 {
+        let mut part = self.sum / self.enough();
+        if self.is_test && self.began_in > 0 {
+            let proof = LONGEST_PROOF.min(2 * self.began_in);
+            part = part.min(float(self.windows - self.began_in) / float(proof));
+        }
+        (100.0 * part) as u8
+    }
+
     /// Adds a sample whose `effect` counts as far as it exceeds the `least`.
-    fn add(&mut self, effect: f64, least: f64) {
+    fn add(&mut self, effect: f64, least: f64, known_noise: f64) {
         let mut noise = FIRST_NOISE;
         if let Some(last) = self.last_effect.replace(effect) {
             // A rise may be the load that follows, so the falls stand for all changes.
             noise = 2.0 * (effect - last).min(0.0).powi(2);
         }
         self.samples = NOISE_SAMPLES.min(self.samples + 1);
-        self.noise += (noise - self.noise) / f64::from(self.samples);
+        self.noise += (noise - self.noise) / float(self.samples);
 
-        let evidence = (effect - least) / self.noise.max(FIRST_NOISE / 2.0);
-        self.sum = (self.sum + evidence.min(ENOUGH / 2.0)).max(0.0);
+        let noise = self.noise.max(known_noise).max(FIRST_NOISE / 2.0);
+        let evidence = (effect - least) / noise;
+        self.sum = (self.sum + evidence.min(self.enough() / 2.0)).clamp(0.0, self.enough());
     }
 
     /// Adds a sample under a test.
-    fn add_test(&mut self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) {
+    fn add_test(
+        &mut self,
+        service: &CachedService<'_>,
+        pod_loads: &PodLoads<'_>,
+        means: &PodMeans,
+    ) {
         let routing = pod_loads.routing;
-        let loads = typical_loads(pod_loads);
         let (shared, others) = split(pod_loads);
-        let gap = |load: &dyn Fn(usize) -> Option<f64>| {
-            let mean_of = |pods: &[usize]| mean(pods.iter().filter_map(|pod| load(*pod)));
+        let gap = |loads: &[Option<f64>]| {
+            let mean_of = |pods: &[usize]| mean(pods.iter().filter_map(|pod| loads[*pod]));
             mean_of(&shared) - mean_of(&others)
         };
 
         let planned_loads = routing.loads(&service.present).into_iter().map(Some);
-        let planned_overloads = overloads(routing, &planned_loads.collect::<Vec<_>>(), 0.0);
-        let planned = gap(&|pod| planned_overloads[pod]);
+        let planned = gap(&overloads(routing, &planned_loads.collect::<Vec<_>>(), 0.0));
         // A replica of 0.1.9 plans no gap, and equal hints leave no other pods.
         if planned.is_nan() || planned < LEAST_PLAN {
             return;
         }
+        let traffic =
+            |loads: &[Option<f64>]| typical_loads(routing, &means.traffic(routing, loads));
+        let effect = gap(&traffic(&pod_loads.by_pod)) / planned;
 
-        // A gap that the same pods had under equal hints has another cause.
-        let before = |pod: usize| self.before.load_of(routing.pods[pod].id?);
-        let earlier = gap(&|pod| Some(before(pod).unwrap_or(1.0)));
-        let measured = gap(&|pod| loads[pod]) - earlier.max(0.0);
-
-        let variance = variance_among_peers(pod_loads, &loads);
-        let chance = (variance / float(shared.len()) + variance / float(others.len())).sqrt();
-        let least = LEAST_EFFECT.max(DEVIATIONS * chance / planned);
-        self.add(measured / planned, least);
+        // Only lasting differences between peers can pass for an effect, so their means count.
+        let lasting = variance_among_peers(routing, &traffic(&means.means(pod_loads)));
+        let per_variance =
+            (1.0 / float(shared.len()) + 1.0 / float(others.len())) / planned.powi(2);
+        let chance = (per_variance * lasting.unwrap_or(0.0)).sqrt();
+        let least = LEAST_EFFECT.max(DEVIATIONS * chance);
+        self.add(effect, least, per_variance * means.noise);
     }
 }
 
@@ -192,23 +290,12 @@ fn split(pod_loads: &PodLoads<'_>) -> (Vec<usize>, Vec<usize>) {
 }
 
 /// How far each pod exceeds the mean of its region, if outliers count like their peers.
-fn typical_loads(pod_loads: &PodLoads<'_>) -> Vec<Option<f64>> {
-    let groups = pod_loads.routing.by_peers(&pod_loads.by_pod);
-    let typical: Vec<_> = groups.flat_map(outliers::replace).collect();
-    overloads(pod_loads.routing, &typical, 0.0)
-}
-
-/// The variance of the `loads` of pods with the same hints; 0 if no two have the same.
-fn variance_among_peers(pod_loads: &PodLoads<'_>, loads: &[Option<f64>]) -> f64 {
-    let mut squares = 0.0;
-    let mut freedom = 0;
-    for peers in pod_loads.routing.by_peers(loads) {
-        let peers = peers.iter().flatten().copied();
-        let average = mean(peers.clone());
-        squares += peers.clone().map(|it| (it - average).powi(2)).sum::<f64>();
-        freedom += peers.count().saturating_sub(1);
-    }
-    squares / float(freedom.max(1))
+fn typical_loads(routing: &Routing, loads: &[Option<f64>]) -> Vec<Option<f64>> {
+    let typical: Vec<_> = routing
+        .by_peers(loads)
+        .flat_map(outliers::replace)
+        .collect();
+    overloads(routing, &typical, 0.0)
 }
 
 #[cfg(test)]
@@ -231,7 +318,7 @@ mod tests {
         let mut wait = Wait::default();
         let mut noise = deviation * draw();
         for sample in 1..=WEEK {
-            wait.add(effect + noise, LEAST_EFFECT);
+            wait.add(effect + noise, LEAST_EFFECT, 0.0);
             if wait.sum >= ENOUGH {
                 return Some(sample);
             }

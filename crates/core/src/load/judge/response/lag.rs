@@ -19,7 +19,7 @@ use crate::load::state::stance::Stance;
 const MAX_COUNT: usize = 7;
 
 /// New weights begin with at most this count, so that slow pools do not add up to a pause. The first learned weights begin
-/// with just this count, so that one lucky window does not pass their step test.
+/// with just this count, so that one lucky window does not end the check of their effect.
 pub(in crate::load) const COUNT_AFTER_CHANGE: usize = 2;
 
 /// The load comes closer if the pods that lag have gained this fraction of the others' load since the last window.

@@ -3,11 +3,11 @@
 
 use crate::cluster::pod_id::PodId;
 use crate::load::sample::measurement::PodLoads;
-use crate::load::sample::routing::{float, mean};
+use crate::load::sample::routing::{Routing, float, mean};
 
 /// The load before a change of the hints, under one assumed demand.
 #[derive(Debug, Default)]
-pub(super) struct Step {
+pub(in crate::load) struct Step {
     /// Each zone's share. The same demand applies before and after, so only the hints plan a move.
     demand: Vec<f64>,
     /// Sorted.
@@ -22,16 +22,10 @@ struct Load {
 }
 
 impl Step {
-    pub fn record(&mut self, pod_loads: &PodLoads<'_>, demand: Vec<f64>, windows: usize) {
-        let mut pods = relative_loads(pod_loads, &demand);
-        for (pod, load) in &mut pods {
-            if let Some(before) = self.before(*pod) {
-                load.measured =
-                    before.measured + (load.measured - before.measured) / float(windows);
-            }
-        }
-        self.before = pods;
-        self.demand = demand;
+    /// `loads` has an item for each pod of the `routing`.
+    pub fn new(routing: &Routing, loads: &[Option<f64>], demand: Vec<f64>) -> Self {
+        let before = relative_loads(routing, loads, &demand);
+        Self { demand, before }
     }
 
     /// The fraction of the planned move that has taken effect. `None` if the hints plan to move
@@ -42,7 +36,7 @@ impl Step {
             return None;
         }
         let mut moves = Vec::new();
-        for (pod, now) in relative_loads(pod_loads, &self.demand) {
+        for (pod, now) in relative_loads(pod_loads.routing, &pod_loads.by_pod, &self.demand) {
             if let Some(before) = self.before(pod) {
                 moves.push(Load {
                     measured: now.measured - before.measured,
@@ -68,14 +62,9 @@ impl Step {
 
     /// The root mean square of how far the pods' loads have moved, as a fraction of the average.
     pub fn distance(&self, pod_loads: &PodLoads<'_>) -> f64 {
-        let pods = relative_loads(pod_loads, &self.demand);
-        let moved = |(pod, now): &(PodId, Load)| Some(now.measured - self.load_of(*pod)?);
+        let pods = relative_loads(pod_loads.routing, &pod_loads.by_pod, &self.demand);
+        let moved = |(pod, now): &(PodId, Load)| Some(now.measured - self.before(*pod)?.measured);
         mean(pods.iter().filter_map(moved).map(|it| it.powi(2))).sqrt()
-    }
-
-    /// The recorded load of a pod, as a multiple of the average.
-    pub fn load_of(&self, pod: PodId) -> Option<f64> {
-        Some(self.before(pod)?.measured)
     }
 
     fn before(&self, pod: PodId) -> Option<Load> {
@@ -85,13 +74,16 @@ impl Step {
 }
 
 /// The sampled pods, sorted. Their planned load follows from `demand`.
-fn relative_loads(pod_loads: &PodLoads<'_>, demand: &[f64]) -> Vec<(PodId, Load)> {
-    let routing = pod_loads.routing;
-    let average = mean(pod_loads.by_pod.iter().flatten().copied());
+fn relative_loads(
+    routing: &Routing,
+    samples: &[Option<f64>],
+    demand: &[f64],
+) -> Vec<(PodId, Load)> {
+    let average = mean(samples.iter().flatten().copied());
     let shares = routing.loads(demand);
 
     let mut loads = Vec::new();
-    for ((pod, sample), share) in routing.pods.iter().zip(&pod_loads.by_pod).zip(shares) {
+    for ((pod, sample), share) in routing.pods.iter().zip(samples).zip(shares) {
         if let Some(id) = pod.id
             && let Some(sample) = sample
         {

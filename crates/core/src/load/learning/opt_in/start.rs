@@ -3,6 +3,7 @@
 //! - A start takes a step with a new sample, once the load has followed the last (`effect.rs`).
 //! - It ends after five windows if no pod has ever had a sample.
 //! - An idle Service that stores nothing gets a start if its hints may be Kubernetes' own.
+//! - A lower fixed spread and the end of `zone-weights` begin one, because no test preceded them.
 //! - Weights end after a whole window without endpoints, so that the next pods get a start.
 //!
 //! No overload has called for this spread. So its steps need no calm windows, and count toward no
@@ -21,15 +22,20 @@ use crate::load::sample::pods::pods;
 use crate::load::sample::silence::Silence;
 use crate::load::state::cause::ChangeCause;
 use crate::load::state::spread::SpreadWait;
+use crate::planner::floor::EVEN;
 
 /// What the leader has seen of a Service's pods.
 #[derive(Debug)]
-pub(super) struct StartWatch {
+pub(in crate::load) struct StartWatch {
     /// The window from which on a start gives up waiting for samples. `None` once a pod has had
     /// one, because a source that has worked will probably work again.
     gives_up_in: Option<usize>,
     /// The last window at whose end the Service had an endpoint, ready or not.
     had_endpoints_in: usize,
+    /// The fixed spread in the last window.
+    fixed_spread: u8,
+    /// Whether the user has removed what made the present hints safe.
+    pub is_due: bool,
 }
 
 impl StartWatch {
@@ -37,6 +43,8 @@ impl StartWatch {
         Self {
             gives_up_in: Some(window + WINDOWS),
             had_endpoints_in: window,
+            fixed_spread: 0,
+            is_due: false,
         }
     }
 
@@ -53,7 +61,22 @@ impl StartWatch {
             self.had_endpoints_in = reading.window;
         }
 
-        if !service.snapshot.cluster.options().safe_start || service.has_given_weights() {
+        let spread = service.tuning().spread;
+        self.is_due |= service.has_own_spread() && spread <= self.fixed_spread;
+        self.fixed_spread = service.fixed_spread();
+        if spread == EVEN || service.has_given_weights() {
+            self.is_due = false;
+        }
+        let is_start = service.snapshot.cluster.options().safe_start;
+        if self.is_due && self.has_had_samples() {
+            let tuning = Tuning {
+                is_start,
+                ..Tuning::START
+            };
+            return Comparison::new(service, &service.present).lend(tuning, ChangeCause::Untested);
+        }
+
+        if !is_start || service.has_given_weights() {
             return None;
         }
         if reading.window - self.had_endpoints_in > 1 {
@@ -65,6 +88,10 @@ impl StartWatch {
             return comparison.lend(Tuning::START, ChangeCause::NoTraffic);
         }
         None
+    }
+
+    pub(super) fn has_had_samples(&self) -> bool {
+        self.gives_up_in.is_none()
     }
 
     /// Why the spread may narrow now.

@@ -38,6 +38,13 @@ impl OptInMemory {
         } else {
             shared.cause_of_step(reading)?
         };
+        let is_measured = cause != ChangeCause::Unmeasured;
+        if !is_measured && self.start.has_had_samples() {
+            return Err(SpreadWait::Unmeasured);
+        }
+        if is_measured && self.means.missing_samples() > 0 {
+            return Err(SpreadWait::Samples(self.means.missing_samples()));
+        }
         let demand = shared.demand.shares();
         let steps = Steps {
             reading,
@@ -45,15 +52,18 @@ impl OptInMemory {
             cause,
         };
 
-        // A fixed spread bounds the load under every demand, and given weights are no guess.
-        let needs_test = service.fixed_spread() == 0 && !service.has_given_weights();
-        if tuning.spread == spread::WIDEST && needs_test && cause != ChangeCause::Unmeasured {
+        // Given weights are no guess, so they need no test.
+        if tuning.spread == spread::WIDEST && is_measured && !service.has_given_weights() {
             // Each turn changes the hints, so a load that swings must not bring a test back soon.
             let windows = shared.patience.gain_left(reading.window);
             if shared.last_cause == Some(ChangeCause::NoSpareCpu) && windows > 0 {
                 return Err(SpreadWait::Calm(windows));
             }
-            return steps.to_test().map(Some);
+            match steps.to_test() {
+                // A fixed spread that leaves no room for a test bounds the load as well as one.
+                Err(SpreadWait::NoGain) if service.fixed_spread() > 0 => {}
+                test => return test.map(Some),
+            }
         }
         // A test of few pods can't tell all zones apart. The even plan of its spread may.
         if tuning.is_test
@@ -124,7 +134,10 @@ impl Steps<'_> {
         }
 
         let mut least_overload = f64::INFINITY;
-        for step in spread::TESTS {
+        for step in spread::TESTS
+            .into_iter()
+            .filter(|it| *it > service.fixed_spread())
+        {
             // Without a need, the hints are uneven even if the pods lack the headroom for them.
             let Some(update) = propose(step, None)? else {
                 continue;

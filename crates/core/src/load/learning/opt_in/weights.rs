@@ -30,6 +30,9 @@ use crate::planner::counts::ROUNDING;
 /// Learned weights are not worth keeping if the estimate would keep this much more traffic in its zone.
 const GAIN: f64 = 0.1;
 
+/// An overload must exceed the threshold by so many standard errors of a pod's mean load.
+const DEVIATIONS: f64 = 3.0;
+
 /// During a hold, learned weights end if the callers move more than this share of their pods.
 const MAX_CALLER_SHIFT: f64 = 0.1;
 
@@ -114,9 +117,7 @@ impl OptInMemory {
 
         // 2. Check that the load follows the hints.
         if let Evidence::Measured(pod_loads) = evidence {
-            let step_test = self.step_test.as_ref();
-            let awaits_effect = self.effect.wait().is_some();
-            shared.check_response(pod_loads, reading, step_test, awaits_effect);
+            shared.check_response(pod_loads, reading, &self.effect);
         }
         match shared.response {
             // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
@@ -153,7 +154,7 @@ impl OptInMemory {
                 let threshold = service.threshold().as_fraction();
                 let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
                 let review = self.review_weights(shared, is_uneven || callers_moved, reading);
-                self.update_step_test(shared, service, pod_loads, &review);
+                self.watch_first_weights(shared, service, pod_loads, &review);
                 review
             }
             Evidence::Measured(_) | Evidence::Unmeasured if has_stored_weights => {
@@ -174,26 +175,24 @@ impl OptInMemory {
         }
     }
 
-    /// The step test records the overloaded windows under the starting weights. It ends when the overload does, or when the
-    /// lag count under the learned weights is back at zero.
-    fn update_step_test(
+    /// The first weights that an overload brings must move the load. That check ends when the lag
+    /// count under them is back at zero.
+    fn watch_first_weights(
         &mut self,
         shared: &mut Shared,
         service: &CachedService<'_>,
         pod_loads: &PodLoads<'_>,
         review: &Review,
     ) {
-        if !service.is_learned() && self.streak.verdict == WeightsVerdict::Overloaded {
-            let test = self.step_test.get_or_insert_default();
-            // The cap keeps the mean recent if a hold delays the change.
-            let windows = self.streak.reviews.min(WINDOWS);
-            test.record(pod_loads, &shared.demand.shares(), windows);
-            if matches!(review, Ok(Some(_))) {
-                let count = COUNT_AFTER_CHANGE;
-                shared.response = Response::Follows { count };
-            }
+        let ends_overload =
+            self.streak.verdict == WeightsVerdict::Overloaded && matches!(review, Ok(Some(_)));
+        if !service.is_learned() && ends_overload {
+            self.effect
+                .note_weights(pod_loads, &self.means, shared.demand.shares());
+            let count = COUNT_AFTER_CHANGE;
+            shared.response = Response::Follows { count };
         } else if !service.is_learned() || shared.response.count() == 0 {
-            self.step_test = None;
+            self.effect.before_weights = None;
         }
     }
 
@@ -220,7 +219,8 @@ impl OptInMemory {
         } else {
             tolerance(service)
         };
-        let limit = service.threshold().as_fraction() + tolerance;
+        let chance = DEVIATIONS * self.means.error();
+        let limit = service.threshold().as_fraction() + tolerance.max(chance);
         let local = more_local_weights(&demand, reading);
         let verdict = if has_evidence && now.worst_overload > limit {
             WeightsVerdict::Overloaded

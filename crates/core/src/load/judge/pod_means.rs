@@ -1,0 +1,227 @@
+//! Compares each pod with itself, because pods differ in their speed and in their noise.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | mean | a pod's load under the present hints, as a multiple of the average |
+//! | cost | its mean beside its peers' under the last equal hints, until the spread ends. Without one, it costs 1 |
+//! | noise | the variance of a pod's samples around its mean, beyond what its peers share |
+//!
+//! A mean has as many samples as the noise requires. Example: samples that swing by 20 % need 16,
+//! and those of calm pods need one. So a calm Service sees a change at once.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use jiff::Timestamp;
+
+use super::reading::Reading;
+use crate::cluster::pod_id::PodId;
+use crate::load::sample::measurement::PodLoads;
+use crate::load::sample::outliers;
+use crate::load::sample::routing::{Routing, float, mean};
+use crate::planner::floor::EVEN;
+
+/// A mean is known well once its standard error is at most this.
+const ERROR: f64 = 0.05;
+
+/// A cost outlasts its samples, so even calm pods take so many.
+const LEAST_COST_SAMPLES: usize = 3;
+const MOST_SAMPLES: usize = 30;
+
+/// Costs are wrong if they make the variance among peers so many times larger.
+const DISPROVED: f64 = 4.0;
+
+/// Follows the pods of one Service.
+#[derive(Debug, Default)]
+pub(in crate::load) struct PodMeans {
+    pods: BTreeMap<PodId, Mean>,
+    costs: BTreeMap<PodId, f64>,
+    /// The samples since the means began.
+    samples: usize,
+    steady_since: Option<Timestamp>,
+    has_equal_hints: bool,
+    /// The median of `surprises`, so that a change of some pods does not pass for noise.
+    pub noise: f64,
+    /// The variance in each of the last samples.
+    surprises: VecDeque<f64>,
+    /// The most CPU that a pod takes for the same traffic, as a multiple of the average.
+    pub highest_cost: Option<f64>,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Mean {
+    load: f64,
+    samples: usize,
+}
+
+impl PodMeans {
+    /// Ends a window in which the pods were not idle.
+    pub fn observe(&mut self, reading: Reading<'_>) {
+        let Some(pod_loads) = reading.pod_loads.filter(|_| reading.is_new) else {
+            return;
+        };
+        let routing = pod_loads.routing;
+        let spread = reading.service.tuning().spread;
+
+        // 1. Other pods or hints change the loads, unless all hints stay equal. Pods that stay busy
+        // under equal hints have kept their connections, and those are no cost.
+        let stays_equal = self.has_equal_hints && spread == EVEN;
+        let is_steady = stays_equal || self.steady_since == reading.pods.steady_since;
+        if !is_steady || reading.busy.cause_of_help.is_some() {
+            self.restart();
+        }
+        self.steady_since = reading.pods.steady_since;
+        self.has_equal_hints = spread == EVEN;
+
+        // 2. A move of the clients affects peers alike, so it does not count as noise.
+        let mut known = std::mem::take(&mut self.pods);
+        let mut surprises = Vec::new();
+        let length = self.needed_samples();
+        self.samples += 1;
+        let average = mean(pod_loads.by_pod.iter().flatten().copied());
+        for (pod, sample) in routing.pods.iter().zip(&pod_loads.by_pod) {
+            let mut surprise = None;
+            if let Some(id) = pod.id {
+                let mut pod = known.remove(&id).unwrap_or_default();
+                surprise = sample.and_then(|it| pod.add(it / average, length));
+                self.pods.insert(id, pod);
+            }
+            surprises.push(surprise);
+        }
+        if let Some(variance) = variance_among_peers(routing, &surprises) {
+            self.surprises.push_front(variance);
+            self.surprises.truncate(MOST_SAMPLES);
+            let mut sorted = Vec::from(self.surprises.clone());
+            sorted.sort_unstable_by(f64::total_cmp);
+            self.noise = sorted[sorted.len() / 2];
+        }
+
+        // 3. Connections of earlier hints and noisy neighbours also pass for a cost, and then end.
+        let means = self.means(pod_loads);
+        let plain = variance_among_peers(routing, &means).unwrap_or(0.0);
+        let by_cost = variance_among_peers(routing, &self.traffic(routing, &means));
+        let are_wrong = by_cost > Some(DISPROVED * (plain + self.error().max(ERROR).powi(2)));
+        if spread == 0 || spread == EVEN || are_wrong {
+            self.costs.clear();
+        }
+
+        // 4. Peers get the same traffic, so they also show the cost of a pod that has none yet.
+        let traffic = self.traffic(routing, &means);
+        let mut highest: f64 = 1.0;
+        let groups = routing.by_peers(&means).zip(routing.by_peers(&traffic));
+        for (pods, (means, traffic)) in routing.peers().zip(groups) {
+            let of_peers = mean(traffic.iter().flatten().copied());
+            for (pod, load) in pods.iter().zip(means) {
+                // The ratios of pods that do next to nothing are noise.
+                if let (Some(id), Some(load)) = (pod.id, load)
+                    && *load > ERROR
+                {
+                    highest = highest.max(load / of_peers);
+                    if spread == EVEN {
+                        self.costs.insert(id, load / of_peers);
+                    }
+                }
+            }
+        }
+        self.highest_cost = Some(highest);
+    }
+
+    /// The next samples replace the means. The costs and the noise stay.
+    pub fn restart(&mut self) {
+        self.samples = 0;
+        self.pods.clear();
+    }
+
+    fn needed_samples(&self) -> usize {
+        let least = if self.has_equal_hints {
+            LEAST_COST_SAMPLES
+        } else {
+            1
+        };
+        let is_enough = |samples: &usize| self.noise / float(*samples + 1) < ERROR.powi(2);
+        (least..MOST_SAMPLES)
+            .find(is_enough)
+            .unwrap_or(MOST_SAMPLES)
+    }
+
+    /// The samples until the means are known well.
+    pub fn missing_samples(&self) -> usize {
+        self.needed_samples().saturating_sub(self.samples)
+    }
+
+    /// The standard error of a mean.
+    pub fn error(&self) -> f64 {
+        let samples = self.samples.clamp(1, self.needed_samples());
+        (self.noise / float(samples)).sqrt()
+    }
+
+    /// Whether the noise makes even the costs take longer to measure.
+    pub fn is_noisy(&self) -> bool {
+        self.needed_samples() > LEAST_COST_SAMPLES
+    }
+
+    /// The mean of each sampled pod, in the order of `routing.pods`.
+    pub fn means(&self, pod_loads: &PodLoads<'_>) -> Vec<Option<f64>> {
+        let mut means = Vec::new();
+        for (pod, sample) in pod_loads.routing.pods.iter().zip(&pod_loads.by_pod) {
+            let known = pod.id.and_then(|id| self.pods.get(&id));
+            let known = known.filter(|it| sample.is_some() && it.samples > 0);
+            means.push(known.map(|it| it.load));
+        }
+        means
+    }
+
+    /// Divides each pod's load by its cost.
+    pub fn traffic(&self, routing: &Routing, loads: &[Option<f64>]) -> Vec<Option<f64>> {
+        let mut traffic = Vec::new();
+        for (pod, load) in routing.pods.iter().zip(loads) {
+            let cost = pod.id.and_then(|id| self.costs.get(&id));
+            traffic.push(load.map(|it| it / cost.unwrap_or(&1.0)));
+        }
+        traffic
+    }
+
+    /// The same samples, but the demand is fitted to the traffic that the means show.
+    pub fn steady<'a>(&self, pod_loads: &PodLoads<'a>) -> PodLoads<'a> {
+        let routing = pod_loads.routing;
+        let loads = self.traffic(routing, &self.means(pod_loads));
+        let average = mean(pod_loads.by_pod.iter().flatten().copied());
+        let mut steady = pod_loads.clone();
+        for (group, loads) in steady.peers.iter_mut().zip(routing.by_peers(&loads)) {
+            if loads.iter().any(Option::is_some) {
+                group.load = average * mean(outliers::replace(loads).into_iter().flatten());
+            }
+        }
+        steady
+    }
+}
+
+impl Mean {
+    /// Adds a sample to a mean of up to `length`. Returns how far it is from the earlier mean,
+    /// without the share of that mean's own error.
+    fn add(&mut self, load: f64, length: usize) -> Option<f64> {
+        let earlier = float(self.samples);
+        let distance = load - self.load;
+        self.samples = length.min(self.samples + 1);
+        self.load += distance / float(self.samples);
+        if earlier == 0.0 {
+            return None;
+        }
+        Some(distance * (earlier / (earlier + 1.0)).sqrt())
+    }
+}
+
+/// The variance of the `loads` of pods with the same hints; `None` if no two have the same.
+pub(super) fn variance_among_peers(routing: &Routing, loads: &[Option<f64>]) -> Option<f64> {
+    let mut squares = 0.0;
+    let mut freedom = 0;
+    for peers in routing.by_peers(loads) {
+        let peers = peers.iter().flatten().copied();
+        let average = mean(peers.clone());
+        squares += peers.clone().map(|it| (it - average).powi(2)).sum::<f64>();
+        freedom += peers.count().saturating_sub(1);
+    }
+    if freedom == 0 {
+        return None;
+    }
+    Some(squares / float(freedom))
+}

@@ -1,0 +1,210 @@
+//! Tests Overlap with pods that differ in their speed, and with noisy ones. A pod's limit is one
+//! core.
+
+use zonewise_core::load::{ChangeCause, SpreadWait};
+
+use super::effect::{NEVER, is_in_test, restart_clients, waiting};
+use super::start::{HALF_EVEN, HALF_IN_A, starting, wait};
+use super::world::{NINE, SIX, World};
+use crate::dice::Dice;
+
+/// The samples of pods with about twenty connections each swing by so much.
+const NOISE: f64 = 0.2;
+
+const MOST_IN_A: &[f64] = &[0.96, 0.12, 0.12];
+
+/// Plays so many `windows`, and returns the most cores that a pod has wanted.
+fn most_wanted(world: &mut World, windows: usize, demand: &[f64]) -> f64 {
+    let mut most: f64 = 0.0;
+    for _ in 0..windows {
+        world.play(1, demand);
+        for pod in &world.pods {
+            most = most.max(pod.usages.last().unwrap().wanted);
+        }
+    }
+    most
+}
+
+fn noisy(seed: u32) -> World {
+    let mut world = starting(SIX);
+    world.dice = Dice(seed.into());
+    world.noise = NOISE;
+    world
+}
+
+#[test]
+fn no_step_fills_one_slow_pod() {
+    // Without hints, that pod is at 88 or 93 %.
+    for cost in [1.42, 1.5] {
+        let mut world = starting("a a a a b b b b c c c c");
+        world.bias = vec![1.0; 11];
+        world.bias.push(cost);
+        assert!(most_wanted(&mut world, 30, &[0.62; 3]) < 0.95, "{cost}");
+    }
+}
+
+#[test]
+fn a_start_ends_in_zone_wherever_the_slow_pods_are() {
+    for slow in 0..64 {
+        let mut world = starting(SIX);
+        let cost = |pod: usize| if slow >> pod & 1 == 1 { 1.3 } else { 1.0 };
+        world.bias = (0..6).map(cost).collect();
+        world.play(9, &[0.42; 3]);
+        assert!(world.has_kubernetes_hints(), "{:?}", world.bias);
+    }
+}
+
+#[test]
+fn slow_pods_hide_no_zones_demand_from_the_steps() {
+    for slow in 0..64 {
+        let mut world = starting(SIX);
+        let cost = |pod: usize| if slow >> pod & 1 == 1 { 1.4 } else { 1.0 };
+        world.bias = (0..6).map(cost).collect();
+        let most = most_wanted(&mut world, 15, HALF_IN_A);
+        assert!(most < 0.95, "{:?}: {most}", world.bias);
+    }
+}
+
+#[test]
+fn neighbours_that_come_and_go_do_not_pass_the_first_step() {
+    let mut world = waiting(SIX, HALF_IN_A);
+    world.play(25, HALF_IN_A);
+    world.bias = vec![1.0, 1.3, 1.0, 1.3, 1.0, 1.3];
+    world.play(20, HALF_IN_A);
+    assert!(matches!(wait(&world), SpreadWait::Evidence(30..50)));
+
+    world.bias.clear();
+    world.play(5, HALF_IN_A);
+    assert_eq!(wait(&world), SpreadWait::NoEffect);
+    restart_clients(&mut world);
+    assert!(most_wanted(&mut world, 20, HALF_IN_A) < 0.9);
+}
+
+#[test]
+fn a_late_effect_must_last_twice_as_long_as_it_took_but_at_most_an_hour() {
+    for (late, proof) in [(5, 10), (20, 40), (200, 60)] {
+        let mut world = waiting(SIX, HALF_EVEN);
+        world.play(late, HALF_EVEN);
+        restart_clients(&mut world);
+        assert_eq!(world.play(proof - 1, HALF_EVEN), 0, "{late}");
+        assert_eq!(world.play(1, HALF_EVEN), 1, "{late}");
+    }
+}
+
+#[test]
+fn new_pods_and_a_new_leader_pass_the_first_step_without_costs() {
+    type Change = fn(&mut World);
+    let changes: [Change; 2] = [World::change_leader, |world| world.rename_pods(1)];
+    for change in changes {
+        let mut world = waiting(SIX, HALF_EVEN);
+        change(&mut world);
+        world.limit_connections(1);
+        world.play(15, HALF_EVEN);
+        assert!(world.has_kubernetes_hints());
+    }
+}
+
+#[test]
+fn the_connections_of_earlier_hints_do_not_pass_for_slow_pods() {
+    let mut world = World::new(SIX);
+    world.idle = 0.0;
+    world.limit = Some(1.0);
+    world.demand = vec![0.9, 0.3, 0.3];
+    world.keep_connections(None, NEVER);
+    world.play(2, &[1.0, 0.3, 0.3]);
+    assert_eq!(world.spread(), 100);
+
+    // The traffic falls, and the connections stay as uneven as they were.
+    let demand = [0.7, 0.21, 0.21];
+    world.play(8, &demand);
+    assert!(is_in_test(&world));
+    for _ in 0..4 {
+        restart_clients(&mut world);
+        assert!(most_wanted(&mut world, 20, &demand) < 0.75);
+    }
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn a_slow_pod_that_the_hints_burden_gets_equal_hints_before_it_is_full() {
+    // The pods of zone c have a third more traffic than the others.
+    let mut world = starting("a a a a b b b b c c c");
+    world.play(20, &[0.3; 3]);
+    assert!(world.overload() > 0.1);
+    world.bias = vec![1.0; 11];
+    let burdened = world.pods.iter().enumerate();
+    let burdened = burdened.max_by(|(_, a), (_, b)| a.all_traffic().total_cmp(&b.all_traffic()));
+    let (slow, _) = burdened.unwrap();
+    world.bias[slow] = 1.6;
+    world.change_leader();
+
+    for percent in 40..=55 {
+        let demand = [f64::from(percent) / 100.0; 3];
+        assert!(most_wanted(&mut world, 3, &demand) < 1.0, "{percent}");
+    }
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Busy));
+    assert_eq!(world.play(60, &[0.55; 3]), 0);
+    assert_eq!(wait(&world), SpreadWait::NoRoom);
+}
+
+#[test]
+fn a_busy_leader_with_the_average_traffic_causes_no_spread() {
+    for cost in [1.45, 2.5] {
+        let mut world = starting(NINE);
+        world.play(20, &[0.3; 3]);
+        world.bias = vec![cost];
+        assert_eq!(world.play(60, &[1.0 / cost; 3]), 0, "{cost}");
+        assert!(world.has_kubernetes_hints());
+    }
+}
+
+#[test]
+fn noisy_pods_are_measured_for_longer_and_pass_the_first_step() {
+    for seed in 0..12 {
+        let mut world = noisy(seed);
+        assert_eq!(world.play(12, MOST_IN_A), 0, "{seed}");
+        assert!(matches!(wait(&world), SpreadWait::Samples(_)), "{seed}");
+        for _ in 12..75 {
+            world.play(1, MOST_IN_A);
+            let wait = world.tracker.spread().map(|it| it.wait);
+            assert_ne!(wait, Some(SpreadWait::NoEffect), "{seed}");
+        }
+        assert!(world.spread() < 100 && !is_in_test(&world), "{seed}");
+    }
+}
+
+#[test]
+fn noisy_pods_with_kept_connections_get_an_hour_before_those_are_blamed() {
+    let mut world = noisy(1);
+    world.demand = MOST_IN_A.to_vec();
+    world.keep_connections(None, NEVER);
+    world.play(50, MOST_IN_A);
+    assert!(matches!(wait(&world), SpreadWait::Noisy(_)));
+
+    let mut blames_connections = false;
+    for _ in 0..300 {
+        world.play(1, MOST_IN_A);
+        assert!(is_in_test(&world));
+        blames_connections |= wait(&world) == SpreadWait::NoEffect;
+    }
+    assert!(blames_connections);
+}
+
+#[test]
+fn noise_changes_the_weights_at_most_three_times_in_an_hour() {
+    for seed in 0..8 {
+        let mut world = noisy(seed);
+        world.play(150, MOST_IN_A);
+        let changes = world.play(120, MOST_IN_A);
+        assert!(changes <= 6, "{seed}: {changes}");
+        assert!(world.in_zone() > 0.4, "{seed}");
+    }
+}
+
+#[test]
+fn noise_does_not_delay_the_help_for_busy_pods() {
+    let mut world = noisy(1);
+    world.play(150, &[0.4; 3]);
+    world.play(2, &[1.5, 0.0, 0.0]);
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Busy));
+}
