@@ -52,6 +52,17 @@ fn all_traffic_must_leave_headroom_in_one_core_of_the_smallest_pod() {
 }
 
 #[test]
+fn the_rule_and_its_sentence_use_the_sum_even_if_one_pod_has_all_connections() {
+    for (first, expected, figure) in [(600, "PreferSameZone", "65%"), (780, OPEN, "83%")] {
+        let mut web = grpc(10);
+        web.pods[0].1 = first;
+        let advice = advice_for(web);
+        assert_eq!(outcome(&advice), expected);
+        assert!(advice["message"].to_string().contains(figure), "{advice}");
+    }
+}
+
+#[test]
 fn each_lasting_port_must_say_grpc() {
     for (other, expected) in [
         (json!({"name": "metrics", "port": 9090}), "PreferSameZone"),

@@ -85,7 +85,7 @@ fn the_report_and_the_script_name_all_that_a_name_overrules() {
     let script = folder.run("recommend -f a web -o kubectl");
     for (in_report, in_warning) in [
         ("Ingress", "may pick pods itself"),
-        ("may stay open", "may stay open"),
+        ("may be Kafka", "may be Kafka"),
         ("revert a change", "a controller owns it"),
     ] {
         assert!(report.contains(in_report), "{report}");

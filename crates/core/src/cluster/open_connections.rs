@@ -5,7 +5,7 @@
 //! 1. A port that is not TCP does not count.
 //! 2. istiod's port 15012 has gRPC, although its name and its `appProtocol` say HTTPS.
 //! 3. `appProtocol` shows a side job, a protocol with lasting connections, or HTTP/1.1: `grpc-web`, `kubernetes.io/h2c`, `http`.
-//! 4. The name shows one of these: `redis-metrics`, `tcp-postgresql`, `http-alt`.
+//! 4. The name shows one of these: `redis-metrics`, `tcp-postgresql`, `http-alt`. `kafka-connect` names no protocol.
 //! 5. The number is that of a lasting protocol. Numbers that other programs often use too, such as 9000, are not listed.
 //!
 //! One such port is enough for a Service, even beside an HTTP port, because all its ports share the hints.
@@ -17,9 +17,9 @@ const SIDE_JOBS: [&str; 12] = [
 ];
 
 #[rustfmt::skip]
-const PROTOCOLS: [&str; 31] = [
+const PROTOCOLS: [&str; 30] = [
     "grpc", "grpcs", "h2", "h2c", "http2", "xds", "ws", "wss", "websocket", "postgres", "postgresql", "pgbouncer", "mysql",
-    "mariadb", "mssql", "mongo", "mongodb", "redis", "valkey", "memcache", "memcached", "cassandra", "cql", "kafka", "amqp",
+    "mariadb", "mssql", "mongo", "mongodb", "redis", "valkey", "memcache", "memcached", "cassandra", "cql", "amqp",
     "amqps", "mqtt", "mqtts", "nats", "zookeeper", "etcd",
 ];
 
@@ -30,11 +30,14 @@ const GRPC: [&str; 2] = ["grpc", "grpcs"];
 /// The [`PROTOCOLS`] that carry gRPC.
 const HTTP_2: [&str; 3] = ["h2", "h2c", "http2"];
 
+/// Beside `kafka`, these words name another program than a broker, or another port of one.
+const NO_BROKER: [&str; 6] = ["http", "https", "connect", "bridge", "registry", "jmx"];
+
 const ISTIOD_WITH_TLS: i64 = 15012;
 
 const KAFKA_PORT: i64 = 9092;
 
-const NUMBERS: [i64; 21] = [
+const NUMBERS: [i64; 20] = [
     1433,  // SQL Server
     1521,  // Oracle
     1883,  // MQTT
@@ -50,7 +53,6 @@ const NUMBERS: [i64; 21] = [
     6432,  // PgBouncer
     8883,  // MQTT with TLS
     9042,  // Cassandra
-    9092,  // Kafka
     11211, // memcached
     15010, // istiod
     26257, // CockroachDB
@@ -78,14 +80,14 @@ impl Port<'_> {
             if has_word(text, &SIDE_JOBS) {
                 return false;
             }
-            if has_word(text, &PROTOCOLS) {
+            if has_word(text, &PROTOCOLS) || names_kafka(text) {
                 return true;
             }
             if has_word(text, &HTTP) {
                 return false;
             }
         }
-        NUMBERS.contains(&self.number)
+        NUMBERS.contains(&self.number) || self.number == KAFKA_PORT
     }
 
     /// Whether its name or its `appProtocol` says gRPC, and neither names another protocol.
@@ -97,7 +99,9 @@ impl Port<'_> {
 
     /// Whether it names Kafka, or has Kafka's number and names no other protocol.
     pub fn suggests_kafka(&self) -> bool {
-        self.says(&["kafka"]) || (self.number == KAFKA_PORT && !self.says(&PROTOCOLS))
+        names_kafka(self.name)
+            || names_kafka(self.app_protocol)
+            || (self.number == KAFKA_PORT && !self.says(&PROTOCOLS))
     }
 
     fn says(&self, words: &[&str]) -> bool {
@@ -116,6 +120,10 @@ impl Port<'_> {
             self.name.to_owned()
         }
     }
+}
+
+fn names_kafka(text: &str) -> bool {
+    has_word(text, &["kafka"]) && !has_word(text, &NO_BROKER)
 }
 
 fn has_word(text: &str, words: &[&str]) -> bool {

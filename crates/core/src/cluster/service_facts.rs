@@ -120,12 +120,14 @@ impl ServiceFacts {
         }
     }
 
-    /// The first port whose connections stay open, unless the owner has overruled that guess.
+    /// The first port whose connections stay open, unless the owner has overruled that guess. Kafka's
+    /// ports don't count, because its clients ignore hints however new their connections are.
     pub fn open_port(&self, slice: &SliceRecord) -> Option<String> {
         if self.follows_hints {
             return None;
         }
-        Some(self.all_open_ports(slice).into_iter().next()?.label)
+        let mut ports = self.all_open_ports(slice).into_iter();
+        Some(ports.find(|it| !it.is_kafka)?.label)
     }
 
     /// Whether each port whose connections stay open says gRPC.
@@ -133,9 +135,9 @@ impl ServiceFacts {
         self.all_open_ports(slice).iter().all(|it| it.is_grpc)
     }
 
-    /// Whether one of the ports whose connections stay open suggests Kafka.
+    /// Whether a port suggests Kafka, unless the owner has overruled that guess.
     pub fn has_kafka_port(&self, slice: &SliceRecord) -> bool {
-        self.all_open_ports(slice).iter().any(|it| it.is_kafka)
+        !self.follows_hints && self.all_open_ports(slice).iter().any(|it| it.is_kafka)
     }
 
     /// Those of the Service, and then the others of this slice, which has the pods' numbers.

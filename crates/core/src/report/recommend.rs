@@ -33,6 +33,7 @@ pub use self::verdict::{Action, Steps, WhyNoAction};
 use self::verdict::{ActionVerdict, Choice};
 pub use self::weights::Weighing;
 use self::weights::Weights;
+use super::advice::findings::KAFKA;
 use super::input::filter::Filter;
 use super::input::recommended::{Recommended, RecommendedActions};
 use super::input::survey::Survey;
@@ -91,7 +92,7 @@ pub struct ServiceAction {
     /// The guesses and the owner that its name has overruled, each in a few words.
     #[serde(skip)]
     pub overruled: Vec<Keyword>,
-    /// What could lead to a gain although it has no action, in a few words.
+    /// What could lead to a gain although no action does, in a few words.
     #[serde(skip)]
     pub remedy: Option<&'static str>,
     /// Whether only a guess or an owner keeps it from an action.
@@ -231,7 +232,14 @@ impl Choice {
             let overruled = self.verdict.overruled.join("; ");
             message = format!("{message} Caveat: {overruled}. Its name has overruled that.");
         }
+        let mut remedy = self.verdict.remedy;
         if let Some(bypass) = bypass {
+            let is_in_row = bypass.summary == self.verdict.reason
+                || self.verdict.action != Action::None
+                || self.verdict.why_no_action == Some(WhyNoAction::Done);
+            if bypass.kind == KAFKA && is_in_row {
+                remedy = Some("fetching from a replica in the same zone (client.rack)");
+            }
             if bypass.summary != self.verdict.reason {
                 let summary = &bypass.summary;
                 message = format!("{message} The totals count no gain, because {summary}.");
@@ -247,7 +255,7 @@ impl Choice {
             can_be_overruled: self.if_overruled.is_some() || is_of_owner,
             lacks_forecast: self.verdict.lacks_forecast,
             overruled: self.verdict.overruled.clone(),
-            remedy: self.verdict.remedy,
+            remedy,
             is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
             has_upper_estimate: self.upper_bytes(survey).is_some(),
             namespace: namespace.into(),

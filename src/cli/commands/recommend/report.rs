@@ -128,6 +128,10 @@ fn in_zone(service: &ServiceAction) -> String {
 
 /// The action, and why it adds no saving.
 fn action(service: &ServiceAction) -> Cell {
+    if let (Some(bypass), Some(remedy)) = (&service.bypass, service.remedy) {
+        let text = format!("{}; {bypass}; could help: {remedy}", service.action);
+        return Cell::styled(render::CYAN, text);
+    }
     let remark = if service.bypass.is_some() {
         "; may bypass hints"
     } else if service.lacks_forecast {

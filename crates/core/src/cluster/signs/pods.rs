@@ -44,7 +44,7 @@ const LABELS: [(&str, Option<&str>, PodSign); 3] = [
 
 /// Parts of the names of accelerators. Other extended resources don't count, because ordinary pods
 /// have some, such as `vpc.amazonaws.com/pod-eni`.
-const ACCELERATORS: [&str; 14] = [
+const ACCELERATORS: [&str; 15] = [
     "/gpu",
     "/vgpu",
     "nvidia.com/",
@@ -60,7 +60,11 @@ const ACCELERATORS: [&str; 14] = [
     "habana.ai/",
     "huawei.com/Ascend",
     "xilinx.com/",
+    "qualcomm.com/qaic",
 ];
+
+/// Parts of the names of network devices, which NVIDIA offers under the same domain as its GPUs.
+const NETWORK_DEVICES: [&str; 5] = ["hostdev", "rdma", "sriov", "roce_", "mlnx"];
 
 /// With these annotations, a pod asks the KAI scheduler for a part of a GPU, and names no resource.
 const SHARED_GPUS: [&str; 2] = ["gpu-fraction", "gpu-memory"];
@@ -116,7 +120,8 @@ fn has_accelerator(container: &Value) -> bool {
     let lists = ["limits", "requests"].map(|list| container["resources"][list].as_object());
     let mut resources = lists.into_iter().flatten().flatten();
     resources.any(|(name, amount)| {
-        is_amount(amount) && ACCELERATORS.iter().any(|part| name.contains(part))
+        let has_any = |parts: &[&str]| parts.iter().any(|part| name.contains(part));
+        is_amount(amount) && has_any(&ACCELERATORS) && !has_any(&NETWORK_DEVICES)
     })
 }
 
@@ -166,6 +171,10 @@ mod tests {
             ("amd.com/spx_nps1", json!("1"), true),
             ("google.com/tpu", json!("4"), true),
             ("aws.amazon.com/neuroncore", json!("1"), true),
+            ("qualcomm.com/qaic", json!("1"), true),
+            ("nvidia.com/GA102GL_A10", json!("1"), true),
+            ("nvidia.com/hostdev", json!("1"), false),
+            ("nvidia.com/rdma_shared_device_a", json!("1"), false),
             ("nvidia.com/gpu", json!("0"), false),
             ("nvidia.com/gpu", json!(0), false),
             ("vpc.amazonaws.com/pod-eni", json!("1"), false),

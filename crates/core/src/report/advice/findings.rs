@@ -12,6 +12,7 @@
 //! | `Twin` | a route, a load balancer or a `Local` policy sends to another Service on the same pods | none, but the totals of commands count no gain |
 //! | `Accelerator`, `ResourceClaim` | a device may limit the pods, so their CPU shows no headroom | no advice, or for a claim, the gain is listed last |
 //! | `MostlyWindows` | half of the capacity or more is on Windows nodes, which ignore hints | the same, whatever the bytes |
+//! | `Kafka` | a port suggests a broker, whose clients pick their pods themselves | the same |
 //! | `DataPlane` | nodes ignore all hints, or the data plane could not be read | the same |
 //! | `UnseenOptIn` | the data plane needs a `topology-mode` that the Service lacks | every step sets it, and its dollars are a separate total. A first opt-in that needs `Auto` is listed last |
 //! | `OpenConnections` | a port suggests gRPC, a database or a broker; `cluster/open_connections.rs` has the rules | the gain is listed last |
@@ -55,6 +56,7 @@ use super::suggestion::{Kind, Suggestion};
 use crate::cluster::annotations::{CALLERS, HEURISTIC, TOPOLOGY_MODE, TopologyMode};
 use crate::cluster::data_plane::IgnoringNodes;
 use crate::cluster::service::TrafficDistribution;
+use crate::cluster::service_facts::ServiceFacts;
 use crate::cluster::signs::PodSign;
 use crate::cluster::store::Bypass as Sign;
 use crate::decide::policy::OptInSource;
@@ -141,6 +143,7 @@ pub(super) const ISTIO_MESH: &str = "IstioMesh";
 pub(super) const KUMA_MESH: &str = "KumaMesh";
 pub(super) const ROUTE_BACKEND: &str = "RouteBackend";
 pub(super) const HEADLESS_TWIN: &str = "HeadlessTwin";
+pub(in crate::report) const KAFKA: &str = "Kafka";
 pub(super) const TWIN: &str = "Twin";
 pub(super) const ACCELERATOR: &str = "Accelerator";
 pub(super) const RESOURCE_CLAIM: &str = "ResourceClaim";
@@ -152,7 +155,6 @@ pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
 pub(in crate::report) const STAY_OPEN: &str =
     "connections may stay open, and hints can't move them";
-pub(in crate::report) const KAFKA_IGNORES_HINTS: &str = "A port suggests Kafka. Its clients pick their brokers themselves, so hints do not move their traffic.";
 pub(in crate::report) const INVALID_ANNOTATION: &str = "an annotation is invalid";
 
 pub(in crate::report) const NOT_SHOWN: &str = "the load may not follow hints";
@@ -229,6 +231,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, "ExternalPolicyLocal", "external traffic stays on its node", |it| bypass::if_sign(it, &Sign::ExternalLocal)),
     rule(Bypass, "InternalPolicyLocal", "internal traffic stays on its node", |it| bypass::if_sign(it, &Sign::InternalLocal)),
     rule(Bypass, METRICS_PORTS, "only metrics ports", |it| bypass::if_sign(it, &Sign::MetricsPorts)),
+    rule(Bypass, KAFKA, "may be Kafka, which ignores hints", bypass::kafka),
     rule(Bypass, HEADLESS_TWIN, "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
     rule(Caveat, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),
@@ -315,17 +318,21 @@ fn daemon_set(advice: &Advice<'_>) -> Option<String> {
     Some(sentence.into())
 }
 
+fn service_facts<'a>(advice: &'a Advice<'_>) -> Option<&'a ServiceFacts> {
+    let cached = &advice.run.snapshot.service()?.facts;
+    Some(advice.signs.facts.as_ref().unwrap_or(cached))
+}
+
 fn open_connections(advice: &Advice<'_>) -> Option<String> {
     if !advice.has_advice() {
         return None;
     }
-    let slices = &advice.run.before;
-    let cached = &advice.run.snapshot.service()?.facts;
-    let facts = advice.signs.facts.as_ref().unwrap_or(cached);
-    let port = slices.iter().find_map(|slice| facts.open_port(slice))?;
-    if slices.iter().any(|slice| facts.has_kafka_port(slice)) {
-        return Some(KAFKA_IGNORES_HINTS.into());
-    }
+    let facts = service_facts(advice)?;
+    let port = advice
+        .run
+        .before
+        .iter()
+        .find_map(|it| facts.open_port(it))?;
     Some(format!(
         "Port {port} suggests connections that stay open, as those of gRPC, databases and brokers do. Hints move no open \
          connections, so they can't relieve an overloaded pod. First let the server close connections after about a minute."

@@ -293,9 +293,10 @@ impl DoubtReport {
 
     /// Whether the owner of the Service can overrule it.
     pub(in crate::report) fn is_guess(&self) -> bool {
-        use findings::{HEADLESS_TWIN, METRICS_PORTS, RESOURCE_CLAIM, ROUTE_BACKEND, TWIN};
+        use findings::{HEADLESS_TWIN, KAFKA, METRICS_PORTS, RESOURCE_CLAIM, ROUTE_BACKEND, TWIN};
         [
             HEADLESS_TWIN,
+            KAFKA,
             METRICS_PORTS,
             RESOURCE_CLAIM,
             ROUTE_BACKEND,

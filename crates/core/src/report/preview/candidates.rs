@@ -167,7 +167,11 @@ impl NetPreview {
         let usable = |it: &Container| usable_cores(&demand, peaks, it);
         let has_headroom = |peaks, usable: &dyn Fn(&Container) -> f64| {
             let fullness = Fullness::of(&demand, peaks, usable);
-            has_headroom(&fullness, &pods) && (!is_grpc || fits_into_one_pod(&fullness, &pods))
+            // Open connections explain an uneven load, so only their sum counts.
+            if is_grpc {
+                return fits_into_one_pod(&fullness, &pods);
+            }
+            has_headroom(&fullness, &pods)
         };
         if !has_headroom(peaks, &usable) {
             if has_headroom(peaks, &|_| f64::INFINITY) {

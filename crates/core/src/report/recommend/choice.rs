@@ -37,9 +37,7 @@ use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::reason::ReasonName;
 use crate::planner::zone_set::ZoneSet;
-use crate::report::advice::findings::{
-    INVALID_ANNOTATION, KAFKA_IGNORES_HINTS, NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN,
-};
+use crate::report::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
 use crate::report::advice::output::DoubtReport;
 use crate::report::input::observer::Health;
 use crate::report::input::survey::{Depth, Observer, Survey};
@@ -585,9 +583,9 @@ impl Subject<'_> {
         let mut message = format!("{in_one_zone} So it has headroom wherever its clients are.");
         if stays_open(self.state) {
             message = format!(
-                "{message} Its gRPC connections stay open, but even all of them would take one pod \
-                 only to {}.",
-                self.in_one_pod(&load)
+                "Its gRPC connections stay open, but even all of them would take one pod only to \
+                 {}. So it has headroom wherever its clients are.",
+                share(Some(self.in_one_pod(&load)))
             );
         }
         // On a Service that is left out by default, the annotation tells a later file to keep the
@@ -672,10 +670,6 @@ impl Subject<'_> {
     }
 
     fn open_connections(&self) -> ActionVerdict {
-        let mut slices = self.state.slices.iter();
-        if slices.any(|it| self.state.facts.has_kafka_port(it)) {
-            return ActionVerdict::none("may be Kafka, which ignores hints", KAFKA_IGNORES_HINTS);
-        }
         let mut message = String::from(
             "A port suggests connections that stay open, as with gRPC or a database. Hints can't \
              move those away from a full pod, so first limit their age to about a minute, as in \
@@ -701,7 +695,9 @@ impl Subject<'_> {
             return None;
         }
         let state = match self.measure() {
-            Ok(load) => format!("It would be at {}", self.in_one_pod(&load)),
+            // Another rule is in the way.
+            Ok(load) if self.in_one_pod(&load) < NET_TARGET => return None,
+            Ok(load) => format!("It would be at {}", share(Some(self.in_one_pod(&load)))),
             Err(why) => {
                 let cause = why.cause(self.survey.platform.is_from_files);
                 format!("That is unknown, because {cause}")
@@ -715,8 +711,8 @@ impl Subject<'_> {
     }
 
     /// How full the smallest pod would be with all of the traffic.
-    fn in_one_pod(&self, load: &PeakLoad) -> String {
-        share(Some(load.mean * float(self.row.ready_endpoints)))
+    fn in_one_pod(&self, load: &PeakLoad) -> f64 {
+        load.mean * float(self.row.ready_endpoints)
     }
 
     /// The sentence that says how full `PreferSameZone` could make a pod.

@@ -6,7 +6,8 @@
 
 use super::verdict::{Action, ActionVerdict, Choice, WhyNoAction};
 use crate::cluster::store::ServiceState;
-use crate::report::advice::findings::STAY_OPEN;
+use crate::report::advice::findings::{KAFKA, STAY_OPEN};
+use crate::report::advice::output::DoubtReport;
 use crate::report::preview::outlook::stays_open;
 use crate::report::records::row::ServiceRow;
 use crate::words::Keyword;
@@ -33,7 +34,10 @@ impl Choice {
             // A remedy for the guess would not help, so the other obstacle counts.
             let why = overruled.verdict.why_no_action;
             let is_obstacle = !matches!(why, Some(WhyNoAction::NoData | WhyNoAction::Done));
-            if may_overrule || is_obstacle {
+            // Kafka's remedy needs no hints, only brokers in several zones.
+            let is_futile = self.row.doubts.iter().any(DoubtReport::is_futile);
+            let has_own_remedy = self.row.caveat(KAFKA).is_some() && !is_futile;
+            if may_overrule || is_obstacle && !has_own_remedy {
                 self.verdict = overruled.verdict;
             }
             return self;

@@ -16,7 +16,7 @@ use crate::report::input::survey::Survey;
 /// What stands for the traffic of a Service.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub enum Weighing {
-    /// The bytes from Prometheus.
+    /// The measured bytes.
     Bytes,
     /// The CPU of its pods.
     Cpu,

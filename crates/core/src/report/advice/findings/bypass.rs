@@ -75,6 +75,17 @@ pub(super) fn route_backend(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
+pub(super) fn kafka(advice: &Advice<'_>) -> Option<String> {
+    let facts = super::service_facts(advice)?;
+    if !advice.run.before.iter().any(|it| facts.has_kafka_port(it)) {
+        return None;
+    }
+    let sentence = "A port suggests Kafka. Its clients pick their brokers themselves, so hints do \
+                    not move their traffic. Consumers can fetch from a replica in their own zone: \
+                    set their client.rack, and the brokers' broker.rack and replica.selector.class.";
+    Some(sentence.into())
+}
+
 pub(super) fn headless_twin(advice: &Advice<'_>) -> Option<String> {
     let Some(Bypass::HeadlessTwin(twin)) = &advice.bypass else {
         return None;
