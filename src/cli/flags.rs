@@ -1,5 +1,6 @@
 //! The flags that several commands share, their values, and what the user has typed.
 
+pub(super) mod bytes;
 pub(super) mod connect;
 pub(super) mod controller;
 pub(super) mod decisions;

@@ -38,6 +38,7 @@ const RECOMMEND: &[Brief] = &[
     ("namespace", "Cover only this namespace"),
     ("selector", "Cover only Services with these labels"),
     ("prometheus-url", "Add the week's peak, bytes and dollars"),
+    ("bytes-from", "kubelets: add dollars without Prometheus"),
     FILE,
     CONTEXT,
     ("output", "table, json, kustomize or kubectl"),
@@ -51,6 +52,7 @@ const EXPLAIN: &[Brief] = &[
         "prometheus-url",
         "Add bytes and dollars from this Prometheus",
     ),
+    ("bytes-from", "kubelets: add them without Prometheus"),
     ("live", "Ask a running replica"),
     FILE,
     CONTEXT,
@@ -132,7 +134,7 @@ fn group(command: &str, flag: &str) -> Option<&'static str> {
         (
             _,
             "kubeconfig" | "context" | "cluster" | "user" | "server" | "token" | "as" | "as-group"
-            | "request-timeout" | "metrics-timeout",
+            | "request-timeout" | "metrics-timeout" | "bytes-from",
         ) => "Cluster",
         (_, "file" | "recursive") => "Files",
         (_, "zonewise-namespace" | "zonewise-selector")

@@ -241,13 +241,16 @@ pub(super) fn command(
 }
 
 /// Splits a command at the spaces outside quotes, because a line break inside would change the
-/// argument. The words keep their quotes.
+/// argument. The words keep their quotes. A flag or a redirection stays with its value.
 fn shell_words(command: &str) -> Vec<&str> {
     let mut words = Vec::new();
     let mut start = 0;
     for (end, _) in command.match_indices(' ') {
         let word = &command[start..end];
-        if shlex::split(word).is_some() {
+        let next = command[end + 1..].split(' ').next().unwrap_or_default();
+        let is_flag = |word: &str| word.starts_with('-') && word != "-";
+        let takes_next = is_flag(word) && !word.contains([' ', '=']) && !is_flag(next);
+        if shlex::split(word).is_some() && !takes_next && word != ">" {
             words.push(word);
             start = end + 1;
         }

@@ -6,10 +6,12 @@ mod bypass;
 mod first_step;
 mod grpc;
 mod installed;
+mod kubelets;
 mod named;
 mod one_step;
 mod random;
 mod readme;
+mod reasons;
 mod report;
 mod tools;
 

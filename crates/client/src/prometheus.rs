@@ -42,6 +42,7 @@ use tower::BoxError;
 use self::access::Access;
 use self::address::Address;
 pub(crate) use self::answer::Labels;
+pub(crate) use self::counters::NODE_INTERFACES;
 use self::problem::Problem;
 use self::query::Query;
 use crate::api::ApiError;

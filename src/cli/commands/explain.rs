@@ -13,7 +13,6 @@ mod services;
 mod show;
 mod timeline;
 
-use std::borrow::Cow;
 use std::io::{self, Write};
 use std::time::Duration;
 
@@ -22,6 +21,7 @@ use self::preview::Candidates;
 use self::rewrites::ClusterRewrites;
 use self::services::ServiceArgs;
 use crate::check::data_plane::Detection;
+use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::files::FileArgs;
@@ -95,11 +95,13 @@ pub(in crate::cli) struct ExplainArgs {
     metrics_timeout: Duration,
     /// Query a running replica through a port-forward. It answers with its own settings and selectors, so decision flags
     /// do not apply
-    #[arg(long, conflicts_with_all = ["files", "PrometheusArgs", "price_per_gb"])]
+    #[arg(long, conflicts_with_all = ["files", "PrometheusArgs", "bytes_from", "price_per_gb"])]
     live: bool,
     /// With --live, show only Services that needed a rescue or a spread in the last day
     #[arg(long, conflicts_with_all = ["problems", "gains"])]
     needed_help: bool,
+    #[command(flatten)]
+    bytes: BytesArgs,
     #[command(flatten)]
     replicas: ReplicaArgs,
     /// Exit with status 1 if a listed Service meets one of these conditions
@@ -289,7 +291,7 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     }
     let mut bytes = None;
     if shows_rows {
-        bytes = view.read_bytes(args.price.price_per_gb).await;
+        bytes = view.read_bytes(&args.bytes, args.price.price_per_gb).await;
     }
 
     // 3. Decide and print.
@@ -367,19 +369,7 @@ fn find_mistakes(args: &ExplainArgs, view: &View, filter: &Filter) -> Vec<invali
     if !args.fail_on.contains(&FailOn::Invalid) {
         return Vec::new();
     }
-    let objects = view.objects();
-    let services: Box<dyn Iterator<Item = _>> = match view.files() {
-        Some(input) => Box::new(input.services()),
-        None => Box::new(objects.services.iter().map(Cow::Borrowed)),
-    };
-    let namespaces = &objects.namespaces;
-    invalid::find(
-        services,
-        namespaces,
-        &view.surveyor.cluster,
-        filter,
-        &view.own_namespace,
-    )
+    view.mistakes(filter)
 }
 
 fn count_rewrites(

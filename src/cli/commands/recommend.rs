@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
 use crate::cli::flags::files::FileArgs;
 use crate::cli::flags::price::PriceArgs;
@@ -19,6 +20,7 @@ use crate::cli::flags::repeat::Invocation;
 use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::flags::selection::{self, SelectionArgs};
 use crate::cli::flags::values;
+use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
 use crate::cli::reading::view::{Request, View};
 use crate::cli::render;
@@ -34,8 +36,8 @@ use zonewise_core::words;
 ///
 /// Shows what to change, what that saves, and why the other Services stay as they are. A Service
 /// gets PreferSameZone with the safety net, Overlap, or nothing. At the measured load, the changes
-/// fill no pod, wherever the clients are. With --prometheus-url, that load is the week's peak, and
-/// the rows have dollars.
+/// fill no pod, wherever the clients are. With --prometheus-url, that load is the week's peak. With
+/// that flag or with --bytes-from kubelets, the rows have dollars.
 ///
 /// Overlap usually takes one step, because zonewise starts the Service with an even load. A
 /// Service without that safe start gets a fixed spread, which a later run removes.
@@ -49,6 +51,7 @@ use zonewise_core::words;
 #[command(after_help = "Examples:
   zonewise recommend
   zonewise recommend shop/web
+  zonewise recommend --bytes-from kubelets
   zonewise recommend --fail-on actions
   (set -C; zonewise recommend -o kubectl > recommended.sh)
   zonewise recommend -n shop -o kustomize > hints.tmp && mv hints.tmp shop-hints.yaml
@@ -73,6 +76,8 @@ pub(in crate::cli) struct RecommendArgs {
     #[arg(long, default_value = "1m", value_parser = values::duration, value_name = "DURATION")]
     #[arg(conflicts_with = "files")]
     metrics_timeout: Duration,
+    #[command(flatten)]
+    bytes: BytesArgs,
     #[command(flatten)]
     replicas: ReplicaArgs,
     /// Exit with status 1 if this condition holds
@@ -129,6 +134,7 @@ struct Answer {
     view: View,
     filter: Filter,
     input: Option<InputReport>,
+    bytes: Option<ByteStatus>,
     recommendation: Recommendation,
     invocation: Invocation,
 }
@@ -208,7 +214,7 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
         replicas: &args.replicas,
         prometheus: &args.prometheus,
         decisions: None,
-        retention: Retention::Rows,
+        retention: Retention::Records,
         shows_slices: false,
     };
     let mut view = View::read(&request).await?;
@@ -248,7 +254,7 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
     {
         return Err(Failure::usage(risk));
     }
-    view.read_bytes(args.price.price_per_gb).await;
+    let bytes = view.read_bytes(&args.bytes, args.price.price_per_gb).await;
     view.surveyor.measure(&filter);
 
     // 3. Choose the actions.
@@ -261,6 +267,7 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
         view,
         filter,
         input,
+        bytes,
         recommendation,
         invocation,
     })
@@ -287,12 +294,16 @@ fn risk_of_applying(input: Option<&InputReport>, peaks: &Peaks) -> Option<String
 fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Result<()> {
     let recommendation = &answer.recommendation;
     match args.output {
-        RecommendOutput::Json => render::json(&Document {
-            schema_version: SCHEMA_VERSION,
-            recommendation,
-            caveats: &caveats::all(answer),
-            input: answer.input.as_ref(),
-        }),
+        RecommendOutput::Json => {
+            let mut caveats = caveats::all(answer);
+            caveats.extend(answer.bytes.iter().flat_map(ByteStatus::caveats));
+            render::json(&Document {
+                schema_version: SCHEMA_VERSION,
+                recommendation,
+                caveats: &caveats,
+                input: answer.input.as_ref(),
+            })
+        }
         RecommendOutput::Kubectl => kubectl::print(out, answer, args.cluster.kubeconfig()),
         RecommendOutput::Kustomize => kustomize::print(out, answer),
         RecommendOutput::Table => {
@@ -303,6 +314,7 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
             }
             report::print_caveats(out, &caveats::deciding(answer))?;
             report::print_totals(out, recommendation)?;
+            render::wrapped(out, render::DIM, caveats::of_dollars(answer))?;
             answer.print_next_step(out)
         }
     }

@@ -1,4 +1,4 @@
-//! Finds the mistakes in annotations, for `--fail-on invalid`. It needs no Nodes and no slices.
+//! Finds the mistakes in annotations, for `--fail-on invalid` and `recommend`. It needs no Nodes and no slices.
 
 use std::borrow::Cow;
 use std::collections::HashSet;

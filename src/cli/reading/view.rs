@@ -8,6 +8,7 @@ mod listing;
 pub(in crate::cli) mod refusals;
 mod routes;
 
+use std::borrow::Cow;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -16,10 +17,13 @@ use self::input::InputReport;
 use self::listing::Listing;
 use self::refusals::Refusals;
 use super::installed::Discovery;
+use super::invalid;
 use crate::check::data_plane::Detection;
+use crate::cli::flags::bytes::{ByteSource, BytesArgs};
 use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::files::FileArgs;
+use crate::cli::flags::given::is_given;
 use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
 use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::flags::selection::SelectionArgs;
@@ -28,6 +32,7 @@ use crate::survey::Surveyor;
 use crate::survey::metrics::{Purpose, reads_all_limits};
 use crate::warning::warn;
 use zonewise_client::api::Progress;
+use zonewise_client::kubelets::Kubelets;
 use zonewise_client::prometheus::peaks::{self, Peaks};
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
@@ -80,6 +85,7 @@ pub(in crate::cli) struct ListedCluster {
     connection: ApiConnection,
     pub refusals: Refusals,
     objects: Objects,
+    nodes: Vec<String>,
     proxied: ProxiedServices,
 }
 
@@ -205,6 +211,7 @@ impl View {
                 connection,
                 refusals: listing.refusals,
                 objects: listing.objects,
+                nodes: listing.nodes,
                 proxied,
             })),
         })
@@ -217,11 +224,28 @@ impl View {
         }
     }
 
-    pub(in crate::cli) fn objects(&self) -> &Objects {
+    fn objects(&self) -> &Objects {
         match &self.origin {
             Origin::Cluster(listed) => &listed.objects,
             Origin::Files(input) => &input.objects,
         }
+    }
+
+    /// The mistakes in the annotations of the selected objects. It needs more than
+    /// [`Retention::Rows`].
+    pub(in crate::cli) fn mistakes(&self, filter: &Filter) -> Vec<invalid::Mistake> {
+        let objects = self.objects();
+        let services: Box<dyn Iterator<Item = _>> = match self.files() {
+            Some(input) => Box::new(input.services()),
+            None => Box::new(objects.services.iter().map(Cow::Borrowed)),
+        };
+        invalid::find(
+            services,
+            &objects.namespaces,
+            &self.surveyor.cluster,
+            filter,
+            &self.own_namespace,
+        )
     }
 
     /// Files have none.
@@ -318,12 +342,24 @@ impl View {
         self.surveyor.recommended = Some(actions);
     }
 
-    /// The status is `None` without Prometheus.
-    pub(in crate::cli) async fn read_bytes(&mut self, price: Option<Price>) -> Option<ByteStatus> {
+    /// The status is `None` without a source.
+    pub(in crate::cli) async fn read_bytes(
+        &mut self,
+        args: &BytesArgs,
+        price: Option<Price>,
+    ) -> Option<ByteStatus> {
+        let kubelets = match (&self.origin, args.bytes_from) {
+            (Origin::Cluster(listed), Some(ByteSource::Kubelets)) => Some(Kubelets {
+                client: &listed.connection.client,
+                nodes: &listed.nodes,
+                has_request_timeout: is_given("request_timeout"),
+            }),
+            _ => None,
+        };
         let Surveyor {
             cluster, settings, ..
         } = &self.surveyor;
-        let status = bytes::read(&self.sources, cluster, settings, price).await?;
+        let status = bytes::read(kubelets, &self.sources, cluster, settings, price).await?;
         self.surveyor.traffic.clone_from(&status.table);
         Some(status)
     }

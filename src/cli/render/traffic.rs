@@ -30,7 +30,7 @@ pub(in crate::cli) fn without_bytes(
     }
     let names = words::short_list(&Vec::from_iter(names));
     let text = format!(
-        "No bytes for {names}: Prometheus has no series, or the pods are new, not ready or on the host network."
+        "No bytes for {names}: the pods have no counters, or are new, not ready or on the host network."
     );
     wrapped(out, YELLOW, &text)
 }

@@ -177,7 +177,7 @@ async fn the_safe_start_is_assumed_only_before_the_installation() {
         let annotations = &report["services"][0]["change"]["annotations"];
         assert_eq!(annotations[SPREAD].is_string(), has_spread, "{report}");
         let caveats = report["caveats"].to_string();
-        assert_eq!(caveats.contains("0.1.9"), names_version, "{report}");
+        assert_eq!(caveats.contains("0.1.10"), names_version, "{report}");
     }
 }
 
@@ -186,9 +186,9 @@ async fn both_headings_name_the_version_that_an_assumed_safe_start_needs() {
     for format in ["kubectl", "kustomize"] {
         let server = || serving(&[loaded("shop/web")]);
         let missing = ask(server().with_list(DEPLOYMENTS, &[]), format).await;
-        assert!(missing.contains("0.1.9"), "{missing}");
+        assert!(missing.contains("0.1.10"), "{missing}");
         let older = ask(installed_with(server(), &[], 1), format).await;
-        assert!(!older.contains("0.1.9"), "{older}");
+        assert!(!older.contains("0.1.10"), "{older}");
     }
 }
 

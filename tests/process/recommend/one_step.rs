@@ -119,7 +119,10 @@ fn a_service_with_its_own_weights_or_callers_keeps_the_starting_spread() {
         let report = recommend(&cluster(&[], &workloads), "web");
         let annotations = &report["services"][0]["change"]["annotations"];
         assert_eq!(annotations[SPREAD], "66%", "{report}");
-        assert!(!report["caveats"].to_string().contains("0.1.9"), "{report}");
+        assert!(
+            !report["caveats"].to_string().contains("0.1.10"),
+            "{report}"
+        );
     }
 }
 

@@ -50,13 +50,13 @@ struct ServingPod {
 }
 
 /// An entry of [`ByPod`].
-struct Entry<'a, T> {
-    namespace: &'a str,
-    pod: &'a str,
-    value: T,
+pub(super) struct Entry<'a, T> {
+    pub namespace: &'a str,
+    pub pod: &'a str,
+    pub value: T,
 }
 
-fn each<T: Copy>(values: &ByPod<T>) -> impl Iterator<Item = Entry<'_, T>> {
+pub(super) fn each<T: Copy>(values: &ByPod<T>) -> impl Iterator<Item = Entry<'_, T>> {
     values.iter().flat_map(|(namespace, pods)| {
         let pods = pods.iter();
         pods.map(move |(pod, &value)| Entry {

@@ -11,6 +11,7 @@
 //! | a series is scraped twice | it counts once |
 //! | several interfaces | those named like `eth0`, `net1` or `ens5` add up; tunnels and bridges don't |
 //! | a workload or the data is younger than the window | the average covers the last 12h, 6h, 2h or 30m, whichever fits, or else the running pods' lives |
+//! | one direction stays at zero on a node | the other stands for both; see `zero_counters.rs` |
 //! | a pod is on the host network, or lacks series | it has no bytes; nothing is extrapolated |
 //! | Prometheus drops the node's own interfaces, by which zonewise recognizes a pod on the host network | zonewise looks for an endpoint with its node's address, or at `kube_pod_info`. Without either, the node's bytes count for the pod, and costs can be too high |
 
@@ -19,13 +20,15 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::average::{ByPod, Workloads};
-use super::counters::{self, IN, NODE_SERIES, POD_SERIES, RECEIVED, WAY};
+use super::average::{ByPod, Workloads, each};
+use super::counters::{self, IN, POD_SERIES, RECEIVED, WAY};
 use super::problem::Problem;
 use super::query::{Matchers, Query, range};
 use super::{Labels, Prometheus};
 use crate::samples::source::{Cause, SourceError};
+use crate::zero_counters::ZeroCounters;
 use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
+use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::report::ServingPods;
 use zonewise_core::words::short_list;
@@ -59,7 +62,7 @@ pub(super) async fn read(
         .await?;
     if recent.is_empty() {
         // The counters exist, so perhaps all of them belong to pods on the host network.
-        let query = format!("topk(1,{RECEIVED}{NODE_SERIES})");
+        let query = format!("topk(1,{})", counters::node_series());
         return Err(reader.why_empty(&query, Some(time)).await);
     }
     let ages = reader
@@ -70,7 +73,8 @@ pub(super) async fn read(
             |age, _, seconds| *age = seconds,
         )
         .await?;
-    let mut workloads = Workloads::new(&recent, &ages, &ServingPods::of(cluster));
+    let serving = ServingPods::of(cluster);
+    let mut workloads = Workloads::new(&recent, &ages, &serving);
 
     // The longest window comes first. Each later query leaves out the pods that ran at the start of the one before.
     let mut averages = Vec::new();
@@ -84,7 +88,26 @@ pub(super) async fn read(
     for (window, rates) in &averages {
         workloads.add(*window, rates);
     }
-    Ok((workloads.into_flows(), warnings))
+    let mut flows = workloads.into_flows();
+    warnings.extend(mend_zero_counters(&mut flows, &recent, &serving));
+    Ok((flows, warnings))
+}
+
+/// Judges by the `recent` rates, because the averages include bytes of pods on other nodes.
+fn mend_zero_counters(
+    flows: &mut PodFlows,
+    recent: &ByPod<Flow>,
+    serving: &ServingPods,
+) -> Option<SourceError> {
+    let pods = each(recent).filter(|it| !serving.is_on_host(it.namespace, PodId::of(it.pod)));
+    let pods = pods.map(|it| (serving.node_of(it.namespace, PodId::of(it.pod)), it.value));
+    let zeros = ZeroCounters::find(pods);
+    for (namespace, pods) in &mut flows.serving {
+        for (pod, flow) in pods {
+            *flow = zeros.mend(serving.node_of(namespace, *pod), *flow);
+        }
+    }
+    zeros.warning()
 }
 
 struct Reader<'a> {

@@ -13,11 +13,15 @@ const SENT: &str = "container_network_transmit_bytes_total";
 pub(super) const POD_SERIES: &str =
     r#"{pod!="",interface=~"|(eth|net|em|en[ops])[0-9][0-9a-z]*",$matchers}"#;
 
-/// A pod that has one of these interfaces is on the host network, so its counters are the node's.
-pub(super) const NODE_SERIES: &str = concat!(
-    r#"{pod!="",interface=~"br[0-9]+|(eni|bond|br-|cbr|cni|veth|kube-|nodelocaldns|"#,
-    r#"cali|cilium|lxc|flannel|azv|azure|gke|vxlan|genev|ovs|ovn|antrea|weave).*",$matchers}"#
-);
+/// A pod with an interface whose name starts like one of these is on the host network, so its
+/// counters are the node's.
+pub(crate) const NODE_INTERFACES: &str = "eni|bond|br-|cbr|cni|veth|kube-|nodelocaldns|\
+    cali|cilium|lxc|flannel|azv|azure|gke|vxlan|genev|ovs|ovn|antrea|weave";
+
+/// The receive counters of such interfaces.
+pub(super) fn node_series() -> String {
+    format!(r#"{RECEIVED}{{pod!="",interface=~"br[0-9]+|({NODE_INTERFACES}).*",$matchers}}"#)
+}
 
 /// The shorter windows for workloads that are younger than the whole one, in minutes.
 const SHORTER_WINDOWS: [u64; 8] = [14 * 1440, 7 * 1440, 3 * 1440, 1440, 720, 360, 120, 30];
@@ -93,10 +97,11 @@ fn both_directions(of_interfaces: impl Fn(&str) -> String) -> String {
     sums.join(" or ")
 }
 
-/// Leaves out the pods on the host network. Many stores drop the interfaces of [`NODE_SERIES`], so this also asks
+/// Leaves out the pods on the host network. Many stores drop the interfaces of [`node_series`], so this also asks
 /// kube-state-metrics.
 fn without_host_network(pods: &str) -> String {
     const ON_HOST: &str = r#"kube_pod_info{host_network="true",$matchers}"#;
     let unless = "unless on(namespace,pod)";
-    format!("({pods}) {unless} {RECEIVED}{NODE_SERIES} {unless} {ON_HOST}")
+    let node_series = node_series();
+    format!("({pods}) {unless} {node_series} {unless} {ON_HOST}")
 }

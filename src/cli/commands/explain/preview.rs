@@ -91,8 +91,8 @@ impl ExplainArgs {
         warnings.extend(without_effect(preview));
         warnings.extend(history::warnings(preview));
         if matches!(self.output, ExplainOutput::Patch) && !preview.candidates.is_empty() {
-            let text = "with names or --gains, the patch sets Overlap; to set PreferSameZone, \
-                        select the Services with -A, -n or -l alone";
+            let text = "this patch sets Overlap; to set PreferSameZone, select the Services with \
+                        -A, -n or -l alone";
             warnings.push(text.to_owned());
         }
         let has_risk = preview

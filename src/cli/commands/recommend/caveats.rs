@@ -19,7 +19,18 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
     if view.installed.is_some() || !view.surveyor.cluster.options().safe_start {
         return None;
     }
-    Some("These changes need zonewise 0.1.9 or newer, with the chart's defaults.")
+    Some("These changes need zonewise 0.1.10 or newer, with the chart's defaults.")
+}
+
+/// The line below the totals: how to get dollars, or what those from the kubelets assume.
+pub(super) fn of_dollars(answer: &Answer) -> &'static str {
+    match &answer.bytes {
+        Some(bytes) if bytes.has_bytes() => bytes.period().unwrap_or_default(),
+        _ if answer.view.files().is_some() => {
+            "For dollars, add --prometheus-url, or on a cluster --bytes-from kubelets."
+        }
+        _ => "For dollars, use --bytes-from kubelets or --prometheus-url.",
+    }
 }
 
 /// Prints what a saved script or file must say about the installation, as comments.
@@ -73,7 +84,7 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
     } = answer;
     let names = |is_affected| names(recommendation, is_affected);
 
-    let mut caveats = Vec::new();
+    let mut caveats = of_annotations(answer);
     if let Some(names) = names(|it| it.why_no_action == Some(WhyNoAction::UnsafeSettings)) {
         caveats.push(format!(
             "Set a spread before zonewise runs, or its first hints could fill a pod of {names}. \
@@ -131,6 +142,17 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
         caveats.push(format!(
             "The totals leave out large Services that are headless or can't use hints: {names}."
         ));
+    }
+    caveats
+}
+
+/// A misspelt annotation has no effect, so an action can go against what its author wants.
+fn of_annotations(answer: &Answer) -> Vec<String> {
+    let mistakes = answer.view.mistakes(&answer.filter);
+    let listed = mistakes.iter().take(words::MAX_LISTED);
+    let mut caveats = Vec::from_iter(listed.map(|it| format!("{}: {}.", it.object, it.problem)));
+    if mistakes.len() > caveats.len() {
+        caveats.push("More annotations are wrong. explain --fail-on invalid finds them.".into());
     }
     caveats
 }

@@ -1,4 +1,5 @@
-//! Reads bytes from Prometheus. If that fails, the command says why and works without them.
+//! Reads bytes from Prometheus or the kubelets. If that fails, the command says why and works
+//! without them.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Write};
@@ -10,6 +11,7 @@ use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
 use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
 use crate::cli::render;
 use crate::cli::support::{Failure, warn};
+use zonewise_client::kubelets::Kubelets;
 use zonewise_client::pricing::{self, price_for};
 use zonewise_client::prometheus::traffic::Reading;
 use zonewise_client::samples::source::{Cause, SourceError};
@@ -73,6 +75,8 @@ pub(in crate::cli) struct ByteStatus {
     upper_totals: Option<TrafficTotals>,
     #[serde(skip)]
     baseline: Baseline,
+    #[serde(skip)]
+    is_from_kubelets: bool,
     /// A replica sends none.
     #[serde(skip)]
     pub table: Option<Arc<TrafficTable>>,
@@ -169,7 +173,22 @@ impl ByteStatus {
             let names: Vec<_> = self.upper_monthly_cost.keys().collect();
             render::upper_estimate(out, &format!("{} now", words::dollars(upper)), &names)?;
         }
-        render::traffic_method(out, traffic, self.price_source.as_deref())
+        render::traffic_method(out, traffic, self.price_source.as_deref())?;
+        render::wrapped(out, render::DIM, self.period().unwrap_or_default())
+    }
+
+    /// Says which time the bytes cover, unless that is the window of Prometheus.
+    pub(in crate::cli) fn period(&self) -> Option<&'static str> {
+        self.is_from_kubelets.then_some(
+            "Each pod counts over its own life, so at the peak, autoscaled pods overstate a month.",
+        )
+    }
+
+    /// Why the bytes may be wrong, as sentences.
+    pub(in crate::cli) fn caveats(&self) -> impl Iterator<Item = String> {
+        let warnings = self.warnings.iter();
+        let warnings = warnings.map(|it| format!("The bytes may be wrong: {it}."));
+        warnings.chain(self.period().map(str::to_owned))
     }
 
     /// Whether some Service has bytes.
@@ -178,38 +197,43 @@ impl ByteStatus {
     }
 }
 
-/// The status is `None` without Prometheus.
+/// The status is `None` without a source. The `kubelets` take the place of Prometheus.
 pub(super) async fn read(
+    kubelets: Option<Kubelets<'_>>,
     sources: &Result<Option<Sources>, SourceError>,
     cluster: &Cluster,
     settings: &Settings,
     price: Option<Price>,
 ) -> Option<ByteStatus> {
-    let failing = |problem: SourceError, warnings| {
-        warn(&format!("no bytes are measured: {problem}"));
-        Some(ByteStatus {
-            state: TrafficState::Failing,
-            problem: Some(problem),
-            warnings,
-            ..ByteStatus::default()
-        })
-    };
-    let source = match sources {
-        Ok(Some(sources)) => &sources.traffic,
-        Ok(None) => return None,
-        Err(problem) => return failing(problem.clone(), Vec::new()),
-    };
-    let Reading { rates, warnings } = match source.read_bytes(cluster).await {
-        Ok(reading) => reading,
-        Err(problem) => return failing(problem, Vec::new()),
+    let (price, price_source) = price_for(price, cluster);
+    let (table, warnings) = match (&kubelets, sources) {
+        (Some(kubelets), _) => match kubelets.read(cluster).await {
+            Ok((flows, warnings)) => (Ok(TrafficTable::of_pods(cluster, &flows, price)), warnings),
+            Err(problem) => (Err(problem), Vec::new()),
+        },
+        (None, Ok(Some(Sources { traffic, .. }))) => match traffic.read_bytes(cluster).await {
+            Ok(Reading { rates, warnings }) => {
+                (pricing::table(traffic, cluster, &rates, price), warnings)
+            }
+            Err(problem) => (Err(problem), Vec::new()),
+        },
+        (None, Ok(None)) => return None,
+        (None, Err(problem)) => (Err(problem.clone()), Vec::new()),
     };
     for warning in &warnings {
         warn(&format!("the bytes may be wrong: {warning}"));
     }
-    let (price, price_source) = price_for(price, cluster);
-    let table = match pricing::table(source, cluster, &rates, price) {
+    let table = match table {
         Ok(table) => Arc::new(table),
-        Err(problem) => return failing(problem, warnings),
+        Err(problem) => {
+            warn(&format!("no bytes are measured: {problem}"));
+            return Some(ByteStatus {
+                state: TrafficState::Failing,
+                problem: Some(problem),
+                warnings,
+                ..ByteStatus::default()
+            });
+        }
     };
     let problem = warnings.first().cloned();
     let state = match problem {
@@ -228,6 +252,7 @@ pub(super) async fn read(
         warnings,
         price_source: Some(price_source),
         baseline: Baseline::Shares(shares),
+        is_from_kubelets: kubelets.is_some(),
         table: Some(table),
         ..ByteStatus::default()
     })

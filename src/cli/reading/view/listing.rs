@@ -32,6 +32,7 @@ pub(super) struct Listing {
     /// [`Retention::Rows`], also the metadata of Services with topology annotations.
     pub objects: Objects,
     pub steady: Vec<SteadySlice>,
+    pub nodes: Vec<String>,
     pub kubelets: BTreeSet<Version>,
     pub refusals: Refusals,
 }
@@ -129,6 +130,7 @@ impl Listing {
     }
 
     fn keep_node(&mut self, node: &MetadataOnly) {
+        self.nodes.push(node.full_name());
         let zone = node.metadata().and_then(|it| it.label(ZONE_LABEL));
         let node = json!({"metadata": {"name": node.full_name(), "labels": {ZONE_LABEL: zone}}});
         if is_read_by_lists(Resource::Nodes, &node) {

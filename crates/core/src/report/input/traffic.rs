@@ -17,7 +17,7 @@
 //! - If pods are behind several Services, each row shows all their bytes, and the Services share the cost evenly.
 //! - A Service that is headless, or otherwise not eligible, has bytes but no cost.
 //!
-//! `prometheus/cadvisor.rs` in `zonewise-client` says which bytes count for a pod.
+//! `prometheus/cadvisor.rs` and `kubelets.rs` in `zonewise-client` say which bytes count for a pod.
 
 mod price;
 mod served;

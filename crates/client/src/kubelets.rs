@@ -1,0 +1,145 @@
+//! Each pod's bytes a second, from the kubelets' summaries, through the API server.
+//!
+//! | file | rule |
+//! |---|---|
+//! | `summary` | which counters of a summary count, and over which time |
+//! | `peers` | what counts for a pod that is young, or has no counters |
+
+mod peers;
+mod summary;
+
+use std::time::Duration;
+
+use futures::{AsyncReadExt as _, StreamExt as _, stream};
+use kube::Client;
+
+use self::summary::{PodRate, Summary};
+use crate::api::{ApiError, Progress, call_within, request_timeout_or};
+use crate::samples::source::{Cause, SourceError};
+use crate::zero_counters::ZeroCounters;
+use zonewise_core::cluster::byte_rates::PodFlows;
+use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_core::cluster::store::Cluster;
+use zonewise_core::report::ServingPods;
+use zonewise_core::words::short_list;
+
+/// A summary takes about 0.3 s, so 1,000 nodes take about ten seconds.
+const AT_ONCE: usize = 32;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A summary has about 4 KB for each pod.
+const MAX_SUMMARY_BYTES: u64 = 16 << 20;
+
+pub struct Kubelets<'a> {
+    pub client: &'a Client,
+    pub nodes: &'a [String],
+    /// Whether the user has set `--request-timeout`. Its default is too long for a dead node.
+    pub has_request_timeout: bool,
+}
+
+impl Kubelets<'_> {
+    /// The bytes of all pods, and warnings.
+    pub async fn read(
+        &self,
+        cluster: &Cluster,
+    ) -> Result<(PodFlows, Vec<SourceError>), SourceError> {
+        let serving = ServingPods::of(cluster);
+        let (mut pods, silent) = self.ask_all(&serving).await?;
+        let zeros = ZeroCounters::find(pods.iter().map(|it| (Some(it.node), it.flow)));
+        for pod in &mut pods {
+            pod.flow = zeros.mend(Some(pod.node), pod.flow);
+        }
+
+        let (mut flows, young) = peers::flows(cluster, &serving, pods);
+        if flows.serving.is_empty() {
+            let message = "the kubelets have no counters for any ready pod of a Service";
+            return Err(SourceError::new(Cause::Failed, message, "use Prometheus"));
+        }
+        // Nothing shows the other pods of a silent node, so it gets those of the average node.
+        #[expect(clippy::cast_precision_loss, reason = "it counts nodes")]
+        let scale = self.nodes.len() as f64 / (self.nodes.len() - silent.len()) as f64;
+        flows.rest = flows.rest * scale;
+        flows.rest_readers = flows.rest_readers * scale;
+
+        let mut warnings = Vec::from_iter(zeros.warning());
+        if let Some((_, error)) = silent.first() {
+            let nodes: Vec<_> = silent.iter().map(|(node, _)| node).collect();
+            let message = format!(
+                "the pods on {} count like their peers, because the kubelet gave no summary: {error}",
+                short_list(&nodes)
+            );
+            warnings.push(SourceError::new(Cause::Partial, message, remedy(error)));
+        }
+        warnings.extend(young);
+        Ok((flows, warnings))
+    }
+
+    /// The pods of the nodes that answer, and the other nodes by name. It fails if none answers.
+    async fn ask_all(
+        &self,
+        serving: &ServingPods,
+    ) -> Result<(Vec<PodRate>, Vec<(&str, ApiError)>), SourceError> {
+        // The nodes of a zone often have similar names, and may fail together. This mixes them.
+        let mut nodes = Vec::from_iter(self.nodes);
+        nodes.sort_by_cached_key(|node| NameHash::of(node));
+        let asked = stream::iter(nodes).map(async |node| (node, self.ask(node).await));
+        let mut answers = asked.buffer_unordered(AT_ONCE);
+
+        let mut progress = Progress::start();
+        let mut pods = Vec::new();
+        let mut silent = Vec::new();
+        let mut answered = 0;
+        // If all of the first kubelets fail, the others would only repeat a refusal or a timeout.
+        while answered > 0 || silent.len() < 2 * AT_ONCE {
+            let message = format!("reading the kubelets: {answered} of {}", self.nodes.len());
+            match progress.during(answers.next(), &message).await {
+                Some((node, Ok(summary))) => {
+                    answered += 1;
+                    pods.extend(summary.rates(NameHash::of(node), serving));
+                }
+                Some((node, Err(error))) => silent.push((node.as_str(), error)),
+                None => break,
+            }
+        }
+        silent.sort_by_key(|(node, _)| *node);
+        match silent.first() {
+            Some((node, error)) if answered == 0 => {
+                let cause = if error.is_refusal() {
+                    Cause::Forbidden
+                } else {
+                    Cause::Failed
+                };
+                let message = format!("no kubelet gave its summary, such as {node}: {error}");
+                Err(SourceError::new(cause, message, remedy(error)))
+            }
+            _ => Ok((pods, silent)),
+        }
+    }
+
+    async fn ask(&self, node: &str) -> Result<Summary, ApiError> {
+        let request = hyper::Request::get(format!("/api/v1/nodes/{node}/proxy/stats/summary"));
+        let read = async {
+            let request = request.body(Vec::new()).map_err(kube::Error::HttpError)?;
+            let answer = self.client.request_stream(request).await?;
+            let mut body = Vec::new();
+            let mut answer = std::pin::pin!(answer.take(MAX_SUMMARY_BYTES));
+            let received = answer.read_to_end(&mut body).await;
+            received.map_err(kube::Error::ReadEvents)?;
+            serde_json::from_slice(&body).map_err(kube::Error::SerdeError)
+        };
+        let mut limit = TIMEOUT;
+        if self.has_request_timeout {
+            limit = request_timeout_or(TIMEOUT);
+        }
+        call_within(limit, read).await
+    }
+}
+
+fn remedy(error: &ApiError) -> &'static str {
+    if error.is_refusal() {
+        return "--bytes-from kubelets needs permission to get nodes/proxy; if the cluster forbids \
+                that, use --prometheus-url instead";
+    }
+    "check that the API server can reach the kubelet, or pass a longer --request-timeout"
+}

@@ -1,0 +1,280 @@
+//! Dollars from the kubelets' summaries, and from counters that stay at zero.
+
+use std::process::Output;
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::installed::serving_objects;
+use super::*;
+use crate::api_server::Fault;
+use crate::api_server::fixed::FixedServer;
+use crate::cluster::ZONES;
+use crate::prometheus_server::{Prometheus, cadvisor};
+
+const MB: f64 = 1e6;
+const HOUR: f64 = 3600.0;
+const FLAG: &str = "--bytes-from kubelets";
+
+fn ago(seconds: f64) -> String {
+    let now: Timestamp = "2026-01-10T00:00:00Z".parse().unwrap();
+    (now - SignedDuration::from_secs_f64(seconds)).to_string()
+}
+
+fn interface(name: &str, received: f64, sent: f64) -> Value {
+    let whole = |bytes: f64| format!("{bytes:.0}").parse::<u64>().unwrap();
+    json!({"name": name, "rxBytes": whole(received), "txBytes": whole(sent)})
+}
+
+/// A pod that has received and sent so many bytes in each second of its life.
+fn pod(name: &str, seconds: f64, received: f64, sent: f64) -> Value {
+    let eth0 = interface("eth0", received * seconds, sent * seconds);
+    json!({
+        "podRef": {"namespace": "shop", "name": name},
+        "startTime": ago(seconds),
+        "network": eth0.clone().merged(&json!({"time": ago(0.0), "interfaces": [eth0]})),
+    })
+}
+
+/// Each of three nodes has two pods of `web`, which receive and send 1 MB/s.
+fn summaries() -> [Value; 3] {
+    [0, 2, 4].map(|first| {
+        let pods = [first, first + 1].map(|it| pod(&format!("web-p{it}"), HOUR, MB, MB));
+        json!({"node": {"startTime": ago(100.0 * HOUR)}, "pods": pods})
+    })
+}
+
+fn path(zone: &str) -> String {
+    format!("/api/v1/nodes/node-{zone}/proxy/stats/summary")
+}
+
+fn web() -> Vec<Value> {
+    let mut objects = quiet("shop/web").objects();
+    let slice = objects.last_mut().unwrap();
+    for endpoint in slice["endpoints"].as_array_mut().unwrap() {
+        endpoint["nodeName"] = format!("node-{}", endpoint["zone"].as_str().unwrap()).into();
+    }
+    objects
+}
+
+fn answering(mut server: FixedServer, summaries: &[Value]) -> FixedServer {
+    for (zone, summary) in ZONES.iter().zip(summaries) {
+        server = server.with(&path(zone), summary);
+    }
+    server
+}
+
+fn with_summaries(summaries: &[Value]) -> FixedServer {
+    answering(serving_objects(&web()), summaries)
+}
+
+async fn run(server: FixedServer, line: &str) -> Output {
+    let server = server.start();
+    let mut command = crate::program::zonewise();
+    command.env("KUBECONFIG", "no/such/file");
+    command.args(line.split(' '));
+    command.arg(format!("--server=127.0.0.1:{}", server.port()));
+    let output = tokio::task::spawn_blocking(move || command.output().unwrap());
+    let output = output.await.unwrap();
+    assert!(output.status.success(), "{}", stderr(&output));
+    output
+}
+
+/// Checks the MB/s that count for `web`, by its cost. Returns the caveats about the bytes.
+async fn assert_counts(server: FixedServer, flags: &str, expected: f64) -> String {
+    let output = run(server, &format!("recommend -o json {flags}")).await;
+    let report: Value = serde_json::from_str(stdout(&output)).unwrap();
+    let cost = report["totals"]["monthlyCost"]["now"].as_f64().unwrap();
+    let counted = cost / (MB * 730.0 * HOUR / 1e9 * 0.02 * 2.0 / 3.0);
+    assert!((counted - expected).abs() < 0.02, "{counted} MB/s");
+    let caveats = report["caveats"].as_array().unwrap().iter();
+    let caveats = caveats.map(|it| it.as_str().unwrap());
+    caveats.filter(|it| it.starts_with("The bytes")).collect()
+}
+
+#[tokio::test]
+async fn both_commands_show_dollars_and_repeat_the_flag() {
+    for command in ["recommend", "explain -A"] {
+        let output = run(with_summaries(&summaries()), &format!("{command} {FLAG}")).await;
+        let report = stdout(&output);
+        for part in ["$210", "its own life", FLAG] {
+            assert!(report.contains(part), "{part} in {report}");
+        }
+        assert!(!report.contains("For dollars"), "{report}");
+    }
+}
+
+#[tokio::test]
+async fn without_the_flag_one_line_names_both_sources() {
+    let output = run(with_summaries(&summaries()), "recommend").await;
+    let report = stdout(&output);
+    let names_both = |line: &str| line.contains(FLAG) && line.contains("--prometheus-url");
+    assert!(report.lines().any(names_both), "{report}");
+    assert!(!report.contains('$'), "{report}");
+}
+
+#[tokio::test]
+async fn each_form_of_a_pod_s_counters_gives_its_rate() {
+    let usual = || pod("web-p0", HOUR, MB, MB);
+    let double = || pod("web-p0", HOUR, 2.0 * MB, 2.0 * MB);
+    let interfaces = ["tunl0", "ens5"].map(|it| interface(it, 2.0 * MB * HOUR, 2.0 * MB * HOUR));
+    let without_eth0 = json!({"name": "", "time": ago(0.0), "interfaces": interfaces});
+    for (first, expected) in [
+        (pod("web-p0", 70.0 * HOUR, 2.0 * MB, 2.0 * MB), 7.0),
+        (usual().with("/network", without_eth0), 7.0),
+        (double().with("/network/name", "4f1c_azure"), 7.0),
+        // The counters began with the node's boot, 100 hours ago.
+        (
+            pod("web-p0", 100.0 * HOUR, 2.0 * MB, 2.0 * MB).with("/startTime", ago(900.0 * HOUR)),
+            7.0,
+        ),
+        // These count like their peers.
+        (pod("web-p0", 60.0, 50.0 * MB, MB), 6.0),
+        (double().merged(&json!({"network": null})), 6.0),
+        (double().with("/startTime", ago(0.0)), 6.0),
+    ] {
+        let mut summaries = summaries();
+        summaries[0]["pods"][0] = first;
+        let caveats = assert_counts(with_summaries(&summaries), FLAG, expected).await;
+        assert_eq!(caveats, "");
+    }
+}
+
+#[tokio::test]
+async fn a_service_with_only_young_pods_is_named() {
+    let mut summaries = summaries();
+    for summary in &mut summaries {
+        for stats in summary["pods"].as_array_mut().unwrap() {
+            *stats = pod(stats["podRef"]["name"].as_str().unwrap(), 90.0, MB, MB);
+        }
+    }
+    let caveats = assert_counts(with_summaries(&summaries), FLAG, 6.0).await;
+    assert!(caveats.contains("shop/web"), "{caveats}");
+}
+
+/// `web` sends 30 MB/s and receives 6. Only a client in the cluster lifts the cap of 6.
+#[tokio::test]
+async fn a_pod_on_the_host_network_is_no_client() {
+    let client = || pod("agent", HOUR, 24.0 * MB, 2.0 * MB);
+    let of_cilium = json!([interface("cilium_host", 0.0, 0.0)]);
+    for (other, node, expected) in [
+        (client(), json!({}), 18.0),
+        (client(), client()["network"].take(), 6.0),
+        (
+            client().with("/network/interfaces", of_cilium),
+            json!({}),
+            6.0,
+        ),
+    ] {
+        let mut summaries = summaries();
+        for summary in &mut summaries {
+            for stats in summary["pods"].as_array_mut().unwrap() {
+                *stats = pod(
+                    stats["podRef"]["name"].as_str().unwrap(),
+                    HOUR,
+                    MB,
+                    5.0 * MB,
+                );
+            }
+        }
+        summaries[0]["node"]["network"] = node;
+        summaries[0]["pods"].as_array_mut().unwrap().push(other);
+        assert_counts(with_summaries(&summaries), FLAG, expected).await;
+    }
+}
+
+#[tokio::test]
+async fn a_node_without_a_summary_is_named_and_its_pods_count_like_their_peers() {
+    for fault in [
+        Fault::status(503, "ServiceUnavailable"),
+        Fault::status(403, "Forbidden"),
+        Fault::Answer(200, "<html>".into()),
+        Fault::Answer(200, "{}".into()),
+        Fault::Silence,
+    ] {
+        let server = serving_objects(&web()).with_fault(&path(ZONES[1]), fault);
+        let flags = format!("{FLAG} --request-timeout 5s");
+        let caveats = assert_counts(answering(server, &summaries()), &flags, 6.0).await;
+        assert!(caveats.contains("node-zone-b"), "{caveats}");
+    }
+}
+
+#[tokio::test]
+async fn a_refusal_gives_one_warning_and_the_report_without_dollars() {
+    let mut server = serving_objects(&web());
+    for zone in ZONES {
+        server = server.with_fault(&path(zone), Fault::status(403, "Forbidden"));
+    }
+    let output = run(server, &format!("recommend {FLAG}")).await;
+    let warnings = stderr(&output);
+    assert_eq!(warnings.matches("nodes/proxy").count(), 1, "{warnings}");
+    let report = stdout(&output);
+    assert!(
+        report.contains("shop/web") && !report.contains('$'),
+        "{report}"
+    );
+}
+
+#[test]
+fn the_flag_excludes_files_a_query_and_a_replica() {
+    let folder = cluster(&[], &[quiet("shop/web")]);
+    let query = "--prometheus-url http://127.0.0.1:1 --traffic-query up";
+    for (line, other) in [
+        ("recommend -f a".to_owned(), "--file"),
+        ("explain -f a".to_owned(), "--file"),
+        (format!("recommend {query}"), "--traffic-query"),
+        ("explain --live".to_owned(), "--live"),
+    ] {
+        let output = folder.run(&format!("{line} {FLAG}"));
+        assert_eq!(output.status.code(), Some(2));
+        let error = stderr(&output);
+        assert!(
+            error.contains("cannot be used") && error.contains(other),
+            "{error}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn the_kubelets_give_the_bytes_also_beside_prometheus() {
+    let series = cadvisor("shop", "web-p0", 100.0 * MB);
+    let Some(prometheus) = Prometheus::with(&series).start() else {
+        return;
+    };
+    let flags = format!("{FLAG} --prometheus-url {}", prometheus.url());
+    assert_counts(with_summaries(&summaries()), &flags, 6.0).await;
+}
+
+#[tokio::test]
+async fn a_direction_that_stays_at_zero_counts_like_the_other_in_both_sources() {
+    // The first pods lack a direction. One pod alone shows no broken node.
+    for (pods, [received, sent], expected, named) in [
+        (6, [0.0, MB], 6.0, "all pods"),
+        (6, [MB, 0.0], 6.0, "all pods"),
+        (2, [0.0, MB], 6.0, "1 node"),
+        (1, [0.0, MB], 5.0, ""),
+    ] {
+        let mut summaries = summaries();
+        let mut series = Vec::new();
+        for index in 0..6 {
+            let name = format!("web-p{index}");
+            let rates = if index < pods {
+                [received, sent]
+            } else {
+                [MB, MB]
+            };
+            summaries[index / 2]["pods"][index % 2] = pod(&name, HOUR, rates[0], rates[1]);
+            for (direction, rate) in rates.into_iter().enumerate() {
+                series.push(cadvisor("shop", &name, 2.0 * rate).remove(direction));
+            }
+        }
+        let prometheus = Prometheus::with(&series).start();
+        let url = prometheus
+            .iter()
+            .map(|it| format!("--prometheus-url {}", it.url()));
+        for flags in url.chain([FLAG.to_owned()]) {
+            let caveats = assert_counts(with_summaries(&summaries), &flags, expected).await;
+            assert_eq!(caveats.is_empty(), named.is_empty(), "{caveats}");
+            assert!(caveats.contains(named), "{caveats}");
+        }
+    }
+}
