@@ -39,6 +39,7 @@ func TestOnRealNodes(t *testing.T) {
 		{"helm-test-ignored", helmTestWarnsIfKubeProxyLacksItsZone},
 		{"helm-test-refused", helmTestSaysWhyItCannotTell},
 		{"helm-test-blocked", helmTestLeavesNoServiceBehindAFirewall},
+		{"kubelet-bytes", theKubeletsShowTheBytesThatTheClientsCount},
 		{"restart", aRollingRestartLosesNoHint},
 		{"failed-rollout", checkWaitsInVainUntilTheRollback},
 		{"upgrade", anUpgradeAndARollbackKeepWeightsAndCertificates},

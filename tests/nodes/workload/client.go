@@ -32,6 +32,7 @@ type client struct {
 func startClient() {
 	c := &client{callers: map[string][]chan struct{}{}, counts: control.Counts{}}
 	handle(control.TargetsPath, c.setTargets)
+	handle(control.BytesPath, interfaceBytes)
 }
 
 // setTargets starts or ends callers until each Service has its rate. The other callers keep their connections.

@@ -14,6 +14,8 @@ const (
 	SlowPath = "/slow"
 	// TargetsPath gives a client its Targets. It returns the Counts since the last call.
 	TargetsPath = "/targets"
+	// BytesPath returns the bytes that a client has received and sent since its start.
+	BytesPath = "/bytes"
 	// SchedulePath gives a client its Schedule, once.
 	SchedulePath = "/schedule"
 	// ResultsPath takes the index of a period of the Schedule. It returns the Results when the last request has ended.
