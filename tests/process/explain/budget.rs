@@ -172,7 +172,7 @@ fn gain_doubts(service: &Value, slice: &Value) -> Value {
 fn app_protocol_http_lifts_the_doubt_and_istiod_has_it() {
     let pods = json!({"name": "api", "port": 9092});
     let plain = json!({"name": "api", "port": 80});
-    assert_eq!(gain_doubts(&plain, &pods), "OpenConnections");
+    assert_eq!(gain_doubts(&plain, &pods), "Kafka");
     let http = plain.with("/appProtocol", "http");
     assert_eq!(gain_doubts(&http, &pods), Value::Null);
     let istiod = json!({"name": "https-dns", "port": 15012});

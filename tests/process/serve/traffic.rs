@@ -227,3 +227,23 @@ fn explain_measures_the_load_of_files_with_a_query() {
     let overload = report["services"][0]["measured"]["worstOverload"].as_f64();
     assert_near(overload, 0.8);
 }
+
+/// The page shows the problem of the state `Partial`.
+#[test]
+fn receive_counters_at_zero_keep_the_cost_and_are_a_problem_of_the_summary() {
+    let mut series = Vec::new();
+    for pod in ["pod-10", "pod-11", "pod-12"] {
+        series.push(cadvisor("shop", pod, 0.0).remove(0));
+        series.push(cadvisor("shop", pod, 1e6).remove(1));
+    }
+    let Some(prometheus) = Prometheus::with(&series).start() else {
+        return;
+    };
+    let serve = setup(prometheus.url()).start();
+    let summary = wait_for_costs(&serve);
+    assert_eq!(summary["traffic"]["state"], "Partial", "{summary}");
+    let problem = summary["traffic"]["problem"]["message"].to_string();
+    assert!(problem.contains("stay at zero"), "{problem}");
+    let cost = summary["totals"]["traffic"]["monthlyCost"]["now"].as_f64();
+    assert_near(cost, 1e6 * 730.0 * 3600.0 / 1e9 * 0.02);
+}
