@@ -150,7 +150,9 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
 fn of_annotations(answer: &Answer) -> Vec<String> {
     let mistakes = answer.view.mistakes(&answer.filter);
     let listed = mistakes.iter().take(words::MAX_LISTED);
-    let mut caveats = Vec::from_iter(listed.map(|it| format!("{}: {}.", it.object, it.problem)));
+    let mut caveats: Vec<_> = listed
+        .map(|it| format!("{}: {}.", it.object, it.problem))
+        .collect();
     if mistakes.len() > caveats.len() {
         caveats.push("More annotations are wrong. explain --fail-on invalid finds them.".into());
     }
