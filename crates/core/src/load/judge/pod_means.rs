@@ -38,7 +38,9 @@ pub(in crate::load) struct PodMeans {
     /// The samples since the means began.
     samples: usize,
     steady_since: Option<Timestamp>,
-    has_equal_hints: bool,
+    /// The last spread, and how many samples it has had.
+    spread: u8,
+    samples_of_spread: usize,
     /// The median of `surprises`, so that a change of some pods does not pass for noise.
     pub noise: f64,
     /// The variance in each of the last samples.
@@ -64,13 +66,17 @@ impl PodMeans {
 
         // 1. Other pods or hints change the loads, unless all hints stay equal. Pods that stay busy
         // under equal hints have kept their connections, and those are no cost.
-        let stays_equal = self.has_equal_hints && spread == EVEN;
+        let stays_equal = self.spread == EVEN && spread == EVEN;
         let is_steady = stays_equal || self.steady_since == reading.pods.steady_since;
         if !is_steady || reading.busy.cause_of_help.is_some() {
             self.restart();
         }
         self.steady_since = reading.pods.steady_since;
-        self.has_equal_hints = spread == EVEN;
+        if self.spread != spread {
+            self.samples_of_spread = 0;
+        }
+        self.spread = spread;
+        self.samples_of_spread += 1;
 
         // 2. A move of the clients affects peers alike, so it does not count as noise.
         let mut known = std::mem::take(&mut self.pods);
@@ -112,17 +118,19 @@ impl PodMeans {
             let of_peers = mean(traffic.iter().flatten().copied());
             for (pod, load) in pods.iter().zip(means) {
                 // The ratios of pods that do next to nothing are noise.
-                if let (Some(id), Some(load)) = (pod.id, load)
-                    && *load > ERROR
-                {
-                    highest = highest.max(load / of_peers);
-                    if spread == EVEN {
-                        self.costs.insert(id, load / of_peers);
-                    }
+                let (Some(id), Some(load)) = (pod.id, load.filter(|it| *it > ERROR)) else {
+                    continue;
+                };
+                highest = highest.max(load / of_peers);
+                // The first samples of a new and noisy pod are a worse guess than the average.
+                if spread == EVEN && 2 * self.pods[&id].samples >= self.samples_for_noise() {
+                    self.costs.insert(id, load / of_peers);
                 }
             }
         }
-        self.highest_cost = Some(highest);
+        if self.samples >= self.samples_for_noise() {
+            self.highest_cost = Some(highest);
+        }
     }
 
     /// The next samples replace the means. The costs and the noise stay.
@@ -131,21 +139,25 @@ impl PodMeans {
         self.pods.clear();
     }
 
-    fn needed_samples(&self) -> usize {
-        let least = if self.has_equal_hints {
-            LEAST_COST_SAMPLES
-        } else {
-            1
-        };
+    fn samples_for_noise(&self) -> usize {
         let is_enough = |samples: &usize| self.noise / float(*samples + 1) < ERROR.powi(2);
-        (least..MOST_SAMPLES)
-            .find(is_enough)
-            .unwrap_or(MOST_SAMPLES)
+        (1..MOST_SAMPLES).find(is_enough).unwrap_or(MOST_SAMPLES)
     }
 
-    /// The samples until the means are known well.
+    fn needed_samples(&self) -> usize {
+        if self.spread == EVEN {
+            return self.samples_for_noise().max(LEAST_COST_SAMPLES);
+        }
+        self.samples_for_noise()
+    }
+
+    /// The samples that the next step waits for. Pods that keep changing must not stop it for ever.
     pub fn missing_samples(&self) -> usize {
-        self.needed_samples().saturating_sub(self.samples)
+        let missing = self.needed_samples().saturating_sub(self.samples);
+        if self.spread == EVEN {
+            return missing;
+        }
+        missing.min(MOST_SAMPLES.saturating_sub(self.samples_of_spread))
     }
 
     /// The standard error of a mean.
@@ -180,7 +192,7 @@ impl PodMeans {
         traffic
     }
 
-    /// The same samples, but the demand is fitted to the traffic that the means show.
+    /// The same samples, but each group of peers has the traffic that its means show.
     pub fn steady<'a>(&self, pod_loads: &PodLoads<'a>) -> PodLoads<'a> {
         let routing = pod_loads.routing;
         let loads = self.traffic(routing, &self.means(pod_loads));

@@ -285,6 +285,12 @@ pub(in crate::load) fn overloads(
     overloads.collect()
 }
 
+/// The same for the loads that the hints plan under this `demand`.
+pub(in crate::load) fn planned_overloads(routing: &Routing, demand: &[f64]) -> Vec<Option<f64>> {
+    let loads: Vec<_> = routing.loads(demand).into_iter().map(Some).collect();
+    overloads(routing, &loads, 0.0)
+}
+
 /// Each zone's share of `demand`, and the overload of the busiest pod that it uses.
 fn zone_loads(
     routing: &Routing,

@@ -59,7 +59,7 @@ pub enum ChangeCause {
     NoPods,
     /// The first step from equal hints is undone, because it has become even.
     EvenStep,
-    /// The spread widens for a first step, because a fixed spread or `zone-weights` had spared it one.
+    /// The spread widens for the first step, which a fixed spread or `zone-weights` had replaced.
     Untested,
 }
 

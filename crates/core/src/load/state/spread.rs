@@ -57,9 +57,12 @@ pub enum SpreadWait {
     Noisy(u8),
 }
 
-/// What the finding and the Event say about [`SpreadWait::NoEffect`].
+/// What a command says about a long first step. One sample can't tell its causes apart.
 pub fn no_effect_message() -> String {
-    format!("The spread stays, because {}.", SpreadWait::NoEffect)
+    format!(
+        "The spread stays. If the pods' load is noisy, the loop may just need more time, and `explain --live` says so. Otherwise, {}.",
+        SpreadWait::NoEffect
+    )
 }
 
 impl fmt::Display for SpreadWait {
@@ -100,7 +103,7 @@ impl fmt::Display for SpreadWait {
                 "the pods' load is noisy, so the loop needs more time to see whether it follows the hints; samples have given {percent}% of the evidence"
             ),
             Self::NoEffect => f.write_str(
-                "no sample has shown that the load follows the hints, probably because clients keep their connections, traffic bypasses the hints, little of the CPU use comes from traffic, or the pods are few or noisy; unless traffic bypasses the hints, limit the age of connections, or name the callers in zonewise.dev/callers",
+                "no sample has shown that the load follows the hints, probably because clients keep their connections, traffic bypasses the hints, little of the CPU use comes from traffic, or the pods are few or differ in speed; unless traffic bypasses the hints, limit the age of connections, or name the callers in zonewise.dev/callers",
             ),
             Self::IdlePods => f.write_str(
                 "the pods of one zone do no work, and serve only that zone; it narrows once they work again",

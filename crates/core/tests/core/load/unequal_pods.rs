@@ -159,12 +159,41 @@ fn a_busy_leader_with_the_average_traffic_causes_no_spread() {
 }
 
 #[test]
+fn a_busy_leader_that_equal_hints_would_burden_causes_no_spread() {
+    let mut world = starting(SIX);
+    world.play(30, MOST_IN_A);
+    let traffic = |pod: usize| world.pods[pod].all_traffic();
+    let quietest = (0..6)
+        .min_by(|a, b| traffic(*a).total_cmp(&traffic(*b)))
+        .unwrap();
+    let cost = 1.0 / traffic(quietest);
+    world.bias = vec![1.0; 6];
+    world.bias[quietest] = cost;
+    world.play(2, MOST_IN_A);
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn pods_that_keep_changing_delay_a_step_of_noisy_pods_by_at_most_thirty_samples() {
+    let mut world = noisy(2);
+    for round in 0..30 {
+        world.play(12, &[0.3; 3]);
+        if world.spread() == 0 {
+            return;
+        }
+        world.scale_to(6 + 3 * (round % 2));
+    }
+    panic!("{:?}", world.tracker.spread());
+}
+
+#[test]
 fn noisy_pods_are_measured_for_longer_and_pass_the_first_step() {
     for seed in 0..12 {
         let mut world = noisy(seed);
-        assert_eq!(world.play(12, MOST_IN_A), 0, "{seed}");
+        // Calm pods take their first step in the sixth window.
+        assert_eq!(world.play(6, MOST_IN_A), 0, "{seed}");
         assert!(matches!(wait(&world), SpreadWait::Samples(_)), "{seed}");
-        for _ in 12..75 {
+        for _ in 6..75 {
             world.play(1, MOST_IN_A);
             let wait = world.tracker.spread().map(|it| it.wait);
             assert_ne!(wait, Some(SpreadWait::NoEffect), "{seed}");

@@ -361,7 +361,13 @@ impl ServiceHistory {
     /// The wait that the Event `SpreadStays` and `check` report.
     fn long_wait(&self) -> Option<SpreadWait> {
         let wait = self.tracker.spread()?.wait;
-        if self.is_active && matches!(wait, SpreadWait::NoEffect | SpreadWait::Noisy(_)) {
+        let is_long = match wait {
+            SpreadWait::NoEffect | SpreadWait::Noisy(_) => true,
+            // One sample can bring some evidence by chance.
+            SpreadWait::Evidence(_) => self.announced_wait.is_some(),
+            _ => false,
+        };
+        if self.is_active && is_long {
             return Some(wait);
         }
         None

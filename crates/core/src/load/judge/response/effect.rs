@@ -20,7 +20,7 @@ use super::lag::Lag;
 use super::step::Step;
 use crate::load::judge::pod_means::{PodMeans, variance_among_peers};
 use crate::load::judge::reading::Reading;
-use crate::load::sample::measurement::{PodLoads, overloads};
+use crate::load::sample::measurement::{PodLoads, overloads, planned_overloads};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::outliers;
 use crate::load::sample::routing::{Routing, float, mean};
@@ -41,7 +41,7 @@ const DEVIATIONS: f64 = 2.0;
 /// million. One sample adds at most half of it.
 const ENOUGH: f64 = 100.0;
 
-/// A test needs less, because its effect must also last.
+/// A test needs less, because its effect must also last. A new leader can't tell how long that is.
 const ENOUGH_FOR_TEST: f64 = 25.0;
 
 /// A noisy neighbour can look like a late effect of a test. So that effect must last for twice as
@@ -80,6 +80,8 @@ pub(in crate::load) struct EffectWatch {
 #[derive(Debug, Default)]
 struct Wait {
     is_test: bool,
+    /// The sum that ends the wait.
+    enough: f64,
     before: Step,
     /// The windows with traffic.
     windows: usize,
@@ -162,7 +164,9 @@ impl EffectWatch {
 
         self.wait = None;
         if is_step || service.is_in_test {
+            let is_own_test = is_step && service.is_in_test;
             self.wait = Some(Box::new(Wait {
+                enough: if is_own_test { ENOUGH_FOR_TEST } else { ENOUGH },
                 is_test: service.is_in_test,
                 before: before.unwrap_or_default(),
                 ..Wait::default()
@@ -209,18 +213,10 @@ impl EffectWatch {
 }
 
 impl Wait {
-    fn enough(&self) -> f64 {
-        if self.is_test {
-            ENOUGH_FOR_TEST
-        } else {
-            ENOUGH
-        }
-    }
-
     /// How much of the evidence the samples have given.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     fn percent(&self) -> u8 {
-        let mut part = self.sum / self.enough();
+        let mut part = self.sum / self.enough;
         if self.is_test && self.began_in > 0 {
             let proof = LONGEST_PROOF.min(2 * self.began_in);
             part = part.min(float(self.windows - self.began_in) / float(proof));
@@ -240,7 +236,7 @@ impl Wait {
 
         let noise = self.noise.max(known_noise).max(FIRST_NOISE / 2.0);
         let evidence = (effect - least) / noise;
-        self.sum = (self.sum + evidence.min(self.enough() / 2.0)).clamp(0.0, self.enough());
+        self.sum = (self.sum + evidence.min(self.enough / 2.0)).clamp(0.0, self.enough);
     }
 
     /// Adds a sample under a test.
@@ -257,8 +253,7 @@ impl Wait {
             mean_of(&shared) - mean_of(&others)
         };
 
-        let planned_loads = routing.loads(&service.present).into_iter().map(Some);
-        let planned = gap(&overloads(routing, &planned_loads.collect::<Vec<_>>(), 0.0));
+        let planned = gap(&planned_overloads(routing, &service.present));
         // A replica of 0.1.9 plans no gap, and equal hints leave no other pods.
         if planned.is_nan() || planned < LEAST_PLAN {
             return;
@@ -315,7 +310,10 @@ mod tests {
                 .map(|_| float(dice.below(1001)) / 1000.0 - 0.5)
                 .sum::<f64>()
         };
-        let mut wait = Wait::default();
+        let mut wait = Wait {
+            enough: ENOUGH,
+            ..Wait::default()
+        };
         let mut noise = deviation * draw();
         for sample in 1..=WEEK {
             wait.add(effect + noise, LEAST_EFFECT, 0.0);

@@ -66,7 +66,7 @@ impl OptInMemory {
             }
         }
         // A test of few pods can't tell all zones apart. The even plan of its spread may.
-        if tuning.is_test
+        if service.is_in_test
             && has_twin_zones(&service.snapshot)
             && let Some(update) = steps.to_end_of_test()
         {
@@ -162,7 +162,7 @@ impl Steps<'_> {
     /// The same spread without the uneven hints of a test.
     fn to_end_of_test(&self) -> Option<WeightsUpdate> {
         let service = self.reading.service;
-        if !service.tuning().is_test {
+        if !service.is_in_test {
             return None;
         }
         let comparison = self.comparison().narrowed_to(service.tuning().spread);
