@@ -14,7 +14,7 @@ use futures::{AsyncReadExt as _, StreamExt as _, stream};
 use kube::Client;
 
 use self::summary::{PodRate, Summary};
-use crate::api::{ApiError, Progress, call_within, request_timeout_or};
+use crate::api::{ApiError, Progress, call_within};
 use crate::samples::source::{Cause, SourceError};
 use crate::zero_counters::ZeroCounters;
 use zonewise_core::cluster::byte_rates::PodFlows;
@@ -26,7 +26,8 @@ use zonewise_core::words::short_list;
 /// A summary takes about 0.3 s, so 1,000 nodes take about ten seconds.
 const AT_ONCE: usize = 32;
 
-const TIMEOUT: Duration = Duration::from_secs(10);
+/// The default for one summary. That of other requests is too long for a dead node.
+pub const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A summary has about 4 KB for each pod.
 const MAX_SUMMARY_BYTES: u64 = 16 << 20;
@@ -34,8 +35,8 @@ const MAX_SUMMARY_BYTES: u64 = 16 << 20;
 pub struct Kubelets<'a> {
     pub client: &'a Client,
     pub nodes: &'a [String],
-    /// Whether the user has set `--request-timeout`. Its default is too long for a dead node.
-    pub has_request_timeout: bool,
+    /// For each summary.
+    pub timeout: Duration,
 }
 
 impl Kubelets<'_> {
@@ -56,17 +57,14 @@ impl Kubelets<'_> {
             let message = "the kubelets have no counters for any ready pod of a Service";
             return Err(SourceError::new(Cause::Failed, message, "use Prometheus"));
         }
-        // Nothing shows the other pods of a silent node, so it gets those of the average node.
-        #[expect(clippy::cast_precision_loss, reason = "it counts nodes")]
-        let scale = self.nodes.len() as f64 / (self.nodes.len() - silent.len()) as f64;
-        flows.rest = flows.rest * scale;
-        flows.rest_readers = flows.rest_readers * scale;
+        zeros.lift_cap(&mut flows);
 
         let mut warnings = Vec::from_iter(zeros.warning());
         if let Some((_, error)) = silent.first() {
             let nodes: Vec<_> = silent.iter().map(|(node, _)| node).collect();
             let message = format!(
-                "the pods on {} count like their peers, because the kubelet gave no summary: {error}",
+                "the pods on {} count like their peers, and a Service without pods elsewhere drops \
+                 out of the bill, because the kubelet gave no summary: {error}",
                 short_list(&nodes)
             );
             warnings.push(SourceError::new(Cause::Partial, message, remedy(error)));
@@ -128,11 +126,7 @@ impl Kubelets<'_> {
             received.map_err(kube::Error::ReadEvents)?;
             serde_json::from_slice(&body).map_err(kube::Error::SerdeError)
         };
-        let mut limit = TIMEOUT;
-        if self.has_request_timeout {
-            limit = request_timeout_or(TIMEOUT);
-        }
-        call_within(limit, read).await
+        call_within(self.timeout, read).await
     }
 }
 

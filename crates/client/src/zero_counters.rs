@@ -7,10 +7,10 @@
 //! A pod that merely uploads or downloads differs in two ways: TCP's acknowledgements flow in its
 //! other direction, and the pods beside it use both.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use crate::samples::source::{Cause, SourceError};
-use zonewise_core::cluster::byte_rates::Flow;
+use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::words::count;
 
@@ -52,6 +52,16 @@ impl ZeroCounters {
         flow
     }
 
+    /// The estimate caps the traffic at what all pods send, and at what they receive. One of these
+    /// sums is unknown if a direction is missing, so the other pods get enough to match any Service.
+    pub(crate) fn lift_cap(&self, flows: &mut PodFlows) {
+        if self.is_everywhere || !self.nodes.is_empty() {
+            let serving = flows.serving.values().flat_map(BTreeMap::values);
+            let both: f64 = serving.map(|it| it.both()).sum();
+            flows.rest += Flow::new(both, both);
+        }
+    }
+
     pub(crate) fn warning(&self) -> Option<SourceError> {
         let pods = match self.nodes.len() {
             _ if self.is_everywhere => "all pods".to_owned(),
@@ -64,6 +74,11 @@ impl ZeroCounters {
         let remedy = "with Cilium's eBPF host routing, upgrade the nodes' kernel";
         Some(SourceError::new(Cause::Partial, message, remedy))
     }
+}
+
+/// Whether a pod lacks even acknowledgements. Without such a pod, no node lacks a direction.
+pub(crate) fn is_one_way(pod: Flow) -> bool {
+    pod.received.min(pod.sent) < ACKNOWLEDGEMENTS * pod.both()
 }
 
 fn lacks_a_direction(pods: &[Flow]) -> bool {

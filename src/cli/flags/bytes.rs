@@ -5,7 +5,7 @@ pub(in crate::cli) struct BytesArgs {
     /// Read the pods' bytes from the kubelets, in place of Prometheus. It needs a cluster, and
     /// permission to get nodes/proxy, which also allows commands in any pod
     #[arg(long, value_enum, value_name = "SOURCE")]
-    #[arg(conflicts_with_all = ["files", "traffic_query"])]
+    #[arg(conflicts_with_all = ["files", "traffic_query", "prometheus_window"])]
     pub bytes_from: Option<ByteSource>,
 }
 

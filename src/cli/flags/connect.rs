@@ -136,6 +136,14 @@ impl ClusterArgs {
         self.target.open(self.request_timeout).await
     }
 
+    /// `--request-timeout` if the user has set it, or else `default`.
+    pub(in crate::cli) fn request_timeout_or(&self, default: Duration) -> Duration {
+        if is_given("request_timeout") {
+            return self.request_timeout;
+        }
+        default
+    }
+
     /// The value of `--kubeconfig`.
     pub(in crate::cli) fn kubeconfig(&self) -> Option<&Path> {
         let file = self.target.kubeconfig.as_deref();

@@ -23,7 +23,6 @@ use crate::cli::flags::bytes::{ByteSource, BytesArgs};
 use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::files::FileArgs;
-use crate::cli::flags::given::is_given;
 use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
 use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::flags::selection::SelectionArgs;
@@ -32,7 +31,7 @@ use crate::survey::Surveyor;
 use crate::survey::metrics::{Purpose, reads_all_limits};
 use crate::warning::warn;
 use zonewise_client::api::Progress;
-use zonewise_client::kubelets::Kubelets;
+use zonewise_client::kubelets::{self, Kubelets};
 use zonewise_client::prometheus::peaks::{self, Peaks};
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
@@ -86,6 +85,7 @@ pub(in crate::cli) struct ListedCluster {
     pub refusals: Refusals,
     objects: Objects,
     nodes: Vec<String>,
+    kubelet_timeout: Duration,
     proxied: ProxiedServices,
 }
 
@@ -96,6 +96,8 @@ pub(in crate::cli) struct InstalledFlags {
     pub has_net: bool,
     /// Whether the chart has given it no permission to read the pods' metrics.
     pub lacks_metrics_role: bool,
+    /// Whether it is 0.1.9, whose safe start does not wait until the load has followed the hints.
+    pub has_early_safe_start: bool,
 }
 
 impl View {
@@ -197,6 +199,7 @@ impl View {
                 lacks_metrics_role: installed.flag("measure-load") == Some("false")
                     && installed.flag("weights-from") != Some("load")
                     && !has_net,
+                has_early_safe_start: installed.version() == Some("0.1.9"),
             }
         });
         Ok(Self {
@@ -212,6 +215,7 @@ impl View {
                 refusals: listing.refusals,
                 objects: listing.objects,
                 nodes: listing.nodes,
+                kubelet_timeout: request.cluster.request_timeout_or(kubelets::TIMEOUT),
                 proxied,
             })),
         })
@@ -352,7 +356,7 @@ impl View {
             (Origin::Cluster(listed), Some(ByteSource::Kubelets)) => Some(Kubelets {
                 client: &listed.connection.client,
                 nodes: &listed.nodes,
-                has_request_timeout: is_given("request_timeout"),
+                timeout: listed.kubelet_timeout,
             }),
             _ => None,
         };

@@ -165,18 +165,22 @@ fn gain_doubts(service: &Value, slice: &Value) -> Value {
     cluster.0[3]["spec"]["ports"] = json!([service]);
     cluster.0[4]["ports"] = json!([slice]);
     let report: Value = serde_json::from_str(stdout(&cluster.explain("-o json"))).unwrap();
-    report["services"][0]["doubts"][0]["kind"].clone()
+    let doubts = report["services"][0]["doubts"].as_array().into_iter();
+    doubts.flatten().map(|it| it["kind"].clone()).collect()
 }
 
 #[test]
 fn app_protocol_http_lifts_the_doubt_and_istiod_has_it() {
     let pods = json!({"name": "api", "port": 9092});
     let plain = json!({"name": "api", "port": 80});
-    assert_eq!(gain_doubts(&plain, &pods), "Kafka");
+    assert_eq!(
+        gain_doubts(&plain, &pods),
+        json!(["Kafka", "OpenConnections"])
+    );
     let http = plain.with("/appProtocol", "http");
-    assert_eq!(gain_doubts(&http, &pods), Value::Null);
+    assert_eq!(gain_doubts(&http, &pods), json!([]));
     let istiod = json!({"name": "https-dns", "port": 15012});
-    assert_eq!(gain_doubts(&istiod, &istiod), "OpenConnections");
+    assert_eq!(gain_doubts(&istiod, &istiod), json!(["OpenConnections"]));
 }
 
 #[test]

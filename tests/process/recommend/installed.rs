@@ -46,14 +46,17 @@ pub(super) fn serving_objects(objects: &[Value]) -> FixedServer {
 }
 
 pub(super) fn installed_with(server: FixedServer, flags: &[&str], ready: u32) -> FixedServer {
+    server.with_list(DEPLOYMENTS, &[deployment(flags, ready)])
+}
+
+fn deployment(flags: &[&str], ready: u32) -> Value {
     let arguments = [&["serve"], flags].concat();
     let container = json!({"name": "zonewise", "args": arguments});
-    let deployment = json!({
+    json!({
         "metadata": {"namespace": "zonewise", "name": "zonewise"},
         "status": {"readyReplicas": ready},
         "spec": {"selector": {}, "template": {"spec": {"containers": [container]}}},
-    });
-    server.with_list(DEPLOYMENTS, &[deployment])
+    })
 }
 
 async fn run(server: FixedServer, format: &str) -> std::process::Output {
@@ -178,6 +181,19 @@ async fn the_safe_start_is_assumed_only_before_the_installation() {
         assert_eq!(annotations[SPREAD].is_string(), has_spread, "{report}");
         let caveats = report["caveats"].to_string();
         assert_eq!(caveats.contains("0.1.10"), names_version, "{report}");
+    }
+}
+
+#[tokio::test]
+async fn an_installation_with_the_first_safe_start_is_told_the_version() {
+    for (version, is_told) in [("0.1.9", true), ("0.1.10", false)] {
+        let labels = json!({"metadata": {"labels": {"app.kubernetes.io/version": version}}});
+        let installed = [deployment(&["--weights-from=load", "--safe-start"], 1).merged(&labels)];
+        for format in ["table", "json", "kubectl"] {
+            let server = serving(&[loaded("shop/web")]).with_list(DEPLOYMENTS, &installed);
+            let report = ask(server, format).await;
+            assert_eq!(report.contains("0.1.10 or newer"), is_told, "{report}");
+        }
     }
 }
 

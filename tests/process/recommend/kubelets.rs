@@ -9,7 +9,7 @@ use super::*;
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
 use crate::cluster::ZONES;
-use crate::prometheus_server::{Prometheus, cadvisor};
+use crate::prometheus_server::{Prometheus, Series, cadvisor};
 
 const MB: f64 = 1e6;
 const HOUR: f64 = 3600.0;
@@ -99,7 +99,7 @@ async fn both_commands_show_dollars_and_repeat_the_flag() {
         for part in ["$210", "its own life", FLAG] {
             assert!(report.contains(part), "{part} in {report}");
         }
-        assert!(!report.contains("For dollars"), "{report}");
+        assert!(!report.contains("Dollars come"), "{report}");
     }
 }
 
@@ -151,6 +151,25 @@ async fn a_service_with_only_young_pods_is_named() {
     assert!(caveats.contains("shop/web"), "{caveats}");
 }
 
+/// `canary` has the two young pods of `web`. They keep their 4 MB/s, and do not get its 1 MB/s.
+#[tokio::test]
+async fn the_smallest_service_of_a_young_pod_decides() {
+    let mut objects = web();
+    let service = objects.iter().find(|it| it["kind"] == "Service").unwrap();
+    let service = service.clone().with("/metadata/name", "canary");
+    let mut slice = objects.last().unwrap().clone();
+    slice["metadata"]["name"] = "canary".into();
+    slice["metadata"]["labels"]["kubernetes.io/service-name"] = "canary".into();
+    slice["endpoints"].as_array_mut().unwrap().truncate(2);
+    objects.extend([service, slice]);
+
+    let mut summaries = summaries();
+    summaries[0]["pods"] = json!(["web-p0", "web-p1"].map(|it| pod(it, 90.0, 4.0 * MB, 4.0 * MB)));
+    let server = answering(serving_objects(&objects), &summaries);
+    let caveats = assert_counts(server, FLAG, 12.0).await;
+    assert!(caveats.contains("shop/canary"), "{caveats}");
+}
+
 /// `web` sends 30 MB/s and receives 6. Only a client in the cluster lifts the cap of 6.
 #[tokio::test]
 async fn a_pod_on_the_host_network_is_no_client() {
@@ -195,6 +214,7 @@ async fn a_node_without_a_summary_is_named_and_its_pods_count_like_their_peers()
         let flags = format!("{FLAG} --request-timeout 5s");
         let caveats = assert_counts(answering(server, &summaries()), &flags, 6.0).await;
         assert!(caveats.contains("node-zone-b"), "{caveats}");
+        assert!(caveats.contains("drops out of the bill"), "{caveats}");
     }
 }
 
@@ -215,13 +235,15 @@ async fn a_refusal_gives_one_warning_and_the_report_without_dollars() {
 }
 
 #[test]
-fn the_flag_excludes_files_a_query_and_a_replica() {
+fn the_flag_excludes_files_a_query_a_window_and_a_replica() {
     let folder = cluster(&[], &[quiet("shop/web")]);
     let query = "--prometheus-url http://127.0.0.1:1 --traffic-query up";
+    let window = "--prometheus-url http://127.0.0.1:1 --prometheus-window 7d";
     for (line, other) in [
         ("recommend -f a".to_owned(), "--file"),
         ("explain -f a".to_owned(), "--file"),
         (format!("recommend {query}"), "--traffic-query"),
+        (format!("recommend {window}"), "--prometheus-window"),
         ("explain --live".to_owned(), "--live"),
     ] {
         let output = folder.run(&format!("{line} {FLAG}"));
@@ -244,37 +266,74 @@ async fn the_kubelets_give_the_bytes_also_beside_prometheus() {
     assert_counts(with_summaries(&summaries()), &flags, 6.0).await;
 }
 
+/// Each of `pods` has its name, the index of its node, and the bytes that it receives and sends.
+async fn assert_both_count(pods: &[(String, usize, [f64; 2])], expected: f64, named: &str) {
+    let mut summaries = summaries().map(|it| it.with("/pods", json!([])));
+    let mut series = Vec::new();
+    for (name, node, [received, sent]) in pods {
+        let of_node = summaries[*node]["pods"].as_array_mut().unwrap();
+        of_node.push(pod(name, HOUR, *received, *sent));
+        let labels = [
+            ("instance", ZONES[*node]),
+            ("interface", "eth0"),
+            ("namespace", "shop"),
+            ("pod", name.as_str()),
+        ];
+        for (direction, rate) in [("receive", received), ("transmit", sent)] {
+            let metric = format!("container_network_{direction}_bytes_total");
+            series.push(Series::counter(&metric, &labels, *rate));
+        }
+    }
+    let prometheus = Prometheus::with(&series).start();
+    let url = prometheus
+        .iter()
+        .map(|it| format!("--prometheus-url {}", it.url()));
+    for flags in url.chain([FLAG.to_owned()]) {
+        let caveats = assert_counts(with_summaries(&summaries), &flags, expected).await;
+        assert_eq!(caveats.is_empty(), named.is_empty(), "{caveats}");
+        assert!(caveats.contains(named), "{caveats}");
+    }
+}
+
+/// The six pods of `web`, two on each node.
+fn web_pods(rates: [f64; 2]) -> Vec<(String, usize, [f64; 2])> {
+    let pods = (0..6).map(|it| (format!("web-p{it}"), it / 2, rates));
+    pods.collect()
+}
+
 #[tokio::test]
 async fn a_direction_that_stays_at_zero_counts_like_the_other_in_both_sources() {
     // The first pods lack a direction. One pod alone shows no broken node.
-    for (pods, [received, sent], expected, named) in [
+    for (broken, rates, expected, named) in [
         (6, [0.0, MB], 6.0, "all pods"),
         (6, [MB, 0.0], 6.0, "all pods"),
         (2, [0.0, MB], 6.0, "1 node"),
         (1, [0.0, MB], 5.0, ""),
     ] {
-        let mut summaries = summaries();
-        let mut series = Vec::new();
-        for index in 0..6 {
-            let name = format!("web-p{index}");
-            let rates = if index < pods {
-                [received, sent]
-            } else {
-                [MB, MB]
-            };
-            summaries[index / 2]["pods"][index % 2] = pod(&name, HOUR, rates[0], rates[1]);
-            for (direction, rate) in rates.into_iter().enumerate() {
-                series.push(cadvisor("shop", &name, 2.0 * rate).remove(direction));
-            }
+        let mut pods = web_pods([MB, MB]);
+        for pod in &mut pods[..broken] {
+            pod.2 = rates;
         }
-        let prometheus = Prometheus::with(&series).start();
-        let url = prometheus
-            .iter()
-            .map(|it| format!("--prometheus-url {}", it.url()));
-        for flags in url.chain([FLAG.to_owned()]) {
-            let caveats = assert_counts(with_summaries(&summaries), &flags, expected).await;
-            assert_eq!(caveats.is_empty(), named.is_empty(), "{caveats}");
-            assert!(caveats.contains(named), "{caveats}");
-        }
+        assert_both_count(&pods, expected, named).await;
     }
+}
+
+/// `web` receives 6 MB/s and sends 60, to clients whose node counts none of that.
+#[tokio::test]
+async fn a_broken_node_with_only_clients_does_not_cap_a_healthy_server() {
+    let mut pods = web_pods([MB, 10.0 * MB]);
+    for pod in &mut pods {
+        pod.1 = 0;
+    }
+    pods.extend(["job-a", "job-b"].map(|it| (it.to_owned(), 1, [0.0, 3.0 * MB])));
+    assert_both_count(&pods, 33.0, "1 node").await;
+}
+
+#[tokio::test]
+async fn two_sinks_of_datagrams_beside_a_client_show_no_broken_node() {
+    let mut pods = web_pods([MB, MB]);
+    pods[0].2 = [MB, 0.0];
+    pods[1].2 = [MB, 0.0];
+    pods.push(("job".to_owned(), 0, [MB, 3.0 * MB]));
+    assert_both_count(&pods, 5.0, "").await;
 }

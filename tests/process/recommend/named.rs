@@ -110,6 +110,7 @@ fn only_kafka_gets_no_advice_to_limit_the_age_of_connections() {
         let explanation = folder.run("explain -f a shop/web");
         let explained = stdout(&explanation);
         assert_eq!(explained.contains("Kafka"), is_kafka, "{explained}");
+        assert!(!is_kafka || !explained.contains("a minute"), "{explained}");
     }
 }
 

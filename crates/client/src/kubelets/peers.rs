@@ -1,9 +1,9 @@
 //! Gives a serving pod that is young, or has no counters, the average rate of its older peers.
 //!
-//! The peers are the ready pods of its Service. Of several Services, the smallest with older pods
-//! counts, because a large one may span workloads. Without older peers, a pod keeps its own rate.
+//! The peers are the ready pods of its Service. Of several Services, the smallest counts,
+//! because a large one may span workloads. Without older peers, a pod keeps its own rate.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use super::summary::PodRate;
 use crate::samples::source::{Cause, SourceError};
@@ -44,8 +44,8 @@ pub(super) fn flows(
     let names = cluster.service_names();
     let with_pods = names.iter().map(|it| (it, pods_of(cluster, serving, it)));
     let mut services: Vec<_> = with_pods.collect();
-    // The smallest Service comes last, so that its average stays.
-    services.sort_by_key(|(_, pods)| std::cmp::Reverse(pods.len()));
+    services.sort_by_key(|(_, pods)| pods.len());
+    let mut decided = HashSet::new();
     let mut only_young = Vec::new();
     for (service, pods) in services {
         let namespace = split(service).0;
@@ -58,7 +58,12 @@ pub(super) fn flows(
                     sum += rate.flow;
                     older += 1.0;
                 }
-                rate => others.push((pod, rate)),
+                rate => {
+                    // The first Service of a pod is its smallest.
+                    if decided.insert((namespace, pod)) {
+                        others.push((pod, rate));
+                    }
+                }
             }
         }
         if older > 0.0 {

@@ -11,7 +11,7 @@
 //! | a series is scraped twice | it counts once |
 //! | several interfaces | those named like `eth0`, `net1` or `ens5` add up; tunnels and bridges don't |
 //! | a workload or the data is younger than the window | the average covers the last 12h, 6h, 2h or 30m, whichever fits, or else the running pods' lives |
-//! | one direction stays at zero on a node | the other stands for both; see `zero_counters.rs` |
+//! | one direction stays at zero on a node | the other stands for both. The label `node`, or else `instance`, tells the node; see `zero_counters.rs` |
 //! | a pod is on the host network, or lacks series | it has no bytes; nothing is extrapolated |
 //! | Prometheus drops the node's own interfaces, by which zonewise recognizes a pod on the host network | zonewise looks for an endpoint with its node's address, or at `kube_pod_info`. Without either, the node's bytes count for the pod, and costs can be too high |
 
@@ -26,8 +26,9 @@ use super::problem::Problem;
 use super::query::{Matchers, Query, range};
 use super::{Labels, Prometheus};
 use crate::samples::source::{Cause, SourceError};
-use crate::zero_counters::ZeroCounters;
+use crate::zero_counters::{ZeroCounters, is_one_way};
 use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
+use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::report::ServingPods;
@@ -89,24 +90,42 @@ pub(super) async fn read(
         workloads.add(*window, rates);
     }
     let mut flows = workloads.into_flows();
-    warnings.extend(mend_zero_counters(&mut flows, &recent, &serving));
+    if each(&recent).any(|it| is_one_way(it.value)) {
+        let nodes = reader
+            .by_pod(&counters::nodes(), time, &mut warnings, set_node)
+            .await?;
+        warnings.extend(mend_zero_counters(&mut flows, &recent, &nodes, &serving));
+    }
     Ok((flows, warnings))
+}
+
+fn set_node(node: &mut Option<NameHash>, labels: &Labels<'_>, _: f64) {
+    let names = [labels.get("node"), labels.get("instance")];
+    let name = names.into_iter().find(|it| !it.is_empty());
+    // If two jobs name a node differently, all of its pods must get the same name.
+    *node = (*node).max(name.map(NameHash::of));
 }
 
 /// Judges by the `recent` rates, because the averages include bytes of pods on other nodes.
 fn mend_zero_counters(
     flows: &mut PodFlows,
     recent: &ByPod<Flow>,
+    nodes: &ByPod<Option<NameHash>>,
     serving: &ServingPods,
 ) -> Option<SourceError> {
+    let nodes = each(nodes).map(|it| ((it.namespace, PodId::of(it.pod)), it.value));
+    let nodes: BTreeMap<_, _> = nodes.collect();
+    let node_of = |namespace: &str, pod| nodes.get(&(namespace, pod)).copied().flatten();
+
     let pods = each(recent).filter(|it| !serving.is_on_host(it.namespace, PodId::of(it.pod)));
-    let pods = pods.map(|it| (serving.node_of(it.namespace, PodId::of(it.pod)), it.value));
+    let pods = pods.map(|it| (node_of(it.namespace, PodId::of(it.pod)), it.value));
     let zeros = ZeroCounters::find(pods);
     for (namespace, pods) in &mut flows.serving {
         for (pod, flow) in pods {
-            *flow = zeros.mend(serving.node_of(namespace, *pod), *flow);
+            *flow = zeros.mend(node_of(namespace, *pod), *flow);
         }
     }
+    zeros.lift_cap(flows);
     zeros.warning()
 }
 

@@ -46,6 +46,11 @@ pub(super) fn recent() -> String {
     }))
 }
 
+/// A series for each running pod, with the labels that name the kubelet that reports it.
+pub(super) fn nodes() -> String {
+    format!("group by(namespace,pod,node,instance)({RECEIVED}{POD_SERIES})")
+}
+
 /// For each pod, the seconds of the longest window at whose start it ran. Zero for a younger pod that runs.
 pub(super) fn ages(window: Duration) -> String {
     let shorter = SHORTER_WINDOWS.into_iter().map(Duration::from_mins);

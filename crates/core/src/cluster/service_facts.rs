@@ -120,14 +120,12 @@ impl ServiceFacts {
         }
     }
 
-    /// The first port whose connections stay open, unless the owner has overruled that guess. Kafka's
-    /// ports don't count, because its clients ignore hints however new their connections are.
+    /// The first port whose connections stay open, unless the owner has overruled that guess.
     pub fn open_port(&self, slice: &SliceRecord) -> Option<String> {
         if self.follows_hints {
             return None;
         }
-        let mut ports = self.all_open_ports(slice).into_iter();
-        Some(ports.find(|it| !it.is_kafka)?.label)
+        Some(self.all_open_ports(slice).into_iter().next()?.label)
     }
 
     /// Whether each port whose connections stay open says gRPC.

@@ -16,20 +16,18 @@ use zonewise_core::words;
 /// The sentence for the report and the headings, if no installation has confirmed the safe start
 /// that the changes assume.
 pub(super) fn of_version(view: &View) -> Option<&'static str> {
-    if view.installed.is_some() || !view.surveyor.cluster.options().safe_start {
+    let is_confirmed = view.installed.is_some_and(|it| !it.has_early_safe_start);
+    if is_confirmed || !view.surveyor.cluster.options().safe_start {
         return None;
     }
     Some("These changes need zonewise 0.1.10 or newer, with the chart's defaults.")
 }
 
-/// The line below the totals: how to get dollars, or what those from the kubelets assume.
+/// The line below the totals: where dollars come from, or what those from the kubelets assume.
 pub(super) fn of_dollars(answer: &Answer) -> &'static str {
     match &answer.bytes {
         Some(bytes) if bytes.has_bytes() => bytes.period().unwrap_or_default(),
-        _ if answer.view.files().is_some() => {
-            "For dollars, add --prometheus-url, or on a cluster --bytes-from kubelets."
-        }
-        _ => "For dollars, use --bytes-from kubelets or --prometheus-url.",
+        _ => "Dollars come from --prometheus-url, or on a cluster --bytes-from kubelets.",
     }
 }
 

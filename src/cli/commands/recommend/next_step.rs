@@ -102,16 +102,16 @@ impl Answer {
         if !self.recommendation.has_changes() && !is_awaited {
             return Ok(());
         }
+        let mut services = self.recommendation.services.iter();
+        let needs_safe_start = services.any(|it| it.needs_safe_start);
+        let version = caveats::of_version(&self.view).filter(|_| needs_safe_start);
         let condition = match self.view.surveyor.installation.health {
             Health::NotInstalled => "First install zonewise",
             Health::Assumed => "If zonewise is missing, first install it",
-            _ => return Ok(()),
+            _ => return render::wrapped(out, render::PLAIN, version.unwrap_or_default()),
         };
         let mut text = format!("{condition}: {}", doc_link!("installation.md"));
-        let mut services = self.recommendation.services.iter();
-        if services.any(|it| it.needs_safe_start)
-            && let Some(version) = caveats::of_version(&self.view)
-        {
+        if let Some(version) = version {
             text = format!("{version} {text}");
         }
         render::wrapped(out, render::PLAIN, &text)

@@ -328,11 +328,12 @@ fn open_connections(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     let facts = service_facts(advice)?;
-    let port = advice
-        .run
-        .before
-        .iter()
-        .find_map(|it| facts.open_port(it))?;
+    let slices = &advice.run.before;
+    let port = slices.iter().find_map(|slice| facts.open_port(slice))?;
+    // Kafka's clients ignore hints however new their connections are, so no limit on the age helps.
+    if slices.iter().any(|slice| facts.has_kafka_port(slice)) {
+        return Some(format!("Port {port} suggests connections that stay open."));
+    }
     Some(format!(
         "Port {port} suggests connections that stay open, as those of gRPC, databases and brokers do. Hints move no open \
          connections, so they can't relieve an overloaded pod. First let the server close connections after about a minute."

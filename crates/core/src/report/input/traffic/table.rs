@@ -185,8 +185,7 @@ fn of_namespace(
 /// The pods whose rates a [`TrafficTable`] counts: those that are ready and not terminating in a Service.
 #[derive(Debug, Default)]
 pub struct ServingPods {
-    /// Each with its node, if the endpoint names one.
-    by_namespace: HashMap<Box<str>, HashMap<PodId, Option<NameHash>>>,
+    by_namespace: HashMap<Box<str>, HashSet<PodId>>,
     /// The pods of any endpoint that has the address of a node, by the hash of their namespace.
     on_host: HashSet<(NameHash, PodId)>,
 }
@@ -204,7 +203,7 @@ impl ServingPods {
             for endpoint in state.slices.iter().flat_map(|slice| &slice.endpoints) {
                 let Some(pod) = endpoint.pod else { continue };
                 if serves(endpoint) {
-                    serving.insert(pod, endpoint.node);
+                    serving.insert(pod);
                 }
                 if cluster.is_node_address(endpoint.address) {
                     all.on_host.insert((NameHash::of(namespace), pod));
@@ -217,12 +216,7 @@ impl ServingPods {
     /// Whether `pod` is one of them.
     pub fn contains(&self, namespace: &str, pod: PodId) -> bool {
         let serving = self.by_namespace.get(namespace);
-        serving.is_some_and(|it| it.contains_key(&pod))
-    }
-
-    /// The node of such a pod, if its endpoint names one.
-    pub fn node_of(&self, namespace: &str, pod: PodId) -> Option<NameHash> {
-        *self.by_namespace.get(namespace)?.get(&pod)?
+        serving.is_some_and(|it| it.contains(&pod))
     }
 
     /// Whether an endpoint shows that `pod` is on the host network. Its counters are then those of its node.
