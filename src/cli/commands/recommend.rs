@@ -312,7 +312,12 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
             } else {
                 report::print_rows(out, recommendation)?;
             }
-            report::print_caveats(out, &caveats::deciding(answer))?;
+            let mut caveats = caveats::deciding(answer);
+            // A kubelet can answer without counters, and no warning shows that.
+            if args.bytes.bytes_from.is_some() {
+                caveats.extend(caveats::of_missing_bytes(recommendation));
+            }
+            report::print_caveats(out, &caveats)?;
             report::print_totals(out, recommendation)?;
             render::wrapped(out, render::DIM, caveats::of_dollars(answer))?;
             answer.print_next_step(out)

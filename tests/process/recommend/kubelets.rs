@@ -127,7 +127,10 @@ async fn each_form_of_a_pod_s_counters_gives_its_rate() {
             pod("web-p0", 100.0 * HOUR, 2.0 * MB, 2.0 * MB).with("/startTime", ago(900.0 * HOUR)),
             7.0,
         ),
+        (double().with("/network/interfaces", Value::Null), 7.0),
         // These count like their peers.
+        (pod("web-p0", HOUR, 0.0, 0.0), 6.0),
+        (usual().with("/network/rxBytes", u64::MAX), 6.0),
         (pod("web-p0", 60.0, 50.0 * MB, MB), 6.0),
         (double().merged(&json!({"network": null})), 6.0),
         (double().with("/startTime", ago(0.0)), 6.0),
@@ -149,6 +152,15 @@ async fn a_service_with_only_young_pods_is_named() {
     }
     let caveats = assert_counts(with_summaries(&summaries), FLAG, 6.0).await;
     assert!(caveats.contains("shop/web"), "{caveats}");
+}
+
+#[tokio::test]
+async fn the_table_names_a_service_without_counters() {
+    let objects = [web(), quiet("shop/cart").objects()].concat();
+    let server = answering(serving_objects(&objects), &summaries());
+    let output = run(server, &format!("recommend {FLAG}")).await;
+    let report = stdout(&output);
+    assert!(report.contains("leave out shop/cart"), "{report}");
 }
 
 /// `canary` has the two young pods of `web`. They keep their 4 MB/s, and do not get its 1 MB/s.

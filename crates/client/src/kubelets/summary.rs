@@ -7,6 +7,7 @@
 //! | Windows | an HNS endpoint takes the place of `eth0` | it counts alike |
 //! | a new sandbox, with containerd | `startTime` and the counters begin anew | it is a young pod |
 //! | a new sandbox, with CRI-O | only the counters begin anew | the time counts from the node's boot at most. After another cause, the rate is too low |
+//! | both counters are zero, or impossibly high | - | it has no rate |
 //! | the host network | the pod has the node's interfaces and counters | it counts nowhere |
 
 use jiff::Timestamp;
@@ -20,6 +21,9 @@ use zonewise_core::report::ServingPods;
 
 /// cAdvisor samples a node and its pods some seconds apart, so the same counter can differ so much.
 const SAME_COUNTER: f64 = 0.02;
+
+/// The bytes a second of an interface with 800 Gbit/s that is full in both directions.
+const MAX_POD_RATE: f64 = 2e11;
 
 /// The average of one pod over its life.
 pub(super) struct PodRate {
@@ -59,7 +63,7 @@ struct Network {
     rx_bytes: Option<u64>,
     tx_bytes: Option<u64>,
     time: Option<Timestamp>,
-    interfaces: Vec<Network>,
+    interfaces: Option<Vec<Network>>,
 }
 
 impl Summary {
@@ -82,8 +86,12 @@ impl Summary {
             if seconds < 1.0 {
                 return None;
             }
+            let flow = network.bytes().or_else(|| network.busiest())? * seconds.recip();
+            if flow.both() <= 0.0 || flow.both() > MAX_POD_RATE {
+                return None;
+            }
             Some(PodRate {
-                flow: network.bytes().or_else(|| network.busiest())? * seconds.recip(),
+                flow,
                 namespace,
                 pod,
                 node,
@@ -102,14 +110,15 @@ impl Network {
 
     /// A sum would count the bytes of a tunnel twice.
     fn busiest(&self) -> Option<Flow> {
-        let all = self.interfaces.iter().filter_map(Self::bytes);
+        let all = self.interfaces.iter().flatten().filter_map(Self::bytes);
         all.max_by(|one, other| one.both().total_cmp(&other.both()))
     }
 
     /// Whether it has an interface that only nodes have, or the counters of the `node`.
     fn is_of_node(&self, node: &Self) -> bool {
         for prefix in NODE_INTERFACES.split('|') {
-            if self.interfaces.iter().any(|it| it.name.starts_with(prefix)) {
+            let mut interfaces = self.interfaces.iter().flatten();
+            if interfaces.any(|it| it.name.starts_with(prefix)) {
                 return true;
             }
         }

@@ -65,12 +65,16 @@ pub(super) fn all(answer: &Answer) -> Vec<String> {
             "Left out, because their owners would revert a change: {names}."
         ));
     }
-    if answer.recommendation.totals.weighed_by == Weighing::Bytes
-        && let Some(names) = names(|it| it.in_zone.is_some() && it.share <= 0.0)
-    {
-        caveats.push(format!("No bytes count, so the totals leave out {names}."));
-    }
+    caveats.extend(of_missing_bytes(&answer.recommendation));
     caveats
+}
+
+pub(super) fn of_missing_bytes(recommendation: &Recommendation) -> Option<String> {
+    if recommendation.totals.weighed_by != Weighing::Bytes {
+        return None;
+    }
+    let names = names(recommendation, |it| it.in_zone.is_some() && it.share <= 0.0)?;
+    Some(format!("No bytes count, so the totals leave out {names}."))
 }
 
 /// Those that could change a decision, except [`of_installation`].
