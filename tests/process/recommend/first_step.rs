@@ -103,8 +103,8 @@ fn shares_follow_the_load_only_if_something_was_learned() {
 
 /// The slices keep `hints=test` until the leader writes them again.
 #[test]
-fn a_fixed_spread_ends_the_first_step_in_every_report() {
-    let mut web = loaded("shop/web").annotated(SPREAD, "50%");
+fn a_fixed_spread_that_is_as_wide_ends_the_first_step_in_every_report() {
+    let mut web = loaded("shop/web").annotated(SPREAD, "83%");
     for (pod, millicores) in web.pods.iter_mut().zip([400, 400, 250, 250, 250, 250]) {
         pod.1 = millicores;
     }

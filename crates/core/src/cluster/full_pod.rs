@@ -32,9 +32,9 @@ pub struct FullPod {
 
 impl FullPod {
     /// The likely causes and the remedy, as a lowercase clause.
-    pub const ADVICE: &str = "either clients keep their connections to the pod, or it has work of \
-                              its own; hints move no open connection, so in the first case, \
-                              restart the clients";
+    pub const ADVICE: &str = "either clients keep their connections to the pod, or it is slower \
+                              or has work of its own; hints move no open connection, so in the \
+                              first case, restart the clients";
 
     /// The fact, its likely causes and the remedy, as sentences.
     pub fn message(&self) -> String {

@@ -16,7 +16,8 @@ use crate::load::judge::fullness::{SATURATED, would_be_busy, would_be_nearly_bus
 use crate::load::sample::fitting::FittingDemands;
 use crate::load::sample::measurement::MARGIN;
 use crate::load::sample::namespace::CachedService;
-use crate::load::sample::routing::float;
+use crate::load::sample::routing::{float, mean};
+use crate::load::sample::zone_means::mean_load;
 use crate::load::state::cause::ChangeCause;
 
 /// Whether the `update` is safe. `estimate` has each zone's share.
@@ -35,7 +36,8 @@ pub(super) fn worst_overload(
     let (planned, has_plan) = reading.service.planned_with(update.stored.clone());
     let fitting = FittingDemands::new(estimate, reading.revealing_loads());
     let worst = worst_under(&planned, estimate, &fitting, has_plan);
-    of_slowest_pod(worst, reading)
+    let of_slowest_zone = (1.0 + worst) * cost_in_slowest_zone(reading) - 1.0;
+    of_slowest_zone.max(of_slowest_pod(worst, SATURATED, reading))
 }
 
 /// Why a test must give way to equal hints: it has become even, or unsafe under some demand. The
@@ -48,7 +50,8 @@ pub(super) fn cause_to_undo_test(reading: Reading<'_>) -> Option<ChangeCause> {
     }
     let fitting = FittingDemands::new(&service.present, None);
     let overload = worst_under(&service.snapshot, &service.present, &fitting, true);
-    if is_bearable(of_slowest_pod(overload, reading), reading) {
+    // One pod's load swings too much for the limit at which the test began.
+    if is_bearable(of_slowest_pod(overload, 1.0, reading), reading) {
         return None;
     }
     Some(ChangeCause::NoSpareCpu)
@@ -71,13 +74,24 @@ fn worst_under(
     worst
 }
 
-/// The `overload` of average pods that is as dangerous as this one is for the slowest pod. Any pod
-/// can get the busiest hints once others come and go. Even hints leave it as it is without any.
-fn of_slowest_pod(overload: f64, reading: Reading<'_>) -> f64 {
+/// The CPU that the same traffic takes in the slowest zone's pods, as a multiple of the average.
+/// Only equal hints show that. Under others, it passes for demand.
+fn cost_in_slowest_zone(reading: Reading<'_>) -> f64 {
+    let Some(pod_loads) = reading.pod_loads.filter(|it| it.peers.len() == 1) else {
+        return 1.0;
+    };
+    let average = mean(pod_loads.by_pod.iter().flatten().copied());
+    let zones = (0..reading.service.zones().len()).filter_map(|zone| mean_load(pod_loads, zone));
+    zones.map(|load| load / average).fold(1.0, f64::max)
+}
+
+/// Scales an `overload`, so that it makes the average pod busy if it takes the slowest to this
+/// `limit`. Any pod can get the busiest hints once others come and go. Even hints burden none.
+fn of_slowest_pod(overload: f64, limit: f64, reading: Reading<'_>) -> f64 {
     if overload <= MARGIN {
         return overload;
     }
-    let cost = reading.highest_cost.unwrap_or(1.0) * BUSY / SATURATED;
+    let cost = reading.highest_cost.unwrap_or(1.0) * BUSY / limit;
     (1.0 + overload) * cost.max(1.0) - 1.0
 }
 

@@ -34,12 +34,12 @@ fn noisy(seed: u32) -> World {
 
 #[test]
 fn no_step_fills_one_slow_pod() {
-    // Without hints, that pod is at 88 or 93 %.
-    for cost in [1.42, 1.5] {
+    // Without hints, that pod is at 88, 93 or 96 %.
+    for cost in [1.42, 1.5, 1.55] {
         let mut world = starting("a a a a b b b b c c c c");
         world.bias = vec![1.0; 11];
         world.bias.push(cost);
-        assert!(most_wanted(&mut world, 30, &[0.62; 3]) < 0.95, "{cost}");
+        assert!(most_wanted(&mut world, 30, &[0.62; 3]) < 0.97, "{cost}");
     }
 }
 
