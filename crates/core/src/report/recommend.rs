@@ -242,7 +242,7 @@ impl Choice {
             }
             if bypass.summary != self.verdict.reason {
                 let summary = &bypass.summary;
-                message = format!("{message} The totals count no gain, because {summary}.");
+                message = format!("{message} The totals count no gain: {summary}.");
             }
             // A name would not change the action, so it would write no annotation.
             if bypass.is_guess() && self.if_overruled.is_none() {
