@@ -91,10 +91,10 @@ impl Summary {
                 return None;
             }
             Some(PodRate {
-                flow,
                 namespace,
                 pod,
                 node,
+                flow,
                 seconds,
             })
         };
