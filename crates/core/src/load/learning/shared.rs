@@ -4,7 +4,7 @@ use super::Reading;
 use super::change::{Comparison, Review};
 use super::demand::DemandEstimate;
 use super::needs::RecentNeeds;
-use super::safe_step::makes_pods_nearly_busy;
+use super::safe_step::{is_safe, makes_pods_nearly_busy};
 use super::spread::{HOUR, Patience};
 use crate::load::judge::baseline::Baseline;
 use crate::load::judge::hold_clock::HoldClock;
@@ -183,8 +183,13 @@ impl Shared {
         if can_do_without && self.response.is_paused() {
             let demand = self.demand.shares();
             let comparison = Comparison::new(service, &demand);
-            if let Some(update) = comparison.update_to(None, ChangeCause::Pause)
-                && makes_pods_nearly_busy(&comparison, &update, reading)
+            let Some(update) = comparison.update_to(None, ChangeCause::Pause) else {
+                return;
+            };
+            // Under Overlap's spread, no sample may have shown the demand yet.
+            let is_blind = now.has_spread && service.net.is_none();
+            if makes_pods_nearly_busy(&comparison, &update, reading)
+                || (is_blind && !is_safe(&demand, &update, reading))
             {
                 self.response.end_pause(reading.window);
             }
