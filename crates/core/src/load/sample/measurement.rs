@@ -187,10 +187,7 @@ fn measure_routing<'a>(
     }
 
     // 1. Replace the outliers, so that one busy connection does not pass for a zone's demand.
-    let typical: Vec<_> = routing
-        .by_peers(&loads)
-        .flat_map(outliers::replace)
-        .collect();
+    let typical = outliers::replace_all(routing, &loads);
     let typical_mean = mean(typical.iter().flatten().copied());
     let mut is_ambiguous = false;
     let mut demanding = &loads;

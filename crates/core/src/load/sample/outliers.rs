@@ -4,7 +4,7 @@
 //! New hints would not move such a connection to another pod. So the estimate ignores a pod that uses over 1.5 times the
 //! CPU of each of its peers.
 
-use super::routing::mean;
+use super::routing::{Routing, mean};
 
 /// An outlier is above this multiple of each of its peers.
 const OUTLIER: f64 = 1.5;
@@ -22,6 +22,11 @@ pub(crate) fn replace(loads: &[Option<f64>]) -> Vec<Option<f64>> {
         }
     }
     typical
+}
+
+/// The same for all pods, in the order of `routing.pods`.
+pub(in crate::load) fn replace_all(routing: &Routing, loads: &[Option<f64>]) -> Vec<Option<f64>> {
+    routing.by_peers(loads).flat_map(replace).collect()
 }
 
 /// Whether one of two peers is busy and the other does next to nothing. Nothing then shows which is typical, and

@@ -23,7 +23,7 @@ use crate::load::judge::reading::Reading;
 use crate::load::sample::measurement::{PodLoads, overloads, planned_overloads};
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::outliers;
-use crate::load::sample::routing::{Routing, float, mean};
+use crate::load::sample::routing::{float, mean};
 use crate::load::sample::zone_means::{quietest, zone_means};
 use crate::load::state::spread::SpreadWait;
 
@@ -79,13 +79,12 @@ pub(in crate::load) struct EffectWatch {
 
 #[derive(Debug, Default)]
 struct Wait {
-    is_test: bool,
     /// The sum that ends the wait.
     enough: f64,
     before: Step,
     /// The windows with traffic.
     windows: usize,
-    /// The last of them without any evidence.
+    /// The last of them in which a test had no evidence.
     began_in: usize,
     sum: f64,
     last_effect: Option<f64>,
@@ -167,7 +166,6 @@ impl EffectWatch {
             let is_own_test = is_step && service.is_in_test;
             self.wait = Some(Box::new(Wait {
                 enough: if is_own_test { ENOUGH_FOR_TEST } else { ENOUGH },
-                is_test: service.is_in_test,
                 before: before.unwrap_or_default(),
                 ..Wait::default()
             }));
@@ -184,7 +182,7 @@ impl EffectWatch {
         if !reading.is_new {
             return false;
         }
-        if wait.is_test {
+        if self.is_in_test {
             wait.add_test(reading.service, pod_loads, means);
         } else if let Some(mut effect) = wait.before.effect(pod_loads, LEAST_LATER_PLAN) {
             if wait.before.distance(pod_loads) > FAR {
@@ -202,7 +200,9 @@ impl EffectWatch {
         }
 
         if wait.sum == 0.0 {
-            wait.began_in = wait.windows;
+            if self.is_in_test {
+                wait.began_in = wait.windows;
+            }
             return false;
         }
         if wait.percent() == 100 {
@@ -217,7 +217,7 @@ impl Wait {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     fn percent(&self) -> u8 {
         let mut part = self.sum / self.enough;
-        if self.is_test && self.began_in > 0 {
+        if self.began_in > 0 {
             let proof = LONGEST_PROOF.min(2 * self.began_in);
             part = part.min(float(self.windows - self.began_in) / float(proof));
         }
@@ -258,8 +258,10 @@ impl Wait {
         if planned.is_nan() || planned < LEAST_PLAN {
             return;
         }
-        let traffic =
-            |loads: &[Option<f64>]| typical_loads(routing, &means.traffic(routing, loads));
+        let traffic = |loads: &[Option<f64>]| {
+            let typical = outliers::replace_all(routing, &means.traffic(routing, loads));
+            overloads(routing, &typical, 0.0)
+        };
         let effect = gap(&traffic(&pod_loads.by_pod)) / planned;
 
         // Only lasting differences between peers can pass for an effect, so their means count.
@@ -282,15 +284,6 @@ fn split(pod_loads: &PodLoads<'_>) -> (Vec<usize>, Vec<usize>) {
     };
     let sampled = (0..routing.pods.len()).filter(|pod| pod_loads.by_pod[*pod].is_some());
     sampled.partition(serves_most)
-}
-
-/// How far each pod exceeds the mean of its region, if outliers count like their peers.
-fn typical_loads(routing: &Routing, loads: &[Option<f64>]) -> Vec<Option<f64>> {
-    let typical: Vec<_> = routing
-        .by_peers(loads)
-        .flat_map(outliers::replace)
-        .collect();
-    overloads(routing, &typical, 0.0)
 }
 
 #[cfg(test)]
