@@ -107,6 +107,29 @@ async fn the_script_and_its_undo_read_the_same_kubeconfig_in_another_shell_and_f
     }
 }
 
+#[tokio::test]
+async fn the_heading_says_where_a_colleague_must_replace_the_kubeconfig() {
+    let server = serving(&[quiet("shop/web")]).start();
+    let folder = cluster(&[], &[quiet("shop/web")]);
+    let config = kubeconfig::on_port(server.port()).to_string();
+    std::fs::write(folder.0.path().join("config"), config).unwrap();
+    for (flags, expected) in [
+        ("--kubeconfig config", Some("--kubeconfig")),
+        ("-f a --kubeconfig config", Some("--kubeconfig")),
+        ("-A", Some("KUBECONFIG")),
+        ("-f a", None),
+    ] {
+        let output = run(&folder, &format!("{flags} -o kubectl")).await;
+        let script = stdout(&output);
+        let (heading, commands) = script.split_once("\n\n").unwrap();
+        for setting in ["--kubeconfig", "KUBECONFIG"] {
+            let is_used = expected == Some(setting);
+            assert_eq!(commands.contains(setting), is_used, "{script}");
+            assert_eq!(heading.contains(setting), is_used, "{script}");
+        }
+    }
+}
+
 /// A store in which the pods of `shop/web` use 0.6 cores at each day's peak.
 fn store(warnings: &[&str]) -> FixedServer {
     let peak = json!({"namespace": "shop", "workload": "web", "container": "app"});

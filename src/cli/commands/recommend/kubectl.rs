@@ -26,6 +26,8 @@ const HEADING: &str = "\
 struct Target {
     variable: String,
     flags: String,
+    /// The flag or the variable that has the path of a kubeconfig.
+    path_in: Option<&'static str>,
 }
 
 impl Target {
@@ -35,6 +37,7 @@ impl Target {
         let mut invocation = answer.invocation.clone();
         if let Some(file) = kubeconfig {
             invocation.set("kubeconfig", absolute(file)?);
+            target.path_in = Some("--kubeconfig");
         }
         if let Some(connection) = answer.view.connection() {
             if !connection.context.is_empty() {
@@ -42,6 +45,7 @@ impl Target {
             }
             if kubeconfig.is_none() && !connection.is_of_pod {
                 target.variable = variable()?;
+                target.path_in = Some(KUBECONFIG);
             }
         }
         for word in invocation.kubectl_flags() {
@@ -101,6 +105,12 @@ pub(super) fn print(
     let target = Target::of(answer, kubeconfig)?;
 
     out.write_all(HEADING.as_bytes())?;
+    if let Some(setting) = target.path_in {
+        let text = format!(
+            "On another machine, replace the value of {setting} in each command and each undo."
+        );
+        render::comment(out, &text)?;
+    }
     caveats::comment(out, answer)?;
     if target.flags.is_empty() {
         render::comment(
