@@ -43,6 +43,52 @@ fn a_guess_or_an_owner_ends_with_the_command_that_overrules_it() {
 }
 
 #[test]
+fn the_json_differs_from_the_report_only_where_it_names_what_was_overruled() {
+    let folder = mixed();
+    for (name, action, overruled) in [
+        ("shop/web", "PreferSameZone", None),
+        ("data/kafka", "PreferSameZone", Some("may be Kafka")),
+        ("kube-system/dns", "PreferSameZone", Some("in kube-system")),
+        ("data/single", "None", None),
+    ] {
+        let service = recommend(&folder, name)["services"][0].take();
+        assert_eq!(service["action"], action);
+        let report = output(&folder, name);
+        let reason = service["reason"].as_str().unwrap();
+        let title = format!("{name}: {} ({reason})", action.replace("None", "no change"));
+        assert_eq!(report.starts_with(&title), overruled.is_none(), "{report}");
+        assert_eq!(report.contains("-o json"), overruled.is_some(), "{report}");
+        match overruled {
+            Some(sign) => assert!(service["overruled"].to_string().contains(sign), "{service}"),
+            None => assert_eq!(service["overruled"], json!([])),
+        }
+    }
+    for service in recommend(&folder, "")["services"].as_array().unwrap() {
+        assert_eq!(service["overruled"], json!([]));
+    }
+}
+
+#[test]
+fn the_json_also_names_an_overruled_guess_that_changes_only_the_reason() {
+    let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
+    let folder = cluster(
+        &[],
+        &[Workload::new("data/busy", TWO_EACH, 950).merged(&kafka)],
+    );
+    let report = output(&folder, "data/busy");
+    assert!(
+        report.starts_with("data/busy: no change (may be Kafka"),
+        "{report}"
+    );
+    let service = recommend(&folder, "data/busy")["services"][0].take();
+    assert_eq!(outcome(&service), "too busy");
+    assert!(
+        service["overruled"].to_string().contains("Kafka"),
+        "{service}"
+    );
+}
+
+#[test]
 fn a_guess_offers_neither_a_command_nor_a_remedy_if_another_obstacle_remains() {
     let folder = mixed();
     assert_eq!(commands(&output(&folder, "data/single")), [""; 0]);

@@ -80,6 +80,8 @@ pub struct ServiceAction {
     pub monthly_cost: Option<Steps>,
     /// What the action sets and removes.
     pub change: ServiceChange,
+    /// The guesses and the owner that its name has overruled, each in a few words.
+    pub overruled: Vec<Keyword>,
     /// Why it has no action, if the report needs that.
     #[serde(skip)]
     pub why_no_action: Option<WhyNoAction>,
@@ -89,9 +91,6 @@ pub struct ServiceAction {
     /// Whether only the webhook's safe start keeps its first hints from filling a pod.
     #[serde(skip)]
     pub needs_safe_start: bool,
-    /// The guesses and the owner that its name has overruled, each in a few words.
-    #[serde(skip)]
-    pub overruled: Vec<Keyword>,
     /// What could lead to a gain although no action does, in a few words.
     #[serde(skip)]
     pub remedy: Option<&'static str>,
@@ -291,6 +290,7 @@ fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
             );
             choice.verdict = ActionVerdict {
                 assumes_one_thread: choice.verdict.assumes_one_thread,
+                overruled: choice.verdict.overruled.clone(),
                 ..ActionVerdict::held_back(WhyNoAction::RewriteLimit, "limit on rewrites", message)
             };
         } else {

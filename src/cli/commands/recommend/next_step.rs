@@ -161,7 +161,10 @@ impl Answer {
         let mut steps = Vec::new();
         for name in self.recommendation.names(|it| it.can_be_overruled) {
             steps.push(Step {
-                text: format!("If you know better, this prints a script that changes {name}:"),
+                text: format!(
+                    "With -o json, -o kustomize or -o kubectl, the name overrules that reason. If \
+                     you know better, this prints a script that changes {name}:"
+                ),
                 commands: vec![self.script_for(&[name])],
             });
         }

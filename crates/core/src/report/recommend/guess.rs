@@ -37,8 +37,11 @@ impl Choice {
             // Kafka's remedy needs no hints, only brokers in several zones.
             let is_futile = self.row.doubts.iter().any(DoubtReport::is_futile);
             let has_own_remedy = self.row.caveat(KAFKA).is_some() && !is_futile;
-            if may_overrule || is_obstacle && !has_own_remedy {
+            if is_obstacle && !has_own_remedy {
                 self.verdict = overruled.verdict;
+            } else if may_overrule && overruled.verdict.reason != self.verdict.reason {
+                self.verdict = overruled.verdict;
+                self.verdict.overruled = guesses.to_vec();
             }
             return self;
         }
