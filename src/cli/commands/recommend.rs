@@ -318,7 +318,7 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
                 caveats.extend(caveats::of_missing_bytes(recommendation));
             }
             report::print_caveats(out, &caveats)?;
-            report::print_totals(out, recommendation)?;
+            report::print_totals(out, recommendation, answer.bytes.as_ref())?;
             render::wrapped(out, render::DIM, caveats::of_dollars(answer))?;
             answer.print_next_step(out)
         }

@@ -214,13 +214,15 @@ pub(in crate::cli) fn is_much_more(upper: f64, estimate: f64) -> bool {
 }
 
 /// Prints the `cost` by the upper estimate of the bytes, which is higher for the Services `names`.
+/// `exact_flags` are those that would give exact bytes.
 pub(in crate::cli) fn upper_estimate(
     out: &mut impl Write,
     cost: &str,
     names: &[impl AsRef<str>],
+    exact_flags: &str,
 ) -> io::Result<()> {
     let text = format!(
-        "Counters don't show whether the large answers of {} stay in the cluster; --traffic-query \
+        "Counters don't show whether the large answers of {} stay in the cluster; {exact_flags} \
          does. If they do, a month costs {cost}.",
         words::short_list(names)
     );
@@ -232,6 +234,7 @@ pub(in crate::cli) fn method(
     out: &mut impl Write,
     totals: &TrafficTotals,
     price_source: Option<&str>,
+    exact_flags: &str,
 ) -> io::Result<()> {
     let source = match price_source {
         Some(source) => format!(" ({source})"),
@@ -240,13 +243,13 @@ pub(in crate::cli) fn method(
     let price = format!("${} a GB{source}", totals.price_per_gb);
     let method = match (totals.price_per_gb > 0.0, totals.upper_bound) {
         (true, true) => format!(
-            "Estimated from pod counters at {price}. One row can be far off; --traffic-query gives exact bytes."
+            "Estimated from pod counters at {price}. One row can be far off; {exact_flags} gives exact bytes."
         ),
         (true, false) => {
             format!("Measured bytes, times the planned share that crosses zones, at {price}.")
         }
         (false, true) => format!(
-            "Traffic between zones is free{source}. Bytes include the pods' own calls; --traffic-query gives exact ones."
+            "Traffic between zones is free{source}. Bytes include the pods' own calls; {exact_flags} gives exact ones."
         ),
         (false, false) => format!("Traffic between zones is free{source}."),
     };

@@ -246,6 +246,53 @@ async fn a_refusal_gives_one_warning_and_the_report_without_dollars() {
     );
 }
 
+/// `job` fetches large answers, so the reports also have an upper estimate.
+#[tokio::test]
+async fn a_query_is_advised_only_in_place_of_the_kubelets() {
+    let mut summaries = summaries();
+    summaries[0]["pods"] = json!([
+        pod("web-p0", HOUR, MB, 100.0 * MB),
+        pod("web-p1", HOUR, MB, 100.0 * MB),
+        pod("job", HOUR, 200.0 * MB, MB),
+    ]);
+    for (command, mentions) in [
+        ("recommend", 1),
+        ("explain -A", 2),
+        ("explain -A --price-per-gb 0", 1),
+    ] {
+        let output = run(with_summaries(&summaries), &format!("{command} {FLAG}")).await;
+        let report = stdout(&output).replace('\n', " ");
+        for advice in [
+            "--traffic-query",
+            "--traffic-query, in place of --bytes-from",
+        ] {
+            assert_eq!(report.matches(advice).count(), mentions, "{report}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_failed_query_for_the_peaks_advises_no_query_for_bytes() {
+    let rejection = json!({"status": "error", "errorType": "bad_data", "error": "no subqueries"});
+    let data = json!({"resultType": "vector", "result": [{"metric": {}, "value": [0, "1"]}]});
+    let unlabelled = json!({"status": "success", "data": data});
+    for (status, answer, remedy) in [
+        (400, rejection, "server's log"),
+        (200, unlabelled, "honor_labels"),
+    ] {
+        let fault = Fault::Answer(status, answer.to_string());
+        let store = FixedServer::new()
+            .with_fault("/api/v1/query", fault)
+            .start();
+        let url = format!("http://127.0.0.1:{}", store.port());
+        let line = format!("recommend {FLAG} --prometheus-url {url}");
+        let output = run(with_summaries(&summaries()), &line).await;
+        let report = stdout(&output).replace('\n', " ");
+        assert!(report.contains(remedy), "{report}");
+        assert!(!report.contains("--traffic-query"), "{report}");
+    }
+}
+
 #[test]
 fn the_flag_excludes_files_a_query_a_window_and_a_replica() {
     let folder = cluster(&[], &[quiet("shop/web")]);

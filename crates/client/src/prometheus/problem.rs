@@ -107,6 +107,11 @@ impl Context<'_> {
             ),
         };
 
+        // That flag does not replace the query for the peaks, and is an error beside the kubelets.
+        let or_replace = match self.query.subject {
+            Subject::Bytes => ", or pass --traffic-query",
+            Subject::Peaks => "",
+        };
         // An answer is still of use if only some of its series are not.
         let severity = |count, total| if count < total { Partial } else { Failed };
         let (cause, message, remedy) = match problem {
@@ -180,7 +185,7 @@ impl Context<'_> {
                 match self.query.flag {
                     Some(flag) => format!("correct {flag}"),
                     None if self.query.has_matchers => "correct --prometheus-match".into(),
-                    None => "see the server's log, or pass --traffic-query".into(),
+                    None => format!("see the server's log{or_replace}"),
                 },
             ),
             Problem::Limit(text) => (
@@ -233,7 +238,7 @@ impl Context<'_> {
                 ),
                 match self.query.flag {
                     Some(_) => format!("use sum by ({}), and label_replace to rename a label", required.join(", ")),
-                    None => "keep the kubelet's labels when scraping (honor_labels), or pass --traffic-query".into(),
+                    None => format!("keep the kubelet's labels when scraping (honor_labels){or_replace}"),
                 },
             ),
         };

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 use zonewise_client::docs::doc_url;
 use zonewise_core::internal::{
@@ -247,6 +248,7 @@ fn print_groups(out: &mut impl Write, groups: &[Group<'_>], has_dollars: bool) -
 pub(in crate::cli) fn print_totals(
     out: &mut impl Write,
     recommendation: &Recommendation,
+    bytes: Option<&ByteStatus>,
 ) -> io::Result<()> {
     writeln!(out)?;
     let totals = &recommendation.totals;
@@ -273,11 +275,17 @@ pub(in crate::cli) fn print_totals(
         render::wrapped(out, render::BOLD, &text)?;
     }
     if let (Some(cost), Some(upper)) = (totals.monthly_cost, totals.upper_monthly_cost)
+        && let Some(bytes) = bytes
         && (render::is_much_more(upper.now, cost.now)
             || render::is_much_more(upper.now - upper.end, cost.now - cost.end))
     {
         let names = recommendation.names(|it| it.has_upper_estimate);
-        render::upper_estimate(out, &cost_and_saving(upper, changes), &names)?;
+        render::upper_estimate(
+            out,
+            &cost_and_saving(upper, changes),
+            &names,
+            bytes.exact_flags(),
+        )?;
     }
     render::wrapped(out, render::DIM, &assumptions(totals, now != end))
 }

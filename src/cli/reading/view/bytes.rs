@@ -171,10 +171,24 @@ impl ByteStatus {
             && render::is_much_more(upper, estimate)
         {
             let names: Vec<_> = self.upper_monthly_cost.keys().collect();
-            render::upper_estimate(out, &format!("{} now", words::dollars(upper)), &names)?;
+            let cost = format!("{} now", words::dollars(upper));
+            render::upper_estimate(out, &cost, &names, self.exact_flags())?;
         }
-        render::traffic_method(out, traffic, self.price_source.as_deref())?;
+        render::traffic_method(
+            out,
+            traffic,
+            self.price_source.as_deref(),
+            self.exact_flags(),
+        )?;
         render::wrapped(out, render::DIM, self.period().unwrap_or_default())
+    }
+
+    /// The flags that would give exact bytes. A query beside the kubelets is an error.
+    pub(in crate::cli) fn exact_flags(&self) -> &'static str {
+        if self.is_from_kubelets {
+            return "--prometheus-url with --traffic-query, in place of --bytes-from,";
+        }
+        "--traffic-query"
     }
 
     /// Says which time the bytes cover, unless that is the window of Prometheus.
