@@ -21,7 +21,7 @@ use zonewise_core::cluster::byte_rates::PodFlows;
 use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::report::ServingPods;
-use zonewise_core::words::short_list;
+use zonewise_core::words::{for_log, short_list};
 
 /// A summary takes about 0.3 s, so 1,000 nodes take about ten seconds.
 const AT_ONCE: usize = 32;
@@ -64,10 +64,11 @@ impl Kubelets<'_> {
             let nodes: Vec<_> = silent.iter().map(|(node, _)| node).collect();
             let message = format!(
                 "the pods on {} count like their peers, and a Service without pods elsewhere drops \
-                 out of the bill, because the kubelet gave no summary: {error}",
-                short_list(&nodes)
+                 out of the bill, because the kubelet gave no summary: {}",
+                short_list(&nodes),
+                error.message
             );
-            warnings.push(SourceError::new(Cause::Partial, message, remedy(error)));
+            warnings.push(SourceError::new(Cause::Partial, message, &error.remedy));
         }
         warnings.extend(young);
         Ok((flows, warnings))
@@ -77,7 +78,7 @@ impl Kubelets<'_> {
     async fn ask_all(
         &self,
         serving: &ServingPods,
-    ) -> Result<(Vec<PodRate>, Vec<(&str, ApiError)>), SourceError> {
+    ) -> Result<(Vec<PodRate>, Vec<(&str, SourceError)>), SourceError> {
         // The nodes of a zone often have similar names, and may fail together. This mixes them.
         let mut nodes = Vec::from_iter(self.nodes);
         nodes.sort_by_cached_key(|node| NameHash::of(node));
@@ -103,20 +104,19 @@ impl Kubelets<'_> {
         silent.sort_by_key(|(node, _)| *node);
         match silent.first() {
             Some((node, error)) if answered == 0 => {
-                let cause = if error.is_refusal() {
-                    Cause::Forbidden
-                } else {
-                    Cause::Failed
-                };
-                let message = format!("no kubelet gave its summary, such as {node}: {error}");
-                Err(SourceError::new(cause, message, remedy(error)))
+                let message = format!(
+                    "no kubelet gave its summary, such as {node}: {}",
+                    error.message
+                );
+                Err(SourceError::new(error.cause, message, &error.remedy))
             }
             _ => Ok((pods, silent)),
         }
     }
 
-    async fn ask(&self, node: &str) -> Result<Summary, ApiError> {
-        let request = hyper::Request::get(format!("/api/v1/nodes/{node}/proxy/stats/summary"));
+    async fn ask(&self, node: &str) -> Result<Summary, SourceError> {
+        let path = format!("/api/v1/nodes/{node}/proxy/stats/summary");
+        let request = hyper::Request::get(&path);
         let read = async {
             let request = request.body(Vec::new()).map_err(kube::Error::HttpError)?;
             let answer = self.client.request_stream(request).await?;
@@ -124,16 +124,25 @@ impl Kubelets<'_> {
             let mut answer = std::pin::pin!(answer.take(MAX_SUMMARY_BYTES));
             let received = answer.read_to_end(&mut body).await;
             received.map_err(kube::Error::ReadEvents)?;
-            serde_json::from_slice(&body).map_err(kube::Error::SerdeError)
+            Ok(body)
         };
-        call_within(self.timeout, read).await
+        let body = call_within(self.timeout, read).await;
+        let body = body.map_err(|error| failed_call(&error))?;
+        serde_json::from_slice(&body).map_err(|error| {
+            let message = format!("the answer can't be read: {}", for_log(&error.to_string()));
+            let remedy = format!("check what the API server returns for {path}");
+            SourceError::new(Cause::Failed, message, &remedy)
+        })
     }
 }
 
-fn remedy(error: &ApiError) -> &'static str {
+fn failed_call(error: &ApiError) -> SourceError {
     if error.is_refusal() {
-        return "--bytes-from kubelets needs permission to get nodes/proxy; if the cluster forbids \
-                that, use --prometheus-url instead";
+        let remedy = "--bytes-from kubelets needs permission to get nodes/proxy; if the cluster \
+                      forbids that, use --prometheus-url instead";
+        return SourceError::new(Cause::Forbidden, error.to_string(), remedy);
     }
-    "check that the API server can reach the kubelet, or pass a longer --request-timeout"
+    let remedy =
+        "check that the API server can reach the kubelet, or pass a longer --request-timeout";
+    SourceError::new(Cause::Failed, error.to_string(), remedy)
 }

@@ -215,18 +215,23 @@ async fn a_pod_on_the_host_network_is_no_client() {
 
 #[tokio::test]
 async fn a_node_without_a_summary_is_named_and_its_pods_count_like_their_peers() {
-    for fault in [
-        Fault::status(503, "ServiceUnavailable"),
-        Fault::status(403, "Forbidden"),
-        Fault::Answer(200, "<html>".into()),
-        Fault::Answer(200, "{}".into()),
-        Fault::Silence,
+    let remedies = ["--request-timeout", "nodes/proxy", &path(ZONES[1])];
+    let [wait, permit, look] = remedies;
+    for (fault, expected) in [
+        (Fault::status(503, "ServiceUnavailable"), wait),
+        (Fault::status(403, "Forbidden"), permit),
+        (Fault::Answer(200, "<html>".into()), look),
+        (Fault::Answer(200, "{}".into()), look),
+        (Fault::Silence, wait),
     ] {
         let server = serving_objects(&web()).with_fault(&path(ZONES[1]), fault);
         let flags = format!("{FLAG} --request-timeout 5s");
         let caveats = assert_counts(answering(server, &summaries()), &flags, 6.0).await;
         assert!(caveats.contains("node-zone-b"), "{caveats}");
         assert!(caveats.contains("drops out of the bill"), "{caveats}");
+        for remedy in remedies {
+            assert_eq!(caveats.contains(remedy), remedy == expected, "{caveats}");
+        }
     }
 }
 
