@@ -32,6 +32,7 @@ use crate::cli::flags::repeat::Invocation;
 use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::flags::{selection, values};
 use crate::cli::reading::invalid;
+use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::data_plane::Interest;
 use crate::cli::reading::view::{Origin, Request, View};
 use crate::cli::render;
@@ -223,7 +224,6 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     if args.given.safety_net && !is_given("metrics_timeout") {
         args.metrics_timeout = PAGE_TIMEOUT;
     }
-    let args = &args;
     if args.wants_candidate_patch() && !args.decisions.cluster_options().safety_net {
         return Err(Failure::usage(
             "-o patch prints the gains; add --gains or --safety-net, or name a Service",
@@ -242,13 +242,13 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     }
     args.services.selection.check_no_file()?;
     if args.live {
-        crate::cli::support::block_on(live::explain(args))
+        crate::cli::support::block_on(live::explain(&args))
     } else {
-        crate::cli::support::block_on(explain(args))
+        crate::cli::support::block_on(explain(&mut args))
     }
 }
 
-async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
+async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
     let mut view = View::read(&args.request()).await?;
     let is_preview = args.asks_for_preview(&view);
     if is_preview {
@@ -292,6 +292,9 @@ async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let mut bytes = None;
     if shows_rows {
         bytes = view.read_bytes(&args.bytes, args.price.price_per_gb).await;
+    }
+    if bytes.as_ref().is_some_and(ByteStatus::kubelets_failed) {
+        args.invocation.remove("bytes_from");
     }
 
     // 3. Decide and print.

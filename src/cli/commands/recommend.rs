@@ -205,7 +205,7 @@ fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, Failure> {
+async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answer, Failure> {
     // 1. Read the objects, and select the Services.
     let request = Request {
         selection: &args.selection,
@@ -255,6 +255,9 @@ async fn answer(args: &RecommendArgs, invocation: Invocation) -> Result<Answer, 
         return Err(Failure::usage(risk));
     }
     let bytes = view.read_bytes(&args.bytes, args.price.price_per_gb).await;
+    if bytes.as_ref().is_some_and(ByteStatus::kubelets_failed) {
+        invocation.remove("bytes_from");
+    }
     view.surveyor.measure(&filter);
 
     // 3. Choose the actions.

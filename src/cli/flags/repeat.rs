@@ -88,8 +88,13 @@ impl Invocation {
 
     /// Acts as if the user had passed only this `value` for the `flag`.
     pub(in crate::cli) fn set(&mut self, flag: &'static str, value: String) {
-        self.flags.retain(|it| it.id != flag);
+        self.remove(flag);
         self.add(&Arg::new(flag).long(flag), vec![value]);
+    }
+
+    /// Acts as if the user had not passed the flag with this `id`.
+    pub(in crate::cli) fn remove(&mut self, id: &str) {
+        self.flags.retain(|it| it.id != id);
     }
 
     /// Adds one occurrence of a flag.

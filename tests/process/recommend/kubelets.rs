@@ -236,19 +236,23 @@ async fn a_node_without_a_summary_is_named_and_its_pods_count_like_their_peers()
 }
 
 #[tokio::test]
-async fn a_refusal_gives_one_warning_and_the_report_without_dollars() {
-    let mut server = serving_objects(&web());
-    for zone in ZONES {
-        server = server.with_fault(&path(zone), Fault::status(403, "Forbidden"));
+async fn a_refusal_gives_one_warning_and_a_report_without_dollars_or_the_flag() {
+    for command in ["recommend", "explain -A"] {
+        let mut server = serving_objects(&web());
+        for zone in ZONES {
+            server = server.with_fault(&path(zone), Fault::status(403, "Forbidden"));
+        }
+        let output = run(server, &format!("{command} {FLAG}")).await;
+        let warnings = stderr(&output);
+        assert_eq!(warnings.matches("nodes/proxy").count(), 1, "{warnings}");
+        let report = stdout(&output);
+        for part in ["shop/web", "zonewise recommend"] {
+            assert!(report.contains(part), "{part} in {report}");
+        }
+        for part in ["$", "--bytes-from", "its own life"] {
+            assert!(!report.contains(part), "{part} in {report}");
+        }
     }
-    let output = run(server, &format!("recommend {FLAG}")).await;
-    let warnings = stderr(&output);
-    assert_eq!(warnings.matches("nodes/proxy").count(), 1, "{warnings}");
-    let report = stdout(&output);
-    assert!(
-        report.contains("shop/web") && !report.contains('$'),
-        "{report}"
-    );
 }
 
 /// `job` fetches large answers, so the reports also have an upper estimate.

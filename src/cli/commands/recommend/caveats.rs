@@ -27,6 +27,9 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
 pub(super) fn of_dollars(answer: &Answer) -> &'static str {
     match &answer.bytes {
         Some(bytes) if bytes.has_bytes() => bytes.period().unwrap_or_default(),
+        Some(bytes) if bytes.kubelets_failed() => {
+            "The kubelets gave no bytes. In their place, --prometheus-url can give dollars."
+        }
         _ => "Dollars come from --prometheus-url, or on a cluster --bytes-from kubelets.",
     }
 }

@@ -193,7 +193,10 @@ impl ByteStatus {
 
     /// Says which time the bytes cover, unless that is the window of Prometheus.
     pub(in crate::cli) fn period(&self) -> Option<&'static str> {
-        self.is_from_kubelets.then_some(
+        if !self.is_from_kubelets || !self.has_bytes() {
+            return None;
+        }
+        Some(
             "Each pod counts over its own life, so at the peak, autoscaled pods overstate a month.",
         )
     }
@@ -203,6 +206,11 @@ impl ByteStatus {
         let warnings = self.warnings.iter();
         let warnings = warnings.map(|it| format!("The bytes may be wrong: {it}."));
         warnings.chain(self.period().map(str::to_owned))
+    }
+
+    /// Whether the kubelets were asked, and gave no bytes.
+    pub(in crate::cli) fn kubelets_failed(&self) -> bool {
+        self.is_from_kubelets && !self.has_bytes()
     }
 
     /// Whether some Service has bytes.
@@ -245,6 +253,7 @@ pub(super) async fn read(
                 state: TrafficState::Failing,
                 problem: Some(problem),
                 warnings,
+                is_from_kubelets: kubelets.is_some(),
                 ..ByteStatus::default()
             });
         }
