@@ -78,7 +78,7 @@ impl Kubelets<'_> {
     async fn ask_all(
         &self,
         serving: &ServingPods,
-    ) -> Result<(Vec<PodRate>, Vec<(&str, SourceError)>), SourceError> {
+    ) -> Result<(Vec<PodRate<'_>>, Vec<(&str, SourceError)>), SourceError> {
         // The nodes of a zone often have similar names, and may fail together. This mixes them.
         let mut nodes = Vec::from_iter(self.nodes);
         nodes.sort_by_cached_key(|node| NameHash::of(node));
@@ -95,7 +95,7 @@ impl Kubelets<'_> {
             match progress.during(answers.next(), &message).await {
                 Some((node, Ok(summary))) => {
                     answered += 1;
-                    pods.extend(summary.rates(NameHash::of(node), serving));
+                    pods.extend(summary.rates(node, serving));
                 }
                 Some((node, Err(error))) => silent.push((node.as_str(), error)),
                 None => break,

@@ -7,12 +7,11 @@
 //! A pod that merely uploads or downloads differs in two ways: TCP's acknowledgements flow in its
 //! other direction, and the pods beside it use both.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use crate::samples::source::{Cause, SourceError};
 use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::words::count;
+use zonewise_core::words::short_list;
 
 /// The bytes a second that a broken counter may still show, from probes and neighbor discovery.
 const TRICKLE: f64 = 1000.0;
@@ -20,16 +19,16 @@ const TRICKLE: f64 = 1000.0;
 /// The least part of a transfer that its acknowledgements take: 66 bytes for a segment of 64 KiB.
 const ACKNOWLEDGEMENTS: f64 = 0.001;
 
-pub(crate) struct ZeroCounters {
+pub(crate) struct ZeroCounters<'a> {
     is_everywhere: bool,
-    nodes: Vec<NameHash>,
+    nodes: Vec<&'a str>,
 }
 
-impl ZeroCounters {
+impl<'a> ZeroCounters<'a> {
     /// `pods` has each pod's own rates, and its node if that is known.
-    pub(crate) fn find(pods: impl Iterator<Item = (Option<NameHash>, Flow)>) -> Self {
+    pub(crate) fn find(pods: impl Iterator<Item = (Option<&'a str>, Flow)>) -> Self {
         let mut all = Vec::new();
-        let mut by_node = HashMap::<NameHash, Vec<Flow>>::new();
+        let mut by_node = BTreeMap::<&str, Vec<Flow>>::new();
         for (node, flow) in pods {
             all.push(flow);
             if let Some(node) = node {
@@ -44,7 +43,7 @@ impl ZeroCounters {
     }
 
     /// The `flow` of a pod on this `node`, with the counted direction in place of a missing one.
-    pub(crate) fn mend(&self, node: Option<NameHash>, flow: Flow) -> Flow {
+    pub(crate) fn mend(&self, node: Option<&str>, flow: Flow) -> Flow {
         if self.is_everywhere || node.is_some_and(|it| self.nodes.contains(&it)) {
             let counted = flow.received.max(flow.sent);
             return Flow::new(counted, counted);
@@ -66,7 +65,7 @@ impl ZeroCounters {
         let pods = match self.nodes.len() {
             _ if self.is_everywhere => "all pods".to_owned(),
             0 => return None,
-            nodes => format!("the pods on {}", count(nodes, "node")),
+            _ => format!("the pods on {}", short_list(&self.nodes)),
         };
         let message = format!(
             "the counters of {pods} stay at zero in one direction, so the other counts in full"

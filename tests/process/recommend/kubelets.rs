@@ -375,7 +375,7 @@ async fn a_direction_that_stays_at_zero_counts_like_the_other_in_both_sources() 
     for (broken, rates, expected, named) in [
         (6, [0.0, MB], 6.0, "all pods"),
         (6, [MB, 0.0], 6.0, "all pods"),
-        (2, [0.0, MB], 6.0, "1 node"),
+        (2, [0.0, MB], 6.0, "zone-a stay at zero"),
         (1, [0.0, MB], 5.0, ""),
     ] {
         let mut pods = web_pods([MB, MB]);
@@ -394,7 +394,7 @@ async fn a_broken_node_with_only_clients_does_not_cap_a_healthy_server() {
         pod.1 = 0;
     }
     pods.extend(["job-a", "job-b"].map(|it| (it.to_owned(), 1, [0.0, 3.0 * MB])));
-    assert_both_count(&pods, 33.0, "1 node").await;
+    assert_both_count(&pods, 33.0, "zone-b stay at zero").await;
 }
 
 #[tokio::test]

@@ -22,12 +22,12 @@ const SETTLED: f64 = 600.0;
 pub(super) fn flows(
     cluster: &Cluster,
     serving: &ServingPods,
-    mut rates: Vec<PodRate>,
+    mut rates: Vec<PodRate<'_>>,
 ) -> (PodFlows, Option<SourceError>) {
     // A pod can be listed beside an older one of the same name. The younger replaces it.
     rates.sort_by(|one, other| other.seconds.total_cmp(&one.seconds));
     let by_pod = rates.iter().map(|it| ((&*it.namespace, it.pod), it));
-    let own: HashMap<(&str, PodId), &PodRate> = by_pod.collect();
+    let own: HashMap<(&str, PodId), &PodRate<'_>> = by_pod.collect();
 
     let mut flows = PodFlows::default();
     for rate in &rates {

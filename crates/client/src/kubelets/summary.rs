@@ -15,7 +15,6 @@ use serde::Deserialize;
 
 use crate::prometheus::NODE_INTERFACES;
 use zonewise_core::cluster::byte_rates::Flow;
-use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::report::ServingPods;
 
@@ -26,10 +25,10 @@ const SAME_COUNTER: f64 = 0.02;
 const MAX_POD_RATE: f64 = 2e11;
 
 /// The average of one pod over its life.
-pub(super) struct PodRate {
+pub(super) struct PodRate<'a> {
     pub namespace: Box<str>,
     pub pod: PodId,
-    pub node: NameHash,
+    pub node: &'a str,
     pub flow: Flow,
     pub seconds: f64,
 }
@@ -68,7 +67,7 @@ struct Network {
 
 impl Summary {
     /// Leaves out the pods without counters, and those on the host network.
-    pub(super) fn rates(self, node: NameHash, serving: &ServingPods) -> Vec<PodRate> {
+    pub(super) fn rates<'a>(self, node: &'a str, serving: &ServingPods) -> Vec<PodRate<'a>> {
         let rate = |stats: Stats| {
             let PodRef { namespace, name } = stats.pod_ref;
             let pod = PodId::of(&name);

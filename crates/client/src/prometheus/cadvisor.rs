@@ -28,7 +28,6 @@ use super::{Labels, Prometheus};
 use crate::samples::source::{Cause, SourceError};
 use crate::zero_counters::{ZeroCounters, is_one_way};
 use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
-use zonewise_core::cluster::name_hash::NameHash;
 use zonewise_core::cluster::pod_id::PodId;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::report::ServingPods;
@@ -99,23 +98,27 @@ pub(super) async fn read(
     Ok((flows, warnings))
 }
 
-fn set_node(node: &mut Option<NameHash>, labels: &Labels<'_>, _: f64) {
+fn set_node(node: &mut Option<Box<str>>, labels: &Labels<'_>, _: f64) {
     let names = [labels.get("node"), labels.get("instance")];
     let name = names.into_iter().find(|it| !it.is_empty());
     // If two jobs name a node differently, all of its pods must get the same name.
-    *node = (*node).max(name.map(NameHash::of));
+    *node = node.take().max(name.map(Box::from));
 }
 
 /// Judges by the `recent` rates, because the averages include bytes of pods on other nodes.
 fn mend_zero_counters(
     flows: &mut PodFlows,
     recent: &ByPod<Flow>,
-    nodes: &ByPod<Option<NameHash>>,
+    nodes: &ByPod<Option<Box<str>>>,
     serving: &ServingPods,
 ) -> Option<SourceError> {
-    let nodes = each(nodes).map(|it| ((it.namespace, PodId::of(it.pod)), it.value));
-    let nodes: BTreeMap<_, _> = nodes.collect();
-    let node_of = |namespace: &str, pod| nodes.get(&(namespace, pod)).copied().flatten();
+    let mut by_id = BTreeMap::new();
+    for (namespace, pods) in nodes {
+        for (pod, node) in pods {
+            by_id.insert((&**namespace, PodId::of(pod)), node.as_deref());
+        }
+    }
+    let node_of = |namespace: &str, pod| by_id.get(&(namespace, pod)).copied().flatten();
 
     let pods = each(recent).filter(|it| !serving.is_on_host(it.namespace, PodId::of(it.pod)));
     let pods = pods.map(|it| (node_of(it.namespace, PodId::of(it.pod)), it.value));
