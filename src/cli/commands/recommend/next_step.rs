@@ -103,8 +103,10 @@ impl Answer {
             return Ok(());
         }
         let mut services = self.recommendation.services.iter();
-        let needs_safe_start = services.any(|it| it.needs_safe_start);
-        let version = caveats::of_version(&self.view).filter(|_| needs_safe_start);
+        let mut version = None;
+        if services.any(|it| it.needs_safe_start) {
+            version = caveats::of_version(&self.view);
+        }
         let condition = match self.view.surveyor.installation.health {
             Health::NotInstalled => "First install zonewise",
             Health::Assumed => "If zonewise is missing, first install it",
