@@ -14,6 +14,7 @@ use crate::decide::policy::PlanParams;
 use crate::planner::counts::ratio;
 use crate::planner::entries::rounded_weights;
 use crate::report::trials::dry_run::DryRun;
+use crate::report::trials::figures::fractions;
 use crate::words;
 
 /// Stored percentages are rounded, so two shares that differ by less than this are the same.
@@ -167,11 +168,7 @@ fn unchanged_starting_params(run: &DryRun<'_>) -> Option<PlanParams> {
     if run.net().is_some() {
         return None;
     }
-    let shares = |params: &PlanParams| -> Vec<f64> {
-        let weights = params.zones(run.snapshot.capacity()).weights;
-        let total = weights.iter().sum();
-        weights.iter().map(|weight| ratio(*weight, total)).collect()
-    };
+    let shares = |params: &PlanParams| fractions(&params.zones(run.snapshot.capacity()).weights);
     let starting = params_for(&run.snapshot.with_stored(None), run.service, run.settings)?;
     let present = shares(run.params.as_ref()?);
     let mut zones = present.into_iter().zip(shares(&starting));
