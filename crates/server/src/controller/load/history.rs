@@ -323,7 +323,7 @@ impl ServiceHistory {
             service: self.name.clone(),
             announces_hold,
             announces_busy_pods,
-            announces_wait: is_active && self.announce_wait(),
+            announces_wait: is_active && self.announce_wait(entry.long_wait.as_ref()),
             is_covered,
             entry,
             proposal,
@@ -342,13 +342,13 @@ impl ServiceHistory {
 
     /// Returns whether the wait for the load needs an Event now. Each step gets at most one that
     /// asks for more time and one with remedies, even if an idle night or a hold interrupts its wait.
-    fn announce_wait(&mut self) -> bool {
+    fn announce_wait(&mut self, long_wait: Option<&SpreadWait>) -> bool {
         let percent = self.tracker.spread().map(|it| it.percent);
         self.announced_wait.take_if(|(it, _)| Some(*it) != percent);
-        let (Some(percent), Some(wait)) = (percent, self.long_wait()) else {
+        let (Some(percent), Some(wait)) = (percent, long_wait) else {
             return false;
         };
-        let needs_time = wait != SpreadWait::NoEffect;
+        let needs_time = *wait != SpreadWait::NoEffect;
         if let Some((_, has_asked_for_time)) = self.announced_wait
             && (needs_time || !has_asked_for_time)
         {
@@ -360,15 +360,17 @@ impl ServiceHistory {
 
     /// The wait that the Event `SpreadStays` and `check` report.
     fn long_wait(&self) -> Option<SpreadWait> {
-        let wait = self.tracker.spread()?.wait;
-        let is_long = match wait {
+        let spread = self.tracker.spread()?;
+        let is_long = match spread.wait {
             SpreadWait::NoEffect | SpreadWait::Noisy(_) => true,
             // One sample can bring some evidence by chance.
-            SpreadWait::Evidence(_) => self.announced_wait.is_some(),
+            SpreadWait::Evidence(_) => self
+                .announced_wait
+                .is_some_and(|(it, _)| it == spread.percent),
             _ => false,
         };
         if self.is_active && is_long {
-            return Some(wait);
+            return Some(spread.wait);
         }
         None
     }
