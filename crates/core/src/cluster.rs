@@ -51,6 +51,7 @@ pub(crate) mod need;
 pub(crate) mod net_reading;
 pub mod node;
 pub(crate) mod open_connections;
+pub(crate) mod opt_in_change;
 #[doc(hidden)]
 pub mod pod_id;
 #[doc(hidden)]

@@ -38,7 +38,6 @@ mod isolation;
 mod kept;
 mod merge;
 mod not_ready;
-pub(crate) mod opt_in;
 mod overloaded;
 pub(crate) mod own_zone;
 mod plan;

@@ -9,7 +9,7 @@ use super::demand::is_stateful;
 use super::judge::{ChangeVerdict, Results};
 use crate::cluster::annotations::{OVERLOAD_THRESHOLD, WEIGHTS_FROM, ZONE_WEIGHTS};
 use crate::cluster::data_plane::Requirement;
-use crate::decide::opt_in::AnnotationChange;
+use crate::cluster::opt_in_change::AnnotationChange;
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;

@@ -9,10 +9,10 @@ use crate::cluster::annotations::{
     FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS,
     TOPOLOGY_MODE, TopologyMode,
 };
+use crate::cluster::opt_in_change::AnnotationChange;
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::split;
 use crate::cluster::store::{Cluster, ServiceState};
-use crate::decide::opt_in::AnnotationChange;
 use crate::planner::heuristic::Heuristic;
 use crate::report::preview::traffic_distribution;
 use crate::report::trials::command;

@@ -14,8 +14,8 @@
 
 use std::sync::Arc;
 
+use crate::cluster::opt_in_change::AnnotationChange;
 use crate::cluster::slice::SliceRecord;
-use crate::decide::opt_in::AnnotationChange;
 use crate::decide::start::would_start;
 use crate::decide::traffic::{PortTraffic, by_port};
 use crate::load::judge::fullness::{would_be_busy, would_be_nearly_busy_from};

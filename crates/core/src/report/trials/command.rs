@@ -1,8 +1,8 @@
 //! The shell commands that reports print.
 
+use crate::cluster::opt_in_change::AnnotationChange;
 use crate::cluster::selector::is_name;
 use crate::cluster::split;
-use crate::decide::opt_in::AnnotationChange;
 use crate::planner::counts::gcd;
 use crate::words::printable;
 

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
 use crate::cluster::data_plane::{DataPlane, IgnoringNodes};
+use crate::cluster::opt_in_change::OptInChange;
 use crate::cluster::rewrites::rewritten;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{AddressType, SliceRecord};
@@ -16,7 +17,6 @@ use crate::cluster::store::Cluster;
 use crate::cluster::utilization::ServiceCpu;
 use crate::cluster::weights::StoredWeights;
 use crate::decide::drift::SliceWrite;
-use crate::decide::opt_in::OptInChange;
 use crate::decide::policy::{
     Net, OptInSource, PlanParams, Policy, configured_threshold, uses_confirmed,
 };

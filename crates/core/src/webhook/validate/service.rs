@@ -8,11 +8,11 @@ use crate::cluster::annotations::{
     HEURISTIC, OWN_PREFIX, SAFETY_NET, WEIGHTS_FROM, misplaced_on_service, on_services, own_keys,
 };
 use crate::cluster::cpu_annotations::CpuAnnotations;
+use crate::cluster::opt_in_change::OptInChange;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution, is_exposed};
 use crate::cluster::store::Cluster;
 use crate::cluster::wire::{Metadata, Service, Wire as _};
 use crate::decide::callers::{CallerCounts, CallerProblem};
-use crate::decide::opt_in::OptInChange;
 use crate::decide::policy::{Cover, CoverGap, Policy};
 use crate::decide::service::{ServiceDecision, decide_service};
 use crate::decide::{Decision, Snapshot, Verdict};
