@@ -1,17 +1,25 @@
 //! Decides which hints a slice gets. The webhook, the controller and the CLI all use this module.
 //!
 //! [`decide`] takes the slice in a request, its siblings (the Service's other cached slices of the same address type)
-//! and the zone capacity, and returns a [`Decision`]. It does no I/O. There are three steps:
+//! and the zone capacity, and returns a [`Decision`]. It does no I/O. It *merges* the slices into
+//! one list of ready endpoints, *plans* a hint for each, and *projects* that plan onto the slice
+//! that is being written. [`decide_all`] projects one plan onto all slices.
 //!
-//! 1. **Merge** the slices into one list of ready endpoints (`merge.rs`).
-//! 2. **Plan** a hint for every endpoint of the Service (`plan.rs`, `target.rs`).
-//! 3. **Project** that plan onto the slice, and check that this single write is safe (`project.rs`).
+//! Each part uses only those above it:
 //!
-//! [`decide_all`] projects one plan onto all slices.
+//! | part | its question |
+//! |---|---|
+//! | `verdict` | Which kinds of decisions are there? |
+//! | `input` | What does a decision read? |
+//! | `heuristics` | Which zones does each endpoint serve? |
+//! | `policy` | What does the Service ask for? |
+//! | `merge` | Step 1: which endpoints count, and are hints safe for them? |
+//! | `plan` | Step 2: which hints should the Service have? |
+//! | `write` | Step 3: what does this one slice get? |
+//! | `repair` | What does the leader rewrite, and when? |
 //!
 //! Each review merges and plans the whole Service, without a cache. A second, faster planner would have to give the same
-//! answers in every state. During an isolation, `isolation.rs` supplies the target and the rule for single writes, and
-//! plans the other zones with the usual steps.
+//! answers in every state.
 //!
 //! | term | meaning |
 //! |---|---|
@@ -22,72 +30,34 @@
 //! | free, fixed | a plan may change the hint of a *free* endpoint, but not that of a *fixed* one |
 //! | breach | drift that does harm: stored hints exceed the ceiling, leave a zone or a node without a backend, lend a dead pod, or ignore an isolation |
 
-pub mod breach;
-#[doc(hidden)]
-pub mod callers;
-pub(crate) mod dead_pods;
-mod decision;
-#[doc(hidden)]
-pub mod drift;
-#[doc(hidden)]
-pub mod endpoint_set;
-pub(crate) mod fallback;
-pub(crate) mod headroom;
 mod heuristics;
-mod isolation;
-mod kept;
-mod merge;
-mod not_ready;
-mod overloaded;
-pub(crate) mod own_zone;
+pub(crate) mod input;
+pub(crate) mod merge;
 mod plan;
-mod plan_rules;
 #[doc(hidden)]
 pub mod policy;
-#[doc(hidden)]
-pub mod ports;
-pub(crate) mod priority;
-mod project;
-#[doc(hidden)]
-pub mod removal;
-#[doc(hidden)]
-pub mod rounds;
-mod safety;
-pub(crate) mod safety_net;
-#[doc(hidden)]
-pub mod service;
-#[doc(hidden)]
-pub mod settling;
-mod siblings;
-mod slice;
-mod snapshot;
-pub(crate) mod start;
-pub mod stored;
-mod target;
-#[doc(hidden)]
-pub mod traffic;
-#[doc(hidden)]
-pub mod validation;
+pub(crate) mod repair;
 mod verdict;
-#[doc(hidden)]
-pub mod weights;
-mod zoneless;
-#[doc(hidden)]
-pub mod zones;
+pub(crate) mod write;
 
-pub use self::decision::{Action, Decision};
-#[doc(hidden)]
-pub use self::kept::EndpointHints;
-#[doc(hidden)]
-pub use self::overloaded::{Overloaded, ShortZone};
-#[doc(hidden)]
-pub use self::siblings::{is_eligible, is_ignored};
-pub use self::slice::{decide, decide_all};
-#[doc(hidden)]
-pub use self::slice::{decide_stored, params_for};
-pub(crate) use self::snapshot::EndpointZone;
-pub use self::snapshot::Snapshot;
+pub use self::input::snapshot::Snapshot;
+pub use self::input::stored;
+pub use self::repair::breach;
 pub use self::verdict::Verdict;
-// Released paths.
+pub use self::write::decision::{Action, Decision};
+pub use self::write::slice::{decide, decide_all};
+
+// Released paths. The folders are private, so other crates use these. The core imports each item
+// from its folder.
+#[doc(hidden)]
+pub use self::{
+    input::siblings::{is_eligible, is_ignored},
+    input::{callers, endpoint_set, ports, traffic, zones},
+    merge::overloaded::{Overloaded, ShortZone},
+    repair::{drift, removal, rounds, settling},
+    write::kept::EndpointHints,
+    write::slice::{decide_stored, params_for},
+    write::{service, validation, weights},
+};
 #[doc(hidden)]
 pub use crate::advice::{remedy, summary, trial};

@@ -2,7 +2,8 @@
 
 use crate::cluster::loose::{Loose, WireText};
 use crate::cluster::wire::{Endpoint, EndpointSlice, Hints};
-use crate::decide::{Action, Decision, EndpointHints};
+use crate::decide::write::kept::EndpointHints;
+use crate::decide::{Action, Decision};
 use crate::planner::capacity::Zone;
 use crate::planner::zone_set::ZoneSet;
 

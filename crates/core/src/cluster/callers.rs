@@ -118,7 +118,7 @@ impl Callers {
     }
 
     /// The `namespace/name` of each caller, sorted. For what `svc/front` means in a cluster, see
-    /// [`CallerCounts`](crate::decide::callers::CallerCounts).
+    /// [`CallerCounts`](crate::decide::input::callers::CallerCounts).
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.items().map(|item| item.name)
     }

@@ -20,6 +20,7 @@
 mod area;
 mod auto;
 mod overlap;
+pub(super) mod plan_rules;
 mod prefer_zone;
 mod uneven;
 

@@ -10,8 +10,8 @@ use super::review::Request;
 use crate::cluster::loose::{Pairs, Text};
 use crate::cluster::weights::StoredWeights;
 use crate::cluster::wire::{EndpointSlice, Metadata, Wire as _};
-use crate::decide::stored::StoredHints;
-use crate::decide::weights::WeightsAction;
+use crate::decide::input::stored::StoredHints;
+use crate::decide::write::weights::WeightsAction;
 use crate::patch::Patch;
 use crate::settings::FIELD_MANAGER;
 

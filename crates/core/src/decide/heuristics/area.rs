@@ -1,8 +1,8 @@
 //! What a heuristic gets, and what it must provide.
 
+use super::plan_rules::PlanRules;
 use crate::cluster::slice::HintSet;
-use crate::decide::plan_rules::PlanRules;
-use crate::decide::zones::Zones;
+use crate::decide::input::zones::Zones;
 use crate::planner::auto::Origin;
 use crate::planner::evaluation::Evaluation;
 use crate::planner::reason::{Overload, Reason};
@@ -54,7 +54,7 @@ pub(in crate::decide) struct Area<'a> {
     /// In a region, hints must name every zone.
     pub is_region: bool,
     pub has_several_slices: bool,
-    /// Whether the rule of `own_zone.rs` applies.
+    /// Whether the rule of `merge/own_zone.rs` applies.
     pub keeps_own_zones: bool,
 }
 

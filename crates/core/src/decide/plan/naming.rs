@@ -7,12 +7,12 @@
 //! become `a+c a+c b+c b+c`.
 //!
 //! With `topology-mode: zonewise.dev/Overlap`, hints name every zone too, unless that could cost the Service its hints
-//! (`merge.rs`). A missing name is then drift, but no breach.
+//! (`merge/merged.rs`). A missing name is then drift, but no breach.
 //!
 //! A zone without capacity stays unnamed, as with Kubernetes' Auto. Naming it would make the EndpointSlice controller
 //! rewrite the slices.
 
-use crate::decide::merge::{Merged, Port};
+use crate::decide::merge::merged::{Merged, Port};
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 

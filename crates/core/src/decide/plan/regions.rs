@@ -7,10 +7,10 @@
 //! region. If another heuristic finds none, the Service loses its hints.
 
 use super::ports;
+use crate::decide::heuristics::plan_rules::PlanRules;
 use crate::decide::heuristics::{Area, Endpoint};
-use crate::decide::merge::{Merged, Port};
-use crate::decide::plan_rules::PlanRules;
-use crate::decide::zones::Zones;
+use crate::decide::input::zones::Zones;
+use crate::decide::merge::merged::{Merged, Port};
 use crate::planner::reason::Reason;
 use crate::planner::regions::{RegionLoad, Regions};
 use crate::planner::zone_set::ZoneSet;

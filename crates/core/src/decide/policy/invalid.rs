@@ -8,11 +8,11 @@
 
 use super::{OptInSource, PlanParams, configured_threshold};
 use crate::cluster::slice::{AddressType, SliceRecord};
-use crate::decide::dead_pods::DeadPods;
-use crate::decide::siblings::{has_partial_hints, is_ignored};
-use crate::decide::snapshot::Snapshot;
-use crate::decide::traffic::meets_threshold;
-use crate::decide::zones::Zones;
+use crate::decide::input::dead_pods::DeadPods;
+use crate::decide::input::siblings::{has_partial_hints, is_ignored};
+use crate::decide::input::snapshot::Snapshot;
+use crate::decide::input::traffic::meets_threshold;
+use crate::decide::input::zones::Zones;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::zone_weights::ZoneWeights;
 use crate::settings::{Settings, WeightsFrom};

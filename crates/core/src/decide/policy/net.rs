@@ -1,4 +1,4 @@
-//! Which Services are under the safety net. `decide/safety_net.rs` has their hints.
+//! Which Services are under the safety net. `decide/write/safety_net.rs` has their hints.
 //!
 //! The *switch* is `zonewise.dev/safety-net`, or else `--safety-net`. It *covers* the Services that
 //! would otherwise be left to Kubernetes' `PreferSameZone`. Their owners have not asked for a plan,
@@ -17,8 +17,8 @@ use crate::cluster::service::{ServiceRecord, TrafficDistribution};
 use crate::cluster::slice::Manager;
 use crate::cluster::store::Cluster;
 use crate::cluster::tuning::Tuning;
-use crate::decide::siblings::is_ignored;
-use crate::decide::snapshot::Snapshot;
+use crate::decide::input::siblings::is_ignored;
+use crate::decide::input::snapshot::Snapshot;
 use crate::planner::heuristic::Heuristic;
 use crate::settings::{Settings, WeightsFrom};
 

@@ -14,7 +14,7 @@ use super::size::{DISPROVED, PodCpu, PodSize};
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::cluster::utilization::{BUSY, Basis};
-use crate::decide::headroom::NET_TARGET;
+use crate::decide::policy::headroom::NET_TARGET;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::pods::{PodHistory, pods};
 use crate::load::sample::routing::{float, mean};

@@ -4,7 +4,7 @@
 use super::Reading;
 use super::change::Comparison;
 use crate::cluster::need::{Need, RESERVE};
-use crate::decide::headroom::NET_TARGET;
+use crate::decide::policy::headroom::NET_TARGET;
 use crate::load::sample::measurement::is_overload;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::float;

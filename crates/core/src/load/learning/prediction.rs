@@ -1,7 +1,7 @@
 //! What a Service's hints do under some demand.
 
 use crate::decide::Snapshot;
-use crate::decide::traffic::{PortTraffic, quality};
+use crate::decide::input::traffic::{PortTraffic, quality};
 use crate::load::sample::routing::{ADDRESS_TYPES, ports};
 use crate::planner::keep::Quality;
 

@@ -11,7 +11,7 @@ use super::prediction::Prediction;
 use crate::cluster::need::RESERVE;
 use crate::cluster::utilization::BUSY;
 use crate::decide::Snapshot;
-use crate::decide::headroom::NET_TARGET;
+use crate::decide::policy::headroom::NET_TARGET;
 use crate::load::judge::fullness::{SATURATED, would_be_busy, would_be_nearly_busy};
 use crate::load::sample::fitting::FittingDemands;
 use crate::load::sample::measurement::MARGIN;

@@ -13,7 +13,8 @@ use crate::cluster::routed::routed_endpoints;
 use crate::cluster::samples::Sample;
 use crate::cluster::slice::EndpointRecord;
 use crate::cluster::store::ServiceState;
-use crate::decide::{EndpointZone, Snapshot};
+use crate::decide::Snapshot;
+use crate::decide::input::snapshot::EndpointZone;
 
 /// For so many windows after it is first ready, a pod is *young*: it may use CPU to fill caches and compile code.
 const YOUNG_WINDOWS: f64 = 1.5;

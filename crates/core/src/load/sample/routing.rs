@@ -6,7 +6,7 @@ use super::silence::Silence;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::decide::Snapshot;
-use crate::decide::traffic::{self, PortTraffic};
+use crate::decide::input::traffic::{self, PortTraffic};
 use crate::planner::evaluation::loads_under;
 use crate::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use crate::planner::zone_set::ZoneSet;

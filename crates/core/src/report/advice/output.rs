@@ -11,7 +11,7 @@ use super::findings::{self, Severity};
 use super::remedy::TradeOff;
 use super::steps::{LEARNING, Step, WEIGHTS_FROM_LOAD};
 use super::suggestion::{CONSTRAINT, Change, Kind, MAX_LISTED_ZONES, Pods, Suggestion};
-use crate::decide::traffic::label;
+use crate::decide::input::traffic::label;
 use crate::planner::counts::ratio;
 use crate::planner::keep::Quality;
 use crate::report::trials::figures::QualityReport;

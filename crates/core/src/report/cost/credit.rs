@@ -3,9 +3,10 @@
 use super::complement;
 use crate::cluster::slice::{Manager, SliceRecord};
 use crate::cluster::store::Cluster;
-use crate::decide::fallback::Fallback;
-use crate::decide::traffic::quality;
-use crate::decide::{Snapshot, params_for};
+use crate::decide::Snapshot;
+use crate::decide::input::fallback::Fallback;
+use crate::decide::input::traffic::quality;
+use crate::decide::write::slice::params_for;
 use crate::report::records::category::Category;
 use crate::report::records::row::ServiceRow;
 use crate::settings::Settings;

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::split;
 use crate::cluster::weights::StoredWeights;
-use crate::decide::callers::{CallerCounts, CallerProblem};
-use crate::decide::params_for;
+use crate::decide::input::callers::{CallerCounts, CallerProblem};
 use crate::decide::policy::PlanParams;
+use crate::decide::write::slice::params_for;
 use crate::planner::counts::ratio;
 use crate::planner::entries::rounded_weights;
 use crate::report::trials::dry_run::DryRun;

@@ -25,7 +25,7 @@ use super::{FULL, NetPreview, NoForecast, WithoutForecast, caveats};
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::Snapshot;
-use crate::decide::headroom::NET_TARGET;
+use crate::decide::policy::headroom::NET_TARGET;
 use crate::decide::policy::{Cover, NetSwitch, Policy};
 use crate::load::sample::routing::float;
 use crate::planner::reason::Reason;

@@ -10,7 +10,7 @@ use crate::cluster::name_hash::NameHash;
 use crate::cluster::pod_id::PodId;
 use crate::cluster::pod_resources::Usage;
 use crate::decide::Snapshot;
-use crate::decide::headroom::cached_ready_pods;
+use crate::decide::policy::headroom::cached_ready_pods;
 use crate::load::judge::fullness::assess;
 use crate::load::judge::net_meter;
 use crate::load::judge::overload_limit::fullest;

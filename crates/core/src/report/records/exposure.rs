@@ -9,7 +9,7 @@ use super::category::Category;
 use crate::cluster::annotations::ZONE_WEIGHTS;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{Location, SliceRecord};
-use crate::decide::endpoint_set::{EndpointSet, Member};
+use crate::decide::input::endpoint_set::{EndpointSet, Member};
 use crate::planner::kube_proxy::RoutedEndpoint;
 use crate::planner::reason::Reason;
 use crate::report::input::survey::{Depth, Survey};

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use super::full_row::FullRow;
+use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
-use crate::decide::{Snapshot, params_for};
+use crate::decide::write::slice::params_for;
 use crate::load::judge::overload_limit::OverloadLimit;
 use crate::report::facts::measured::MeasuredReport;
 use crate::report::input::survey::Survey;

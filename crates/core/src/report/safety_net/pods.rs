@@ -1,7 +1,7 @@
 //! Which zones use the pods of others, and what their own pods would get under Kubernetes' hints.
 
 use crate::cluster::net_reading::CpuDemand;
-use crate::decide::traffic::PortTraffic;
+use crate::decide::input::traffic::PortTraffic;
 use crate::planner::capacity::Zone;
 use crate::planner::counts::ratio;
 use crate::planner::kube_proxy::TrafficMode;

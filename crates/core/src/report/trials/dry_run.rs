@@ -16,12 +16,14 @@ use crate::cluster::slices::Slices;
 use crate::cluster::store::Cluster;
 use crate::cluster::utilization::ServiceCpu;
 use crate::cluster::weights::StoredWeights;
-use crate::decide::drift::SliceWrite;
+use crate::decide::input::siblings::is_ignored;
 use crate::decide::policy::{
     Net, OptInSource, PlanParams, Policy, configured_threshold, uses_confirmed,
 };
-use crate::decide::removal::{is_hinted_elsewhere, with_kubernetes_hints};
-use crate::decide::{Action, Decision, Snapshot, Verdict, decide_stored, is_ignored};
+use crate::decide::repair::drift::SliceWrite;
+use crate::decide::repair::removal::{is_hinted_elsewhere, with_kubernetes_hints};
+use crate::decide::write::slice::decide_stored;
+use crate::decide::{Action, Decision, Snapshot, Verdict};
 use crate::files::Problem;
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
@@ -363,7 +365,7 @@ impl<'a> DryRun<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::decide::rounds::Unsettled;
+    use crate::decide::repair::rounds::Unsettled;
     use crate::report::{Depth, Reporter};
 
     #[test]

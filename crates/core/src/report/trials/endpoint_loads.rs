@@ -13,7 +13,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::store::MeasuredCapacity;
-use crate::decide::traffic::PortTraffic;
+use crate::decide::input::traffic::PortTraffic;
 use crate::planner::counts::ratio;
 use crate::planner::kube_proxy::{Traffic, TrafficMode, evaluate};
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::dry_run::DryRun;
-use crate::decide::traffic::PortTraffic;
+use crate::decide::input::traffic::PortTraffic;
 use crate::planner::kube_proxy::{Traffic, evaluate};
 use crate::planner::regions::RegionLoad;
 

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::cluster::slice::SliceRecord;
-use crate::decide::rounds::Rounds;
-use crate::decide::{Decision, Snapshot, decide_all, decide_stored};
+use crate::decide::repair::rounds::Rounds;
+use crate::decide::write::slice::decide_stored;
+use crate::decide::{Decision, Snapshot, decide_all};
 use crate::settings::Settings;
 
 /// What a replay does with a decision.
@@ -101,7 +102,7 @@ mod tests {
     use super::*;
     use crate::cluster::slice::AddressType;
     use crate::cluster::store::Cluster;
-    use crate::decide::rounds::MAX_ROUNDS;
+    use crate::decide::repair::rounds::MAX_ROUNDS;
 
     /// Replays one slice that changes in the first `changes` writes. Returns whether it settles, and its last name.
     fn replay(changes: u32) -> (bool, String) {

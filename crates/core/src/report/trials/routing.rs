@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::endpoint_loads::{EndpointLoad, loads};
 use super::figures::{QualityReport, ServiceFigures};
-use crate::decide::traffic::{PortTraffic, quality};
+use crate::decide::input::traffic::{PortTraffic, quality};
 use crate::planner::counts::ratio;
 
 /// The matrix has a cell for each pair of zones, so a larger one would outweigh the rest of the report.

@@ -10,11 +10,15 @@ use crate::cluster::data_plane::Requirement;
 use crate::cluster::opt_in_change::OptInChange;
 use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::{Address, EndpointRecord, HintSet, SliceRecord};
-use crate::decide::endpoint_set::{EndpointZone, duplicate_rank};
+use crate::decide::input::endpoint_set::duplicate_rank;
+use crate::decide::input::siblings::is_ignored;
+use crate::decide::input::snapshot::EndpointZone;
+use crate::decide::input::traffic::by_port;
+use crate::decide::input::{callers, ports, traffic};
 use crate::decide::policy::{PlanParams, Policy};
-use crate::decide::removal::with_kubernetes_hints;
-use crate::decide::traffic::by_port;
-use crate::decide::{Decision, Snapshot, Verdict, callers, is_ignored, ports, service, traffic};
+use crate::decide::repair::removal::with_kubernetes_hints;
+use crate::decide::write::service;
+use crate::decide::{Decision, Snapshot, Verdict};
 use crate::planner::allocation::Threshold;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
@@ -22,7 +26,7 @@ use crate::settings::Settings;
 
 // A release exported the constant under this path, so the path stays.
 #[doc(hidden)]
-pub use crate::decide::rounds::MAX_ROUNDS;
+pub use crate::decide::repair::rounds::MAX_ROUNDS;
 
 /// A hypothetical version of a Service and its slices of one address type.
 #[derive(Debug, Clone)]

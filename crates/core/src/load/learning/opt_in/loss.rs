@@ -1,5 +1,5 @@
 //! Prepares a Service without a CPU target for the loss of pods. Once its pods are half full, it
-//! stores the [need](crate::cluster::need), as under the safety net. `decide/headroom.rs` then
+//! stores the [need](crate::cluster::need), as under the safety net. `decide/policy/headroom.rs` then
 //! lowers the threshold in the write that removes a pod. This need never raises the threshold.
 //!
 //! Example: six pods at 77 % lose one. The usual plan for five has a pod at +17 %, which would be

@@ -8,7 +8,7 @@ use crate::cluster::full_pod::ONE_THREAD;
 use crate::cluster::signs::PodSign;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::utilization::{BUSY, Pressure};
-use crate::decide::headroom::bearable_threshold;
+use crate::decide::policy::headroom::bearable_threshold;
 use crate::decide::policy::{Cover, OptInSource, configured_threshold};
 use crate::load::judge::fullness::would_be_busy;
 use crate::load::state::spread::no_effect_message;

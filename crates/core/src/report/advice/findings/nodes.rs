@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::figures;
 use crate::cluster::annotations::{CALLERS, ZONE_WEIGHTS};
 use crate::cluster::name_hash::NameHash;
-use crate::decide::dead_pods::DeadPods;
+use crate::decide::input::dead_pods::DeadPods;
 use crate::decide::policy::Net;
 use crate::load::is_overload;
 use crate::planner::capacity::Exclusion;

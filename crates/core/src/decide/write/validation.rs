@@ -1,0 +1,162 @@
+//! Validates hints that zonewise did not write.
+
+use std::borrow::Cow;
+use std::collections::HashSet;
+
+use strum::IntoStaticStr;
+
+use super::slice::usable_zones;
+use crate::cluster::name_hash::NameHash;
+use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
+use crate::decide::input::dead_pods::DeadPods;
+use crate::decide::input::siblings::with_siblings;
+use crate::decide::input::snapshot::Snapshot;
+use crate::decide::merge::merged::Merged;
+use crate::decide::merge::overloaded::{self, Overloaded};
+use crate::decide::policy::{PlanParams, Terms};
+use crate::settings::Settings;
+
+/// A problem with the hints of a slice.
+#[derive(Debug, Clone, PartialEq, Eq, IntoStaticStr)]
+pub enum HintFault {
+    /// Only some ready endpoints have hints, so kube-proxy ignores all hints.
+    #[strum(serialize = "PartialHints")]
+    Partial {
+        /// The number of ready endpoints without a hint.
+        unhinted: usize,
+        /// The number of ready endpoints.
+        ready: usize,
+    },
+    /// A hint names a zone in which no node counts toward capacity.
+    ZoneWithoutCapacity {
+        /// The index in `endpoints`.
+        endpoint: usize,
+        /// The index in `hints.forZones`.
+        hint: usize,
+    },
+    /// An unready endpoint is hinted for a zone that no ready endpoint of the Service serves.
+    NotReadyAlone {
+        /// The index in `endpoints`.
+        endpoint: usize,
+        /// The index in `hints.forZones`.
+        hint: usize,
+    },
+    /// An endpoint's load exceeds the ceiling.
+    #[strum(serialize = "EndpointOverloaded")]
+    Overloaded(Overloaded),
+}
+
+/// Validates the hints of `slice`, as it will be stored, together with the hints of the Service's other slices. A slice
+/// without hints is valid.
+pub fn validate_hints(
+    snapshot: &Snapshot<'_>,
+    slice: &SliceRecord,
+    params: &PlanParams,
+    settings: &Settings,
+) -> Vec<HintFault> {
+    // The endpoints of a malformed slice are unknown, so its hints can't be judged.
+    if slice.malformed_field.is_some() {
+        return Vec::new();
+    }
+    let ready = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+    let unhinted = ready
+        .clone()
+        .filter(|endpoint| endpoint.hints == HintSet::Empty)
+        .count();
+    let ready = ready.count();
+    let partial = HintFault::Partial { unhinted, ready };
+
+    let not_ready = not_ready_alone(snapshot, slice, settings);
+    // No ready endpoint has a hint, so only the hints of unready endpoints can be wrong.
+    if unhinted == ready {
+        return not_ready.into_iter().collect();
+    }
+    // Without usable capacity, neither the zones nor the load can be judged. Dead pods would distort both.
+    if snapshot.capacity().capacity.obstacle().is_some() || has_dead_pods(snapshot, slice, settings)
+    {
+        if unhinted > 0 {
+            return vec![partial];
+        }
+        return not_ready.into_iter().collect();
+    }
+
+    let mut faults = Vec::new();
+    if let Some(fault) = zone_without_capacity(snapshot, slice) {
+        faults.push(fault);
+    } else if let Some(fault) = not_ready {
+        faults.push(fault);
+    }
+    // kube-proxy ignores partial hints, so they can't overload an endpoint.
+    if unhinted > 0 {
+        faults.push(partial);
+    } else if let Some(overloaded) = overloaded(snapshot, slice, params, settings) {
+        faults.push(HintFault::Overloaded(overloaded));
+    }
+    faults
+}
+
+fn has_dead_pods(snapshot: &Snapshot<'_>, slice: &SliceRecord, settings: &Settings) -> bool {
+    let Some(state) = snapshot.service() else {
+        return false;
+    };
+    DeadPods::among(snapshot, &with_siblings(state, slice, settings)).is_some()
+}
+
+/// Finds an unready endpoint that is hinted for a zone that no ready endpoint of the Service serves.
+fn not_ready_alone(
+    snapshot: &Snapshot<'_>,
+    slice: &SliceRecord,
+    settings: &Settings,
+) -> Option<HintFault> {
+    // Only a hinted unready endpoint can have this fault. Without one, the pass over all siblings is not needed.
+    find_hint(slice, |endpoint, _| !endpoint.ready)?;
+
+    let slices = with_siblings(snapshot.service()?, slice, settings).into_iter();
+    let ready = slices.flat_map(|slice| slice.endpoints.iter().filter(|e| e.ready));
+    let served = ready.flat_map(|endpoint| endpoint.hints.zones());
+    let served: HashSet<&NameHash> = served.collect();
+    let is_alone =
+        |endpoint: &EndpointRecord, zone: &NameHash| !endpoint.ready && !served.contains(zone);
+    let (endpoint, hint) = find_hint(slice, is_alone)?;
+    Some(HintFault::NotReadyAlone { endpoint, hint })
+}
+
+fn zone_without_capacity(snapshot: &Snapshot<'_>, slice: &SliceRecord) -> Option<HintFault> {
+    let lacks_capacity =
+        |_: &EndpointRecord, zone: &NameHash| snapshot.capacity().zone_number(*zone).is_none();
+    let (endpoint, hint) = find_hint(slice, lacks_capacity)?;
+    Some(HintFault::ZoneWithoutCapacity { endpoint, hint })
+}
+
+/// Finds the first hinted zone that passes `matches`. Returns its indexes in `endpoints` and `hints.forZones`.
+fn find_hint(
+    slice: &SliceRecord,
+    matches: impl Fn(&EndpointRecord, &NameHash) -> bool,
+) -> Option<(usize, usize)> {
+    let mut endpoints = slice.endpoints.iter().enumerate();
+    endpoints.find_map(|(index, endpoint)| {
+        let mut zones = endpoint.hints.zones().iter();
+        Some((index, zones.position(|zone| matches(endpoint, zone))?))
+    })
+}
+
+/// Finds a port of `slice` on which its hints, next to those of its siblings, exceed the ceiling.
+fn overloaded(
+    snapshot: &Snapshot<'_>,
+    slice: &SliceRecord,
+    params: &PlanParams,
+    settings: &Settings,
+) -> Option<Overloaded> {
+    let slices = with_siblings(snapshot.service()?, slice, settings);
+    // A spread does not change the ceiling.
+    let terms = Terms {
+        params: Cow::Borrowed(params),
+        rules: params.rules(settings),
+        spread: 0,
+    };
+    let zones = usable_zones(snapshot, &slices, &terms, settings).ok()?;
+    let merged = Merged::new(snapshot, &zones, terms.rules, &slices).ok()?;
+    // `with_siblings` puts `slice` first, so its index is 0.
+    let mut ports = merged.ports_of(0);
+    ports.find_map(|port| overloaded::find(&merged, port, Some(0)))
+}

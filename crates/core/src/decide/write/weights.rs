@@ -1,0 +1,42 @@
+//! Decides which value of `zonewise.dev/weights` a slice carries.
+
+use super::decision::Decision;
+use crate::cluster::weights::StoredWeights;
+use crate::decide::input::snapshot::Snapshot;
+use crate::decide::policy::PlanParams;
+use crate::decide::verdict::Verdict;
+use crate::planner::reason::Reason;
+
+/// What happens to the annotation of a slice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WeightsAction<'a> {
+    /// zonewise must not change the slice.
+    Leave,
+    /// The slice gets this value. `None` removes the annotation.
+    Set(Option<&'a StoredWeights>),
+}
+
+impl<'a> WeightsAction<'a> {
+    /// The slice gets the newest stored weights if the Service is weighted by callers or load, or if no decision is possible
+    /// (`Kept`).
+    pub fn of(snapshot: &'a Snapshot<'_>, decision: &Decision) -> Self {
+        let stores_weights = decision
+            .params
+            .as_ref()
+            .is_some_and(PlanParams::stores_weights);
+        match decision.reason {
+            // zonewise does not manage these slices, so it leaves their weights alone too.
+            Some(
+                Reason::ModeOff
+                | Reason::UnsupportedAddressType
+                | Reason::UnknownService { .. }
+                | Reason::IgnoredManager { .. }
+                | Reason::ReservedService,
+            ) => Self::Leave,
+            _ if stores_weights || decision.verdict() == Verdict::Kept => {
+                Self::Set(snapshot.weights.as_ref())
+            }
+            _ => Self::Set(None),
+        }
+    }
+}
