@@ -6,7 +6,9 @@
 //! that removes a pod of zone c would leave the other 67 % above the average. So it hints all five
 //! pods for all zones.
 
-use super::{OptInSource, PlanParams, configured_threshold};
+use super::opt_in::OptInSource;
+use super::params::PlanParams;
+use super::precedence::{AnnotationError, Owner, configured_threshold, first_set};
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::decide::input::dead_pods::DeadPods;
 use crate::decide::input::siblings::{has_partial_hints, is_ignored};
@@ -16,6 +18,29 @@ use crate::decide::input::zones::Zones;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::zone_weights::ZoneWeights;
 use crate::settings::{Settings, WeightsFrom};
+
+/// Checks the spread, and the annotations that only the load loop reads.
+pub(super) fn check_cpu_annotations(
+    params: &PlanParams,
+    snapshot: &Snapshot<'_>,
+    name: &str,
+) -> Result<(), AnnotationError> {
+    let own = snapshot.cpu();
+    let inherited = snapshot.inherited_cpu(name);
+    let inherited = inherited.as_deref().cloned().unwrap_or_default();
+
+    // The larger spread applies, so neither overrides the other. Each may be a mistyped 100%, which all heuristics follow.
+    first_set([(Owner::Service, own.spread.as_ref())])?;
+    first_set([(Owner::Namespace, inherited.spread.as_ref())])?;
+    if params.learns() {
+        first_set([(Owner::Service, own.capacity.as_ref())])?;
+        first_set([
+            (Owner::Service, own.target.as_ref()),
+            (Owner::Namespace, inherited.target.as_ref()),
+        ])?;
+    }
+    Ok(())
+}
 
 /// Whether the hints of the snapshot's slices may defeat an isolation, lend a dead pod or exceed
 /// the ceiling. Partial hints count too, because evening several slices can pass through them.

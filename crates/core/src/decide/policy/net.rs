@@ -1,84 +1,25 @@
 //! Which Services are under the safety net. `decide/write/safety_net.rs` has their hints.
 //!
-//! The *switch* is `zonewise.dev/safety-net`, or else `--safety-net`. It *covers* the Services that
-//! would otherwise be left to Kubernetes' `PreferSameZone`. Their owners have not asked for a plan,
-//! so a covered Service that the net can't protect keeps Kubernetes' hints.
+//! The switch (`net_switch.rs`) *covers* the Services that would otherwise be left to Kubernetes'
+//! `PreferSameZone`. Their owners have not asked for a plan, so a covered Service that the net
+//! can't protect keeps Kubernetes' hints.
 //!
 //! Without the switch, `--traffic-distribution` and a CPU target select the net too. But that flag
 //! is an opt-in, so there a Service that the net can't protect is planned from the nodes.
 
-use super::{
-    OptIn, OptInSource, Owner, PlanParams, Policy, by_annotation, read_threshold, read_under,
-};
+use super::net_switch::NetSwitch;
+use super::opt_in::{OptIn, OptInSource, by_annotation, read_under};
+use super::params::PlanParams;
+use super::precedence::{Owner, read_threshold};
 use crate::cluster::annotations::Annotations;
-use crate::cluster::cpu_annotations::CpuAnnotations;
 use crate::cluster::namespace::NamespaceRecord;
-use crate::cluster::service::{ServiceRecord, TrafficDistribution};
+use crate::cluster::service::ServiceRecord;
 use crate::cluster::slice::Manager;
-use crate::cluster::store::Cluster;
 use crate::cluster::tuning::Tuning;
 use crate::decide::input::siblings::is_ignored;
 use crate::decide::input::snapshot::Snapshot;
 use crate::planner::heuristic::Heuristic;
 use crate::settings::{Settings, WeightsFrom};
-
-/// What the annotation and the flag of the safety net say for a Service.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NetSwitch {
-    /// Neither is set, so `--traffic-distribution` applies.
-    Unset,
-    /// The Service is covered, if it has `PreferSameZone` and neither opts in nor out.
-    On,
-    /// The annotation is `false` or invalid.
-    Excluded,
-}
-
-impl NetSwitch {
-    /// For the cached Service `namespace/name`. `flag` is `--safety-net`.
-    pub fn cached(cluster: &Cluster, name: &str, flag: bool) -> Self {
-        let own = cluster.service(name).and_then(|state| state.cpu.clone());
-        Self::read(own.as_deref(), cluster.inherited_cpu(name).as_deref(), flag)
-    }
-
-    /// For the Service of a snapshot, which may differ from the cached one.
-    pub(crate) fn of(snapshot: &Snapshot<'_>, name: &str) -> Self {
-        let own = snapshot.service().and_then(|state| state.cpu.as_deref());
-        let inherited = snapshot.inherited_cpu(name);
-        let flag = snapshot.cluster.options().safety_net;
-        // A typo must not defeat an isolation, so an invalid value counts as unset during one.
-        if !snapshot.capacity().isolation.is_empty() {
-            let all = own.into_iter().chain(inherited.as_deref());
-            let mut valid = all.filter(|it| matches!(it.safety_net, Some(Ok(_))));
-            if Self::read(valid.next(), None, flag) == Self::On {
-                return Self::On;
-            }
-        }
-        Self::read(own, inherited.as_deref(), flag)
-    }
-
-    /// The annotation of the Service comes first, then that of its Namespace, and then the flag.
-    fn read(own: Option<&CpuAnnotations>, inherited: Option<&CpuAnnotations>, flag: bool) -> Self {
-        let mut annotations = own.into_iter().chain(inherited);
-        match annotations.find_map(|it| it.safety_net.as_ref()) {
-            Some(Ok(true)) => Self::On,
-            Some(Ok(false) | Err(_)) => Self::Excluded,
-            None if flag => Self::On,
-            None => Self::Unset,
-        }
-    }
-
-    /// Like [`Policy::resolve`], under this switch. A covered Service counts as opted in by its
-    /// `trafficDistribution`, even if it has a [`CoverGap`].
-    pub fn policy(
-        self,
-        name: &str,
-        service: &ServiceRecord,
-        namespace: Option<&NamespaceRecord>,
-        settings: &Settings,
-    ) -> Policy {
-        Policy::resolve_under(self, name, service, namespace, settings)
-    }
-}
 
 /// Whether the settings let the safety net protect a Service that it covers. The mode, the
 /// webhook's selectors and the samples are not considered.
@@ -88,13 +29,6 @@ pub enum Cover {
     Protected,
     /// The Service gets no help.
     Unprotected(CoverGap),
-}
-
-impl Cover {
-    /// `None` if the safety net does not cover the Service `namespace/name`.
-    pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
-        Policy::of(snapshot, name, settings).cover
-    }
 }
 
 /// The setting that keeps the safety net from protecting a Service.
@@ -216,17 +150,6 @@ pub(super) fn is_selected_by_target(
         && !is_opted_in_by_namespace(service, snapshot.namespace())
         && snapshot.cpu_target(name).is_some()
         && CoverGap::find(snapshot, settings, Manager::is_foreign).is_none()
-}
-
-/// A template can leave `topology-mode` empty. Kubernetes still applies `PreferSameZone` then, so
-/// the switch covers the Service.
-pub(super) fn cover_empty_mode(opt_in: OptIn, switch: NetSwitch, service: &ServiceRecord) -> OptIn {
-    let is_empty = matches!(&opt_in, OptIn::Other(value) if value.trim().is_empty());
-    let prefers_same_zone = service.traffic_distribution == Some(TrafficDistribution::SameZone);
-    if is_empty && prefers_same_zone && switch == NetSwitch::On {
-        return OptIn::SafetyNet;
-    }
-    opt_in
 }
 
 /// Whether an opt-in that zonewise does not know keeps the switch from covering the Service. It can
