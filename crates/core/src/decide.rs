@@ -47,16 +47,17 @@ pub use self::verdict::Verdict;
 pub use self::write::decision::{Action, Decision};
 pub use self::write::slice::{decide, decide_all};
 
-// Released paths. The folders are private, so other crates use these. The core imports each item
-// from its folder.
+// Released paths. Other crates use these, because the folders are private. The core imports each
+// item from its folder. `endpoint_set` and `removal` also re-export the items that have left them.
 #[doc(hidden)]
 pub use self::{
     input::siblings::{is_eligible, is_ignored},
     input::{callers, endpoint_set, ports, traffic, zones},
     merge::overloaded::{Overloaded, ShortZone},
+    policy::effective::params_for,
     repair::{drift, removal, rounds, settling},
     write::kept::EndpointHints,
-    write::slice::{decide_stored, params_for},
+    write::slice::decide_stored,
     write::{service, validation, weights},
 };
 #[doc(hidden)]

@@ -9,6 +9,7 @@ pub mod endpoint_set;
 pub(crate) mod fallback;
 #[doc(hidden)]
 pub mod ports;
+pub(crate) mod same_zone;
 pub(crate) mod siblings;
 pub(crate) mod snapshot;
 pub mod stored;

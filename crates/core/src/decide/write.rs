@@ -9,6 +9,8 @@ pub(crate) mod safety_net;
 #[doc(hidden)]
 pub mod service;
 pub(crate) mod slice;
+mod steps;
+pub(super) mod usable_zones;
 #[doc(hidden)]
 pub mod validation;
 #[doc(hidden)]

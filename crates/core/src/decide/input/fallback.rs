@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use super::same_zone::with_kubernetes_hints;
 use super::snapshot::Snapshot;
 use super::traffic::{PortTraffic, by_port, quality};
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::service::{ServiceRecord, TrafficDistribution};
 use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
-use crate::decide::repair::removal::with_kubernetes_hints;
 use crate::planner::allocation::{Needs, Threshold};
 use crate::planner::auto;
 

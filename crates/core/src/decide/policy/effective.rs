@@ -279,3 +279,9 @@ impl Cover {
         Policy::of(snapshot, name, settings).cover
     }
 }
+
+/// The plan parameters of the Service `name` (`namespace/name`); `None` if it is unknown or its policy allows no plan.
+pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<PlanParams> {
+    snapshot.service()?.service.as_ref()?;
+    Policy::of(snapshot, name, settings).params()
+}

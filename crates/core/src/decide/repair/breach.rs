@@ -9,19 +9,20 @@
 
 use std::sync::Arc;
 
-use super::removal::is_hinted_elsewhere;
 use crate::cluster::slice::{AddressType, SliceRecord};
 use crate::decide::input::dead_pods::DeadPods;
+use crate::decide::input::same_zone::is_hinted_elsewhere;
 use crate::decide::input::siblings::{is_ignored, with_siblings};
 use crate::decide::input::snapshot::Snapshot;
+use crate::decide::merge::groups;
 use crate::decide::merge::limits;
-use crate::decide::merge::merged::{self, Merged};
+use crate::decide::merge::merged::Merged;
 use crate::decide::merge::overloaded::{self, Overloaded};
 use crate::decide::merge::own_zone;
 use crate::decide::plan::isolation::Isolated;
 use crate::decide::policy::{Policy, Terms};
 use crate::decide::write::safety_net::keeps_kubernetes_hints;
-use crate::decide::write::slice::usable_zones;
+use crate::decide::write::usable_zones::usable_zones;
 use crate::settings::{Mode, Settings};
 use crate::words;
 
@@ -217,6 +218,6 @@ fn find_in_plans<T>(
         return among(slices);
     }
     // An isolation applies to each group of slices that has a plan of its own.
-    let groups = merged::groups(slices, terms.rules.heuristic).ok()?;
+    let groups = groups::split(slices, terms.rules.heuristic).ok()?;
     groups.iter().find_map(|group| among(group))
 }

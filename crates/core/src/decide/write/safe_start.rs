@@ -20,11 +20,11 @@ use super::slice::{decide, decide_all};
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::tuning::Tuning;
 use crate::cluster::weights::StoredWeights;
+use crate::decide::input::same_zone::{is_hinted_elsewhere, lends};
 use crate::decide::input::siblings::is_ignored;
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::stored::StoredHints;
 use crate::decide::policy::Policy;
-use crate::decide::repair::removal::{is_hinted_elsewhere, lends};
 use crate::decide::verdict::Verdict;
 use crate::settings::{Mode, Settings};
 

@@ -15,10 +15,10 @@
 
 use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::decide::input::dead_pods::DeadPods;
+use crate::decide::input::same_zone::{is_hinted_elsewhere, with_kubernetes_hints};
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::traffic;
 use crate::decide::policy::{Net, PlanParams, Policy};
-use crate::decide::repair::removal::{is_hinted_elsewhere, with_kubernetes_hints};
 use crate::decide::verdict::{NoPlan, Planned};
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;

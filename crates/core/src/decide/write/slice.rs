@@ -4,25 +4,16 @@ use std::collections::BTreeMap;
 
 use super::decision::{Action, Decision};
 use super::kept::KeptHints;
-use super::project;
-use super::safety_net::{
-    check_return, keeps_kubernetes_hints, kubernetes_hints, zones_without_pods,
-};
+use super::safety_net::{check_return, keeps_kubernetes_hints, kubernetes_hints};
+use super::steps::{plan_all, plan_one};
 use crate::cluster::slice::{AddressType, EndpointRecord, Manager, SliceRecord};
 use crate::cluster::store::ServiceState;
-use crate::decide::heuristics::plan_rules::Naming;
-use crate::decide::input::dead_pods::DeadPods;
-use crate::decide::input::ports;
 use crate::decide::input::siblings::{is_ignored, with_siblings};
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::stored::StoredHints;
 use crate::decide::input::zones::Zones;
-use crate::decide::merge::merged::{self, Merged};
-use crate::decide::policy::{
-    OptInSource, PlanParams, Policy, Terms, configured_threshold, uses_confirmed,
-};
+use crate::decide::policy::{PlanParams, Policy};
 use crate::decide::verdict::{NoPlan, Planned, Verdict};
-use crate::planner::capacity::MAX_ZONES;
 use crate::planner::reason::Reason;
 use crate::planner::zone_set::ZoneSet;
 use crate::settings::{Mode, Settings};
@@ -223,172 +214,4 @@ fn may_hint<'a>(
         return Err(NoPlan::untouched(Reason::LeftToKubernetes));
     }
     policy.params.clone().map(|params| (state, params))
-}
-
-/// The plan parameters of the Service `name` (`namespace/name`); `None` if it is unknown or its policy allows no plan.
-pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<PlanParams> {
-    snapshot.service()?.service.as_ref()?;
-    Policy::of(snapshot, name, settings).params()
-}
-
-/// Plans the hints of the first of `slices` for a single write. Its siblings keep their stored hints.
-fn plan_one(
-    snapshot: &Snapshot<'_>,
-    state: &ServiceState,
-    slices: &[&SliceRecord],
-    terms: &Terms<'_>,
-    settings: &Settings,
-) -> Planned {
-    let slice = slices[0];
-    if DeadPods::among(snapshot, slices).is_some() {
-        return plan_all(snapshot, slices, terms, settings).swap_remove(0);
-    }
-    let zones = usable_zones(snapshot, slices, terms, settings)?;
-    let groups = merged::groups(slices, terms.rules.heuristic).map_err(NoPlan::strip)?;
-    let cached = state.slices.get(&slice.name);
-    let changes_endpoints = cached.is_none_or(|cached| !has_same_endpoints(cached, slice));
-
-    // `slice` is the first of `slices`, so it is in the first group.
-    Merged::new(snapshot, &zones, terms.rules, &groups[0])
-        .and_then(|merged| project::one(&merged, changes_endpoints))
-        .map_err(|reason| without_plan(reason, &terms.params, &zones))
-}
-
-/// The result for each of `slices`, once all of them are written.
-fn plan_all(
-    snapshot: &Snapshot<'_>,
-    slices: &[&SliceRecord],
-    terms: &Terms<'_>,
-    settings: &Settings,
-) -> Vec<Planned> {
-    let plan = |slices: &[&SliceRecord], terms: &Terms<'_>| {
-        plan_groups(snapshot, slices, terms, settings)
-            .unwrap_or_else(|no_plan| vec![Err(no_plan); slices.len()])
-    };
-    let Some(dead_pods) = DeadPods::among(snapshot, slices) else {
-        return plan(slices, terms);
-    };
-
-    let marked = dead_pods.marked();
-    let mut terms = terms.clone();
-    terms.rules.naming = Naming::Required;
-    let planned = plan(&Vec::from_iter(&marked), &terms);
-    let results = slices.iter().zip(planned);
-    results
-        .map(|(slice, planned)| dead_pods.complete(slice, planned))
-        .collect()
-}
-
-/// Plans each group of `slices` that share ports. The results are in the order of the slices.
-fn plan_groups(
-    snapshot: &Snapshot<'_>,
-    slices: &[&SliceRecord],
-    terms: &Terms<'_>,
-    settings: &Settings,
-) -> Result<Vec<Planned>, NoPlan> {
-    let zones = usable_zones(snapshot, slices, terms, settings)?;
-    let mut by_name = BTreeMap::new();
-    for group in merged::groups(slices, terms.rules.heuristic).map_err(NoPlan::strip)? {
-        let merged = Merged::new(snapshot, &zones, terms.rules, &group);
-        let planned = match merged.and_then(|merged| project::all(&merged)) {
-            Ok(hints) => hints.into_iter().map(Ok).collect(),
-            Err(reason) => vec![Err(without_plan(reason, &terms.params, &zones)); group.len()],
-        };
-        by_name.extend(group.iter().map(|slice| &*slice.name).zip(planned));
-    }
-    let results = slices
-        .iter()
-        .filter_map(|slice| by_name.remove(&*slice.name));
-    Ok(results.collect())
-}
-
-/// Whether two versions of a slice are the same to a plan, apart from their hints.
-fn has_same_endpoints(one: &SliceRecord, other: &SliceRecord) -> bool {
-    let facts = |endpoint: &EndpointRecord| {
-        (
-            endpoint.address,
-            endpoint.zone,
-            endpoint.node,
-            endpoint.ready,
-            endpoint.terminating,
-            endpoint.fails_probes(),
-        )
-    };
-    let endpoints = one.endpoints.iter().map(facts);
-    ports::are_same(one, other) && endpoints.eq(other.endpoints.iter().map(facts))
-}
-
-/// The weighted zones, if they and `slices` allow a plan.
-pub(in crate::decide) fn usable_zones<'a>(
-    snapshot: &'a Snapshot<'_>,
-    slices: &[&SliceRecord],
-    terms: &Terms<'_>,
-    settings: &Settings,
-) -> Result<Zones<'a>, NoPlan> {
-    let params = &*terms.params;
-    let spread = terms.spread;
-    // A malformed slice has unknown endpoints, so no plan for its siblings could be trusted either.
-    for slice in slices {
-        if let Some(field) = slice.malformed_field {
-            return Err(NoPlan::kept(Reason::UnreadableObject {
-                kind: "EndpointSlice",
-                name: slice.name.clone(),
-                field,
-            }));
-        }
-    }
-
-    // An isolation needs hints despite an obstacle in the capacity.
-    let capacity = &snapshot.capacity.capacity;
-    // With one zone, there is no other to keep out. Above `MAX_ZONES`, no Service gets hints.
-    let can_isolate = (2..=MAX_ZONES).contains(&capacity.zones.len());
-    let is_isolating = can_isolate && !snapshot.capacity.isolation.is_empty();
-    if !is_isolating && let Some(reason) = terms.rules.obstacle_in(capacity) {
-        return Err(NoPlan::strip(reason));
-    }
-
-    let zones = params.zones(&snapshot.capacity);
-    if zones.weights.iter().all(|weight| *weight == 0) {
-        return Err(NoPlan::strip(Reason::WeighedZonesWithoutCapacity));
-    }
-    // Learned weights describe the past, so a floor limits the overload when clients move. A raised threshold must not
-    // lower it.
-    if let Some(stored) = &snapshot.weights
-        && params.has_learned(stored)
-    {
-        let threshold = configured_threshold(snapshot, settings);
-        let tuning = stored.tuning();
-        let mut zones = zones.with_floor(threshold, spread.max(tuning.spread));
-        if terms.rules.is_help {
-            for zone in zones_without_pods(snapshot, slices) {
-                zones.floor.raise_to_all(zone);
-            }
-        }
-        // A fixed spread promises a bound for every zone, and an isolation needs the endpoints of all other zones.
-        if spread == 0 && !is_isolating {
-            zones.unlent = tuning
-                .unlent
-                .and_then(|zone| snapshot.capacity.zone_number(zone));
-        }
-        return Ok(zones);
-    }
-    // So do confirmed weights, once the capacity has changed.
-    if uses_confirmed(params, snapshot) {
-        return Ok(zones.with_floor(params.threshold, spread));
-    }
-    Ok(zones.with_spread(spread))
-}
-
-/// Strips the slice, but keeps Kubernetes' hints if they are at least as good as zonewise's plan. Does so only in a
-/// single-region cluster, because Kubernetes' hints could send traffic across regions, and not under a spread, which they
-/// ignore.
-fn without_plan(reason: Reason, params: &PlanParams, zones: &Zones<'_>) -> NoPlan {
-    let is_left = matches!(reason, Reason::NoBetterThanNone { .. })
-        && params.source == OptInSource::TrafficDistribution
-        && zones.regions().is_none()
-        && !zones.floor.has_spread();
-    if is_left {
-        return NoPlan::untouched(reason);
-    }
-    NoPlan::strip(reason)
 }

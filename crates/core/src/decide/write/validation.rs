@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use strum::IntoStaticStr;
 
-use super::slice::usable_zones;
+use super::usable_zones::usable_zones;
 use crate::cluster::name_hash::NameHash;
 use crate::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::decide::input::dead_pods::DeadPods;

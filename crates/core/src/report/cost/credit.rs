@@ -6,7 +6,7 @@ use crate::cluster::store::Cluster;
 use crate::decide::Snapshot;
 use crate::decide::input::fallback::Fallback;
 use crate::decide::input::traffic::quality;
-use crate::decide::write::slice::params_for;
+use crate::decide::policy::effective::params_for;
 use crate::report::records::category::Category;
 use crate::report::records::row::ServiceRow;
 use crate::settings::Settings;

@@ -10,7 +10,7 @@ use crate::cluster::split;
 use crate::cluster::weights::StoredWeights;
 use crate::decide::input::callers::{CallerCounts, CallerProblem};
 use crate::decide::policy::PlanParams;
-use crate::decide::write::slice::params_for;
+use crate::decide::policy::effective::params_for;
 use crate::planner::counts::ratio;
 use crate::planner::entries::rounded_weights;
 use crate::report::trials::dry_run::DryRun;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::cluster::service::TrafficDistribution;
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::ServiceState;
-use crate::decide::repair::removal::with_kubernetes_hints;
+use crate::decide::input::same_zone::with_kubernetes_hints;
 
 /// The Service with `PreferClose`, which the patch writes wherever the name matters, and with the
 /// hints that Kubernetes then gives it. The safety net is on for it.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::full_row::FullRow;
 use crate::decide::Snapshot;
 use crate::decide::policy::Cover;
-use crate::decide::write::slice::params_for;
+use crate::decide::policy::effective::params_for;
 use crate::load::judge::overload_limit::OverloadLimit;
 use crate::report::facts::measured::MeasuredReport;
 use crate::report::input::survey::Survey;

@@ -16,12 +16,12 @@ use crate::cluster::slices::Slices;
 use crate::cluster::store::Cluster;
 use crate::cluster::utilization::ServiceCpu;
 use crate::cluster::weights::StoredWeights;
+use crate::decide::input::same_zone::{is_hinted_elsewhere, with_kubernetes_hints};
 use crate::decide::input::siblings::is_ignored;
 use crate::decide::policy::{
     Net, OptInSource, PlanParams, Policy, configured_threshold, uses_confirmed,
 };
 use crate::decide::repair::drift::SliceWrite;
-use crate::decide::repair::removal::{is_hinted_elsewhere, with_kubernetes_hints};
 use crate::decide::write::slice::decide_stored;
 use crate::decide::{Action, Decision, Snapshot, Verdict};
 use crate::files::Problem;

@@ -2,9 +2,9 @@
 
 use crate::cluster::slice::SliceRecord;
 use crate::cluster::store::MeasuredCapacity;
+use crate::decide::input::same_zone::is_hinted_elsewhere;
 use crate::decide::input::traffic::{PortTraffic, by_port};
 use crate::decide::policy::OptInSource;
-use crate::decide::repair::removal::is_hinted_elsewhere;
 use crate::decide::{Decision, Snapshot};
 use crate::planner::capacity::Measure;
 use crate::planner::regions::RegionLoad;

@@ -6,7 +6,7 @@ use crate::cluster::slice::{self, AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::cluster::weights::StoredWeights;
 use crate::cluster::wire::EndpointSlice;
-use crate::decide::write::slice::params_for;
+use crate::decide::policy::effective::params_for;
 use crate::decide::write::validation::{HintFault, validate_hints};
 use crate::planner::reason::ReasonName;
 use crate::settings::Settings;
