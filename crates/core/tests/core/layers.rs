@@ -93,20 +93,8 @@ fn an_alias_of_a_whole_module_is_a_dependency_of_its_users_only() {
 }
 
 #[test]
-fn no_part_of_decide_imports_its_parent() {
-    let decide = vec!["decide".to_owned()];
-    let mut texts = BTreeMap::new();
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/decide");
-    read(&folder, &decide, &mut texts);
-    assert!(!texts.is_empty());
-    for (module, text) in &texts {
-        for path in paths(&code(text), module) {
-            // The bare path comes from `pub(in crate::decide)`.
-            let is_inside = path.starts_with(&decide) && path != decide;
-            let is_in_parent = is_inside && module_of(&path, &texts).is_none();
-            assert!(!is_in_parent, "{module:?} imports {path:?}");
-        }
-    }
+fn each_part_of_decide_uses_only_those_above_it_in_its_table() {
+    assert_order("src", "decide", &[]);
 }
 
 #[test]
