@@ -81,7 +81,8 @@ fn the_json_also_names_an_overruled_guess_that_changes_only_the_reason() {
         "{report}"
     );
     let service = recommend(&folder, "data/busy")["services"][0].take();
-    assert_eq!(outcome(&service), "too busy");
+    assert_eq!(service["action"], "None");
+    assert!(!outcome(&service).contains("Kafka"), "{service}");
     assert!(
         service["overruled"].to_string().contains("Kafka"),
         "{service}"
