@@ -5,7 +5,8 @@
 //! one list of ready endpoints, *plans* a hint for each, and *projects* that plan onto the slice
 //! that is being written. [`decide_all`] projects one plan onto all slices.
 //!
-//! Each part uses only those above it:
+//! Start at `write/slice.rs`. `write/steps.rs` runs the three steps. Each part uses only those
+//! above it:
 //!
 //! | part | its question |
 //! |---|---|

@@ -1,7 +1,9 @@
-//! Step 3: decides what one slice gets, and checks that this single write is safe. Start at
-//! `slice.rs`. The webhook enters through `safe_start.rs`.
+//! Decides what one slice gets, and checks that this single write is safe. Start at `slice.rs`.
+//! `steps.rs` runs the three steps, of which `project.rs` is the last. The webhook enters through
+//! `safe_start.rs`.
 
 pub(super) mod decision;
+mod floor;
 pub(crate) mod kept;
 mod project;
 pub(crate) mod safe_start;

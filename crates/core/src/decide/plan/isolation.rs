@@ -277,8 +277,8 @@ impl<'a> Split<'a> {
         Some(hints)
     }
 
-    /// Hints name every zone during an isolation, so under the rule of `merge/own_zone.rs`, each member names its own. Returns `None`
-    /// if a hint has no room for it.
+    /// Hints name every zone during an isolation, so under the rule of `merge/own_zone.rs`, each
+    /// member names its own. Returns `None` if a hint has no room for it.
     fn add_own_zones(&self, hints: &mut [ZoneSet]) -> Option<()> {
         if !self.merged.keeps_own_zones() {
             return Some(());

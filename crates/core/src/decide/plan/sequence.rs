@@ -1,8 +1,8 @@
 //! Plans a hint for every ready endpoint of the merged slices.
 //!
-//! The sequence is the same for all heuristics. [`regions`] splits the endpoints by region, [`ports`] runs the heuristic
-//! until every port meets the ceiling, and [`naming`] adds the zones that the hints must name. `target_hints.rs` picks the plan
-//! that a Service should have.
+//! The sequence is the same for all heuristics. [`regions`] splits the endpoints by region,
+//! [`ports`] runs the heuristic until every port meets the ceiling, and [`naming`] adds the zones
+//! that the hints must name. `target_hints.rs` picks the plan that a Service should have.
 
 use super::{naming, ports, regions};
 use crate::cluster::slice::HintSet;

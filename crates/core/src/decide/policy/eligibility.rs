@@ -1,4 +1,4 @@
-//! Whether a Service gets a plan, and what happens to its hints if not.
+//! Whether a Service gets a plan and its parameters, and what happens to its hints if not.
 //!
 //! Without a plan, a slice loses its hints (`Strip`), keeps its stored hints (`Kept`), or stays as
 //! it was sent (`Untouched`).

@@ -1,0 +1,47 @@
+//! Which floor the zones get in a plan: the least share of the endpoints that serves each.
+
+use super::safety_net::zones_without_pods;
+use crate::cluster::slice::SliceRecord;
+use crate::decide::input::snapshot::Snapshot;
+use crate::decide::input::zones::Zones;
+use crate::decide::policy::{Terms, configured_threshold, uses_confirmed};
+use crate::settings::Settings;
+
+/// The `zones` with the floor that the Service's weights and spreads call for.
+pub(super) fn with_floor<'a>(
+    zones: Zones<'a>,
+    snapshot: &'a Snapshot<'_>,
+    slices: &[&SliceRecord],
+    terms: &Terms<'_>,
+    settings: &Settings,
+    is_isolating: bool,
+) -> Zones<'a> {
+    let params = &*terms.params;
+    let spread = terms.spread;
+    // Learned weights describe the past, so a floor limits the overload when clients move. A raised threshold must not
+    // lower it.
+    if let Some(stored) = &snapshot.weights
+        && params.has_learned(stored)
+    {
+        let threshold = configured_threshold(snapshot, settings);
+        let tuning = stored.tuning();
+        let mut zones = zones.with_floor(threshold, spread.max(tuning.spread));
+        if terms.rules.is_help {
+            for zone in zones_without_pods(snapshot, slices) {
+                zones.floor.raise_to_all(zone);
+            }
+        }
+        // A fixed spread promises a bound for every zone, and an isolation needs the endpoints of all other zones.
+        if spread == 0 && !is_isolating {
+            zones.unlent = tuning
+                .unlent
+                .and_then(|zone| snapshot.capacity.zone_number(zone));
+        }
+        return zones;
+    }
+    // So do confirmed weights, once the capacity has changed.
+    if uses_confirmed(params, snapshot) {
+        return zones.with_floor(params.threshold, spread);
+    }
+    zones.with_spread(spread)
+}
