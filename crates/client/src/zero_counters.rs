@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use crate::samples::source::{Cause, SourceError};
 use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
-use zonewise_core::words::short_list;
+use zonewise_core::words::{for_log, short_list};
 
 /// The bytes a second that a broken counter may still show, from probes and neighbor discovery.
 const TRICKLE: f64 = 1000.0;
@@ -65,7 +65,7 @@ impl<'a> ZeroCounters<'a> {
         let pods = match self.nodes.len() {
             _ if self.is_everywhere => "all pods".to_owned(),
             0 => return None,
-            _ => format!("the pods on {}", short_list(&self.nodes)),
+            _ => format!("the pods on {}", for_log(&short_list(&self.nodes))),
         };
         let message = format!(
             "the counters of {pods} stay at zero in one direction, so the other counts in full"
