@@ -15,7 +15,7 @@ import (
 	"zonewise.dev/nodes/workload/control"
 )
 
-// harmRun is the part harm, calm or loss. It measures latency and timeouts of Deployments that have a real CPU limit.
+// harmRun is the part harm, calm, kept or loss. It measures latency and timeouts of Deployments that have a real CPU limit.
 type harmRun struct {
 	harmOptions
 	chart string
@@ -112,7 +112,7 @@ func (h *harmRun) deploy() error {
 		return err
 	}
 	old, manifests := h.objects(false)
-	slices, err := deploy(old, manifests)
+	slices, err := deploy(old, h.part.manifests+manifests)
 	if err != nil {
 		return err
 	}
@@ -179,6 +179,7 @@ func (h *harmRun) startClients() error {
 				Address:    addresses[s.name],
 				Lifetime:   time.Duration(s.lifetime) * defaultWindow,
 				UsesGoHTTP: s.usesGoHTTP,
+				Channels:   s.channelsIn(index),
 				Rates:      h.rates(s, index),
 			}
 		}

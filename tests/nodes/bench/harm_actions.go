@@ -32,6 +32,16 @@ func (s scene) manifests() string {
 		terms := "[{matchExpressions: [{key: " + withoutSpot + ", operator: DoesNotExist}]}]"
 		affinity = "{nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: " + terms + "}}}"
 	}
+	strategy := "{rollingUpdate: {maxSurge: 3, maxUnavailable: 0}}"
+	if s.hasDefaultStrategy {
+		strategy = "{}"
+	}
+	args := fmt.Sprintf("server, -cost=%s, -warm-up=%s", requestCost, warmUpCost)
+	probe := "httpGet"
+	if s.channels > 0 {
+		args += fmt.Sprintf(", -grpc, -max-age=%s", s.maxAge)
+		probe = "grpc"
+	}
 	return s.manifest(s.name) + autoscaler + fmt.Sprintf(`---
 apiVersion: apps/v1
 kind: Deployment
@@ -39,7 +49,7 @@ metadata: {name: %[1]s}
 spec:
   replicas: %[2]d
   selector: {matchLabels: {app: %[1]s}}
-  strategy: {rollingUpdate: {maxSurge: 3, maxUnavailable: 0}}
+  strategy: %[10]s
   template:
     metadata: {labels: {app: %[1]s}}
     spec:
@@ -48,9 +58,9 @@ spec:
       containers:
         - name: server
           image: %[3]q
-          args: [server, -cost=%[4]s, -warm-up=%[5]s]
+          args: [%[4]s]
           resources: {requests: {cpu: %[6]dm}, limits: %[7]s}
-          readinessProbe: {httpGet: {port: %[8]d}, periodSeconds: 10, timeoutSeconds: 1, failureThreshold: 3}
+          readinessProbe: {%[5]s: {port: %[8]d}, periodSeconds: 10, timeoutSeconds: 1, failureThreshold: 3}
           lifecycle: {preStop: {sleep: {seconds: 5}}}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
@@ -58,7 +68,7 @@ spec:
           whenUnsatisfiable: DoNotSchedule
           labelSelector: {matchLabels: {app: %[1]s}}
           matchLabelKeys: [pod-template-hash]
-`, s.name, s.pods, kube.WorkloadImage(), requestCost, warmUpCost, s.request(), limits, control.RequestPort, affinity)
+`, s.name, s.pods, kube.WorkloadImage(), args, probe, s.request(), limits, control.RequestPort, affinity, strategy)
 }
 
 // endSpotCapacity leaves only the first zone for the replacements of lost pods. Running pods stay, and the spread

@@ -104,11 +104,17 @@ type scene struct {
 	hasNoLimit  bool
 	// millicores replaces podMillicores, unless it is 0.
 	millicores int
+	// hasDefaultStrategy rolls out as Kubernetes does by default, and not three pods at a time.
+	hasDefaultStrategy bool
 	// isOnSpot keeps new pods away from the nodes that have the label withoutSpot.
 	isOnSpot bool
 	// isNew delays the Deployment until the traffic is about to start.
 	isNew      bool
 	usesGoHTTP bool
+	// channels is the number of gRPC connections from all zones. With 0, gRPC is not used.
+	channels int
+	// maxAge is the MaxConnectionAge of gRPC servers. With 0, they have none.
+	maxAge time.Duration
 	// goesDark ends the node of the last zone when the row begins.
 	goesDark bool
 }
@@ -199,9 +205,11 @@ func scenes(plain, far, skewed demand) []scene {
 	}...)
 }
 
-// scenePart has what differs between the parts harm, calm and loss, apart from their scenes.
+// scenePart has what differs between the parts harm, calm, kept and loss, apart from their scenes.
 type scenePart struct {
 	name string
+	// manifests has the objects that the scenes share.
+	manifests string
 	// controls are the Services that only a busy machine can harm.
 	controls []string
 	// Until the end of each of these rows, its traffic leaves the zone only if a node ignores the hints.
@@ -245,7 +253,7 @@ type harmOptions struct {
 func harmFlags(flags *flag.FlagSet) func() (harmOptions, error) {
 	o := harmOptions{part: harmPart}
 	shares := flags.String("harm-demands", "60:20:20 10:10:80 60:30:10", "harm: the zones' shares after a plain, a far and a skewed move")
-	flags.Float64Var(&o.scale, "scale", 1, "harm, calm and loss: a factor for the length of the scenes; zonewise's window stays")
+	flags.Float64Var(&o.scale, "scale", 1, "harm, calm, kept and loss: a factor for the length of the scenes; zonewise's window stays")
 	flags.StringVar(&o.spread, "spread", "", "harm: the spread of far-spread, such as 70% (default: what explain gives)")
 	return func() (harmOptions, error) {
 		demands, err := parseDemands(words(*shares))

@@ -110,8 +110,8 @@ func harmSummary(o harmOptions, timeline map[string][]moment, notes []string) st
 			continue
 		}
 		it := harmOf(moments)
-		fmt.Fprintf(&text, "| `%s`: %s | %s | %s | %d s | %d s | %d | %s | %s |\n", s.name, s.title, clientsText(s), spacedPercent(&moments[0].Load),
-			len(moments)*periodSeconds, it.harm, it.all.failed(), spacedPercent(it.all.inZone()), spacedPercent(it.end.inZone()))
+		fmt.Fprintf(&text, "| `%s`: %s | %s | %s | %d s | %d s | %d of %d | %s | %s |\n", s.name, s.title, clientsText(s), spacedPercent(&moments[0].Load),
+			len(moments)*periodSeconds, it.harm, it.all.failed(), it.all.requests(), spacedPercent(it.all.inZone()), spacedPercent(it.end.inZone()))
 	}
 	fmt.Fprintf(&text, "\n%s\nThe safety net is `%s`.\n", o.part.legend(o), safetyNet)
 	for _, note := range notes {

@@ -153,7 +153,7 @@ func TestARowCountsOnlyItsOwnSeconds(t *testing.T) {
 	moments[o.period(secondRound)].tally.timeouts = 7
 	moments[len(moments)-1].tally.answersInZone = 4
 	summary := harmSummary(o, map[string][]moment{"far": moments, "down": moments}, nil)
-	if !strings.Contains(summary, "| even → 10/10/80 | 60 % | 450 s | 5 s | 7 | 99 % | 92 % |\n") || strings.Contains(summary, "`down`") {
+	if !strings.Contains(summary, "| even → 10/10/80 | 60 % | 450 s | 5 s | 7 of 9007 | 99 % | 92 % |\n") || strings.Contains(summary, "`down`") {
 		t.Error(summary)
 	}
 }
@@ -170,7 +170,7 @@ func TestTheSummaryAndThePictureOfSpotCountFromTheLoss(t *testing.T) {
 	moments[o.period(netLoss)-1].tally.timeouts = 50
 	moments[o.period(netLoss)].tally.timeouts = 7
 	timeline := map[string][]moment{netSpotService: moments}
-	if summary := harmSummary(o, timeline, nil); !strings.Contains(summary, "| 255 s | 5 s | 7 | 84 % | 84 % |\n") {
+	if summary := harmSummary(o, timeline, nil); !strings.Contains(summary, "| 255 s | 5 s | 7 of 5107 | 84 % | 84 % |\n") {
 		t.Error(summary)
 	}
 	var picture struct {

@@ -6,6 +6,7 @@
 //
 // A request is its deadline on a TCP connection, as eight bytes of Unix nanoseconds. Its answer is one line. HTTP would cost
 // more CPU than the work itself. For probes and for Go's own client, the same port also answers a GET.
+// With -grpc, a server speaks only gRPC.
 package main
 
 import (
@@ -34,11 +35,12 @@ func main() {
 	case "pause":
 		<-stop
 	case "server":
-		startServer(os.Args[2:])
+		drain := startServer(os.Args[2:])
 		go serveControl()
 		<-stop
 		// kube-proxy still sends requests until it has seen that the pod terminates.
 		time.Sleep(3 * time.Second)
+		drain()
 	case "client":
 		startClient()
 		startScheduler()

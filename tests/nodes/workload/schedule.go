@@ -66,6 +66,9 @@ func send(schedule control.Schedule, stream control.Stream, records []*record) {
 	if stream.UsesGoHTTP {
 		call = newTransports(stream.Address).call
 	}
+	if stream.Channels > 0 {
+		call = newChannels(stream).call
+	}
 	for period, r := range records {
 		start := schedule.Start.Add(time.Duration(period) * control.Period)
 		for _, offset := range arrivals(schedule.Seed, period, stream.Rates[period]) {

@@ -84,10 +84,13 @@ type server struct {
 	cost atomic.Int64
 }
 
-func startServer(arguments []string) {
+// startServer returns what the server does last before it exits.
+func startServer(arguments []string) (drain func()) {
 	flags := flag.NewFlagSet("server", flag.ExitOnError)
 	cost := flags.Duration("cost", 0, "CPU time for each request")
 	warmUp := flags.Duration("warm-up", 0, "CPU time before the server listens, and again in its first minute")
+	usesGRPC := flags.Bool("grpc", false, "speak gRPC")
+	maxAge := flags.Duration("max-age", 0, "gRPC's MaxConnectionAge (default: no limit)")
 	flags.Parse(arguments)
 	pod, err := os.Hostname()
 	if err != nil {
@@ -111,6 +114,9 @@ func startServer(arguments []string) {
 		s.cost.Store(int64(factor * float64(*cost)))
 		return struct{}{}
 	})
+	if *usesGRPC {
+		return s.serveGRPC(listener, *maxAge)
+	}
 	go func() {
 		for {
 			connection, err := listener.Accept()
@@ -120,6 +126,7 @@ func startServer(arguments []string) {
 			go s.serve(connection)
 		}
 	}()
+	return func() {}
 }
 
 func (s *server) serve(connection net.Conn) {

@@ -25,6 +25,8 @@ type Stream struct {
 	Lifetime time.Duration
 	// UsesGoHTTP leaves the connections to Go's default Transport. Lifetime then has no effect.
 	UsesGoHTTP bool
+	// Channels replaces the pool with so many gRPC connections, unless it is 0.
+	Channels int
 	// Rates has the requests a second in each period.
 	Rates []float64
 }
