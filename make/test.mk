@@ -87,10 +87,16 @@ test-peers: need-go
 	$(call step,the Go peer that benchmarks compare with)
 	@cd benches/peers && $(call fast_go,test) -vet=off ./...
 
+GUNICORN := $(abspath $(TARGET))/gunicorn/bin/gunicorn
+
+$(GUNICORN): tests/connections/requirements.txt
+	@python3 -m venv --clear $(dir $(@D))
+	@$(@D)/pip install --quiet --disable-pip-version-check --requirement $<
+
 .PHONY: test-connections
-test-connections: need-go
+test-connections: need-go $(GUNICORN)
 	$(call step,the code that limits the age of connections)
-	@cd tests/connections && $(call fast_go,test) -vet=off -count=1 ./...
+	@cd tests/connections && PATH="$(dir $(GUNICORN)):$$PATH" $(call fast_go,test) -vet=off -count=1 ./...
 
 .PHONY: quantities
 quantities: need-go ## Check the CPU vectors against apimachinery's parser

@@ -1,17 +1,16 @@
-// Runs the code and the commands of docs/connections.md on loopback. Needs Node.js.
+// Runs the code and the commands of docs/connections.md on loopback. Needs Node.js and gunicorn.
 package connections
 
 import (
 	"bufio"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -46,6 +45,21 @@ limitConnectionAge(server, Number(process.argv[1]));
 server.listen(0, "127.0.0.1", () => console.log("127.0.0.1:" + server.address().port));
 `
 
+// This file is both the application and the configuration of gunicorn.
+const pythonProgram = `
+bind = "127.0.0.1:0"
+loglevel = "warning"
+control_socket_disable = True
+
+def when_ready(server):
+    print("%s:%d" % server.LISTENERS[0].getsockname(), flush=True)
+
+async def app(scope, receive, send):
+    if scope["type"] == "http":
+        await send({"type": "http.response.start", "status": 200})
+        await send({"type": "http.response.body", "body": str(scope["client"]).encode()})
+`
+
 func TestGoClosesOnlyOldConnections(t *testing.T) {
 	folder := t.TempDir()
 	source := fmt.Appendf(nil, goProgram, block(t, "go"))
@@ -65,41 +79,14 @@ func TestNodeClosesOnlyOldConnections(t *testing.T) {
 	closesOnlyOldConnections(t, nil, "node", "--eval", fmt.Sprintf(nodeProgram, block(t, "js")))
 }
 
-func TestTheCommandsCountTheConnectionsThatStay(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the commands read /proc/net")
-	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	defer listener.Close()
-	connect := func() net.Conn {
-		client, err := net.Dial("tcp", listener.Addr().String())
-		check(t, err)
-		server, err := listener.Accept()
-		check(t, err)
-		t.Cleanup(func() { client.Close(); server.Close() })
-		return server
-	}
-	connect()
-	short := connect()
-
-	// This machine stands for the pod, and the wait lasts until the test has changed the connections.
-	const standIns = `kubectl() { shift 5; "$@"; }; sleep() { echo; read -r _; }; `
-	port := fmt.Sprint(listener.Addr().(*net.TCPAddr).Port)
-	shell := exec.Command("sh", "-c", standIns+strings.ReplaceAll(block(t, "sh"), "8080", port))
-	shell.Dir = t.TempDir()
-	input, err := shell.StdinPipe()
-	check(t, err)
-	output := start(t, shell)
-	readLine(t, output)
-	short.Close()
-	connect()
-	connect()
-	input.Close()
-
-	if got := readLine(t, output); !strings.HasPrefix(got, "1 of 3 ") {
-		t.Errorf("one of three connections has stayed, but the commands print %q", got)
-	}
+func TestUvicornWorkerClosesOnlyOldConnections(t *testing.T) {
+	folder := t.TempDir()
+	worker := "import os\n" + strings.Replace(block(t, "python"), "60", `int(os.environ["LIMIT"]) / 1000`, 1)
+	check(t, os.WriteFile(filepath.Join(folder, "worker.py"), []byte(worker), 0o600))
+	check(t, os.WriteFile(filepath.Join(folder, "server.py"), []byte(pythonProgram), 0o600))
+	// A long idle timeout keeps a slow machine from closing the connection.
+	const gunicorn = `cd "$0" && LIMIT=$1 exec gunicorn -k worker.Worker --keep-alive 3600 -c server.py server:app`
+	closesOnlyOldConnections(t, nil, "sh", "-c", gunicorn, folder)
 }
 
 func closesOnlyOldConnections(t *testing.T, protocols *http.Protocols, command ...string) {
@@ -147,7 +134,8 @@ func start(t *testing.T, command *exec.Cmd) *bufio.Reader {
 	output, err := command.StdoutPipe()
 	check(t, err)
 	check(t, command.Start())
-	t.Cleanup(func() { command.Process.Kill(); command.Wait() })
+	// After SIGKILL, the workers of gunicorn would stay.
+	t.Cleanup(func() { command.Process.Signal(syscall.SIGTERM); command.Wait() })
 	return bufio.NewReader(output)
 }
 
