@@ -30,6 +30,13 @@ const MOST_SAMPLES: usize = 30;
 /// Costs are wrong if they make the variance among peers so many times larger.
 const DISPROVED: f64 = 4.0;
 
+/// A difference of so much beyond the noise shows that a pod has changed, as when it becomes the
+/// leader. A mean then begins anew, and costs that leave such a deviation among peers are wrong.
+const CHANGE: f64 = 0.2;
+
+/// Noise explains so many of its standard deviations in one sample.
+const DEVIATIONS: f64 = 3.0;
+
 /// Follows the pods of one Service.
 #[derive(Debug, Default)]
 pub(in crate::load) struct PodMeans {
@@ -58,9 +65,12 @@ struct Mean {
 impl PodMeans {
     /// Ends a window in which the pods were not idle.
     pub fn observe(&mut self, reading: Reading<'_>) {
-        let Some(pod_loads) = reading.pod_loads.filter(|_| reading.is_new) else {
+        let Some(pod_loads) = reading.pod_loads else {
             return;
         };
+        if !reading.is_new {
+            return;
+        }
         let routing = pod_loads.routing;
         let spread = reading.service.tuning().spread;
 
@@ -82,13 +92,14 @@ impl PodMeans {
         let mut known = std::mem::take(&mut self.pods);
         let mut surprises = Vec::new();
         let length = self.needed_samples();
+        let jump = CHANGE + DEVIATIONS * self.noise.sqrt();
         self.samples += 1;
         let average = mean(pod_loads.by_pod.iter().flatten().copied());
         for (pod, sample) in routing.pods.iter().zip(&pod_loads.by_pod) {
             let mut surprise = None;
             if let Some(id) = pod.id {
                 let mut pod = known.remove(&id).unwrap_or_default();
-                surprise = sample.and_then(|it| pod.add(it / average, length));
+                surprise = sample.and_then(|it| pod.add(it / average, length, jump));
                 self.pods.insert(id, pod);
             }
             surprises.push(surprise);
@@ -105,7 +116,9 @@ impl PodMeans {
         let means = self.means(pod_loads);
         let plain = variance_among_peers(routing, &means).unwrap_or(0.0);
         let by_cost = variance_among_peers(routing, &self.traffic(routing, &means));
-        let are_wrong = by_cost > Some(DISPROVED * (plain + self.error().max(ERROR).powi(2)));
+        let by_chance = DISPROVED * self.error().max(ERROR).powi(2);
+        let allowed = (DISPROVED * plain).min(CHANGE.powi(2));
+        let are_wrong = by_cost > Some(allowed + by_chance);
         if spread == 0 || spread == EVEN || are_wrong {
             self.costs.clear();
         }
@@ -208,11 +221,14 @@ impl PodMeans {
 }
 
 impl Mean {
-    /// Adds a sample to a mean of up to `length`. Returns how far it is from the earlier mean,
-    /// without the share of that mean's own error.
-    fn add(&mut self, load: f64, length: usize) -> Option<f64> {
+    /// Adds a sample to a mean of up to `length`. After such a `jump`, it replaces a complete mean.
+    /// Returns how far it is from the earlier mean, without the share of that mean's own error.
+    fn add(&mut self, load: f64, length: usize, jump: f64) -> Option<f64> {
         let earlier = float(self.samples);
         let distance = load - self.load;
+        if self.samples == length && distance.abs() > jump {
+            self.samples = 0;
+        }
         self.samples = length.min(self.samples + 1);
         self.load += distance / float(self.samples);
         if earlier == 0.0 {

@@ -173,6 +173,42 @@ fn a_busy_leader_that_equal_hints_would_burden_causes_no_spread() {
     assert_eq!(world.spread(), 0);
 }
 
+/// Makes one of nine pods use nearly twice the CPU of each other.
+fn lead(world: &mut World, pod: usize) {
+    world.bias = vec![1.0; 9];
+    world.bias[pod] = 1.9;
+}
+
+#[test]
+fn a_leader_that_moves_under_equal_hints_makes_no_step_look_safe() {
+    // The leader is at 89 % without hints.
+    let demand = [0.47; 3];
+    let mut world = starting(NINE);
+    for pod in 0..9 {
+        lead(&mut world, pod);
+        world.play(12, &demand);
+        assert_eq!(wait(&world), SpreadWait::NoRoom, "{pod}");
+        assert_eq!(world.spread(), 100, "{pod}");
+    }
+}
+
+#[test]
+fn a_leader_that_moves_to_another_pod_during_the_first_step_teaches_no_weights() {
+    let demand = [0.4; 3];
+    for (from, to) in (0..9).flat_map(|from| (0..9).map(move |to| (from, to))) {
+        let mut world = starting(NINE);
+        lead(&mut world, from);
+        world.play(6, &demand);
+        assert!(is_in_test(&world), "{from} to {to}");
+        lead(&mut world, to);
+        let changes = world.play(40, &demand);
+        // A leader among the pods that the step relieves can hide its effect.
+        let still_waits = changes == 0 && is_in_test(&world);
+        let is_local = changes <= 4 && world.has_kubernetes_hints();
+        assert!(is_local || still_waits, "{from} to {to}: {changes}");
+    }
+}
+
 #[test]
 fn pods_that_keep_changing_delay_a_step_of_noisy_pods_by_at_most_thirty_samples() {
     let mut world = noisy(2);
