@@ -71,18 +71,17 @@ fn the_json_differs_from_the_report_only_where_it_names_what_was_overruled() {
 #[test]
 fn the_json_also_names_an_overruled_guess_that_changes_only_the_reason() {
     let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
-    let folder = cluster(
-        &[],
-        &[Workload::new("data/busy", TWO_EACH, 950).merged(&kafka)],
-    );
-    let report = output(&folder, "data/busy");
+    let mut objects = quiet("data/kafka").merged(&kafka).objects();
+    objects.retain(|it| it["kind"] != "PodMetrics");
+    let folder = cluster(&objects, &[]);
+    let report = output(&folder, "data/kafka");
     assert!(
-        report.starts_with("data/busy: no change (may be Kafka"),
+        report.starts_with("data/kafka: no change (may be Kafka"),
         "{report}"
     );
-    let service = recommend(&folder, "data/busy")["services"][0].take();
+    let service = recommend(&folder, "data/kafka")["services"][0].take();
     assert_eq!(service["action"], "None");
-    assert!(!outcome(&service).contains("Kafka"), "{service}");
+    assert_eq!(outcome(&service), "not enough data");
     assert!(
         service["overruled"].to_string().contains("Kafka"),
         "{service}"
@@ -137,6 +136,7 @@ fn the_report_and_the_script_name_all_that_a_name_overrules() {
     ] {
         assert!(report.contains(in_report), "{report}");
         assert!(stderr(&script).contains(in_warning), "{script:?}");
+        assert!(stdout(&script).contains(in_warning), "{script:?}");
     }
 }
 

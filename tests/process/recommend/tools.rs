@@ -130,6 +130,19 @@ async fn the_heading_says_where_a_colleague_must_replace_the_kubeconfig() {
     }
 }
 
+#[test]
+fn the_heading_warns_unless_the_commands_name_a_context() {
+    let folder = cluster(&[], &[quiet("shop/web")]);
+    for (flags, warns) in [
+        ("-A", true),
+        ("--kubeconfig config", true),
+        ("--kubeconfig config --context test", false),
+    ] {
+        let script = output(&folder, &format!("{flags} -o kubectl"));
+        assert_eq!(script.contains("no context"), warns, "{script}");
+    }
+}
+
 /// A store in which the pods of `shop/web` use 0.6 cores at each day's peak.
 fn store(warnings: &[&str]) -> FixedServer {
     let peak = json!({"namespace": "shop", "workload": "web", "container": "app"});

@@ -28,6 +28,7 @@ struct Target {
     flags: String,
     /// The flag or the variable that has the path of a kubeconfig.
     path_in: Option<&'static str>,
+    names_context: bool,
 }
 
 impl Target {
@@ -49,6 +50,7 @@ impl Target {
             }
         }
         for word in invocation.kubectl_flags() {
+            target.names_context |= word.starts_with("--context");
             target.flags = format!("{} {}", target.flags, shell_line(&[&word]));
         }
         if let Some(note) = invocation.cluster_note() {
@@ -112,7 +114,7 @@ pub(super) fn print(
         render::comment(out, &text)?;
     }
     caveats::comment(out, answer)?;
-    if target.flags.is_empty() {
+    if !target.names_context {
         render::comment(
             out,
             "The commands name no context, so check kubectl's current one.",
@@ -125,6 +127,10 @@ pub(super) fn print(
         let [apply, find, undo] = [apply, find, undo].map(|it| target.aim(&it));
         writeln!(out)?;
         render::comment(out, &format!("{}: {name}", service.action))?;
+        if !service.overruled.is_empty() {
+            let overruled = service.overruled.join("; ");
+            render::comment(out, &format!("Its name has overruled this: {overruled}."))?;
+        }
         writeln!(out, "{apply}")?;
         // The undo skips a Service that is gone. Under `sh -e`, any other error still stops it.
         let undo = format!(r#"found=$({find}); [ -z "$found" ] || {undo}"#);

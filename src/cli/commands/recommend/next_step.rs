@@ -164,7 +164,7 @@ impl Answer {
         for name in self.recommendation.names(|it| it.can_be_overruled) {
             steps.push(Step {
                 text: format!(
-                    "With -o json, -o kustomize or -o kubectl, the name overrules that reason. If \
+                    "With -o json and in a script or a file, the name overrules that reason. If \
                      you know better, this prints a script that changes {name}:"
                 ),
                 commands: vec![self.script_for(&[name])],
