@@ -23,7 +23,7 @@ use crate::planner::floor::EVEN;
 /// A mean is known well once its standard error is at most this.
 const ERROR: f64 = 0.05;
 
-/// A cost outlasts its samples, so even calm pods take so many.
+/// A cost outlasts its samples, so even calm pods take so many before a step.
 const LEAST_COST_SAMPLES: usize = 3;
 const MOST_SAMPLES: usize = 30;
 
@@ -31,7 +31,8 @@ const MOST_SAMPLES: usize = 30;
 const DISPROVED: f64 = 4.0;
 
 /// A difference of so much beyond the noise shows that a pod has changed, as when it becomes the
-/// leader. A mean then begins anew, and costs that leave such a deviation among peers are wrong.
+/// leader. A mean then begins anew. Costs are wrong if they leave peers with this standard
+/// deviation, which one pod among twenty or more hardly causes.
 const CHANGE: f64 = 0.2;
 
 /// Noise explains so many of its standard deviations in one sample.
@@ -60,6 +61,8 @@ pub(in crate::load) struct PodMeans {
 struct Mean {
     load: f64,
     samples: usize,
+    /// Whether the mean has begun anew after a jump, and still lacks samples.
+    has_jumped: bool,
 }
 
 impl PodMeans {
@@ -140,6 +143,10 @@ impl PodMeans {
                     self.costs.insert(id, load / of_peers);
                 }
             }
+        }
+        // A slow pod may have dipped for just one sample.
+        if self.pods.values().any(|it| it.has_jumped) {
+            highest = highest.max(self.highest_cost.unwrap_or(1.0));
         }
         if self.samples >= self.samples_for_noise() {
             self.highest_cost = Some(highest);
@@ -226,10 +233,14 @@ impl Mean {
     fn add(&mut self, load: f64, length: usize, jump: f64) -> Option<f64> {
         let earlier = float(self.samples);
         let distance = load - self.load;
-        if self.samples == length && distance.abs() > jump {
+        if self.samples >= length && distance.abs() > jump {
             self.samples = 0;
+            self.has_jumped = true;
         }
         self.samples = length.min(self.samples + 1);
+        if self.samples == length {
+            self.has_jumped = false;
+        }
         self.load += distance / float(self.samples);
         if earlier == 0.0 {
             return None;

@@ -193,8 +193,24 @@ fn a_leader_that_moves_under_equal_hints_makes_no_step_look_safe() {
 }
 
 #[test]
+fn one_low_sample_of_a_leader_makes_no_step_look_safe() {
+    let demand = [0.47; 3];
+    let mut world = starting(NINE);
+    lead(&mut world, 0);
+    world.play(12, &demand);
+    world.bias.clear();
+    world.play(1, &demand);
+    lead(&mut world, 0);
+    for window in 0..12 {
+        assert_eq!(world.spread(), 100, "{window}");
+        world.play(1, &demand);
+    }
+}
+
+#[test]
 fn a_leader_that_moves_to_another_pod_during_the_first_step_teaches_no_weights() {
     let demand = [0.4; 3];
+    let mut waits = 0;
     for (from, to) in (0..9).flat_map(|from| (0..9).map(move |to| (from, to))) {
         let mut world = starting(NINE);
         lead(&mut world, from);
@@ -206,7 +222,10 @@ fn a_leader_that_moves_to_another_pod_during_the_first_step_teaches_no_weights()
         let still_waits = changes == 0 && is_in_test(&world);
         let is_local = changes <= 4 && world.has_kubernetes_hints();
         assert!(is_local || still_waits, "{from} to {to}: {changes}");
+        waits += usize::from(still_waits);
     }
+    // The leader has moved from one of the six burdened pods to one of the three others.
+    assert_eq!(waits, 6 * 3);
 }
 
 #[test]
