@@ -90,6 +90,7 @@ test-peers: need-go
 GUNICORN := $(abspath $(TARGET))/gunicorn/bin/gunicorn
 
 $(GUNICORN): tests/connections/requirements.txt
+	@python3 -c 'import ensurepip' 2>/dev/null || .ci/need ensurepip:python3-venv
 	@python3 -m venv --clear $(dir $(@D))
 	@$(@D)/pip install --quiet --disable-pip-version-check --requirement $<
 
