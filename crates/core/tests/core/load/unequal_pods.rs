@@ -193,12 +193,13 @@ fn a_leader_that_moves_under_equal_hints_makes_no_step_look_safe() {
 }
 
 #[test]
-fn one_low_sample_of_a_leader_makes_no_step_look_safe() {
+fn one_even_sample_does_not_erase_the_cost_of_a_leader() {
     let demand = [0.47; 3];
     let mut world = starting(NINE);
     lead(&mut world, 0);
     world.play(12, &demand);
-    world.bias.clear();
+    // The other pods do the leader's work, so the average stays the same.
+    world.bias = vec![1.1; 9];
     world.play(1, &demand);
     lead(&mut world, 0);
     for window in 0..12 {
