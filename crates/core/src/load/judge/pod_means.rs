@@ -228,12 +228,14 @@ impl PodMeans {
 }
 
 impl Mean {
-    /// Adds a sample to a mean of up to `length`. After such a `jump`, it replaces a complete mean.
+    /// Adds a sample to a mean of up to `length`. After such a `jump`, it replaces the mean.
     /// Returns how far it is from the earlier mean, without the share of that mean's own error.
     fn add(&mut self, load: f64, length: usize, jump: f64) -> Option<f64> {
         let earlier = float(self.samples);
         let distance = load - self.load;
-        if self.samples >= length && distance.abs() > jump {
+        // The noise is unknown while the first mean lacks samples.
+        let knows_noise = self.samples >= length || self.has_jumped;
+        if knows_noise && distance.abs() > jump {
             self.samples = 0;
             self.has_jumped = true;
         }
