@@ -37,12 +37,12 @@ var keptPart = scenePart{
 	manifests: keptWeights,
 	keepUntil: laterRollout + afterRollout,
 	legend: func(harmOptions) string {
-		return fmt.Sprintf("Each row begins with the rollout of its servers, and has %d gRPC connections.", keptChannels)
+		return fmt.Sprintf("Each row begins with the rollout of its servers. A row with gRPC has %d connections.", keptChannels)
 	},
 }
 
-// keptScenes returns the rows in which the servers roll out while gRPC clients keep their
-// connections. Chance deals the connections, so the two main rows play twice.
+// keptScenes returns the rows in which the servers roll out. Each kind of connections plays with
+// and without hints. Chance deals the connections that stay open, so those play twice.
 func keptScenes() []scene {
 	row := func(s service, rollout int) scene {
 		s.pods = harmPods
@@ -52,19 +52,32 @@ func keptScenes() []scene {
 			actions: []action{{rollout, "rollout", (*harmRun).rollOut}}, from: rollout, until: rollout + afterRollout,
 		}
 	}
-	var rows []scene
-	for play, rollout := range []int{keptRollout, laterRollout} {
-		suffix := fmt.Sprint("-", play+1)
-		rows = append(rows,
-			row(service{name: "kept-no-hints" + suffix, title: "no hints", isKubernetes: true}, rollout),
-			row(service{name: "kept-opt-in" + suffix, title: "Overlap", annotations: kube.OverlapAsMode}, rollout),
-		)
+	plays := []struct {
+		name, connections string
+		rollout, channels int
+		maxAge            time.Duration
+	}{
+		{"1", "open connections", keptRollout, keptChannels, 0},
+		{"2", "open connections", laterRollout, keptChannels, 0},
+		{"aged", "a `MaxConnectionAge` of a minute", keptRollout, keptChannels, time.Minute},
+		{"short", "a connection for each request", laterRollout, 0, 0},
 	}
-	aged := row(service{name: "kept-aged", title: "Overlap, and a `MaxConnectionAge` of a minute", annotations: kube.OverlapAsMode}, keptRollout)
-	aged.maxAge = time.Minute
+	var rows []scene
+	for _, play := range plays {
+		routers := []service{
+			{name: "kept-no-hints-" + play.name, title: "no hints, and " + play.connections, isKubernetes: true},
+			{name: "kept-opt-in-" + play.name, title: "Overlap, and " + play.connections, annotations: kube.OverlapAsMode},
+		}
+		for _, router := range routers {
+			played := row(router, play.rollout)
+			played.channels = play.channels
+			played.maxAge = play.maxAge
+			rows = append(rows, played)
+		}
+	}
 	control := row(service{name: keptControlService, title: "no hints, and no rollout", isKubernetes: true}, laterRollout)
 	control.actions = nil
-	return append(rows, aged, control)
+	return append(rows, control)
 }
 
 // channelsIn gives a zone its share of the gRPC connections.
