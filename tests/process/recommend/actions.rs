@@ -119,6 +119,17 @@ fn a_service_without_an_action_has_its_reason() {
         ),
         (web().annotated(SPREAD, "100%"), "its spread is 100%"),
         (
+            web().in_same_zone().annotated(SPREAD, "100%"),
+            "its spread has no effect",
+        ),
+        (
+            web()
+                .in_same_zone()
+                .annotated(SAFETY_NET, "true")
+                .annotated(SPREAD, "100%"),
+            "its spread is 100%",
+        ),
+        (
             web().annotated("zonewise.dev/cpu-capacity", "4"),
             "not enough data",
         ),

@@ -386,6 +386,13 @@ impl Subject<'_> {
         }
         if self.snapshot.fixed_spread(self.name) == EVEN {
             let message = format!("{SPREAD} asks for an even load, on it or on its Namespace.");
+            if self.row.reason_name() == Some(ReasonName::LeftToKubernetes) {
+                let message = format!(
+                    "{message} Kubernetes sets its hints, and ignores that spread. For an even \
+                     load, remove its trafficDistribution."
+                );
+                return Some(ActionVerdict::none("its spread has no effect", message));
+            }
             return Some(ActionVerdict::none("its spread is 100%", message));
         }
         // Such a Service has no action left, so its state says more than an exclusion would.
