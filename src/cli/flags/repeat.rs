@@ -170,6 +170,12 @@ impl Invocation {
         self.words(GivenFlag::selects_cluster)
     }
 
+    /// kubectl takes an empty `--context` for the current one.
+    pub(in crate::cli) fn names_context(&self) -> bool {
+        let mut flags = self.flags.iter();
+        flags.any(|it| it.id == "context" && !it.value.is_empty())
+    }
+
     fn words(&self, is_wanted: impl Fn(&GivenFlag) -> bool) -> Vec<String> {
         let wanted = self.flags.iter().filter(|it| is_wanted(it));
         wanted.flat_map(|it| it.words.clone()).collect()

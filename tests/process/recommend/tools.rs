@@ -125,7 +125,8 @@ async fn the_heading_says_where_a_colleague_must_replace_the_kubeconfig() {
         for setting in ["--kubeconfig", "KUBECONFIG"] {
             let is_used = expected == Some(setting);
             assert_eq!(commands.contains(setting), is_used, "{script}");
-            assert_eq!(heading.contains(setting), is_used, "{script}");
+            let advice = format!("value of {setting}");
+            assert_eq!(heading.contains(&advice), is_used, "{script}");
         }
     }
 }
@@ -136,10 +137,39 @@ fn the_heading_warns_unless_the_commands_name_a_context() {
     for (flags, warns) in [
         ("-A", true),
         ("--kubeconfig config", true),
+        ("--context=", true),
         ("--kubeconfig config --context test", false),
     ] {
         let script = output(&folder, &format!("{flags} -o kubectl"));
         assert_eq!(script.contains("no context"), warns, "{script}");
+    }
+}
+
+#[tokio::test]
+async fn the_check_before_an_undo_asks_the_cluster_of_the_script() {
+    const REFUSAL: &str = "this cluster hides its replicas";
+    let fault = Fault::Answer(400, json!({"message": REFUSAL, "code": 400}).to_string());
+    let server = serving(&[quiet("shop/web")]);
+    let server = server
+        .with_fault("/api/v1/namespaces/zonewise/pods", fault)
+        .start();
+    let folder = Folder::with("config", kubeconfig::on_port(server.port()).to_string());
+    for flags in ["-A", "--kubeconfig config"] {
+        let output = run(&folder, &format!("{flags} -o kubectl")).await;
+        let mut lines = stdout(&output).lines();
+        let check = lines.find(|it| it.contains("--live")).unwrap();
+        let check = check.strip_prefix("# ").unwrap();
+
+        let mut shell = unconfigured(Command::new("sh"));
+        shell.current_dir("/").env("KUBECONFIG", "elsewhere");
+        shell.env("PROGRAM", crate::program::binary());
+        shell.args([
+            "-c",
+            &check.replace("zonewise explain", r#""$PROGRAM" explain"#),
+        ]);
+        let output = tokio::task::spawn_blocking(move || shell.output().unwrap());
+        let output = output.await.unwrap();
+        assert!(stderr(&output).contains(REFUSAL), "{}", stderr(&output));
     }
 }
 

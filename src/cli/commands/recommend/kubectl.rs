@@ -14,10 +14,10 @@ const KUBECONFIG: &str = "KUBECONFIG";
 
 const HEADING: &str = "\
 # Written by zonewise recommend. Run it with sh -e, and keep it for the undo.
-# An undo ends any borrowing, so first look for Services that borrow: zonewise explain -A --live
 # Undo later scripts first. This undoes a whole script: sed -n 's/^# undo: //p' FILE | sh -e
 # Don't mix this script with a file for Kustomize. The script keeps owning its fields, so removing
 # the file would undo nothing. Undo the script first.
+# An undo ends any borrowing, so first look for Services that borrow:
 ";
 
 /// What stands before and after each command, so that it reaches the cluster that the script was
@@ -49,8 +49,8 @@ impl Target {
                 target.path_in = Some(KUBECONFIG);
             }
         }
+        target.names_context = invocation.names_context();
         for word in invocation.kubectl_flags() {
-            target.names_context |= word.starts_with("--context");
             target.flags = format!("{} {}", target.flags, shell_line(&[&word]));
         }
         if let Some(note) = invocation.cluster_note() {
@@ -107,6 +107,7 @@ pub(super) fn print(
     let target = Target::of(answer, kubeconfig)?;
 
     out.write_all(HEADING.as_bytes())?;
+    render::comment(out, &target.aim("zonewise explain -A --live"))?;
     if let Some(setting) = target.path_in {
         let text = format!(
             "On another machine, replace the value of {setting} in each command and each undo."
