@@ -20,7 +20,8 @@ use zonewise_core::cluster::weights::StoredWeights;
 use zonewise_core::decide::policy::{PlanParams, Policy};
 use zonewise_core::decide::{Snapshot, params_for};
 use zonewise_core::internal::{
-    Cover, Driven, Driver, Due, FullPod, Glance, OverloadLimit, SlowSamples, has_headroom,
+    Cover, Driven, Driver, Due, FullPod, Glance, OverloadLimit, SlowSamples, assumes_one_thread,
+    has_headroom,
 };
 use zonewise_core::load::{
     Change, ChangeCause, Hold, NamespaceLoad, Observation, Silence, SpreadWait, Stance, TOLERANCE,
@@ -314,7 +315,7 @@ impl ServiceHistory {
             lasting_pressure,
             assumes_one_thread: match &full_pod {
                 Some(pod) => pod.assumes_one_thread,
-                None => utilization.is_some_and(|it| it.assumes_one_thread),
+                None => utilization.is_some_and(assumes_one_thread),
             },
             full_pod,
             long_wait: self.long_wait(),

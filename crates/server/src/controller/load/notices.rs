@@ -3,7 +3,7 @@
 use crate::log;
 use zonewise_core::cluster::store::Cluster;
 use zonewise_core::cluster::utilization::Utilization;
-use zonewise_core::internal::{FullPod, ONE_THREAD};
+use zonewise_core::internal::{FullPod, ONE_THREAD, assumes_one_thread};
 use zonewise_core::load::{FailingZone, SpreadWait};
 use zonewise_core::report::HoldReport;
 use zonewise_core::words;
@@ -33,7 +33,7 @@ pub(super) fn busy_pods(events: &Events, cluster: &Cluster, service: &str, pods:
         words::share(Some(pods.busiest)),
         words::share(Some(pods.mean)),
     );
-    if pods.assumes_one_thread {
+    if assumes_one_thread(pods) {
         message = format!("{message} {ONE_THREAD}");
     }
     log::warn!(service, "{message}");
