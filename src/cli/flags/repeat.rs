@@ -170,10 +170,10 @@ impl Invocation {
         self.words(GivenFlag::selects_cluster)
     }
 
-    /// kubectl takes an empty `--context` for the current one.
-    pub(in crate::cli) fn names_context(&self) -> bool {
-        let mut flags = self.flags.iter();
-        flags.any(|it| it.id == "context" && !it.value.is_empty())
+    /// The last value of the flag with this `id`, or its placeholder.
+    pub(in crate::cli) fn value(&self, id: &str) -> Option<&str> {
+        let flag = self.flags.iter().rfind(|it| it.id == id)?;
+        Some(&flag.value)
     }
 
     fn words(&self, is_wanted: impl Fn(&GivenFlag) -> bool) -> Vec<String> {

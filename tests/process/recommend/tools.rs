@@ -151,14 +151,16 @@ async fn the_check_before_an_undo_asks_the_cluster_of_the_script() {
     let fault = Fault::Answer(400, json!({"message": REFUSAL, "code": 400}).to_string());
     let server = serving(&[quiet("shop/web")]);
     let server = server
-        .with_fault("/api/v1/namespaces/zonewise/pods", fault)
+        .with_fault("/api/v1/namespaces/ops/pods", fault)
         .start();
     let folder = Folder::with("config", kubeconfig::on_port(server.port()).to_string());
+    let installation = "--zonewise-namespace ops --zonewise-selector pilot";
     for flags in ["-A", "--kubeconfig config"] {
-        let output = run(&folder, &format!("{flags} -o kubectl")).await;
+        let output = run(&folder, &format!("{flags} {installation} -o kubectl")).await;
         let mut lines = stdout(&output).lines();
         let check = lines.find(|it| it.contains("--live")).unwrap();
         let check = check.strip_prefix("# ").unwrap();
+        assert!(check.contains(installation), "{check}");
 
         let mut shell = unconfigured(Command::new("sh"));
         shell.current_dir("/").env("KUBECONFIG", "elsewhere");

@@ -49,7 +49,8 @@ impl Target {
                 target.path_in = Some(KUBECONFIG);
             }
         }
-        target.names_context = invocation.names_context();
+        // kubectl takes an empty context for the current one.
+        target.names_context = invocation.value("context").is_some_and(|it| !it.is_empty());
         for word in invocation.kubectl_flags() {
             target.flags = format!("{} {}", target.flags, shell_line(&[&word]));
         }
@@ -94,6 +95,16 @@ fn absolute(file: &Path) -> io::Result<String> {
     Ok(path::absolute(file)?.to_string_lossy().into_owned())
 }
 
+/// `--live` does not search other namespaces, so the command must name the installation.
+fn check_for_borrowing(answer: &Answer) -> String {
+    let mut words = vec!["zonewise", "explain", "-A", "--live"];
+    words.extend(["--zonewise-namespace", &answer.view.own_namespace]);
+    if let Some(selector) = answer.invocation.value("zonewise_selector") {
+        words.extend(["--zonewise-selector", selector]);
+    }
+    shell_line(&words)
+}
+
 pub(super) fn print(
     out: &mut impl Write,
     answer: &Answer,
@@ -107,7 +118,7 @@ pub(super) fn print(
     let target = Target::of(answer, kubeconfig)?;
 
     out.write_all(HEADING.as_bytes())?;
-    render::comment(out, &target.aim("zonewise explain -A --live"))?;
+    render::comment(out, &target.aim(&check_for_borrowing(answer)))?;
     if let Some(setting) = target.path_in {
         let text = format!(
             "On another machine, replace the value of {setting} in each command and each undo."

@@ -76,8 +76,8 @@ pub(super) async fn table(prometheus: &str) -> String {
     ];
     let _too_many = [(); 9].map(|()| std::net::TcpStream::connect(replicas[0].webhook).unwrap());
     let mut names = names_in_code("\"zonewise_");
-    // That is a crate, and this is the ID of a flag.
-    names.retain(|name| !["core", "namespace"].contains(&&**name));
+    // The first is a crate, and the others are the IDs of flags.
+    names.retain(|name| !["core", "namespace", "selector"].contains(&&**name));
     let mut found = BTreeMap::new();
     eventually("each metric in the code has a series", async || {
         let mut missing: Vec<_> = names.iter().map(|it| format!("zonewise_{it}")).collect();

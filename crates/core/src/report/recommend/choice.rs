@@ -388,8 +388,8 @@ impl Subject<'_> {
             let message = format!("{SPREAD} asks for an even load, on it or on its Namespace.");
             if self.row.reason_name() == Some(ReasonName::LeftToKubernetes) {
                 let message = format!(
-                    "{message} Kubernetes sets its hints, and ignores that spread. For an even \
-                     load, remove its trafficDistribution."
+                    "{message} Kubernetes sets the Service's hints, and ignores that spread. For \
+                     an even load, remove the Service's trafficDistribution."
                 );
                 return Some(ActionVerdict::none("its spread has no effect", message));
             }
