@@ -1,5 +1,8 @@
 //! Plays workloads on a control plane. A window passes when the leader lists the pods' CPU, so a slow machine plays the
 //! same windows as a fast one.
+//!
+//! While any pods are young, the leader lists up to six times in each of its own windows. A scene
+//! then passes faster than the leader counts, so a short burst ends before the weights change.
 
 use jiff::Timestamp;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
