@@ -6,7 +6,7 @@
 //! | check | applies | compares | the load follows if it shows | otherwise |
 //! |---|---|---|---|---|
 //! | `zones` | always, and alone under the safety net | a zone's pods with others that serve the same clients | 70 % of their CPU | lag |
-//! | `effect` | to the first weights that an overload brings | each pod with itself before (`step`) | 35 % of the planned move | lag |
+//! | `effect` | to the first weights that an overload brings | each pod with itself before (`step`) | 35 % of the planned move, or half of the move under the sampled demand | lag |
 //! | `effect` | to the first step from equal hints | the pods that serve all zones with the others, each by its cost | 40 % of the planned gap | wait |
 //! | `effect` | to each later step of a spread | each pod with itself before (`step`) | 40 % of the planned move | wait |
 //!

@@ -96,3 +96,22 @@ fn new_hints_for_a_zone_without_pods_or_clients_cause_no_pause() {
     }
     assert!(world.overload() <= 0.35, "{}", world.overload());
 }
+
+#[test]
+fn clients_that_move_right_after_the_first_weights_cause_no_pause() {
+    let in_another_zone = [1., 1., 3.];
+    let twice_as_many = [4., 1., 1.];
+    for pods in [SIX, NINE, "a a a a b b b b c c c c"] {
+        for moved in [in_another_zone, twice_as_many] {
+            for delay in 0..3 {
+                let mut world = World::new(pods);
+                world.idle = 0.25;
+                assert_eq!(world.play(5 + delay, &[2., 1., 1.]), 1);
+                world.play(20, &moved);
+                let scene = format!("{pods}, {moved:?}, {delay}");
+                assert!(!is_paused(&world), "{scene}");
+                assert!(world.overload() <= 0.35, "{scene}: {}", world.overload());
+            }
+        }
+    }
+}

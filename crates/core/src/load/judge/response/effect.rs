@@ -33,6 +33,9 @@ const LEAST_EFFECT: f64 = 0.4;
 /// The first weights lag if they have less than this effect.
 const LEAST_EFFECT_OF_WEIGHTS: f64 = 0.35;
 
+/// A demand that is fitted to a sample also explains some of its noise, so it must show more effect.
+const LEAST_EFFECT_AFTER_MOVE: f64 = 0.5;
+
 /// The gap of a test must also be so many times what the differences between peers give by chance.
 /// Few connections make those differences large, and they last.
 const DEVIATIONS: f64 = 2.0;
@@ -140,10 +143,19 @@ impl EffectWatch {
     /// Example: the hints should move two pods from 1.8 and 0.6 to 1.2 each. If they measure 1.7
     /// and 0.7, the load has moved by a sixth of the plan, which is too little.
     pub fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
-        for step in self.before_weights.as_ref()? {
+        let steps = self.before_weights.as_ref()?;
+        for step in steps {
             if step.effect(pod_loads, LEAST_PLAN)? >= LEAST_EFFECT_OF_WEIGHTS {
                 return None;
             }
+        }
+        // Clients that move can hide the effect. The load then goes where the present hints send
+        // the sampled demand.
+        let sampled: Vec<f64> = pod_loads.fit.zones.iter().map(|zone| zone.share).collect();
+        if let Some(effect) = steps[0].effect_under(&sampled, pod_loads, LEAST_LATER_PLAN)
+            && effect >= LEAST_EFFECT_AFTER_MOVE
+        {
+            return None;
         }
         let (quietest, remaining) = quietest(&zone_means(pod_loads))?;
         let zone = service.zones()[quietest.zone].name.clone();

@@ -8,7 +8,7 @@ use crate::load::sample::routing::{Routing, float, mean};
 /// The load before a change of the hints, under one assumed demand.
 #[derive(Debug, Default)]
 pub(in crate::load) struct Step {
-    /// Each zone's share. The same demand applies before and after, so only the hints plan a move.
+    /// Each zone's share. If it also applies afterwards, only the hints plan a move.
     demand: Vec<f64>,
     /// Sorted.
     before: Vec<(PodId, Load)>,
@@ -31,12 +31,22 @@ impl Step {
     /// The fraction of the planned move that has taken effect. `None` if the hints plan to move
     /// less than `least_plan` of the average load.
     pub fn effect(&self, pod_loads: &PodLoads<'_>, least_plan: f64) -> Option<f64> {
+        self.effect_under(&self.demand, pod_loads, least_plan)
+    }
+
+    /// The same if the clients have moved too, so that the present hints carry this `demand`.
+    pub fn effect_under(
+        &self,
+        demand: &[f64],
+        pod_loads: &PodLoads<'_>,
+        least_plan: f64,
+    ) -> Option<f64> {
         // If a zone has come or gone, the recorded demand belongs to other zones.
         if self.demand.len() != pod_loads.routing.serving.len() {
             return None;
         }
         let mut moves = Vec::new();
-        for (pod, now) in relative_loads(pod_loads.routing, &pod_loads.by_pod, &self.demand) {
+        for (pod, now) in relative_loads(pod_loads.routing, &pod_loads.by_pod, demand) {
             if let Some(before) = self.before(pod) {
                 moves.push(Load {
                     measured: now.measured - before.measured,
