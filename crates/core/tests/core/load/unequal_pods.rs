@@ -5,7 +5,7 @@ use zonewise_core::load::{ChangeCause, SpreadWait};
 
 use super::effect::{NEVER, is_in_test, restart_clients, waiting};
 use super::start::{HALF_EVEN, HALF_IN_A, starting, wait};
-use super::world::{NINE, SIX, World};
+use super::world::{EVEN, NINE, SIX, World};
 use crate::dice::Dice;
 
 /// The samples of pods with about twenty connections each swing by so much.
@@ -283,6 +283,20 @@ fn noise_changes_the_weights_at_most_three_times_in_an_hour() {
         let changes = world.play(120, MOST_IN_A);
         assert!(changes <= 6, "{seed}: {changes}");
         assert!(world.in_zone() > 0.4, "{seed}");
+    }
+}
+
+#[test]
+fn the_slight_noise_of_calm_pods_does_not_prolong_the_overload_after_a_burst() {
+    for seed in 0..20 {
+        let mut world = World::new(NINE);
+        world.dice = Dice(seed);
+        world.idle = 0.25;
+        world.noise = 0.03;
+        world.play(6, EVEN);
+        world.play(8, &[4., 1., 1.]);
+        world.play(8, EVEN);
+        assert!(world.overload() <= 0.3, "{seed}: {}", world.overload());
     }
 }
 

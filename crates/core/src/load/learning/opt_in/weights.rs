@@ -30,7 +30,7 @@ use crate::planner::counts::ROUNDING;
 /// Learned weights are not worth keeping if the estimate would keep this much more traffic in its zone.
 const GAIN: f64 = 0.1;
 
-/// An overload must exceed the threshold by so many standard errors of a pod's mean load.
+/// An overload of noisy pods must exceed the threshold by so many standard errors of a pod's mean.
 const DEVIATIONS: f64 = 3.0;
 
 /// During a hold, learned weights end if the callers move more than this share of their pods.
@@ -214,13 +214,16 @@ impl OptInMemory {
         // The guess of the idle CPU errs differently under other hints. So weights that were chosen
         // for more traffic in zone can show a slight overload, and the earlier ones a gain again.
         let is_for_locality = shared.last_cause == Some(ChangeCause::Locality);
-        let tolerance = if is_for_locality {
+        let mut tolerance = if is_for_locality {
             TOLERANCE
         } else {
             tolerance(service)
         };
-        let chance = DEVIATIONS * self.means.error();
-        let limit = service.threshold().as_fraction() + tolerance.max(chance);
+        // The usual tolerance covers the noise of calm pods, and more would leave them overloaded.
+        if self.means.is_noisy() {
+            tolerance = tolerance.max(DEVIATIONS * self.means.error());
+        }
+        let limit = service.threshold().as_fraction() + tolerance;
         let local = more_local_weights(&demand, reading);
         let verdict = if has_evidence && now.worst_overload > limit {
             WeightsVerdict::Overloaded
