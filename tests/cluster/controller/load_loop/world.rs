@@ -1,8 +1,10 @@
 //! Plays workloads on a control plane. A window passes when the leader lists the pods' CPU, so a slow machine plays the
 //! same windows as a fast one.
 //!
-//! While any pods are young, the leader lists up to six times in each of its own windows. A scene
-//! then passes faster than the leader counts, so a short burst ends before the weights change.
+//! While any pods are young, the leader also lists between its windows. Those lists get an answer,
+//! but end no window of the scenes.
+
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
@@ -24,6 +26,9 @@ use crate::support::wait::MAX_WAIT;
 /// The share of a pod's usual CPU that it uses without requests, also when it is dead. The loop assumes another share.
 const IDLE: f64 = 0.25;
 
+/// The leader's windows last a second, but their lists do not arrive quite evenly.
+const SHORTEST_WINDOW: Duration = Duration::from_millis(900);
+
 /// The leader's list of PodMetrics, which waits for its items.
 type List = oneshot::Sender<String>;
 
@@ -35,6 +40,7 @@ pub struct World {
     pub env: ControllerEnv,
     workloads: Vec<(Workload, Trace)>,
     window: usize,
+    window_began: Instant,
     dice: Dice,
 }
 
@@ -117,6 +123,7 @@ impl World {
             env,
             workloads: workloads.into_iter().map(with_trace).collect(),
             window: 0,
+            window_began: Instant::now(),
             dice: Dice(1),
         }
     }
@@ -130,9 +137,9 @@ impl World {
         self.leader = next;
     }
 
-    /// Answers the leader's next list, records the truth, and changes the pods for the next window.
+    /// Answers the leader's lists for one window, records the truth, and changes the pods for the next window.
     pub async fn play_window(&mut self) {
-        let (stored, window) = (self.answer_list().await, self.window);
+        let (stored, window) = (self.answer_lists().await, self.window);
         for (workload, trace) in &mut self.workloads {
             let moment = (workload.at)(window);
             let truth = |twin: Twin<'_>| {
@@ -152,12 +159,13 @@ impl World {
     }
 
     /// Returns the slices that routed the traffic. A list that the leader has given up is no window.
-    async fn answer_list(&mut self) -> Vec<EndpointSlice> {
+    async fn answer_lists(&mut self) -> Vec<EndpointSlice> {
         loop {
             let list = tokio::time::timeout(MAX_WAIT, self.lists.recv()).await;
             let Ok(Some(list)) = list else {
                 panic!("the leader lists no metrics:\n{}", self.leader.end_of_log());
             };
+            let listed_at = Instant::now();
             let stored = self.slices().list(&ListParams::default()).await;
             let stored = stored.expect("slices are listed").items;
             let mut items = Vec::new();
@@ -168,7 +176,9 @@ impl World {
                 };
                 items.extend(pod_metrics(twin, self.window, &stored, &mut self.dice));
             }
-            if list.send(json!(items).to_string()).is_ok() {
+            let is_answered = list.send(json!(items).to_string()).is_ok();
+            if is_answered && listed_at - self.window_began >= SHORTEST_WINDOW {
+                self.window_began = listed_at;
                 return stored;
             }
         }
