@@ -192,7 +192,8 @@ impl Invocation {
     }
 }
 
-fn zonewise(subcommand: &str, flags: &[String], arguments: &[&str]) -> String {
+/// A command line that calls the program as the user has, directly or through kubectl.
+pub(in crate::cli) fn zonewise(subcommand: &str, flags: &[String], arguments: &[&str]) -> String {
     let mut words = Vec::new();
     if plugin::is_plugin() {
         words.push("kubectl");

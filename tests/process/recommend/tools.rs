@@ -1,5 +1,6 @@
 //! Which cluster the script reaches, and when the script and the file are refused.
 
+use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Output};
 
 use zonewise_test_support::kubeconfig;
@@ -173,6 +174,17 @@ async fn the_check_before_an_undo_asks_the_cluster_of_the_script() {
         let output = output.await.unwrap();
         assert!(stderr(&output).contains(REFUSAL), "{}", stderr(&output));
     }
+}
+
+#[test]
+fn the_plugin_writes_the_check_before_an_undo_as_a_command_of_kubectl() {
+    let folder = cluster(&[], &[quiet("shop/web")]);
+    let mut command = crate::program::zonewise();
+    command.arg0("kubectl-zonewise").current_dir(&folder.0);
+    command.args(["recommend", "-f", "a", "-o", "kubectl"]);
+    let output = command.output().unwrap();
+    let script = stdout(&output);
+    assert!(script.contains("# kubectl zonewise explain "), "{script}");
 }
 
 /// A store in which the pods of `shop/web` use 0.6 cores at each day's peak.

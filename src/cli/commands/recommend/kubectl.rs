@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::{self, Path};
 
 use super::{Answer, caveats};
-use crate::cli::flags::repeat::is_repeatable;
+use crate::cli::flags::repeat::{is_repeatable, zonewise};
 use crate::cli::render;
 use crate::cli::support::{shell_line, warn};
 use zonewise_core::internal::ChangeCommands;
@@ -97,12 +97,12 @@ fn absolute(file: &Path) -> io::Result<String> {
 
 /// `--live` does not search other namespaces, so the command must name the installation.
 fn check_for_borrowing(answer: &Answer) -> String {
-    let mut words = vec!["zonewise", "explain", "-A", "--live"];
+    let mut words = vec!["-A", "--live"];
     words.extend(["--zonewise-namespace", &answer.view.own_namespace]);
     if let Some(selector) = answer.invocation.value("zonewise_selector") {
         words.extend(["--zonewise-selector", selector]);
     }
-    shell_line(&words)
+    zonewise("explain", &[], &words)
 }
 
 pub(super) fn print(
