@@ -44,10 +44,10 @@ var keptPart = scenePart{
 // keptScenes returns the rows in which the servers roll out. Each kind of connections plays with
 // and without hints. Chance deals the connections that stay open, so those play twice.
 func keptScenes() []scene {
-	row := func(s service, rollout int) scene {
+	row := func(s service, rollout, channels int) scene {
 		s.pods = harmPods
 		return scene{
-			service: s, channels: keptChannels, millicores: keptMillicores, hasDefaultStrategy: true,
+			service: s, channels: channels, millicores: keptMillicores, hasDefaultStrategy: true,
 			steps:   []step{{0, halfLoad, keptClients}},
 			actions: []action{{rollout, "rollout", (*harmRun).rollOut}}, from: rollout, until: rollout + afterRollout,
 		}
@@ -69,13 +69,12 @@ func keptScenes() []scene {
 			{name: "kept-opt-in-" + play.name, title: "Overlap, and " + play.connections, annotations: kube.OverlapAsMode},
 		}
 		for _, router := range routers {
-			played := row(router, play.rollout)
-			played.channels = play.channels
+			played := row(router, play.rollout, play.channels)
 			played.maxAge = play.maxAge
 			rows = append(rows, played)
 		}
 	}
-	control := row(service{name: keptControlService, title: "no hints, and no rollout", isKubernetes: true}, laterRollout)
+	control := row(service{name: keptControlService, title: "no hints, and no rollout", isKubernetes: true}, laterRollout, keptChannels)
 	control.actions = nil
 	return append(rows, control)
 }
