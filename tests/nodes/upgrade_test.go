@@ -67,6 +67,9 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	// The pods are idle, so this version leaves the start to the release.
 	createService(t, "starting", kube.Overlap)
 	eventually(t, func() error { return hasStartingSpread(t, "starting") })
+	// The changelog advises this spread for a Service with a slow pod.
+	createService(t, "even", kube.Overlap)
+	run(t, "kubectl", "-n", shop, "annotate", "service", "even", "zonewise.dev/spread=100%")
 	helm("rollback", "zonewise", "1")
 	check(t, hasStartingSpread(t, "starting"))
 	if image := runningImage(t); image != oldImage {
@@ -80,6 +83,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	awaitSpreadOfUnevenStep(t)
 	expectEvenLoad(t, movedRates)
 	awaitNarrowedStart(t, "starting")
+	check(t, sharesAllPods(t, "even"))
 }
 
 // zoneWithFewestPods returns the zone that uses fewer pods of web. If the clients moved to a zone that
