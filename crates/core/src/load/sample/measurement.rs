@@ -88,8 +88,12 @@ impl Fit {
         if !self.reveals_demand || !is_current {
             return None;
         }
-        let shares: Vec<f64> = self.zones.iter().map(|zone| zone.share).collect();
-        Some(suggested_weights(&shares, capacity))
+        Some(suggested_weights(&self.shares(), capacity))
+    }
+
+    /// Each zone's share of the demand, in zone order.
+    pub(crate) fn shares(&self) -> Vec<f64> {
+        self.zones.iter().map(|zone| zone.share).collect()
     }
 }
 

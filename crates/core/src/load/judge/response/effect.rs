@@ -57,7 +57,8 @@ const FIRST_NOISE: f64 = 0.008;
 /// The noise is the mean of about so many samples.
 const NOISE_SAMPLES: usize = 60;
 
-/// A later step needs no wait if it plans to move less than this fraction of the average load.
+/// A later step needs no wait if it plans to move less than this fraction of the average load. Nor
+/// does a smaller move show that the clients have moved under the first weights.
 const LEAST_LATER_PLAN: f64 = 0.3;
 
 /// If the pods' loads have moved this far, the clients have moved too, and that hides the effect.
@@ -141,18 +142,19 @@ impl EffectWatch {
     /// barely changed, it finds nothing.
     ///
     /// Example: the hints should move two pods from 1.8 and 0.6 to 1.2 each. If they measure 1.7
-    /// and 0.7, the load has moved by a sixth of the plan, which is too little.
+    /// and 0.7, the load has moved by a sixth of the plan, which is too little. But if the pods
+    /// measure what the hints give to clients in other zones, the clients have moved.
     pub fn find_lag(&self, service: &CachedService<'_>, pod_loads: &PodLoads<'_>) -> Option<Lag> {
-        let steps = self.before_weights.as_ref()?;
-        for step in steps {
+        let [estimated, seen] = self.before_weights.as_ref()?;
+        for step in [estimated, seen] {
             if step.effect(pod_loads, LEAST_PLAN)? >= LEAST_EFFECT_OF_WEIGHTS {
                 return None;
             }
         }
         // Clients that move can hide the effect. The load then goes where the present hints send
         // the sampled demand.
-        let sampled: Vec<f64> = pod_loads.fit.zones.iter().map(|zone| zone.share).collect();
-        if let Some(effect) = steps[0].effect_under(&sampled, pod_loads, LEAST_LATER_PLAN)
+        let sampled = pod_loads.fit.shares();
+        if let Some(effect) = estimated.effect_under(&sampled, pod_loads, LEAST_LATER_PLAN)
             && effect >= LEAST_EFFECT_AFTER_MOVE
         {
             return None;

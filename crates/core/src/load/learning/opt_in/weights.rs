@@ -219,7 +219,8 @@ impl OptInMemory {
         } else {
             tolerance(service)
         };
-        // The usual tolerance covers the noise of calm pods, and more would leave them overloaded.
+        // Calm pods get no allowance. Their noise then causes a rare change, but an allowance would
+        // leave them overloaded after a burst.
         if self.means.is_noisy() {
             tolerance = tolerance.max(DEVIATIONS * self.means.error());
         }
@@ -340,7 +341,7 @@ fn more_local_weights(estimate: &[f64], reading: Reading<'_>) -> Option<Vec<f64>
     // Where zones share pods, the estimate's guess of the idle CPU can hide an even demand. Starting weights are only a guess
     // too, so they also give way to the samples as they are, unless the estimate clearly objects.
     let fit = &reading.pod_loads?.fit;
-    let sampled: Vec<f64> = fit.zones.iter().map(|zone| zone.share).collect();
+    let sampled = fit.shares();
     if service.is_learned() || !fit.reveals_demand || !keeps_more_in_zone(service, &sampled) {
         return None;
     }
