@@ -295,8 +295,24 @@ fn the_slight_noise_of_calm_pods_does_not_prolong_the_overload_after_a_burst() {
         world.noise = 0.03;
         world.play(6, EVEN);
         world.play(8, &[4., 1., 1.]);
+        assert!(world.has_learned(), "{seed}");
         world.play(8, EVEN);
         assert!(world.overload() <= 0.3, "{seed}: {}", world.overload());
+    }
+}
+
+/// Recorded pods have up to 8.5 % of noise, and still count as calm.
+#[test]
+fn the_noise_of_calm_pods_changes_the_weights_at_most_three_times_in_an_hour() {
+    for pods in [SIX, NINE] {
+        for seed in 0..8 {
+            let mut world = World::new(pods);
+            world.dice = Dice(seed);
+            world.noise = 0.085;
+            world.play(40, &[3., 1., 1.]);
+            let changes = world.play(120, &[3., 1., 1.]);
+            assert!(changes <= 6, "{pods}, {seed}: {changes}");
+        }
     }
 }
 
