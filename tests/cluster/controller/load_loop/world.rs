@@ -1,8 +1,8 @@
 //! Plays workloads on a control plane. A window passes when the leader lists the pods' CPU, so a slow machine plays the
 //! same windows as a fast one.
 //!
-//! While any pods are young, the leader also lists between its windows. Those lists get an answer,
-//! but end no window of the scenes.
+//! While any pods are young, the leader also lists between its windows. So a list ends a window
+//! only if it arrives nearly a second after the last one that did.
 
 use std::time::{Duration, Instant};
 
@@ -30,7 +30,10 @@ const IDLE: f64 = 0.25;
 const SHORTEST_WINDOW: Duration = Duration::from_millis(900);
 
 /// The leader's list of PodMetrics, which waits for its items.
-type List = oneshot::Sender<String>;
+struct List {
+    arrived: Instant,
+    items: oneshot::Sender<String>,
+}
 
 /// Field order matters: fields are dropped from top to bottom.
 pub struct World {
@@ -98,9 +101,10 @@ impl World {
         let mut env = ControllerEnv::start([1; 3]).await;
         let (sender, lists) = mpsc::unbounded_channel();
         let items = move || {
-            let (list, answer) = oneshot::channel();
+            let (items, answer) = oneshot::channel();
+            let arrived = Instant::now();
             // After the test, nobody receives it.
-            let _ = sender.send(list);
+            let _ = sender.send(List { arrived, items });
             async { answer.await.unwrap_or_else(|_| "[]".to_owned()) }
         };
         let metrics = MetricsApi::serve(&env.client, "v1", "default", items).await;
@@ -165,7 +169,6 @@ impl World {
             let Ok(Some(list)) = list else {
                 panic!("the leader lists no metrics:\n{}", self.leader.end_of_log());
             };
-            let listed_at = Instant::now();
             let stored = self.slices().list(&ListParams::default()).await;
             let stored = stored.expect("slices are listed").items;
             let mut items = Vec::new();
@@ -176,9 +179,9 @@ impl World {
                 };
                 items.extend(pod_metrics(twin, self.window, &stored, &mut self.dice));
             }
-            let is_answered = list.send(json!(items).to_string()).is_ok();
-            if is_answered && listed_at - self.window_began >= SHORTEST_WINDOW {
-                self.window_began = listed_at;
+            let is_answered = list.items.send(json!(items).to_string()).is_ok();
+            if is_answered && list.arrived - self.window_began >= SHORTEST_WINDOW {
+                self.window_began = list.arrived;
                 return stored;
             }
         }
