@@ -8,16 +8,15 @@ use k8s_openapi::kube_aggregator::pkg::apis::apiregistration::v1::APIService;
 use kube::Client;
 use kube::api::{Api, PostParams};
 use serde_json::json;
-use tokio_util::task::AbortOnDropHandle;
 
 use super::builders::{Build as _, service};
 use super::objects::from_json;
-use super::resource_metrics::serve_https;
+use super::resource_metrics::{HttpsServer, serve_https};
 use super::wait::eventually;
 
 /// Serves on loopback until it is dropped.
 pub struct MetricsApi {
-    _server: AbortOnDropHandle<std::io::Result<()>>,
+    _server: HttpsServer,
 }
 
 impl MetricsApi {

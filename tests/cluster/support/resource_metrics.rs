@@ -1,17 +1,17 @@
 //! A kubelet's `/metrics/resource`, which metrics-server scrapes.
 
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::get;
+use axum_server::Handle;
 use axum_server::tls_rustls::RustlsConfig;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Node;
 use kube::Client;
 use kube::api::{Api, Patch, PatchParams};
 use serde_json::json;
-use tokio_util::task::AbortOnDropHandle;
 
 /// metrics-server scrapes only nodes with this label.
 const SCRAPED: &str = "zonewise.test/scraped";
@@ -26,7 +26,7 @@ pub struct PodCpu {
 
 /// Serves on loopback until it is dropped.
 pub struct ResourceMetrics {
-    _server: AbortOnDropHandle<std::io::Result<()>>,
+    _server: HttpsServer,
 }
 
 impl ResourceMetrics {
@@ -67,8 +67,18 @@ impl ResourceMetrics {
     }
 }
 
+/// Ends with all its connections when it is dropped. metrics-server keeps its connection open, and
+/// would go on scraping a server that has only stopped listening.
+pub struct HttpsServer(Handle<SocketAddr>);
+
+impl Drop for HttpsServer {
+    fn drop(&mut self) {
+        self.0.shutdown();
+    }
+}
+
 /// Serves on a loopback port, with a certificate that nobody trusts.
-pub async fn serve_https(router: Router) -> (u16, AbortOnDropHandle<std::io::Result<()>>) {
+pub async fn serve_https(router: Router) -> (u16, HttpsServer) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
     listener.set_nonblocking(true).expect("a socket option");
     let port = listener.local_addr().expect("an address").port();
@@ -76,8 +86,10 @@ pub async fn serve_https(router: Router) -> (u16, AbortOnDropHandle<std::io::Res
     let bundle = bundle.expect("a certificate");
     let tls = RustlsConfig::from_pem(bundle.certificate.into(), bundle.key.into()).await;
     let server = axum_server::from_tcp_rustls(listener, tls.expect("the key fits"));
-    let server = server.expect("a runtime").serve(router.into_make_service());
-    (port, AbortOnDropHandle::new(tokio::spawn(server)))
+    let handle = Handle::new();
+    let server = server.expect("a runtime").handle(handle.clone());
+    tokio::spawn(server.serve(router.into_make_service()));
+    (port, HttpsServer(handle))
 }
 
 /// The counters as a kubelet prints them.
