@@ -33,8 +33,12 @@ use crate::support::wait::{eventually, within};
 const SERVICES: usize = 600;
 const NODES: usize = 10;
 
+/// client-go doubles its wait before each new list or watch, and starts over after this time. If
+/// the API server restarts again sooner, Kubernetes' controller resumes later, whatever the hints.
+const BACKOFF_RESET: Duration = Duration::from_mins(2);
+
 #[test]
-#[ignore = "takes 6 minutes: make release-check"]
+#[ignore = "takes 7 minutes: make release-check"]
 fn a_whole_cluster_opts_in_and_delays_nobody() {
     crate::run_within(Duration::from_mins(20), async {
         let mut env = ControllerEnv::on(Arc::new(Plane::start().await), [NODES; 3]).await;
@@ -45,8 +49,10 @@ fn a_whole_cluster_opts_in_and_delays_nobody() {
         let shop = Shop::create(&env).await;
 
         let plain_restart = bystanders.longest_wait(restart_api_server(&env, 0)).await;
+        let restarted = Instant::now();
         let advised = apply_advice(&env).await;
         shop.until_hinted(advised).await;
+        sleep(BACKOFF_RESET.saturating_sub(restarted.elapsed())).await;
         let advised_restart = restart_api_server(&env, advised);
         let advised_restart = bystanders.longest_wait(advised_restart).await;
         say(&format!(
