@@ -70,8 +70,7 @@ impl AssumedDemand {
         let capacity = run.snapshot.capacity();
         // A fit has weights only if it reveals the demand, and was made for the present zones.
         fit.weights(capacity)?;
-        let shares = fit.zones.iter().map(|zone| zone.share);
-        Some(Self::new(run, Source::Load, capacity, shares.collect()))
+        Some(Self::new(run, Source::Load, capacity, fit.shares()))
     }
 
     /// The demands if clients run on other nodes than the counted ones. Each differs from the weights.
