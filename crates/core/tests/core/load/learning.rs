@@ -282,6 +282,18 @@ fn learned_weights_move_with_the_callers_at_once_and_without_samples() {
 }
 
 #[test]
+fn weights_that_the_load_ignores_give_way_to_callers_that_have_moved() {
+    let demand = [7., 1.5, 1.5];
+    let mut world = with_callers("a b c");
+    world.connection_minutes = 1000;
+    assert_eq!(world.play(6, &demand), 1);
+    assert!(matches!(world.stance(), Some(Stance::Doubting { .. })));
+    world.scene.slices[1] = slice("front", "IPv4", "a b c c c");
+    assert_eq!(world.play(6, &demand), 1);
+    assert_eq!(world.stored().unwrap(), "a=1,b=1,c=3");
+}
+
+#[test]
 fn callers_that_move_during_a_hold_end_learned_weights() {
     let mut world = with_callers("a a a b b c");
     world.play(20, &[7., 1.5, 1.5]);
