@@ -117,12 +117,34 @@ fn a_new_leader_keeps_the_weights_of_an_idle_service() {
 }
 
 #[test]
+fn only_a_lasting_overload_ends_the_idleness_under_a_new_leader() {
+    let trickle_in_c = [0.0, 0.0, 0.06];
+    let mut world = starting(SIX);
+    world.idle = 0.03;
+    world.play(20, HALF_IN_A);
+    let weights = world.stored();
+    world.play(10, IDLE);
+    world.change_leader();
+    for _ in 0..10 {
+        world.play(10, IDLE);
+        world.play(2, &trickle_in_c);
+    }
+    assert_eq!(world.stored(), weights);
+
+    world.play(20, &trickle_in_c);
+    assert_ne!(world.stored(), weights);
+}
+
+#[test]
 fn a_new_leader_follows_the_clients_of_a_quiet_service() {
+    let mostly_in_a = [0.036, 0.012, 0.012];
+    let mostly_in_b = [0.012, 0.036, 0.012];
+    let mostly_in_c = [0.012, 0.012, 0.036];
     let mut changes = 0;
-    for moved in [[0.012, 0.036, 0.012], [0.012, 0.012, 0.036]] {
+    for moved in [mostly_in_b, mostly_in_c] {
         let mut world = starting(SIX);
         world.idle = 0.002;
-        world.play(20, &[0.036, 0.012, 0.012]);
+        world.play(20, &mostly_in_a);
         assert!(world.has_learned());
 
         world.change_leader();

@@ -2,8 +2,10 @@
 //! the same zones, and may do so at once. Pods use some CPU without traffic, and that would pass
 //! for an even demand.
 
+use crate::load::judge::lasting::WINDOWS;
 use crate::load::learning::Reading;
 use crate::load::learning::change::is_slight;
+use crate::load::sample::measurement::PodLoads;
 use crate::load::sample::namespace::CachedService;
 use crate::load::sample::routing::{float, mean};
 use crate::load::sample::silence::Silence;
@@ -26,6 +28,8 @@ pub(super) struct IdleWatch {
     last: f64,
     peak: f64,
     peak_in: usize,
+    /// How many samples in a row have shown an overload.
+    overloads: usize,
     is_idle: bool,
     /// Whether the last samples may mix the times with and without traffic.
     is_mixed: bool,
@@ -48,13 +52,17 @@ impl IdleWatch {
         self.is_mixed = false;
         if reading.silence == Some(&Silence::Idle) {
             self.is_idle = true;
+            self.overloads = 0;
         } else if let Some(pod_loads) = reading.pod_loads {
             let average = mean(pod_loads.by_pod.iter().flatten().copied());
             let total = average * float(pod_loads.by_pod.len());
-            // Idle CPU is even, so an overload of some peers shows traffic, however small it is.
-            let busiest = pod_loads.peers.iter().map(|it| it.load).fold(0.0, f64::max);
-            let has_traffic =
-                average >= QUIET || !is_slight(reading.service, busiest / average - 1.0);
+            if is_slight(reading.service, overload_of_peers(pod_loads, average)) {
+                self.overloads = 0;
+            } else if reading.is_new {
+                self.overloads += 1;
+            }
+            // Idle CPU is even, so a lasting overload shows traffic, even if the pods use little CPU.
+            let has_traffic = average >= QUIET || self.overloads >= WINDOWS;
             // The steps of a spread need no peak, because idle pods don't pass the first.
             let is_guess_over =
                 self.peak.is_infinite() && (has_traffic || reading.service.has_own_spread());
@@ -78,4 +86,11 @@ impl IdleWatch {
         }
         None
     }
+}
+
+/// How far the busiest pods with equal hints exceed the `average`. Neither an outlier nor a busier
+/// region makes such an overload.
+fn overload_of_peers(pod_loads: &PodLoads<'_>, average: f64) -> f64 {
+    let busiest = pod_loads.peers.iter().map(|it| it.load).fold(0.0, f64::max);
+    (busiest / average - 1.0).min(pod_loads.fit.worst_overload)
 }

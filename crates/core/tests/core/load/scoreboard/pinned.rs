@@ -73,6 +73,7 @@ fn under_the_net_small_cases_do_no_more_harm_than_prefer_same_zone_or_as_pinned(
 }
 
 /// The neighbours in this scene have an unproven step when zone c goes, and keep all their pods.
+/// Hints for three zones beside the demand of two would make the loop panic.
 #[test]
 fn a_step_is_not_measured_against_hints_for_other_zones() {
     let mut scenes = scenes::others().into_iter();
