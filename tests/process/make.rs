@@ -1,6 +1,7 @@
-//! The exit code of `make test`.
+//! The exit code of `make test`, and the commands of `make image`.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Output};
 
 use crate::binary::stdout;
@@ -33,5 +34,25 @@ fn make_test_fails_if_any_command_of_a_step_fails() {
         let output = make_test(&format!("{passes}; {fails}"));
         assert!(!output.status.success(), "{fails}");
         assert!(stdout(&output).contains("FAILED: one-step"), "{output:?}");
+    }
+}
+
+/// The real build takes minutes, so a script that prints its arguments stands for buildah.
+#[test]
+fn make_image_pushes_with_the_credentials_of_the_build() {
+    let folder = tempfile::tempdir().unwrap();
+    let buildah = folder.path().join("buildah");
+    fs::write(&buildah, "#!/bin/sh\necho \"$@\"\n").unwrap();
+    fs::set_permissions(&buildah, fs::Permissions::from_mode(0o755)).unwrap();
+    for credentials in ["--authfile=a.json", "--authfile a.json", "--creds a:b"] {
+        let output = Command::new("make")
+            .args(["image", "IMAGE=shop", "TAG=1", "PLATFORMS="])
+            .arg(format!("CONTAINER_TOOL={}", buildah.display()))
+            .arg(format!("IMAGE_ARGS={credentials} --push"))
+            .env_remove("MAKEFLAGS")
+            .output()
+            .unwrap();
+        let push = format!("\npush {credentials} shop:1 docker://shop:1\n");
+        assert!(stdout(&output).contains(&push), "{output:?}");
     }
 }
