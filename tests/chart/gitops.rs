@@ -185,7 +185,7 @@ fn values_are_for_one_service() {
 }
 
 #[test]
-fn a_removal_is_a_comment_and_renders_no_null() {
+fn a_removal_prints_only_comments() {
     let started = Workload::new("shop/web", [2; 3], 450).started_with("66%");
     let measured = started.storing("zone-a=1,zone-b=1,zone-c=1", "spread=66");
     let printed = output_of(&print_values(&cluster(&measured))).unwrap();
@@ -193,7 +193,7 @@ fn a_removal_is_a_comment_and_renders_no_null() {
         printed.contains("# Delete zonewise.dev/spread "),
         "{printed}"
     );
-    assert_eq!(render(&parse(&printed)), render(&json!({})));
+    assert!(printed.lines().all(|it| it.starts_with('#')), "{printed}");
 }
 
 /// Flux builds a kustomization that has Helm's output and the post-renderer's `patches`.

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{Answer, caveats};
 use crate::cli::render;
@@ -46,16 +46,17 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
 /// and would render any other into the Service.
 fn print_change(out: &mut impl Write, service: &ServiceAction) -> io::Result<()> {
     let mut change = json!(service.change);
-    if let Some(annotations) = change
-        .get_mut("annotations")
-        .and_then(|it| it.as_object_mut())
-    {
+    if let Some(Value::Object(annotations)) = change.get_mut("annotations") {
         for (key, value) in annotations.iter() {
             if value.is_null() {
                 render::comment(out, &format!("Delete {key} from service.annotations."))?;
             }
         }
         annotations.retain(|_, value| !value.is_null());
+    }
+    // Pasted over the chart's values, an empty block would delete the opt-in too.
+    if change == json!({"annotations": {}}) {
+        return Ok(());
     }
     let text = serde_saphyr::to_string(&json!({"service": change})).map_err(io::Error::other)?;
     out.write_all(text.as_bytes())
