@@ -76,6 +76,17 @@ fn the_totals_weigh_each_service_by_the_cpu_of_its_pods() {
 }
 
 #[test]
+fn a_share_in_zone_that_will_fall_does_not_read_as_a_gain() {
+    // The zone with one pod will have to borrow.
+    let web = Workload::new("shop/web", [2, 2, 1], 450).started_with("66%");
+    let mut web = web.storing(super::actions::EVEN_WEIGHTS, "spread=66");
+    web.hint_own_zones();
+    let text = output(&cluster(&[], &[web]), "");
+    let total = "Traffic in zone: 100% now, falling to 73% with these changes.";
+    assert_eq!(row(&text, "Traffic in zone"), total, "{text}");
+}
+
+#[test]
 fn every_change_has_a_row_and_the_other_services_one_for_each_reason() {
     let owned = json!({"metadata": {"ownerReferences": [{"controller": true}]}});
     let grpc = json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}});

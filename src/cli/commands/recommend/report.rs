@@ -261,12 +261,15 @@ pub(in crate::cli) fn print_totals(
     } else {
         "the earlier changes"
     };
-    // The later figures are only bounds, because uneven clients keep less traffic in zone.
     let [now, end] = [in_zone.now, in_zone.end].map(|it| words::share(Some(it)));
-    let mut text = format!("Traffic in zone: {now} now.");
-    if now != end {
-        text = format!("Traffic in zone: {now} now, up to {end} with {changes}.");
-    }
+    let text = if now == end {
+        format!("Traffic in zone: {now} now.")
+    } else if in_zone.end < in_zone.now {
+        format!("Traffic in zone: {now} now, falling to {end} with {changes}.")
+    } else {
+        // The gain is only a bound, because uneven clients keep less traffic in zone.
+        format!("Traffic in zone: {now} now, up to {end} with {changes}.")
+    };
     render::wrapped(out, render::BOLD, &text)?;
     if let Some(cost) = totals.monthly_cost
         && totals.weighed_by == Weighing::Bytes
