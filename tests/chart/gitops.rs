@@ -194,6 +194,7 @@ fn a_removal_prints_only_comments() {
         "{printed}"
     );
     assert!(printed.lines().all(|it| it.starts_with('#')), "{printed}");
+    assert!(printed.ends_with("Keep the other values.\n"), "{printed}");
 }
 
 /// Flux builds a kustomization that has Helm's output and the post-renderer's `patches`.

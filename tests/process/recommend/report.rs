@@ -82,7 +82,7 @@ fn a_share_in_zone_that_will_fall_does_not_read_as_a_gain() {
     let mut web = web.storing(super::actions::EVEN_WEIGHTS, "spread=66");
     web.hint_own_zones();
     let text = output(&cluster(&[], &[web]), "");
-    let total = "Traffic in zone: 100% now, falling to 73% with these changes.";
+    let total = "Traffic in zone: 100% now, and 73% once all hints and changes are in place.";
     assert_eq!(row(&text, "Traffic in zone"), total, "{text}");
 }
 

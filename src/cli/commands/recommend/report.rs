@@ -265,7 +265,8 @@ pub(in crate::cli) fn print_totals(
     let text = if now == end {
         format!("Traffic in zone: {now} now.")
     } else if in_zone.end < in_zone.now {
-        format!("Traffic in zone: {now} now, falling to {end} with {changes}.")
+        // Hints that zonewise has yet to write can cause the fall, whatever the user changes.
+        format!("Traffic in zone: {now} now, and {end} once all hints and changes are in place.")
     } else {
         // The gain is only a bound, because uneven clients keep less traffic in zone.
         format!("Traffic in zone: {now} now, up to {end} with {changes}.")
