@@ -5,6 +5,7 @@ use std::process::{Command, Output};
 use super::actions::EVEN_WEIGHTS;
 use super::*;
 use crate::program::{binary, unconfigured};
+use crate::prometheus_server::{Prometheus, cadvisor};
 
 /// The indented commands of a report, each on one line.
 pub(super) fn commands(report: &str) -> Vec<String> {
@@ -76,14 +77,24 @@ fn the_totals_weigh_each_service_by_the_cpu_of_its_pods() {
 }
 
 #[test]
-fn a_share_in_zone_that_will_fall_does_not_read_as_a_gain() {
+fn totals_that_will_get_worse_read_as_no_gain_and_blame_no_change() {
     // The zone with one pod will have to borrow.
     let web = Workload::new("shop/web", [2, 2, 1], 450).started_with("66%");
-    let mut web = web.storing(super::actions::EVEN_WEIGHTS, "spread=66");
+    let mut web = web.storing(EVEN_WEIGHTS, "spread=66");
     web.hint_own_zones();
-    let text = output(&cluster(&[], &[web]), "");
+    let folder = cluster(&[], &[web]);
+    let text = output(&folder, "");
     let total = "Traffic in zone: 100% now, and 73% once all hints and changes are in place.";
     assert_eq!(row(&text, "Traffic in zone"), total, "{text}");
+
+    let counters = |pod| cadvisor("shop", &format!("web-p{pod}"), 3e6);
+    let series: Vec<_> = (0..5).flat_map(counters).collect();
+    let Some(prometheus) = Prometheus::with(&series).start() else {
+        return;
+    };
+    let text = output(&folder, &format!("--prometheus-url {}", prometheus.url()));
+    let cost = "Cost a month: $0 now, and $105 once all hints and changes are in place.";
+    assert_eq!(row(&text, "Cost a month"), cost, "{text}");
 }
 
 #[test]

@@ -265,8 +265,7 @@ pub(in crate::cli) fn print_totals(
     let text = if now == end {
         format!("Traffic in zone: {now} now.")
     } else if in_zone.end < in_zone.now {
-        // Hints that zonewise has yet to write can cause the fall, whatever the user changes.
-        format!("Traffic in zone: {now} now, and {end} once all hints and changes are in place.")
+        format!("Traffic in zone: {}.", worsening(&now, &end))
     } else {
         // The gain is only a bound, because uneven clients keep less traffic in zone.
         format!("Traffic in zone: {now} now, up to {end} with {changes}.")
@@ -293,9 +292,14 @@ fn cost_and_saving(cost: Steps, changes: &str) -> String {
     let now = dollars(Some(cost.now));
     match render::amount(Some(cost.now - cost.end)) {
         Some(saving) if cost.end < cost.now => format!("{now} now; {changes} save up to {saving}"),
-        Some(_) => format!("{now} now, {} with {changes}", dollars(Some(cost.end))),
+        Some(_) => worsening(&now, &dollars(Some(cost.end))),
         None => format!("{now} now"),
     }
+}
+
+/// Blames no change, because hints that zonewise has yet to write can be the cause.
+fn worsening(now: &str, end: &str) -> String {
+    format!("{now} now, and {end} once all hints and changes are in place")
 }
 
 fn assumptions(totals: &StepTotals, has_forecast: bool) -> String {
