@@ -99,14 +99,20 @@ fn a_new_leader_finishes_the_steps_of_short_connections_by_measuring_again() {
     assert!(world.spread() == 0 && world.in_zone() > 0.4);
 }
 
-#[test]
-fn a_new_leader_keeps_the_weights_of_an_idle_service() {
+/// Also returns the weights that were stored before the traffic ended.
+fn idle_under_a_new_leader() -> (World, Option<String>) {
     let mut world = starting(SIX);
     world.idle = 0.03;
     world.play(20, HALF_IN_A);
     let weights = world.stored();
     world.play(10, IDLE);
     world.change_leader();
+    (world, weights)
+}
+
+#[test]
+fn a_new_leader_keeps_the_weights_of_an_idle_service() {
+    let (mut world, weights) = idle_under_a_new_leader();
     assert_eq!(world.play(400, IDLE), 0);
     assert_eq!(world.stored(), weights);
     assert!(fullest(&mut world, 5, HALF_IN_A) < 0.9);
@@ -119,12 +125,7 @@ fn a_new_leader_keeps_the_weights_of_an_idle_service() {
 #[test]
 fn only_a_lasting_overload_ends_the_idleness_under_a_new_leader() {
     let trickle_in_c = [0.0, 0.0, 0.06];
-    let mut world = starting(SIX);
-    world.idle = 0.03;
-    world.play(20, HALF_IN_A);
-    let weights = world.stored();
-    world.play(10, IDLE);
-    world.change_leader();
+    let (mut world, weights) = idle_under_a_new_leader();
     for _ in 0..10 {
         world.play(10, IDLE);
         world.play(2, &trickle_in_c);
