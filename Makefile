@@ -16,9 +16,9 @@ demo: need-rust ## Run the demo, without a cluster (ARGS=--once exits when done)
 	@"$${CARGO_TARGET_DIR:-target}/debug/zonewise" demo $(ARGS)
 
 .PHONY: test-core
-test-core: need-rust ## Test only the rules (crates/core), without building the server's dependencies
+test-core: need-rust ## Test only the rules and reports, without building the server's dependencies
 	$(call step,the core (CASES=$(CASES)))
-	@CASES=$(CASES) cargo test -p zonewise-core --no-fail-fast
+	@CASES=$(CASES) cargo test $(RULE_CRATES) --no-fail-fast
 
 TEST_STEPS := test-build test-library test-docs test-process test-chart test-others
 

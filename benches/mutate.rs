@@ -12,16 +12,16 @@ use std::time::Duration;
 
 use criterion::{BenchmarkId, Criterion, Throughput};
 use jiff::Timestamp;
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Snapshot, decide};
-use zonewise_core::files::Objects;
-use zonewise_core::patch::patch;
-use zonewise_core::settings::Settings;
-use zonewise_core::webhook::answer::Answer;
-use zonewise_core::webhook::mutate::mutate;
-use zonewise_core::webhook::review::{allow, parse};
+use zonewise_files::Objects;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::{Cluster, StoreRules};
+use zonewise_hints::decide::input::stored::StoredHints;
+use zonewise_hints::decide::{Snapshot, decide};
+use zonewise_hints::patch::patch;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::webhook::answer::Answer;
+use zonewise_hints::webhook::mutate::mutate;
+use zonewise_hints::webhook::review::{allow, parse};
 
 const SIZES: [usize; 3] = [12, 100, 1000];
 

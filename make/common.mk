@@ -3,6 +3,8 @@
 # Where cargo builds.
 TARGET := $(abspath $(or $(CARGO_TARGET_DIR),target))
 DIST := $(TARGET)/dist/zonewise
+# zonewise-core and the crates behind it.
+RULE_CRATES := $(addprefix --package zonewise-,core files hints load report)
 # The commit of the latest release.
 RELEASED := c56bb9d09a59e83832d688005da4772d6614fc55
 

@@ -24,7 +24,7 @@ arm64-tools: $(CROSS_RUST)
 test-arm64-core: arm64-tools
 	$(call step,the core on arm64 (CASES=$(CASES)))
 	@$(ARM64_ENV) CASES=$(CASES) RUSTC_WRAPPER=$(abspath tests/rustc-wrapper) \
-		cargo test --locked --target $(ARM64) --package zonewise-core --lib --test core --no-fail-fast
+		cargo test --locked --target $(ARM64) $(RULE_CRATES) --lib --test core --no-fail-fast
 
 # The tests run on this machine, and only the program runs under qemu.
 .PHONY: test-arm64-serve

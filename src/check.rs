@@ -31,6 +31,14 @@ use std::time::{Duration, Instant};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::{Api, Client};
 use time::OffsetDateTime;
+use zonewise_client::api::{ApiError, call};
+use zonewise_client::connect::{ApiConnection, VersionError};
+use zonewise_client::duration::HumanDuration;
+use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_client::webhook_configuration::{Kind, WebhookConfiguration};
+use zonewise_hints::cluster::store::ClusterOptions;
+use zonewise_hints::settings::Settings;
+use zonewise_report::NetInstallation;
 
 use self::api_groups::ApiGroups;
 use self::cluster::ClusterState;
@@ -47,14 +55,6 @@ use self::trust::CaBundle;
 use self::versions::Version;
 use crate::replicas::installed::{Installed, Search};
 use crate::replicas::{Installation, ReplicaError};
-use zonewise_client::api::{ApiError, call};
-use zonewise_client::connect::{ApiConnection, VersionError};
-use zonewise_client::duration::HumanDuration;
-use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_client::webhook_configuration::{Kind, WebhookConfiguration};
-use zonewise_core::cluster::store::ClusterOptions;
-use zonewise_core::internal::NetInstallation;
-use zonewise_core::settings::Settings;
 
 /// The pause between two attempts of `--wait`.
 const RETRY_PAUSE: Duration = Duration::from_secs(2);

@@ -36,12 +36,12 @@ mod support;
 use std::process::ExitCode;
 
 use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser};
+use zonewise_hints::words;
 
 use self::commands::Command;
 use self::flags::variables::with_variable;
 use self::flags::{decisions, given};
 use self::support::{Failure, plugin};
-use zonewise_core::words;
 
 /// Keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods.
 ///

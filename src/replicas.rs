@@ -25,12 +25,11 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::io::DuplexStream;
 use tower::BoxError;
-
 use zonewise_client::api::{ApiError, call_within, for_each};
 use zonewise_client::docs::doc_url;
 use zonewise_client::status_api::DEFAULT_ADDRESS;
 use zonewise_client::status_api::summary::ReplicaIdentity;
-use zonewise_core::words;
+use zonewise_hints::words;
 
 pub(crate) const DEFAULT_SELECTOR: &str = "app.kubernetes.io/name=zonewise";
 /// The chart sets this label whatever its name is. An alias or `nameOverride` changes the one above.

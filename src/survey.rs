@@ -9,23 +9,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::Client;
-
-use self::metrics::Purpose;
-use crate::warning::warn;
 use zonewise_client::api::loader::{Listed, load};
 use zonewise_client::api::{ApiError, PAGE_TIMEOUT};
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::SampleSource;
 use zonewise_client::webhook_configuration::scope::{Scope, is_excluded};
-use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::{Cluster, Resource, Writer};
-use zonewise_core::internal::{
-    DataPlane, Loads, NetInstallation, Observer, OneSample, Platform, RecommendedActions, Survey,
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::{Cluster, Resource, Writer};
+use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
+use zonewise_hints::settings::Settings;
+use zonewise_report::{
+    Filter, Loads, NetInstallation, Observer, OneSample, Platform, RecommendedActions,
+    ServiceFallback, SourceObjects, Survey, TrafficTable,
 };
-use zonewise_core::report::{Filter, ServiceFallback, SourceObjects, TrafficTable};
-use zonewise_core::settings::Settings;
+
+use self::metrics::Purpose;
+use crate::warning::warn;
 
 /// An emergency can't wait long for the pods' CPU. Without it, the load is unknown.
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);

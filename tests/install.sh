@@ -10,16 +10,21 @@ repository=zonewise-test-$(basename "$work")
 trap 'rm -rf "$work" "${CARGO_HOME:-$HOME/.cargo}"/git/{db,checkouts}/"$repository"-*' EXIT
 cd "$work"
 
+unoptimized=()
+for crate in zonewise-{files,hints,load,report}; do
+  unoptimized+=(--config "profile.dev.package.$crate.opt-level=0")
+done
+
 # Installs into the folder $1, with the other arguments. The build reuses the checkout's dependencies, and optimizes nothing else.
 install_and_run() {
   touch "$1.began"
   cargo install --locked --debug --root "$1" --target-dir "$target" "${@:2}" \
-    --config 'profile.dev.package.zonewise-core.opt-level=0' \
+    "${unoptimized[@]}" \
     --config 'profile.dev.debug=false' --config 'profile.dev.incremental=false' 2>&1 | tee "$1.log"
   # cargo assumes that the files of a git checkout never change, so the next run would install this run's build.
   # The checkout would also reuse the result of this build script, which knows no commit.
   find "$target"/debug/{.fingerprint,build}/zonewise* -type f -newer "$1.began" -delete
-  grep -q 'Compiling.* zonewise-core' "$1.log" || { echo "cargo reused an earlier build; remove $target/debug" >&2; exit 1; }
+  grep -q 'Compiling.* zonewise-hints' "$1.log" || { echo "cargo reused an earlier build; remove $target/debug" >&2; exit 1; }
   [[ $(ls "$1/bin") = zonewise ]] || { echo "$1/bin has more than zonewise" >&2; exit 1; }
   "$1/bin/zonewise" demo --once >"$1/demo.log"
   echo "$1: the demo passes"
@@ -35,7 +40,7 @@ if grep -rnE '(path *= *|include_(str|bytes)!\()"\.\./\.\./' zonewise-fuzz-*/src
 fi
 # No registry has the libraries, so the lock file must name the unpacked crates.
 patch=()
-for crate in zonewise-{client,core,server,simulator}; do
+for crate in zonewise-{client,files,hints,load,report,server,simulator}; do
   patch+=(--config "patch.crates-io.$crate.path='$(realpath "$crate"-*)'")
 done
 (cd zonewise-[0-9]* && cargo update --workspace "${patch[@]}")

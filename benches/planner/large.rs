@@ -13,11 +13,11 @@ use std::time::Duration;
 
 use criterion::{BenchmarkId, Criterion, SamplingMode};
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Depth, Filter, Report, Reporter};
-use zonewise_core::settings::Settings;
-use zonewise_core::webhook::mutate::mutate;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::webhook::mutate::mutate;
+use zonewise_report::{Depth, Filter, Report, Reporter};
 use zonewise_server::controller::evaluation::evaluate;
 
 use super::{SERVICE, SLICE_SIZE, ZONES, load, objects_with, slices};

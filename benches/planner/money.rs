@@ -14,14 +14,12 @@ use std::sync::Arc;
 
 use criterion::{BenchmarkId, Criterion};
 use serde_json::{Value, json};
-use zonewise_core::cluster::byte_rates::ByteRates;
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::planner::counts::ratio;
-use zonewise_core::report::{
-    Depth, Filter, Price, Reporter, ServiceRow, Sort, Totals, TrafficTable,
-};
-use zonewise_core::settings::Settings;
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::byte_rates::ByteRates;
+use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Depth, Filter, Price, Reporter, ServiceRow, Sort, Totals, TrafficTable};
 
 use super::{SERVICES, ServiceEdit, large_cluster};
 

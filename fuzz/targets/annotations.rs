@@ -4,13 +4,15 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use zonewise_core::cluster::annotations::{
+use zonewise_hints::cluster::metadata::annotations::{
     Annotations, CALLERS, MODE, OVERLOAD_THRESHOLD, TOPOLOGY_MODE, ZONE_WEIGHTS,
 };
-use zonewise_core::cluster::selector::{HashedLabels, Selector, SelectorError, is_name, parse_key};
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::cluster::wire::Metadata;
-use zonewise_core::planner::zone_weights::ZoneWeights;
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::parse::selector::{
+    HashedLabels, Selector, SelectorError, is_name, parse_key,
+};
+use zonewise_hints::cluster::parse::wire::Metadata;
+use zonewise_hints::planner::zone_weights::ZoneWeights;
 
 const LABELS: [(&str, &str); 4] = [("a", "b"), ("b", ""), ("in", "notin"), ("a.b/c", "1")];
 

@@ -4,10 +4,10 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::files::{FileError, Objects};
-use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects};
-use zonewise_core::settings::Settings;
+use zonewise_files::{FileError, Objects};
 use zonewise_fuzz::harness::next_operation;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Depth, Filter, Reporter, Sort, SourceObjects};
 use zonewise_test_support::fuzz::choices::Choices;
 use zonewise_test_support::fuzz::cluster::{ChosenCluster, load};
 

@@ -1,7 +1,7 @@
 //! CPU quantities: the result equals that of integer arithmetic, or of floats where integers overflow.
 #![cfg_attr(fuzzing, no_main)]
 
-use zonewise_core::planner::quantity::{Millicores, parse_cpu};
+use zonewise_hints::planner::quantity::{Millicores, parse_cpu};
 
 zonewise_fuzz::target!(check);
 

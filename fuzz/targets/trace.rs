@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::{ClusterOptions, StoreRules};
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::Settings;
 use zonewise_fuzz::harness::next_operation;
+use zonewise_hints::cluster::store::{ClusterOptions, StoreRules};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::Settings;
 use zonewise_simulator::measurements::Measurements;
 use zonewise_simulator::trace::{read, write};
 use zonewise_simulator::{ReplayConfig, replay};

@@ -2,12 +2,12 @@
 #![cfg_attr(fuzzing, no_main)]
 
 use serde_json::Value;
-use zonewise_core::cluster::annotations::{
+use zonewise_hints::cluster::metadata::annotations::{
     CALLERS, MODE, OVERLOAD_THRESHOLD, TOPOLOGY_MODE, ZONE_WEIGHTS,
 };
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::settings::{Settings, Validation};
-use zonewise_core::webhook::validate::validate;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::settings::{Settings, Validation};
+use zonewise_hints::webhook::validate::validate;
 use zonewise_test_support::fuzz::choices::Choices;
 use zonewise_test_support::fuzz::cluster::{ChosenCluster, EXAMPLE, load};
 use zonewise_test_support::fuzz::review::{exchange, review};

@@ -4,32 +4,30 @@ use std::collections::BTreeSet;
 
 use hyper::StatusCode;
 use kube::Client;
+use zonewise_client::api::ApiError;
+use zonewise_client::api::loader::{self, Listed};
+use zonewise_client::status_api::list::Detail;
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::records::rewrites::Rewrites;
+use zonewise_hints::cluster::store::{Resource, Writer};
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_report::{
+    CapacityReport, Category, Depth, Filter, FullRow, NetReports, ServiceFallback, ServiceRow,
+    Survey, lends_a_pod, rewrites_when_decided,
+};
 
-use super::Rules;
 use super::data_plane::Detection;
-use super::load;
-use super::net_state;
 use super::report::{
     Finding, Outage, count_and_list, failure, inconclusive, not_checked, ok, warning,
 };
 use super::versions::{Version, kubelet};
+use super::{Rules, load, net_state};
 use crate::replicas::live::LiveReplica;
 use crate::replicas::{Installation, ReplicaError};
 use crate::survey::Surveyor;
-use zonewise_client::api::ApiError;
-use zonewise_client::api::loader::{self, Listed};
-use zonewise_client::status_api::list::Detail;
-use zonewise_core::cluster::rewrites::Rewrites;
-use zonewise_core::cluster::store::Resource;
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{
-    DataPlane, FullRow, NetReports, Survey, lends_a_pod, rewrites_when_decided,
-};
-use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{CapacityReport, Category, Depth, Filter, ServiceFallback, ServiceRow};
-use zonewise_core::settings::Mode;
-use zonewise_core::words;
 
 /// The decisions for all Services, read from a replica or computed locally. Also holds any list errors.
 pub(super) struct ClusterState {
@@ -523,16 +521,15 @@ mod tests {
 
     use jiff::Timestamp;
     use serde_json::{Value, json};
+    use zonewise_client::webhook_configuration::scope::Scope;
+    use zonewise_files::Objects;
+    use zonewise_hints::cluster::facts::data_plane::DataPlane;
+    use zonewise_hints::cluster::store::{Cluster, ClusterOptions, StoreRules, Writer};
+    use zonewise_hints::settings::Settings;
 
     use super::*;
     use crate::builders::{self, Build as _, endpoint};
     use crate::check::report::Status;
-    use zonewise_client::webhook_configuration::scope::Scope;
-    use zonewise_core::cluster::store::Cluster;
-    use zonewise_core::cluster::store::{ClusterOptions, StoreRules, Writer};
-    use zonewise_core::files::Objects;
-    use zonewise_core::internal::DataPlane;
-    use zonewise_core::settings::Settings;
 
     const ZONES: [&str; 2] = ["zone-a", "zone-b"];
 

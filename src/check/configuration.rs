@@ -6,15 +6,15 @@ use kube::Client;
 use kube::api::ListParams;
 use kube::core::Selector;
 use time::OffsetDateTime;
+use zonewise_client::api::{ApiError, call, for_each};
+use zonewise_client::docs::doc_url;
+use zonewise_client::webhook_configuration::{self, DOMAIN, Kind, Webhook, WebhookConfiguration};
+use zonewise_hints::webhook::VALIDATE_PATH;
+use zonewise_hints::words;
 
 use super::report::{Finding, Outage, failed_optional_read, failure, not_checked, ok, warning};
 use super::served::{Handshakes, TlsCheck};
 use super::trust::CaBundle;
-use zonewise_client::api::{ApiError, call, for_each};
-use zonewise_client::docs::doc_url;
-use zonewise_client::webhook_configuration::{self, DOMAIN, Kind, Webhook, WebhookConfiguration};
-use zonewise_core::webhook::VALIDATE_PATH;
-use zonewise_core::words;
 
 pub(super) const REAPPLY_ADVICE: &str = concat!(
     "reapply the webhook configuration from the chart or ",
@@ -357,11 +357,11 @@ pub(super) async fn validating(
 mod tests {
     use base64::Engine as _;
     use serde_json::{Value, json};
+    use zonewise_client::certs::{self, Signer, Validity, read};
+    use zonewise_client::webhook_configuration::TlsAddress;
 
     use super::*;
     use crate::check::report::Status;
-    use zonewise_client::certs::{self, Signer, Validity, read};
-    use zonewise_client::webhook_configuration::TlsAddress;
 
     fn configuration(name: &str, webhooks: &[Value]) -> WebhookConfiguration {
         let json = json!({"metadata": {"name": name}, "webhooks": webhooks});

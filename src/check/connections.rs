@@ -17,16 +17,16 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use tokio::net::TcpListener;
+use zonewise_client::api::call;
+use zonewise_client::docs::doc_url;
+use zonewise_client::duration::HumanDuration;
+use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
+use zonewise_hints::planner::capacity::ZONE_LABEL;
 
 use self::service::TestService;
 use self::tally::{CONNECTIONS, PATIENCE, Tally};
 use super::report::{Finding, not_checked, ok, warning};
 use super::target::pods_advice;
-use zonewise_client::api::call;
-use zonewise_client::docs::doc_url;
-use zonewise_client::duration::HumanDuration;
-use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::planner::capacity::ZONE_LABEL;
 
 /// The pod of `helm test`, in which this process runs.
 pub(crate) struct TestPod {

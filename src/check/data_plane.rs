@@ -11,6 +11,10 @@ mod source;
 mod tests;
 
 use kube::Client;
+use zonewise_client::api::ApiError;
+use zonewise_client::docs::doc_url;
+use zonewise_hints::cluster::facts::data_plane::Requirement;
+use zonewise_hints::words;
 
 use self::agent::{Agent, UNVERSIONED};
 pub(crate) use self::detection::Detection;
@@ -20,10 +24,6 @@ use super::api_groups::ApiGroups;
 use super::opt_ins::OptIns;
 use super::report::{Finding, count_and_list, not_checked, ok, warning};
 use super::versions::{TRAFFIC_DISTRIBUTION, Version};
-use zonewise_client::api::ApiError;
-use zonewise_client::docs::doc_url;
-use zonewise_core::internal::Requirement;
-use zonewise_core::words;
 
 const SOURCES: &str = doc_url!("data-planes.md#data-planes");
 

@@ -1,8 +1,9 @@
 //! Checks whether the hints that Kubernetes writes without zonewise would overload pods.
 
+use zonewise_hints::words;
+use zonewise_report::ServiceFallback;
+
 use super::report::{Finding, Status, count_and_list, ok, warning};
-use zonewise_core::report::ServiceFallback;
-use zonewise_core::words;
 
 /// `fallbacks` is `None` if the replica does not report them.
 pub(super) fn check(fallbacks: Option<&[ServiceFallback]>) -> Finding {

@@ -1,8 +1,9 @@
 //! Reports the isolated zones.
 
+use zonewise_hints::cluster::metadata::annotations::ISOLATE;
+use zonewise_report::CapacityReport;
+
 use super::report::{Finding, warning};
-use zonewise_core::cluster::annotations::ISOLATE;
-use zonewise_core::report::CapacityReport;
 
 /// `None` if the annotation is absent or has expired.
 pub(super) fn check(capacity: &CapacityReport) -> Option<Finding> {

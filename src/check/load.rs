@@ -3,7 +3,6 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use super::report::{Finding, ok, warning};
 use zonewise_client::docs::doc_link;
 use zonewise_client::duration::HumanDuration;
 use zonewise_client::samples::source::Cause;
@@ -11,11 +10,13 @@ use zonewise_client::status_api::load::{
     BusyService, Held, LoadState, LoadSummary, Overloaded, StayingSpread,
 };
 use zonewise_client::status_api::summary::SettingsReport;
-use zonewise_core::cluster::annotations::{CPU_CAPACITY, SPREAD, WEIGHTS_FROM};
-use zonewise_core::internal::{FullPod, THREADS};
-use zonewise_core::load::{NOT_READY_WINDOWS, WINDOWS, windows_per_sample};
-use zonewise_core::report::LOOP_VALUES;
-use zonewise_core::words;
+use zonewise_hints::cluster::metadata::annotations::{CPU_CAPACITY, SPREAD, THREADS, WEIGHTS_FROM};
+use zonewise_hints::cluster::usage::full_pod::FullPod;
+use zonewise_hints::words;
+use zonewise_load::{NOT_READY_WINDOWS, WINDOWS, windows_per_sample};
+use zonewise_report::LOOP_VALUES;
+
+use super::report::{Finding, ok, warning};
 
 /// `load` is `None` if the replica has no controller. The result is `None` if no Service is opted in.
 pub(super) fn of_replica(

@@ -1,11 +1,12 @@
 //! Checks that the safety net protects the Services that it covers.
 
+use zonewise_client::status_api::list::Detail;
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_report::{Filter, FullRow, NetReports, NetState};
+
 use super::report::{Finding, ok, warning};
 use crate::replicas::ReplicaError;
 use crate::replicas::live::LiveReplica;
-use zonewise_client::status_api::list::Detail;
-use zonewise_core::internal::{DataPlane, FullRow, NetReports, NetState};
-use zonewise_core::report::Filter;
 
 /// `None` if no Service is covered, unless the net `is_on` for the whole cluster.
 pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {

@@ -5,10 +5,8 @@ use std::sync::Arc;
 
 use kube::Client;
 use tokio::sync::OnceCell;
-
-use zonewise_client::api::ApiError;
-use zonewise_client::api::loader;
-use zonewise_core::cluster::store::{Cluster, Resource, ServiceState, Writer};
+use zonewise_client::api::{ApiError, loader};
+use zonewise_hints::cluster::store::{Cluster, Resource, ServiceState, Writer};
 
 /// The advice for Services whose opt-in a data plane does not see. Cilium and kube-proxy 1.30 accept any value but `Disabled`,
 /// and Kubernetes writes no hints for this one.

@@ -1,6 +1,9 @@
 //! Reports an installation that is stopped or has no ready pod. Most other checks assume that zonewise runs.
 
 use kube::Client;
+use zonewise_client::api::ApiError;
+use zonewise_client::docs::doc_url;
+use zonewise_hints::settings::{Mode, Settings};
 
 use super::Rules;
 use super::cluster::ClusterState;
@@ -9,9 +12,6 @@ use super::report::{
 };
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptInFlags, OptIns};
 use crate::strip::selection::{Selection, StripPlan};
-use zonewise_client::api::ApiError;
-use zonewise_client::docs::doc_url;
-use zonewise_core::settings::{Mode, Settings};
 
 /// Replaces what the `checks` say only because zonewise does not run.
 pub(super) async fn explain(

@@ -11,19 +11,20 @@ use kube::api::PostParams;
 use kube::core::{Request, Resource as _};
 use serde_json::{Value, json};
 use tokio::time::sleep;
-
-use super::configuration;
-use super::report::{self, Finding, Outage, failure, ok, warning};
-use super::served::{TRUST_ADVICE, TlsCheck};
-use super::target::{Readyz, pods_advice};
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
 use zonewise_client::probe::{nonce, responder};
 use zonewise_client::webhook_configuration::Webhook;
 use zonewise_client::webhook_configuration::scope::{NamespaceLabels, selects};
-use zonewise_core::VERSION;
-use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::webhook::probe::{self, Responder};
+use zonewise_hints::VERSION;
+use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
+use zonewise_hints::webhook::probe;
+use zonewise_hints::webhook::probe::Responder;
+
+use super::configuration;
+use super::report::{self, Finding, Outage, failure, ok, warning};
+use super::served::{TRUST_ADVICE, TlsCheck};
+use super::target::{Readyz, pods_advice};
 
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -4,12 +4,12 @@
 mod ingress_nginx;
 
 use kube::Client;
+use zonewise_hints::cluster::records::service::ServiceRecord;
+use zonewise_report::CapacityReport;
 
 use super::api_groups::ApiGroups;
 use super::opt_ins::OptIns;
 use super::report::{Finding, Status, count_and_list, failed_optional_read, ok, warning};
-use zonewise_core::cluster::service::ServiceRecord;
-use zonewise_core::report::CapacityReport;
 
 /// A proxy that an API group reveals.
 struct Proxy {

@@ -3,11 +3,9 @@
 use std::fmt::Display;
 
 use serde::Serialize;
-
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
-use zonewise_core::VERSION;
-use zonewise_core::words;
+use zonewise_hints::{VERSION, words};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]
 #[serde(rename_all = "lowercase")]

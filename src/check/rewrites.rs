@@ -1,10 +1,11 @@
 //! Checks how long a restart of the controller manager would keep the EndpointSlice controller busy with rewrites.
 
+use zonewise_hints::cluster::facts::rewrite_limit::rewrite_delay;
+use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, TOPOLOGY_MODE};
+use zonewise_hints::words;
+use zonewise_report::ServiceFallback;
+
 use super::report::{Finding, count_and_list, ok, warning};
-use zonewise_core::cluster::annotations::{HEURISTIC, TOPOLOGY_MODE};
-use zonewise_core::internal::rewrite_delay;
-use zonewise_core::report::ServiceFallback;
-use zonewise_core::words;
 
 /// `slices` is `None` if the replica does not count them.
 pub(super) fn check(slices: Option<u32>, fallbacks: &[ServiceFallback]) -> Finding {

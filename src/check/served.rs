@@ -11,13 +11,13 @@ use time::OffsetDateTime;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
-
-use super::report::{Finding, Status, failure, ok, warning};
-use super::trust::{CaBundle, describe_expiry, expires_soon, validity_failure};
 use zonewise_client::certs::read::Certificate;
 use zonewise_client::certs::{self, signatures, trust};
 use zonewise_client::webhook_configuration::{TlsAddress, Webhook};
-use zonewise_core::words::with_causes;
+use zonewise_hints::words::with_causes;
+
+use super::report::{Finding, Status, failure, ok, warning};
+use super::trust::{CaBundle, describe_expiry, expires_soon, validity_failure};
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -225,8 +225,9 @@ impl ServerCertVerifier for AcceptAny {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use zonewise_client::certs::{Validity, read};
+
+    use super::*;
 
     const NOW: i64 = 1_800_000_000;
     const DAY: i64 = 86_400;

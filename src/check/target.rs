@@ -9,15 +9,15 @@ use k8s_openapi::api::core::v1::Service;
 use kube::api::ListParams;
 use kube::client::Body;
 use kube::{Api, Client, Resource as _};
+use zonewise_client::api::{ApiError, call, for_each, objects};
+use zonewise_client::webhook_configuration::{DEFAULT_PORT, Webhook};
+use zonewise_hints::cluster::parse::wire::EndpointSlice;
+use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
+use zonewise_hints::webhook::MUTATE_PATH;
+use zonewise_hints::words;
 
 use super::configuration::REAPPLY_ADVICE;
 use super::report::{Finding, Outage, failure, not_checked, ok};
-use zonewise_client::api::{ApiError, call, for_each, objects};
-use zonewise_client::webhook_configuration::{DEFAULT_PORT, Webhook};
-use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::cluster::wire::EndpointSlice;
-use zonewise_core::webhook::MUTATE_PATH;
-use zonewise_core::words;
 
 /// The advice if the pods of the webhook's Service, which is in `namespace`, do not serve.
 pub(super) fn pods_advice(namespace: &str) -> String {

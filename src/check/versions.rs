@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::Deserialize;
+use zonewise_client::api::loader::Listed;
+use zonewise_hints::planner::capacity::ZONE_LABEL;
 
 use super::opt_ins::ANNOTATE;
 use super::report::{Finding, failure, ok, warning};
-use zonewise_client::api::loader::Listed;
-use zonewise_core::planner::capacity::ZONE_LABEL;
 
 /// Major and minor version of a Kubernetes component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -15,20 +15,20 @@ use std::sync::LazyLock;
 
 use anstyle::{AnsiColor, Color, Style};
 use serde::Serialize;
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::planner::capacity::{Exclusion, Measure};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_report::{
+    CapacityReport, Category, IgnoredNodeReport, QualityReport, ServiceRow, Totals,
+};
 
 pub(super) use self::list::{Moves, gain_notes, gain_totals, gains, list, losses, rows};
 pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
 pub(super) use self::totals::{bypassed, totals};
 pub(super) use self::traffic::{amount, method as traffic_method, without_bytes};
-use zonewise_core::decide::Verdict;
-use zonewise_core::planner::capacity::{Exclusion, Measure};
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{
-    CapacityReport, Category, IgnoredNodeReport, QualityReport, ServiceRow, Totals,
-};
-use zonewise_core::settings::Mode;
-use zonewise_core::words;
 
 const fn colour(colour: AnsiColor) -> Style {
     Style::new().fg_color(Some(Color::Ansi(colour)))

@@ -4,12 +4,11 @@ use anyhow::Result;
 use kube::Client;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
-
 use zonewise_client::api::{ApiError, call, objects};
 use zonewise_client::docs::doc_link;
-use zonewise_core::cluster::annotations::ISOLATE;
-use zonewise_core::cluster::isolation::{Isolation, valid_isolations};
-use zonewise_core::cluster::wire::{Namespace, Wire as _};
+use zonewise_hints::cluster::metadata::annotations::ISOLATE;
+use zonewise_hints::cluster::metadata::isolation::{Isolation, valid_isolations};
+use zonewise_hints::cluster::parse::wire::{Namespace, Wire as _};
 
 /// The annotation, as it was read.
 pub(crate) struct Annotation {

@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use jiff::{RoundMode, Timestamp, TimestampRound, Unit};
-
-use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::words;
+use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::words;
 
 pub(crate) enum Change {
     /// Isolates a zone, or replaces the expiry of its isolation.

@@ -7,17 +7,17 @@ use anyhow::Result;
 use jiff::Timestamp;
 use kube::Client;
 use serde::Serialize;
-
-use super::change::Change;
-use crate::survey::Surveyor;
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_link;
 use zonewise_client::pace::writes_per_second;
-use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::cluster::store::{Cluster, Resource, Writer};
-use zonewise_core::files::Input;
-use zonewise_core::internal::{FilledPods, Priority, Survey};
-use zonewise_core::report::{CapacityReport, Exposure, Reservation, SourceObjects};
+use zonewise_files::Input;
+use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::cluster::store::{Cluster, Resource, Writer};
+use zonewise_hints::decide::repair::priority::Priority;
+use zonewise_report::{CapacityReport, Exposure, FilledPods, Reservation, SourceObjects, Survey};
+
+use super::change::Change;
+use crate::survey::Surveyor;
 
 /// What a change would do.
 #[derive(Debug, Serialize)]

@@ -7,13 +7,13 @@ use k8s_openapi::api::core::v1::{Container, Namespace, Pod, PodSpec, Service};
 use kube::api::{ListParams, ObjectMeta};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::Deserialize;
-
-use super::{INSTANCE_LABEL, Installation, container_of};
 use zonewise_client::api::{ApiError, call};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{self, Kind};
-use zonewise_core::cluster::split;
-use zonewise_core::words;
+use zonewise_hints::cluster::split;
+use zonewise_hints::words;
+
+use super::{INSTANCE_LABEL, Installation, container_of};
 
 /// The chart's annotation on the Deployment: a [`Recorded`], as JSON.
 const SELECTORS: &str = "zonewise.dev/webhook-selectors";

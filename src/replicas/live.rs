@@ -6,15 +6,15 @@ use hyper::StatusCode;
 use kube::Client;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-
-use super::{Installation, ReplicaError, ReplicaPod};
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
 use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::internal::DataPlane;
-use zonewise_core::report::Filter;
-use zonewise_core::words;
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::words;
+use zonewise_report::Filter;
+
+use super::{Installation, ReplicaError, ReplicaPod};
 
 /// How long to wait for a new replica to evaluate every Service. Its pod is Ready a few seconds before that.
 const MAX_SYNC_WAIT: Duration = Duration::from_secs(30);

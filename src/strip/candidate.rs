@@ -1,15 +1,16 @@
 //! A slice that zonewise may have written, and what its hints say about their author.
 
 use zonewise_client::removal::{Removal, StoredSlice};
-use zonewise_core::cluster::selector::HashedLabels;
-use zonewise_core::cluster::service::ServiceRecord;
-use zonewise_core::cluster::slice::{Manager, SliceRecord, service_of};
-use zonewise_core::cluster::wire::Wire as _;
-use zonewise_core::decide::removal::{has_kubernetes_hints, is_hinted_elsewhere};
-use zonewise_core::decide::{Decision, is_eligible};
-use zonewise_core::internal::has_required_pods;
-use zonewise_core::planner::reason::Reason;
-use zonewise_core::settings::Settings;
+use zonewise_hints::cluster::parse::selector::HashedLabels;
+use zonewise_hints::cluster::parse::wire::Wire as _;
+use zonewise_hints::cluster::records::service::ServiceRecord;
+use zonewise_hints::cluster::records::slice::{Manager, SliceRecord, service_of};
+use zonewise_hints::decide::Decision;
+use zonewise_hints::decide::input::same_zone::{has_kubernetes_hints, is_hinted_elsewhere};
+use zonewise_hints::decide::input::siblings::is_eligible;
+use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::settings::Settings;
+use zonewise_report::has_required_pods;
 
 /// Returns the patch that removes all hints of a slice, or `None` if it has no hints.
 fn removal_of(slice: &StoredSlice) -> Option<Removal> {

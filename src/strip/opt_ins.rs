@@ -3,21 +3,20 @@
 use std::sync::Arc;
 
 use kube::Client;
-
-use super::candidate::Candidate;
 use zonewise_client::api::loader::load;
 use zonewise_client::api::{ApiError, call, objects};
 use zonewise_client::removal::Removal;
 use zonewise_client::webhook_configuration::scope::{NamespaceLabels, Scope, selects};
-use zonewise_core::cluster::service::ServiceRecord;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::{Cluster, Resource, StoreRules, Writer};
-use zonewise_core::cluster::wire::{Namespace, Service};
-use zonewise_core::decide::policy::{OptInSource, Policy};
-use zonewise_core::decide::removal::Strip;
-use zonewise_core::internal::NetSwitch;
-use zonewise_core::report::fallback_removal;
-use zonewise_core::settings::{Mode, Settings};
+use zonewise_hints::cluster::parse::wire::{Namespace, Service};
+use zonewise_hints::cluster::records::service::ServiceRecord;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::{Cluster, Resource, StoreRules, Writer};
+use zonewise_hints::decide::policy::{NetSwitch, OptInSource, Policy};
+use zonewise_hints::decide::repair::removal::Strip;
+use zonewise_hints::settings::{Mode, Settings};
+use zonewise_report::fallback_removal;
+
+use super::candidate::Candidate;
 
 /// The flags that say which Services zonewise hints.
 #[derive(Default)]

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube::Client;
 use kube::api::ListParams;
+use zonewise_client::api::{ApiError, for_each, objects};
+use zonewise_client::removal::StoredSlice;
+use zonewise_hints::cluster::parse::wire::Namespace;
+use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
 
 use super::candidate::{Candidate, Reach};
 use super::opt_ins::{OptIns, Rule};
-use zonewise_client::api::{ApiError, for_each, objects};
-use zonewise_client::removal::StoredSlice;
-use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::cluster::wire::Namespace;
 
 /// The filters from the command line.
 #[derive(Debug, Default)]
@@ -143,14 +143,14 @@ impl StripPlan {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+    use zonewise_hints::cluster::records::slice::{MANAGED_BY_LABEL, Manager};
+    use zonewise_hints::cluster::store::{StoreRules, Writer};
+    use zonewise_hints::planner::heuristic::Heuristic;
+    use zonewise_hints::settings::Settings;
 
     use super::*;
     use crate::builders::{self, Build as _};
     use crate::strip::opt_ins::{Claim, InstalledClaim, OptInFlags};
-    use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, Manager};
-    use zonewise_core::cluster::store::{StoreRules, Writer};
-    use zonewise_core::planner::heuristic::Heuristic;
-    use zonewise_core::settings::Settings;
 
     const KUBERNETES: &str = Manager::CONTROLLER;
 

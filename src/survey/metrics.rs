@@ -5,18 +5,19 @@ use std::sync::Arc;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
-
-use crate::warning::warn;
 use zonewise_client::api::{ApiError, Progress};
 use zonewise_client::samples::pods_once::add_resources;
 use zonewise_client::samples::source::{SampleSource, SamplesByNamespace};
-use zonewise_core::cluster::sampling::{Sampling, SteadySlice};
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::{Cover, Survey, may_be_candidate, routed_endpoints};
-use zonewise_core::report::Filter;
-use zonewise_core::words;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::store::routed::routed_endpoints;
+use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::Cover;
+use zonewise_hints::words;
+use zonewise_report::{Filter, Survey, may_be_candidate};
+
+use crate::warning::warn;
 
 /// For more namespaces, one list of all namespaces is faster.
 const MAX_LISTS: usize = 3;

@@ -12,17 +12,17 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
+use cases::{Case, PortName};
+use ours::{Model, PortEndpoint};
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
-use zonewise_core::planner::kube_proxy::TrafficMode;
-use zonewise_core::report::{ServiceReport, ZoneReport};
+use zonewise_hints::planner::kube_proxy::TrafficMode;
+use zonewise_report::{ServiceReport, ZoneReport};
 
 use crate::support::env::say;
 use crate::support::for_all::{for_all, scaled};
 use crate::support::kube_proxy::{KubeProxy, Node, Selection};
 use crate::support::tally::Tally;
-use cases::{Case, PortName};
-use ours::{Model, PortEndpoint};
 
 const CASES: u32 = 10_000;
 

@@ -4,8 +4,8 @@ use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{Api, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::CALLERS;
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::annotations::CALLERS;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 use zonewise_test_support::released::{
     Released, assert_kept, json_keys, recording, releases, series,
 };

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use zonewise_core::planner::capacity::{InsufficientNode, Missing};
+use zonewise_hints::planner::capacity::{InsufficientNode, Missing};
 use zonewise_server::controller::events::EventState;
 
 use crate::api_server::Fault;

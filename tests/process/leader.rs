@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::wait::eventually;
 use kube::Client;
 use prometheus_client::registry::Registry;
 use tokio::task::JoinHandle;
-use zonewise_core::cluster::slice::AddressType;
+use zonewise_hints::cluster::records::slice::AddressType;
 use zonewise_server::controller::events::{EventState, Events, PostResult, Subject};
+
+use super::wait::eventually;
 
 /// A replica that leads until the end of the test.
 pub struct Leader {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
 use crate::api_server::Fault;
 use crate::api_server::leading::LeaderApi;

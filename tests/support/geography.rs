@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde_json::{Value, json};
-use zonewise_core::files::Objects;
+use zonewise_files::Objects;
 
 use super::builders::{Build as _, ZONE, endpoint, service, slice, zoneless_node};
 use super::dice::Dice;

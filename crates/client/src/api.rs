@@ -18,12 +18,12 @@ use kube::{Api, Client};
 use serde::de::{Deserialize, Deserializer};
 use tokio::time::{Instant, sleep, timeout};
 use tower::BoxError;
+use zonewise_hints::cluster::parse::wire::{Metadata, Wire};
+use zonewise_hints::words::{for_log, with_causes};
 
 pub use self::list::{Pager, for_each};
 pub use self::progress::Progress;
 use crate::duration::HumanDuration;
-use zonewise_core::cluster::wire::{Metadata, Wire};
-use zonewise_core::words::{for_log, with_causes};
 
 /// The timeout for reading or writing one object. A leader's last write must end before its Lease expires: the renew
 /// deadline (10 s) plus this timeout must stay below 15 s.

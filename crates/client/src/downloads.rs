@@ -8,12 +8,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::byte_rates::{Flow, PodFlows};
+use zonewise_hints::words::{for_log, short_list};
+use zonewise_report::served_bytes;
+
 use crate::samples::source::{Cause, SourceError};
-use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::served_bytes;
-use zonewise_core::words::{for_log, short_list};
 
 /// Over a longer time, a download of 12 GB adds under 0.3 MB/s.
 pub(crate) const YOUNG: Duration = Duration::from_hours(12);

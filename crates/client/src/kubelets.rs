@@ -13,17 +13,17 @@ use std::time::Duration;
 use futures::{AsyncReadExt as _, StreamExt as _, stream};
 use jiff::Timestamp;
 use kube::Client;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::byte_rates::PodFlows;
+use zonewise_hints::cluster::usage::counter_gaps::CounterGaps;
+use zonewise_hints::words::{for_log, short_list};
+use zonewise_report::ServingPods;
 
 use self::summary::{PodRate, Summary};
 use crate::api::{ApiError, Progress, call_within};
 use crate::samples::source::{Cause, SourceError};
 use crate::zero_counters::ZeroCounters;
-use zonewise_core::cluster::byte_rates::PodFlows;
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::CounterGaps;
-use zonewise_core::report::ServingPods;
-use zonewise_core::words::{for_log, short_list};
 
 /// A summary takes about 0.3 s, so 1,000 nodes take about ten seconds.
 const AT_ONCE: usize = 32;

@@ -1,8 +1,8 @@
 //! How fast the leader writes slices. Each write reaches the kube-proxy on every node, and makes Kubernetes' EndpointSlice
 //! controller send a write of its own.
 
-use zonewise_core::cluster::store::MeasuredCapacity;
-use zonewise_core::internal::Priority;
+use zonewise_hints::cluster::store::MeasuredCapacity;
+use zonewise_hints::decide::repair::priority::Priority;
 
 /// Kubernetes' controller sends 20 requests a second for all Services. This leaves it half of them for changes of pods.
 const MAX_QPS: f64 = 10.0;

@@ -1,9 +1,10 @@
 //! Prices the bytes that Prometheus reports, for `explain` and for a replica.
 
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_report::{Price, TrafficTable};
+
 use crate::prometheus::traffic::{Rates, TrafficSource};
 use crate::samples::source::SourceError;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::{Price, TrafficTable};
 
 /// The price that is `set`, or else that of the cluster's cloud. Also says where it comes from.
 pub fn price_for(set: Option<Price>, cluster: &Cluster) -> (Price, String) {

@@ -9,9 +9,10 @@ use hyper::header::WARNING;
 use kube::Client;
 use kube::client::Body;
 use kube::core::Status;
+use zonewise_hints::webhook::probe;
+use zonewise_hints::webhook::probe::Responder;
 
 use crate::api::{ApiError, call_within};
-use zonewise_core::webhook::probe::{self, Responder};
 
 /// A new value for the probe's label.
 pub fn nonce() -> String {

@@ -39,6 +39,7 @@ use hyper::body::Bytes;
 use hyper::{HeaderMap, Request, Response};
 use kube::client::Body;
 use tower::BoxError;
+use zonewise_hints::words::with_causes;
 
 use self::access::Access;
 use self::address::Address;
@@ -49,7 +50,6 @@ use self::query::Query;
 use crate::api::ApiError;
 use crate::connect::web::{self, Content, WebError};
 use crate::samples::source::SourceError;
-use zonewise_core::words::with_causes;
 
 /// A client. Each query reads the files of [`Access`] again and opens its own connection.
 #[derive(Clone)]

@@ -6,13 +6,13 @@
 use kube::Client;
 use kube::api::{ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::parse::wire::{EndpointSlice, Wire as _};
+use zonewise_hints::decide::Decision;
+use zonewise_hints::patch::patch;
+use zonewise_hints::settings::FIELD_MANAGER;
 
 use crate::api::{ApiError, call, objects};
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::cluster::wire::{EndpointSlice, Wire as _};
-use zonewise_core::decide::Decision;
-use zonewise_core::patch::patch;
-use zonewise_core::settings::FIELD_MANAGER;
 
 pub type StoredSlice = EndpointSlice<Box<str>>;
 
@@ -131,7 +131,7 @@ pub fn version_of(slice: &StoredSlice) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use zonewise_core::planner::reason::Reason;
+    use zonewise_hints::planner::reason::Reason;
 
     use super::*;
 

@@ -3,10 +3,10 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::ServingPods;
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_report::ServingPods;
 
 /// A Service as `namespace/name`, and its serving pods that have a network of their own.
 pub(crate) type ServicePods = (Arc<str>, BTreeSet<PodId>);

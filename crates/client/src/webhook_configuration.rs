@@ -15,13 +15,13 @@ use rustls_pki_types::CertificateDer;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
+use zonewise_hints::settings::FIELD_MANAGER;
+use zonewise_hints::webhook::{MUTATE_PATH, VALIDATE_PATH};
 
 use self::scope::Scope;
 use crate::api::{ApiError, call};
 use crate::certs::read::{self, Certificate};
 use crate::certs::trust;
-use zonewise_core::settings::FIELD_MANAGER;
-use zonewise_core::webhook::{MUTATE_PATH, VALIDATE_PATH};
 
 /// The name suffix of zonewise's webhooks. It does not depend on the configuration's name.
 pub const DOMAIN: &str = ".zonewise.dev";

@@ -9,9 +9,10 @@
 
 use std::collections::BTreeMap;
 
+use zonewise_hints::cluster::usage::byte_rates::Flow;
+use zonewise_hints::words::{for_log, short_list};
+
 use crate::samples::source::{Cause, SourceError};
-use zonewise_core::cluster::byte_rates::Flow;
-use zonewise_core::words::{for_log, short_list};
 
 /// The bytes a second that a broken counter may still show, from probes and neighbor discovery.
 const TRICKLE: f64 = 1000.0;

@@ -2,8 +2,9 @@
 //! reading files. In the repository, `docs/glossary.md` explains the terms, and `crates/core/README.md` names the file of
 //! each rule.
 //!
-//! This documentation shows what a program needs to read a cluster, decide, patch and explain. Other public items serve
-//! zonewise's own programs. They are hidden here, but a released one keeps working.
+//! This crate names what a program needs to read a cluster, decide, patch and explain. Each path
+//! here keeps working, but a release may add fields to a struct and variants to an enum. The crates
+//! behind it, such as `zonewise-hints`, promise nothing.
 //!
 //! The examples use this cluster, with two equal zones and one pod in each:
 //!
@@ -170,29 +171,127 @@
 //! let needs = Needs::new(&[2, 1, 1], 12, Threshold::parse("0.2").unwrap()).unwrap();
 //! assert_eq!(needs.minimum(), [5, 3, 3]);
 //! ```
-#![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
-#[doc(hidden)]
-pub mod advice;
-pub mod cluster;
-pub mod decide;
-pub mod files;
-mod helm_test;
-#[doc(hidden)]
-pub mod internal;
-#[doc(hidden)]
-pub mod load;
-pub mod patch;
-pub mod planner;
-pub mod report;
-pub mod settings;
-pub mod webhook;
-#[doc(hidden)]
-pub mod words;
+pub use zonewise_hints::VERSION;
 
-#[cfg(test)]
-use zonewise_test_support::builders;
+/// The cached state of the cluster.
+pub mod cluster {
+    /// Which nodes count as capacity.
+    pub mod node {
+        pub use zonewise_hints::cluster::records::node::NodeRules;
+    }
 
-/// The version of the program.
-pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+    /// The compact record of an EndpointSlice.
+    pub mod slice {
+        pub use zonewise_hints::cluster::records::slice::SliceRecord;
+    }
+
+    /// The cache of cluster objects. It has one writer and any number of readers, with no lock.
+    pub mod store {
+        pub use zonewise_hints::cluster::store::{
+            Cluster, ClusterOptions, Resource, ServiceState, StoreRules, Writer,
+        };
+    }
+
+    /// Objects as the API server sends them, with only the fields that zonewise needs.
+    pub mod wire {
+        pub use zonewise_hints::cluster::parse::wire::{
+            Condition, Conditions, ContainerMetrics, Endpoint, EndpointSlice, HintName, Hints,
+            Ingress, LoadBalancer, Metadata, Namespace, Node, NodeAddress, NodeSpec, NodeStatus,
+            PodMetrics, Port, Resources, Service, ServicePort, ServiceSpec, ServiceStatus, Taint,
+            TargetRef,
+        };
+    }
+}
+
+/// Decides which hints a slice gets.
+pub mod decide {
+    pub use zonewise_hints::decide::{Action, Decision, Snapshot, Verdict, decide, decide_all};
+
+    /// Stored hints that do harm.
+    pub mod breach {
+        pub use zonewise_hints::decide::repair::breach::Breach;
+    }
+
+    /// The hints that a slice had before a write.
+    pub mod stored {
+        pub use zonewise_hints::decide::input::stored::StoredHints;
+    }
+}
+
+/// Objects from files: YAML or JSON documents, `List`s and arrays.
+pub mod files {
+    pub use zonewise_files::{FileError, Objects, typed_slice};
+}
+
+/// Turns a decision into a JSON patch.
+pub mod patch {
+    pub use zonewise_hints::patch::{Patch, patch};
+}
+
+/// The arithmetic of hints, without a cluster.
+pub mod planner {
+    /// How many endpoints a zone needs under the overload threshold.
+    pub mod allocation {
+        pub use zonewise_hints::planner::allocation::{Needs, Shortfall, Threshold};
+    }
+
+    /// The list of heuristics.
+    pub mod heuristic {
+        pub use zonewise_hints::planner::heuristic::Heuristic;
+    }
+
+    /// When a fresh plan replaces the current hints.
+    pub mod keep {
+        pub use zonewise_hints::planner::keep::KeepRules;
+    }
+
+    /// Why a slice gets no hints.
+    pub mod reason {
+        pub use zonewise_hints::planner::reason::Reason;
+    }
+
+    /// The limit on the load of a region.
+    pub mod regions {
+        pub use zonewise_hints::planner::regions::RegionLimit;
+    }
+}
+
+/// What `zonewise explain` shows: the decision for each Service, and its reason.
+pub mod report {
+    pub use zonewise_report::{
+        CapacityReport, Category, Depth, Filter, Gain, QualityReport, Report, Reporter,
+        SCHEMA_VERSION, ServiceReport, ServiceRow, Sort, Totals, ZoneCapacityReport,
+    };
+}
+
+/// The settings that affect decisions.
+pub mod settings {
+    pub use zonewise_hints::settings::{Mode, Settings, Validation, WeightsFrom};
+}
+
+/// The admission webhooks, from request body to response body.
+pub mod webhook {
+    pub use zonewise_hints::webhook::{MUTATE_PATH, VALIDATE_PATH};
+
+    /// The response to a review.
+    pub mod answer {
+        pub use zonewise_hints::webhook::answer::Answer;
+    }
+
+    /// The mutating webhook, which sets the hints.
+    pub mod mutate {
+        pub use zonewise_hints::webhook::mutate::mutate;
+    }
+
+    /// The request of the API server.
+    pub mod review {
+        pub use zonewise_hints::webhook::review::BadReview;
+    }
+
+    /// The validating webhook, which checks annotations and hints.
+    pub mod validate {
+        pub use zonewise_hints::webhook::validate::validate;
+    }
+}

@@ -15,13 +15,13 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
+use zonewise_hints::VERSION;
+use zonewise_hints::cluster::store::{Cluster, MeasuredCapacity, Resource};
+use zonewise_hints::planner::capacity::{Capacity, Exclusion};
 
 use crate::server::app::App;
 use crate::server::routes::{healthz, readyz};
 use crate::watch::WatchMetrics;
-use zonewise_core::VERSION;
-use zonewise_core::cluster::store::{Cluster, MeasuredCapacity, Resource};
-use zonewise_core::planner::capacity::{Capacity, Exclusion};
 
 pub(crate) fn routes(app: App, registry: Arc<Registry>) -> Router {
     let metrics = Router::new()

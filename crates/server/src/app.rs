@@ -12,6 +12,8 @@ mod tasks;
 use std::sync::Arc;
 
 use prometheus_client::registry::Registry;
+use zonewise_hints::VERSION;
+use zonewise_hints::settings::Settings;
 
 use self::certificate::CertificateSource;
 pub use self::error::StartError;
@@ -25,8 +27,6 @@ use crate::server::app::App;
 use crate::server::drain;
 use crate::server::request::BodyLimits;
 use crate::telemetry::{Metrics, Readiness};
-use zonewise_core::VERSION;
-use zonewise_core::settings::Settings;
 
 pub struct Config {
     pub source: Source,

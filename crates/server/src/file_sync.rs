@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use zonewise_files::{FileError, LeanObjects, reachable};
+use zonewise_hints::cluster::store::{Cluster, ClusterOptions, Writer};
+use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_report::measure_once;
 
 use crate::change_log::ChangeLog;
 use crate::file_watch::FileWatch;
 use crate::log;
 use crate::status::StatusState;
-use zonewise_core::cluster::sampling::Sampling;
-use zonewise_core::cluster::store::{Cluster, ClusterOptions, Writer};
-use zonewise_core::files::{FileError, LeanObjects, reachable};
-use zonewise_core::report::measure_once;
 
 /// Files whose objects are in the store.
 pub(crate) struct FileSync {

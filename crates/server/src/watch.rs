@@ -27,15 +27,15 @@ use prometheus_client::metrics::gauge::Gauge;
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
-
-use crate::log;
-use crate::telemetry::Labels;
 use zonewise_client::api::{
     ApiError, Backoff, GONE, MAX_SILENCE, PAGE_TIMEOUT, Pager, WireObject, call_within,
 };
-use zonewise_core::cluster::store::{Cluster, Resource, Writer};
-use zonewise_core::cluster::wire::Wire;
-use zonewise_core::internal::FullService;
+use zonewise_hints::cluster::parse::wire::Wire;
+use zonewise_hints::cluster::records::service_facts::FullService;
+use zonewise_hints::cluster::store::{Cluster, Resource, Writer};
+
+use crate::log;
+use crate::telemetry::Labels;
 
 /// The default `timeoutSeconds` of a watch, and the most that fits in [`MAX_SILENCE`].
 pub const TIMEOUT_SECONDS: u32 = 120;

@@ -10,6 +10,9 @@ mod steady;
 
 use jiff::Timestamp;
 use serde::Serialize;
+use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::settings::WeightsFrom;
+use zonewise_load::ZoneWatch;
 
 use self::day::{Day, MINUTES_PER_DAY, WARM_UP};
 use self::leader::{Leader, Usage, WINDOW};
@@ -20,9 +23,6 @@ use self::service::SimulatedService;
 use self::steady::{Steady, Window};
 use super::ReplayConfig;
 use super::random::SplitMix64;
-use zonewise_core::load::ZoneWatch;
-use zonewise_core::planner::counts::ratio;
-use zonewise_core::settings::WeightsFrom;
 
 /// A larger population is played as several clusters, which bounds the memory.
 const WINDOWS_PER_CLUSTER: usize = 400 * MINUTES_PER_DAY;

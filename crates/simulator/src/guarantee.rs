@@ -2,14 +2,14 @@
 
 use std::cell::Cell;
 
+use proptest::prelude::*;
+use zonewise_hints::planner::heuristic::Heuristic;
+
 use super::ReplayConfig;
 use super::event::Event;
 use super::generate::{TraceShape, generate};
 use super::simulator::{Simulator, WriteKind};
 use super::trace::Trace;
-use proptest::prelude::*;
-use zonewise_core::planner::heuristic::Heuristic;
-
 use crate::for_all::{for_all, is_often};
 
 /// Small Services are the hard cases, and short traces allow many runs.

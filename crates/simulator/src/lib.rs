@@ -24,17 +24,17 @@ pub mod svg;
 pub(crate) mod topology;
 pub mod trace;
 
+use std::time::Duration;
+
+use zonewise_hints::cluster::store::ClusterOptions;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::Settings;
 #[cfg(test)]
 use zonewise_test_support::for_all;
-
-use std::time::Duration;
 
 use self::measurements::{MeasuredState, Measurements};
 use self::simulator::Simulator;
 use self::trace::Trace;
-use zonewise_core::cluster::store::ClusterOptions;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::Settings;
 
 #[derive(Debug, Clone)]
 pub struct ReplayConfig {

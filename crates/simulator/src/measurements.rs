@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Serialize;
+use zonewise_hints::planner::allocation::Threshold;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::kube_proxy::{RoutedEndpoint, Traffic, evaluate, follows_hints};
+use zonewise_hints::planner::regions::Regions;
+use zonewise_hints::planner::zone_weights::ZoneWeights;
 
 use super::event::Event;
 use super::slices::SliceEndpoint;
 use super::topology::Topology;
-use zonewise_core::planner::allocation::Threshold;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::planner::kube_proxy::{RoutedEndpoint, Traffic, evaluate, follows_hints};
-use zonewise_core::planner::regions::Regions;
-use zonewise_core::planner::zone_weights::ZoneWeights;
 
 /// The overload guarantee that the Service's hints must meet.
 #[derive(Debug, Clone, Copy)]

@@ -2,7 +2,7 @@
 
 use std::f64::consts::TAU;
 
-use zonewise_core::planner::counts::ratio;
+use zonewise_hints::planner::counts::ratio;
 
 /// SplitMix64, so that a seed gives the same trace in every version and on every machine.
 pub(super) struct SplitMix64(pub u64);

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use proptest::prelude::*;
+use zonewise_hints::planner::heuristic::Heuristic;
 
 use super::event::{Event, Pod, SimulatedNode};
 use super::measurements::Measurements;
 use super::trace::{Header, Trace, VERSION};
 use super::{ReplayConfig, replay};
 use crate::for_all::for_all;
-use zonewise_core::planner::heuristic::Heuristic;
 
 /// Twelve pods. Each letter is the zone of one pod.
 const EVEN: &str = "abcabcabcabc";

@@ -6,6 +6,23 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
+use zonewise_hints::cluster::metadata::annotations::{CALLERS, HEURISTIC};
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::parse::wire::Node;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::{Cluster, Resource, Writer};
+use zonewise_hints::decide::input::callers::CallerCounts;
+use zonewise_hints::decide::input::stored::StoredHints;
+use zonewise_hints::decide::pipeline::kept::EndpointHints;
+use zonewise_hints::decide::policy::PlanParams;
+use zonewise_hints::decide::policy::effective::params_for;
+use zonewise_hints::decide::repair::caller_settling::Settling;
+use zonewise_hints::decide::repair::drift::sort_writes;
+use zonewise_hints::decide::repair::rounds::{Rounds, Unsettled};
+use zonewise_hints::decide::{Decision, Snapshot, decide, decide_all};
+use zonewise_hints::planner::capacity::ZONE_LABEL;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::regions::REGION_LABEL;
 
 use super::ReplayConfig;
 use super::event::{Event, SimulatedNode};
@@ -13,21 +30,6 @@ use super::measurements::{Guarantee, MeasuredState, WriteCounts};
 use super::slices::{self, CALLER, NAMESPACE, SERVICE, SliceEndpoint, SliceMap};
 use super::topology::{FieldError, Topology};
 use super::trace::Trace;
-use zonewise_core::cluster::annotations::{CALLERS, HEURISTIC};
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::{Cluster, Resource, Writer};
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::cluster::wire::Node;
-use zonewise_core::decide::callers::CallerCounts;
-use zonewise_core::decide::drift::sort_writes;
-use zonewise_core::decide::policy::PlanParams;
-use zonewise_core::decide::rounds::{Rounds, Unsettled};
-use zonewise_core::decide::settling::Settling;
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Decision, EndpointHints, Snapshot, decide, decide_all, params_for};
-use zonewise_core::planner::capacity::ZONE_LABEL;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::planner::regions::REGION_LABEL;
 
 /// Simulated time between events.
 const EVENT_INTERVAL: SignedDuration = SignedDuration::from_secs(15);

@@ -8,11 +8,10 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use serde_json::json;
-
-use zonewise_core::cluster::loose::{FirstItem, Loose};
-use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::cluster::wire;
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::parse::loose::{FirstItem, Loose};
+use zonewise_hints::cluster::parse::wire;
+use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
 
 pub(crate) const NAMESPACE: &str = "simulated";
 pub(crate) const SERVICE: &str = "web";

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use zonewise_hints::words::{for_log, printable};
+
 use super::event::{Event, Pod, SimulatedNode};
-use zonewise_core::words::{for_log, printable};
 
 /// A problem in one line of a trace, such as the removal of an unknown pod.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

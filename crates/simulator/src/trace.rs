@@ -7,10 +7,10 @@ use std::io::{self, BufRead, Read as _, Write};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use zonewise_files::{decode, json_problem};
 
 use super::event::Event;
 use super::topology::{FieldError, Topology, invalid};
-use zonewise_core::files::{decode, json_problem};
 
 /// The only supported version of the format.
 pub(crate) const VERSION: u32 = 1;

@@ -1,12 +1,14 @@
 //! Guesses whether Calico serves ClusterIPs, and whether its version follows zone hints.
 
+use zonewise_client::api::ApiError;
+use zonewise_client::docs::doc_url;
+use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
+use zonewise_report::BrokenConnections;
+
 use super::agent::{Agent, UNVERSIONED};
 use super::guess::Guess;
 use super::source::{Source, kind};
 use crate::check::report::{not_checked, ok, warning};
-use zonewise_client::api::ApiError;
-use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{BrokenConnections, IgnoringNodes, Requirement};
 
 const SERVED: &str = "Calico with eBPF serves ClusterIPs and";
 

@@ -1,15 +1,17 @@
 //! Guesses from Cilium's settings and its version which zone hints it follows. GKE Dataplane V2 is a Cilium too.
 
 use serde_json::Value;
+use zonewise_client::api::ApiError;
+use zonewise_client::docs::doc_url;
+use zonewise_files::CILIUM_CONFIG;
+use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
+use zonewise_hints::words;
+use zonewise_report::BrokenConnections;
 
 use super::agent::Agent;
 use super::guess::Guess;
 use super::source::{Source, kind};
 use crate::check::report::{Finding, not_checked, ok, warning};
-use zonewise_client::api::ApiError;
-use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{BrokenConnections, CILIUM_CONFIG, IgnoringNodes, Requirement};
-use zonewise_core::words;
 
 pub(super) const SERVICE_TOPOLOGY: &str = "enable-service-topology";
 

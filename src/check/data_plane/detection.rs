@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use kube::Client;
 use tokio::time::timeout;
+use zonewise_client::api::ApiError;
+use zonewise_client::api::loader::{self, Listed};
+use zonewise_files::{DataPlaneEvidence, Input};
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes};
+use zonewise_hints::cluster::store::Resource;
 
 use super::{Guess, Source};
 use crate::check::versions::{self, Version};
-use zonewise_client::api::ApiError;
-use zonewise_client::api::loader::{self, Listed};
-use zonewise_core::cluster::store::Resource;
-use zonewise_core::files::Input;
-use zonewise_core::internal::{DataPlane, DataPlaneEvidence, IgnoringNodes};
 
 /// The report works without the guess, so it waits no longer than this.
 const PATIENCE: Duration = Duration::from_secs(10);

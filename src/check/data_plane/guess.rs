@@ -1,9 +1,11 @@
 //! What the objects of a cluster suggest about its data plane.
 
+use zonewise_client::api::ApiError;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
+use zonewise_report::BrokenConnections;
+
 use crate::check::opt_ins::ANNOTATE;
 use crate::check::report::{Finding, count_and_list, warning};
-use zonewise_client::api::ApiError;
-use zonewise_core::internal::{BrokenConnections, DataPlane, IgnoringNodes, Requirement};
 
 pub(crate) struct Guess {
     /// It says nothing about single Services.

@@ -3,10 +3,9 @@
 use kube::api::{ApiResource, GroupVersionKind};
 use kube::{Api, Client};
 use serde_json::Value;
-
 use zonewise_client::api::loader::{Listed, list_kind};
 use zonewise_client::api::{ApiError, call};
-use zonewise_core::internal::DataPlaneObjects;
+use zonewise_files::DataPlaneObjects;
 
 #[derive(Clone, Copy)]
 pub(crate) enum Source<'a> {

@@ -6,13 +6,13 @@ use hyper::{Request, Response};
 use kube::Client;
 use kube::client::Body;
 use serde_json::{Value, json};
+use zonewise_files::{DataPlaneEvidence, Input};
+use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 
 use super::cilium::SERVICE_TOPOLOGY;
 use super::*;
 use crate::builders::{self, Build as _};
 use crate::check::report::Status;
-use zonewise_core::files::Input;
-use zonewise_core::internal::{DataPlaneEvidence, IgnoringNodes};
 
 const DAEMON_SETS: &str = "/apis/apps/v1/daemonsets";
 const CONFIG: &str = "/api/v1/namespaces/kube-system/configmaps/cilium-config";

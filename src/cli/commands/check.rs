@@ -4,6 +4,10 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use kube::Client;
+use zonewise_client::docs::doc_link;
+use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_hints::words;
+use zonewise_report::Health;
 
 use crate::check::connections::TestPod;
 use crate::check::report::{
@@ -20,10 +24,6 @@ use crate::cli::render::{self, Cell, Column, Indent, Output, Table};
 use crate::cli::support::Failure;
 use crate::replicas::installed::Search;
 use crate::replicas::{DEFAULT_SELECTOR, Installation};
-use zonewise_client::docs::doc_link;
-use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_core::internal::Health;
-use zonewise_core::words;
 
 /// Check whether an installation works, and report what is wrong
 ///

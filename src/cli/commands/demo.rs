@@ -17,6 +17,19 @@ use clap::builder::BoolishValueParser;
 use jiff::Timestamp;
 use json_patch::Patch;
 use serde_json::{Value, json};
+use zonewise_files::{Input, Objects, typed_slice};
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::store::{Cluster, StoreRules, Writer};
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::decide::repair::rounds::Rounds;
+use zonewise_hints::settings::{Mode, Settings};
+use zonewise_hints::words;
+use zonewise_report::{
+    Depth, Filter, FullRow, NetReports, Recommendation, Report, Savings, Sort, SourceObjects,
+    slice_name, uneven_services,
+};
+use zonewise_server::file_sync;
+use zonewise_server::status::StatusState;
 
 use self::by_cpu::ByCpu;
 use self::rescue::Rescue;
@@ -25,16 +38,6 @@ use crate::cli::flags::files::{self, FileArgs};
 use crate::cli::render;
 use crate::cli::support::Failure;
 use crate::survey::Surveyor;
-use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
-use zonewise_core::decide::Verdict;
-use zonewise_core::decide::rounds::Rounds;
-use zonewise_core::files::{Input, Objects, typed_slice};
-use zonewise_core::internal::{DataPlane, FullRow, NetReports, Recommendation, uneven_services};
-use zonewise_core::report::{Depth, Filter, Report, Savings, Sort, SourceObjects, slice_name};
-use zonewise_core::settings::{Mode, Settings};
-use zonewise_core::words;
-use zonewise_server::file_sync;
-use zonewise_server::status::StatusState;
 
 /// Run a demo without a cluster
 ///

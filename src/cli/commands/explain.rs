@@ -16,6 +16,10 @@ mod timeline;
 use std::io::{self, Write};
 use std::time::Duration;
 
+use zonewise_client::api::PAGE_TIMEOUT;
+use zonewise_files::Retention;
+use zonewise_report::{Depth, Filter, ServiceRow, Survey};
+
 use self::fail_on::{Basis, FailOn};
 use self::preview::Candidates;
 use self::rewrites::ClusterRewrites;
@@ -37,10 +41,6 @@ use crate::cli::reading::view::{Origin, Request, View};
 use crate::cli::render;
 use crate::cli::support::{Failure, warn};
 use crate::survey::metrics::Purpose;
-use zonewise_client::api::PAGE_TIMEOUT;
-use zonewise_core::files::Retention;
-use zonewise_core::internal::Survey;
-use zonewise_core::report::{Depth, Filter, ServiceRow};
 
 /// Explain the decision for each Service
 ///

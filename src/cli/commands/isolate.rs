@@ -11,6 +11,12 @@ use std::time::Duration;
 use jiff::Timestamp;
 use kube::Client;
 use serde::Serialize;
+use zonewise_client::docs::doc_link;
+use zonewise_client::duration::HumanDuration;
+use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_report::{IsolatedZoneReport, SCHEMA_VERSION};
 
 use self::installed::InstalledArgs;
 use crate::check::data_plane::Detection;
@@ -27,12 +33,6 @@ use crate::isolate::change::Change;
 use crate::isolate::installation;
 use crate::isolate::preview::{ClusterCopy, Preview};
 use crate::replicas::Installation;
-use zonewise_client::docs::doc_link;
-use zonewise_client::duration::HumanDuration;
-use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::report::{IsolatedZoneReport, SCHEMA_VERSION};
-use zonewise_core::settings::Mode;
-use zonewise_core::words;
 
 /// Stop other zones from using the endpoints in a sick zone
 ///

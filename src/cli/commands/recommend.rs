@@ -11,6 +11,10 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use serde::Serialize;
+use zonewise_client::prometheus::peaks::Peaks;
+use zonewise_files::Retention;
+use zonewise_hints::words;
+use zonewise_report::{Filter, Recommendation, SCHEMA_VERSION, ServiceAction, WhyNoAction};
 
 use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
@@ -27,11 +31,6 @@ use crate::cli::reading::view::{Request, View};
 use crate::cli::render;
 use crate::cli::support::{Failure, ignore_closed_pipe, warn};
 use crate::survey::metrics::Purpose;
-use zonewise_client::prometheus::peaks::Peaks;
-use zonewise_core::files::Retention;
-use zonewise_core::internal::{Recommendation, ServiceAction, WhyNoAction};
-use zonewise_core::report::{Filter, SCHEMA_VERSION};
-use zonewise_core::words;
 
 /// Recommend one safe change for each Service
 ///

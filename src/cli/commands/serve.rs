@@ -7,6 +7,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tokio::task::LocalSet;
+use zonewise_hints::settings::{Settings, Validation};
+use zonewise_server::app;
+use zonewise_server::config::{
+    BodyLimits, Config, Limits, Refresher, ServerConfig, Source, StatusApi, StatusConfig, Timeouts,
+    WATCH_TIMEOUT_SECONDS, descriptors,
+};
+use zonewise_server::telemetry::{self, LogFormat};
 
 use self::certificates::CertificateArgs;
 use crate::cli::flags::connect::TargetArgs;
@@ -17,14 +24,6 @@ use crate::cli::flags::price::PriceArgs;
 use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
 use crate::cli::flags::values;
 use crate::cli::support::{Failure, Signals};
-use zonewise_core::files;
-use zonewise_core::settings::{Settings, Validation};
-use zonewise_server::app;
-use zonewise_server::config::{
-    BodyLimits, Config, Limits, Refresher, ServerConfig, Source, StatusApi, StatusConfig, Timeouts,
-    WATCH_TIMEOUT_SECONDS, descriptors,
-};
-use zonewise_server::telemetry::{self, LogFormat};
 
 /// Serve the webhook
 ///
@@ -333,7 +332,7 @@ impl ServeArgs {
             );
             options.safe_start = false;
         }
-        let is_standard_input = |path: &PathBuf| path.as_os_str() == files::STANDARD_INPUT;
+        let is_standard_input = |path: &PathBuf| path.as_os_str() == zonewise_files::STANDARD_INPUT;
         if paths.iter().any(is_standard_input) {
             return Err(Failure::usage(
                 "--from-files can't be standard input, because it can't be reloaded",

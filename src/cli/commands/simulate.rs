@@ -9,6 +9,15 @@ use std::path::{Path, PathBuf};
 
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
+use zonewise_files::decode;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::words;
+use zonewise_simulator as simulate;
+use zonewise_simulator::generate::{MAX_REGIONS, NodeChanges, TraceShape, generate};
+use zonewise_simulator::measurements::Measurements;
+use zonewise_simulator::svg::ChartLine;
+use zonewise_simulator::trace::{self, Trace};
+use zonewise_simulator::{Point, ReplayConfig, chart};
 
 use self::demand::DemandArgs;
 use crate::cli::flags::controller::SettlingArgs;
@@ -16,16 +25,6 @@ use crate::cli::flags::decisions::PlanArgs;
 use crate::cli::flags::values;
 use crate::cli::render::{self, BOLD, Column, Output, Table};
 use crate::cli::support::Failure;
-use zonewise_core::files::decode;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::words;
-use zonewise_simulator as simulate;
-use zonewise_simulator::chart;
-use zonewise_simulator::generate::{MAX_REGIONS, NodeChanges, TraceShape, generate};
-use zonewise_simulator::measurements::Measurements;
-use zonewise_simulator::svg::ChartLine;
-use zonewise_simulator::trace::{self, Trace};
-use zonewise_simulator::{Point, ReplayConfig};
 
 /// Simulate cluster changes and measure their effect on hints
 ///

@@ -9,6 +9,9 @@ mod run;
 use std::io::Write as _;
 
 use kube::Client;
+use zonewise_client::api::ApiError;
+use zonewise_client::docs::doc_link;
+use zonewise_hints::words;
 
 use self::run::StripRun;
 use crate::cli::flags::connect::ClusterArgs;
@@ -23,9 +26,6 @@ use crate::strip::candidate::Candidate;
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptIns};
 use crate::strip::rehearsal::{RehearsalFailure, rehearse};
 use crate::strip::selection::{Selection, StripPlan};
-use zonewise_client::api::ApiError;
-use zonewise_client::docs::doc_link;
-use zonewise_core::words;
 
 /// Remove the hints of Services that opted in to zonewise
 ///

@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use clap::{Args as _, FromArgMatches as _};
+use zonewise_hints::cluster::metadata::cpu_annotations::CpuTarget;
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::cluster::records::node::{CONTROL_PLANE_LABELS, NodeRules};
+use zonewise_hints::cluster::store::ClusterOptions;
+use zonewise_hints::planner::allocation::Threshold;
+use zonewise_hints::planner::capacity::{CapacityRules, Measure};
+use zonewise_hints::planner::keep::KeepRules;
+use zonewise_hints::planner::regions::{REGION_LABEL, RegionLimit};
+use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
 
 use super::given::is_given;
 use super::traffic_distribution::TrafficDistribution;
 use super::values;
 use crate::strip::opt_ins::OptInFlags;
-use zonewise_core::cluster::cpu_annotations::CpuTarget;
-use zonewise_core::cluster::node::{CONTROL_PLANE_LABELS, NodeRules};
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::cluster::store::ClusterOptions;
-use zonewise_core::planner::allocation::Threshold;
-use zonewise_core::planner::capacity::{CapacityRules, Measure};
-use zonewise_core::planner::keep::KeepRules;
-use zonewise_core::planner::regions::{REGION_LABEL, RegionLimit};
-use zonewise_core::settings::{Mode, Settings, WeightsFrom};
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use jiff::Timestamp;
+use zonewise_files::{FolderRules, Input, Retention, Skipped, Warning};
+use zonewise_hints::cluster::store::Writer;
+use zonewise_hints::words::printable;
 
 use crate::cli::support::Failure;
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::files::{FolderRules, Input, Retention, Skipped, Warning};
-use zonewise_core::words::printable;
 
 /// Not derived, because the derive macro can't distinguish `-f a b` from `-f a -f b`. In the first form, `b` may be the
 /// name of a Service.

@@ -1,8 +1,7 @@
 //! The flag that prices traffic, shared between subcommands.
 
 use anyhow::Context as _;
-
-use zonewise_core::report::Price;
+use zonewise_report::Price;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct PriceArgs {

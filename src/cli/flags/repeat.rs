@@ -4,9 +4,9 @@ use std::path::Path;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
+use zonewise_hints::words::printable;
 
 use crate::cli::support::{plugin, shell_line};
-use zonewise_core::words::printable;
 
 /// A printed command has its own values for these, or none.
 const REPLACED: [&str; 4] = ["output", "limit", "sort", "fail_on"];

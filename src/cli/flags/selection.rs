@@ -4,11 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use clap::builder::BoolishValueParser;
+use zonewise_hints::cluster::parse::selector::{Selector, is_label};
+use zonewise_hints::words;
+use zonewise_report::Filter;
 
 use crate::cli::support::Failure;
-use zonewise_core::cluster::selector::{Selector, is_label};
-use zonewise_core::report::Filter;
-use zonewise_core::words;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct SelectionArgs {

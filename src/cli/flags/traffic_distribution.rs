@@ -3,10 +3,10 @@
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, Error, FromArgMatches};
+use zonewise_hints::planner::heuristic::Heuristic;
 
 use super::values;
 use crate::replicas::installed;
-use zonewise_core::planner::heuristic::Heuristic;
 
 /// The heuristic that the three flags select.
 #[derive(Debug)]

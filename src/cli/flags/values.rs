@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
-
 use zonewise_client::duration::HumanDuration;
 use zonewise_client::prometheus::load_query;
-use zonewise_core::cluster::cpu_annotations::CpuTarget;
-use zonewise_core::cluster::selector::{self, Selector};
-use zonewise_core::planner::allocation::Threshold;
-use zonewise_core::planner::capacity::Measure;
-use zonewise_core::planner::decimal;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::{Mode, Validation, WeightsFrom};
+use zonewise_hints::cluster::metadata::cpu_annotations::CpuTarget;
+use zonewise_hints::cluster::parse::selector;
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::planner::allocation::Threshold;
+use zonewise_hints::planner::capacity::Measure;
+use zonewise_hints::planner::decimal;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::{Mode, Validation, WeightsFrom};
 
 pub(in crate::cli) struct NamedValue<T> {
     name: &'static str,

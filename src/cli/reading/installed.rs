@@ -4,17 +4,16 @@ use std::time::Duration;
 
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
+use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_hints::cluster::store::ClusterOptions;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_report::{Health, NetInstallation};
 
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::given::is_given;
-use crate::cli::flags::traffic_distribution;
-use crate::cli::flags::values;
+use crate::cli::flags::{traffic_distribution, values};
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
-use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_core::cluster::store::ClusterOptions;
-use zonewise_core::internal::{Health, NetInstallation};
-use zonewise_core::settings::Mode;
-use zonewise_core::words;
 
 /// The result of a command's search for the installation.
 pub(in crate::cli) struct Discovery<A> {

@@ -5,20 +5,19 @@ use std::collections::HashSet;
 
 use serde::Deserialize as _;
 use serde_json::Value;
-
-use zonewise_core::cluster::annotations::{
-    Annotations, InvalidValue, OWN_PREFIX, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode,
-    misplaced_on_namespace, misplaced_on_own_namespace, misplaced_on_service, on_namespaces,
-    on_services,
+use zonewise_hints::cluster::metadata::annotations::{
+    Annotations, InvalidValue, OWN_PREFIX, THREADS, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+    TopologyMode, misplaced_on_namespace, misplaced_on_own_namespace, misplaced_on_service,
+    on_namespaces, on_services,
 };
-use zonewise_core::cluster::cpu_annotations::CpuAnnotations;
-use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::cluster::loose::{Field as _, Pairs};
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::wire::{Metadata, Namespace, Service, Wire as _};
-use zonewise_core::internal::{THREADS, is_only_warned};
-use zonewise_core::report::Filter;
+use zonewise_hints::cluster::metadata::cpu_annotations::CpuAnnotations;
+use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::cluster::parse::loose::{Field as _, Pairs};
+use zonewise_hints::cluster::parse::wire::{Metadata, Namespace, Service, Wire as _};
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::threads::is_only_warned;
+use zonewise_report::Filter;
 
 pub(in crate::cli) struct Mistake {
     /// As `shop/web` or `Namespace shop`.

@@ -12,6 +12,19 @@ use std::borrow::Cow;
 use std::rc::Rc;
 use std::time::Duration;
 
+use zonewise_client::api::Progress;
+use zonewise_client::kubelets::{self, Kubelets};
+use zonewise_client::prometheus::peaks::{self, Peaks};
+use zonewise_client::samples::metrics_api::MetricsApi;
+use zonewise_client::samples::source::{SampleSource, SourceError};
+use zonewise_files::{Input, Objects, Retention};
+use zonewise_hints::cluster::facts::signs::ProxiedServices;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Writer;
+use zonewise_report::{
+    Category, Depth, Filter, NetInstallation, Price, Recommendation, Recommended, SourceObjects,
+};
+
 use self::bytes::ByteStatus;
 use self::input::InputReport;
 use self::listing::Listing;
@@ -31,17 +44,6 @@ use crate::cli::support::Failure;
 use crate::survey::Surveyor;
 use crate::survey::metrics::{Purpose, reads_all_limits};
 use crate::warning::warn;
-use zonewise_client::api::Progress;
-use zonewise_client::kubelets::{self, Kubelets};
-use zonewise_client::prometheus::peaks::{self, Peaks};
-use zonewise_client::samples::metrics_api::MetricsApi;
-use zonewise_client::samples::source::{SampleSource, SourceError};
-use zonewise_core::cluster::signs::ProxiedServices;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::files::{Input, Objects, Retention};
-use zonewise_core::internal::{NetInstallation, Recommendation, Recommended};
-use zonewise_core::report::{Category, Depth, Filter, Price, SourceObjects};
 
 /// The arguments that say what to read.
 pub(in crate::cli) struct Request<'a> {

@@ -3,6 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io::{self, Write};
 
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::words;
+use zonewise_report::{
+    Category, NetReports, Report, Savings, ServiceRow, bypass_caveat, is_about_data_plane,
+};
+
 use super::measured::is_idle;
 use super::table::Overflow;
 use super::totals::headline;
@@ -11,10 +17,6 @@ use super::{
     decision, decision_style, figures, heuristic, list_width, node_problems, omitted, paragraph,
     safety_net, service_name, totals, traffic, wrapped,
 };
-use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{NetReports, bypass_caveat, is_about_data_plane};
-use zonewise_core::report::{Category, Report, Savings, ServiceRow};
-use zonewise_core::words;
 
 const NONE_OPTED_IN: &str = "No Service is opted in.";
 
@@ -423,13 +425,13 @@ fn name(row: &ServiceRow) -> String {
 
 #[cfg(test)]
 mod tests {
-    use zonewise_core::cluster::byte_rates::ByteRates;
-    use zonewise_core::cluster::pod_id::PodId;
-    use zonewise_core::cluster::store::StoreRules;
-    use zonewise_core::files::Objects;
-    use zonewise_core::load::Silence;
-    use zonewise_core::report::{Depth, Price, Reporter, ServiceLoad, TrafficTable};
-    use zonewise_core::settings::Settings;
+    use zonewise_files::Objects;
+    use zonewise_hints::cluster::parse::pod_id::PodId;
+    use zonewise_hints::cluster::store::StoreRules;
+    use zonewise_hints::cluster::usage::byte_rates::ByteRates;
+    use zonewise_hints::settings::Settings;
+    use zonewise_load::Silence;
+    use zonewise_report::{Depth, Price, Reporter, ServiceLoad, TrafficTable};
 
     use super::*;
     use crate::cli::render::length;

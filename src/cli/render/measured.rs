@@ -2,11 +2,12 @@
 
 use std::io::{self, Write};
 
+use zonewise_hints::words::{busiest, in_percent, share};
+use zonewise_load::Silence;
+use zonewise_report::{FullRecord, LoadRemedy, MeasuredDetails, ServiceRow};
+
 use super::safety_net::is_relative;
 use super::{BOLD, Column, DIM, Indent, PLAIN, RED, Table, YELLOW, command, paragraph, width};
-use zonewise_core::load::Silence;
-use zonewise_core::report::{FullRecord, LoadRemedy, MeasuredDetails, ServiceRow};
-use zonewise_core::words::{busiest, in_percent, share};
 
 pub(in crate::cli) fn measured(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     let indent = Indent::BLOCK;

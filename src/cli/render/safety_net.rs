@@ -2,10 +2,10 @@
 
 use std::io::{self, Write};
 
+use zonewise_hints::words::{busiest, share};
+use zonewise_report::{FullRecord, NetReport, NetReports, NetState, ServiceRow, net_of_record};
+
 use super::{BOLD, Indent, PLAIN, RED, YELLOW, lines, list_width, paragraph};
-use zonewise_core::internal::{NetReport, NetReports, NetState, net_of_record};
-use zonewise_core::report::{FullRecord, ServiceRow};
-use zonewise_core::words::{busiest, share};
 
 /// Whether the long form compares loads with the average pod. Beside a share of the pods' CPU
 /// capacity, 117% of the average would read as a full pod.

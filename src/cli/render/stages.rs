@@ -1,6 +1,6 @@
 //! Writes one figure at each stage: now, with pending hints, and without hints.
 
-use zonewise_core::report::Stages;
+use zonewise_report::Stages;
 
 /// As in `44% now; 71% with pending hints; 35% without hints`. Leaves out a stage that reads like
 /// an earlier one. `None` if the present figure is unknown.
@@ -24,7 +24,7 @@ pub(super) fn stages(figures: Stages, format: fn(f64) -> String) -> Option<Strin
 
 #[cfg(test)]
 mod tests {
-    use zonewise_core::words::share;
+    use zonewise_hints::words::share;
 
     use super::*;
 

@@ -3,9 +3,9 @@
 use std::io::{self, Write};
 
 use anstyle::Style;
+use zonewise_hints::words::{in_percent, printable};
 
 use super::{CYAN, DIM, INDENT, PLAIN, length, wrap};
-use zonewise_core::words::{in_percent, printable};
 
 /// A width that every table fits.
 pub(in crate::cli) const UNLIMITED: usize = usize::MAX;

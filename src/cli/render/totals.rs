@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use zonewise_hints::words;
+use zonewise_hints::words::share;
+use zonewise_load::MARGIN;
+use zonewise_report::{
+    Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals, bypass_caveat,
+};
+
 use super::stages::stages;
 use super::{BOLD, PLAIN, RED, YELLOW, lines, measured, traffic, wrapped};
-use zonewise_core::internal::bypass_caveat;
-use zonewise_core::load::MARGIN;
-use zonewise_core::report::{Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals};
-use zonewise_core::words::{self, share};
 
 /// Prints an empty line, the [`headline`], and what the figures cover.
 pub(in crate::cli) fn totals(
@@ -146,7 +149,7 @@ fn counts(totals: &Totals) -> String {
 
 #[cfg(test)]
 mod tests {
-    use zonewise_core::report::TrafficTotals;
+    use zonewise_report::TrafficTotals;
 
     use super::*;
 

@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use zonewise_hints::words;
+use zonewise_hints::words::{busiest, byte_rate, dollars, in_percent, share};
+use zonewise_report::{
+    DemandReport, FullRecord, QualityReport, Savings, ServiceReport, ServiceRow, Stages,
+    TrafficReport, TrafficTotals, bypass_caveat,
+};
+
 use super::measured::step;
 use super::stages::stages;
 use super::{
     BOLD, Column, DIM, Figures, Indent, PLAIN, Table, YELLOW, figures, lines, list_width,
     paragraph, width, wrapped,
 };
-use zonewise_core::internal::bypass_caveat;
-use zonewise_core::report::{
-    DemandReport, FullRecord, QualityReport, Savings, ServiceReport, ServiceRow, Stages,
-    TrafficReport, TrafficTotals,
-};
-use zonewise_core::words::{self, busiest, byte_rate, dollars, in_percent, share};
 
 /// Names the Services that have no bytes, although others have some.
 pub(in crate::cli) fn without_bytes(

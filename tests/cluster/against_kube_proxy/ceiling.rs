@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Snapshot, decide};
-use zonewise_core::files::{Objects, typed_slice};
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::report::{Filter, Report, ServiceReport};
-use zonewise_core::settings::Settings;
+use zonewise_files::{Objects, typed_slice};
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::decide::input::stored::StoredHints;
+use zonewise_hints::decide::{Snapshot, decide};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Filter, Report, ServiceReport};
 
 use crate::support::builders::{self, Build as _, hints, node, service};
 use crate::support::dice::Dice;

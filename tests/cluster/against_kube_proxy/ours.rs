@@ -3,16 +3,19 @@
 use std::sync::Arc;
 
 use serde_json::Value;
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::slice::{EndpointRecord, PortKey, SliceRecord};
-use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::decide::Snapshot;
-use zonewise_core::decide::endpoint_set::{Backend, EndpointSet};
-use zonewise_core::decide::ports::{self, PortGroup};
-use zonewise_core::files::{Objects, typed_slice};
-use zonewise_core::planner::kube_proxy::{self, HintMatch, ReadyEndpoint, TrafficMode};
-use zonewise_core::report::{Filter, Report, ServiceReport};
-use zonewise_core::settings::{self, Settings};
+use zonewise_files::{Objects, typed_slice};
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::records::slice::{EndpointRecord, PortKey, SliceRecord};
+use zonewise_hints::cluster::store::{Cluster, StoreRules};
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::input::endpoint_set::{Backend, EndpointSet};
+use zonewise_hints::decide::input::ports;
+use zonewise_hints::decide::input::ports::PortGroup;
+use zonewise_hints::planner::kube_proxy;
+use zonewise_hints::planner::kube_proxy::{HintMatch, ReadyEndpoint, TrafficMode};
+use zonewise_hints::settings;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Filter, Report, ServiceReport};
 
 use super::cases::{Case, NAME, NAMESPACE, PortName};
 use crate::support::kube_proxy::Node;

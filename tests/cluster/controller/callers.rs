@@ -6,8 +6,8 @@ use k8s_openapi::api::core::v1::Endpoints;
 use kube::ResourceExt as _;
 use kube::api::{Api, PostParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::CALLERS;
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::annotations::CALLERS;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
 use super::env::{ControllerEnv, metric_is, node_name};
 use super::ledger::Ledger;

@@ -5,7 +5,7 @@ use std::path::Path;
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::{Api, PostParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::ISOLATE;
+use zonewise_hints::cluster::metadata::annotations::ISOLATE;
 
 use super::env::{ControllerEnv, metric_is, node_name};
 use crate::support::command::{CommandOutput, check_as, run};

@@ -7,8 +7,8 @@ use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::ResourceExt as _;
 use kube::api::{Api, PostParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::{CALLERS, HEURISTIC, WEIGHTS_FROM};
-use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
+use zonewise_hints::cluster::metadata::annotations::{CALLERS, HEURISTIC, WEIGHTS_FROM};
+use zonewise_hints::cluster::metadata::weights::{StoredWeights, WEIGHTS};
 
 use super::env::{ControllerEnv, metric_is, node_name, number};
 use crate::support::objects::{ZONES, service};

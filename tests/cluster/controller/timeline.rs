@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::api::{Api, ListParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::{CPU_CAPACITY, HEURISTIC, WEIGHTS_FROM};
+use zonewise_hints::cluster::metadata::annotations::{CPU_CAPACITY, HEURISTIC, WEIGHTS_FROM};
 
 use super::env::{ControllerEnv, metric_is, node_name};
 use crate::support::command::run;

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, DeleteParams, PostParams};
 use serde_json::json;
-use zonewise_core::planner::capacity::{InsufficientNode, Missing};
+use zonewise_hints::planner::capacity::{InsufficientNode, Missing};
 use zonewise_server::controller::events::{CONTROLLER, EventState};
 
 use super::Cluster;

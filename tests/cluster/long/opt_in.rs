@@ -14,8 +14,8 @@ use kube::api::ListParams;
 use rustix::process::Signal;
 use serde_json::json;
 use tokio::time::sleep;
-use zonewise_core::cluster::annotations::{CPU_CAPACITY, HEURISTIC, WEIGHTS_FROM};
-use zonewise_core::cluster::tuning::TUNING;
+use zonewise_hints::cluster::metadata::annotations::{CPU_CAPACITY, HEURISTIC, WEIGHTS_FROM};
+use zonewise_hints::cluster::metadata::tuning::TUNING;
 
 use self::bystanders::{Bystanders, POLL};
 use crate::chart::helm::output_of;

@@ -7,9 +7,9 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::ResourceExt as _;
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::rewrites::rewritten;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::records::rewrites::rewritten;
+use zonewise_hints::cluster::store::StoreRules;
 
 use super::controller::{Controller, Updates, key, selecting, start_env};
 use crate::support::namespace::TestNamespace;

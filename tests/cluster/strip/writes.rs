@@ -11,8 +11,8 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::ResourceExt as _;
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::{TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE};
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::annotations::{TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE};
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
 use crate::check::checks::delete_webhook;
 use crate::support::command::{CommandOutput, run, start, wait};

@@ -10,7 +10,7 @@ use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::api::{WatchEvent, WatchParams};
 use kube::{Api, ResourceExt as _};
 use tokio_util::task::AbortOnDropHandle;
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
 use super::loads::Loads;
 use super::objects::{SERVICE_NAME, ZONES};

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
-use zonewise_core::cluster::annotations::ISOLATE;
+use zonewise_hints::cluster::metadata::annotations::ISOLATE;
 
 use super::counts::ConnectionCounts;
 use super::env::TrafficEnv;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::api::core::v1::Service;
 use serde_json::json;
-use zonewise_core::cluster::annotations::CALLERS;
+use zonewise_hints::cluster::metadata::annotations::CALLERS;
 
 use super::counts::{ONE_REGION, RegionNames};
 use crate::support::objects::{mode, service, traffic};

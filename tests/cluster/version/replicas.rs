@@ -4,7 +4,7 @@ use std::path::Path;
 
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
-use zonewise_core::VERSION;
+use zonewise_hints::VERSION;
 
 use crate::support::command::run;
 use crate::support::env::TestEnv;

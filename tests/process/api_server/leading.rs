@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use hyper::Request;
 use hyper::body::Bytes;
 use serde_json::{Value, json};
-use zonewise_core::webhook::probe::LABEL;
+use zonewise_hints::webhook::probe::LABEL;
 
 use super::lease::Store;
 use super::watches::{ApiServer, Resource};

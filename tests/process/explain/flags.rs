@@ -4,11 +4,11 @@ use std::collections::HashSet;
 use std::process::Output;
 
 use serde_json::Value;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Depth, Reporter};
-use zonewise_core::settings::Settings;
-use zonewise_core::words::share;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words::share;
+use zonewise_report::{Depth, Reporter};
 use zonewise_server::controller::evaluation::evaluate;
 
 use crate::binary::{run_with_input, stderr, stdout};

@@ -1,10 +1,10 @@
 //! What the lists of `explain` show of unusual Services.
 
 use serde_json::{Value, json};
+use zonewise_files::Objects;
 
 use crate::binary::{run_with_input, stderr, stdout};
 use crate::builders::{self, Build as _};
-use zonewise_core::files::Objects;
 
 const EXAMPLE: &str = "examples/cluster.yaml";
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use zonewise_core::planner::reason::Reason;
+use zonewise_hints::planner::reason::Reason;
 
 use crate::binary::{run, run_with_input, stderr, stdout};
 use crate::builders::{Build as _, service, zoneless_node};

@@ -2,9 +2,8 @@
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::{SPREAD, TARGET_CPU};
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::internal::THREADS;
+use zonewise_hints::cluster::metadata::annotations::{SPREAD, TARGET_CPU, THREADS};
+use zonewise_hints::cluster::metadata::tuning::TUNING;
 
 use super::{EVEN, SKEWED, add, cluster, list, more_lists, shows, start, status, until};
 use crate::api_server::Fault;

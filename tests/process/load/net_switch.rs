@@ -1,7 +1,7 @@
 //! The switch of the safety net starts the load loop, which is otherwise off here.
 
 use serde_json::json;
-use zonewise_core::internal::SAFETY_NET;
+use zonewise_hints::cluster::metadata::annotations::SAFETY_NET;
 
 use super::busy::{report, set_limit};
 use super::{EVEN, add, cluster, shows, start, until, weights};

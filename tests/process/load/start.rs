@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_core::cluster::annotations::SPREAD;
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::weights::WEIGHTS;
-use zonewise_core::load::SpreadWait;
+use zonewise_hints::cluster::metadata::annotations::SPREAD;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_load::SpreadWait;
 
 use super::busy::{events, report, report_by_pod, set_limit, tuning};
 use super::{EVEN, ZONES, add, cluster, more_lists, shows, start, status, until};

@@ -1,6 +1,6 @@
 //! Traffic that may bypass hints, pods that CPU does not limit, and what a name overrules.
 
-use zonewise_core::internal::route_kinds;
+use zonewise_hints::cluster::facts::signs::routes::route_kinds;
 use zonewise_test_support::documented;
 use zonewise_test_support::dumps::list;
 

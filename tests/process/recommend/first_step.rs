@@ -1,8 +1,8 @@
 //! What `explain` and `recommend` say about the first step from equal hints, by one sample.
 
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::weights::WEIGHTS;
-use zonewise_core::load::SpreadWait;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_load::SpreadWait;
 
 use super::actions::EVEN_WEIGHTS;
 use super::installed::{ask_json, installed_with, serving};

@@ -1,15 +1,15 @@
 //! Follows the recommendation in random clusters, and judges it by a model of kube-proxy.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use zonewise_core::cluster::store::{ClusterOptions, Writer};
-use zonewise_core::files::Objects;
-use zonewise_core::settings::{Settings, WeightsFrom};
-use zonewise_core::webhook::mutate::mutate;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::{ClusterOptions, Writer};
+use zonewise_hints::settings::{Settings, WeightsFrom};
+use zonewise_hints::webhook::mutate::mutate;
+use zonewise_test_support::for_all::cases;
 
 use super::*;
 use crate::cluster::{ZONES, review};
 use crate::dice::Dice;
-use zonewise_test_support::for_all::cases;
 
 /// A cluster whose Services come from Git, and get the file of `-o kustomize`.
 struct World {

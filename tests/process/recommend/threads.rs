@@ -1,6 +1,6 @@
 //! The statement `cpu.zonewise.dev/threads` in the commands, and what it would add.
 
-use zonewise_core::internal::THREADS;
+use zonewise_hints::cluster::metadata::annotations::THREADS;
 
 use super::actions::EVEN_WEIGHTS;
 use super::*;

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::own_keys;
-use zonewise_core::cluster::wire::Metadata;
-use zonewise_core::internal::THREADS;
+use zonewise_hints::cluster::metadata::annotations::{THREADS, own_keys};
+use zonewise_hints::cluster::parse::wire::Metadata;
 use zonewise_server::controller::certificates::contents::{Contents, Data};
 use zonewise_server::controller::certificates::plan::{
     CaStep, CertificatePlan, RenewalContext, plan,

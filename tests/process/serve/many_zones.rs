@@ -3,7 +3,7 @@
 use std::process::Output;
 
 use serde_json::{Value, json};
-use zonewise_core::planner::capacity::MAX_ZONES;
+use zonewise_hints::planner::capacity::MAX_ZONES;
 
 use crate::binary::{run_with_input, stderr};
 use crate::builders::{Build as _, endpoint, node, service};

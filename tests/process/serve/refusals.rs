@@ -1,7 +1,7 @@
 //! Invalid and oversized requests, and their effect on the connection.
 
 use serde_json::{Value, json};
-use zonewise_core::webhook::review::{BadReview, parse};
+use zonewise_hints::webhook::review::{BadReview, parse};
 
 use super::overload::{announce, assert_completes, hold_budget};
 use crate::binary::{Serve, apply, numbers, write};

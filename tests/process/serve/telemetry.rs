@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use zonewise_core::webhook::review::BadReview;
+use zonewise_hints::webhook::review::BadReview;
 
 use crate::binary::{Serve, Setup, numbers, replace};
 use crate::builders::{Build as _, node, zoneless_node};
@@ -44,7 +44,7 @@ const HISTOGRAMS: [&str; 1] = ["zonewise_admission_duration_seconds"];
 
 /// Valid values of the `reason` label: the decision reasons, and two from the webhook itself.
 fn reasons() -> BTreeSet<&'static str> {
-    let words = zonewise_core::planner::reason::Reason::names();
+    let words = zonewise_hints::planner::reason::Reason::names();
     words.chain(["", "OtherKind", "Panic"]).collect()
 }
 

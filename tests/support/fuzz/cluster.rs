@@ -5,11 +5,10 @@ use std::sync::{Arc, LazyLock};
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
-use zonewise_core::cluster::slice::Manager;
-use zonewise_core::cluster::store::{Cluster, StoreRules, Writer};
-use zonewise_core::files::Objects;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::webhook::trigger_time::TRIGGER_TIME;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::records::slice::{Manager, TRIGGER_TIME};
+use zonewise_hints::cluster::store::{Cluster, StoreRules, Writer};
+use zonewise_hints::planner::heuristic::Heuristic;
 
 use super::choices::Choices;
 use crate::builders::{self, Build as _, MANAGED_BY, hints, service, slice};

@@ -2,8 +2,8 @@
 
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
-use zonewise_core::webhook::answer::Answer;
-use zonewise_core::webhook::review::BadReview;
+use zonewise_hints::webhook::answer::Answer;
+use zonewise_hints::webhook::review::BadReview;
 
 use super::cluster::items;
 

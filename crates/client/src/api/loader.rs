@@ -10,11 +10,11 @@ use kube::core::DynamicResourceScope;
 use kube::{Api, Client};
 use serde::de::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
+use zonewise_hints::cluster::parse::wire::Namespace;
+use zonewise_hints::cluster::records::service_facts::FullService;
+use zonewise_hints::cluster::store::{Resource, Writer};
 
 use super::{ApiError, WireObject, for_each};
-use zonewise_core::cluster::store::{Resource, Writer};
-use zonewise_core::cluster::wire::Namespace;
-use zonewise_core::internal::FullService;
 
 /// Replaces the store's objects of one resource with those in `namespace`, or in the whole cluster. `each` sees the
 /// whole objects. After a failure, the store has the objects that were listed until then.

@@ -19,6 +19,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 use tower::BoxError;
+use zonewise_hints::words::for_log;
 
 use super::credential::secret_header;
 use super::kubeconfig::{self, AuthProvider, ContentError, FormatError, Named, User, content};
@@ -27,7 +28,6 @@ use super::route::Route;
 use super::tls::{TlsError, Trust};
 use super::url::Login;
 use crate::api::ApiError;
-use zonewise_core::words::for_log;
 
 /// A token that expires within this many seconds is refreshed.
 const MARGIN_SECONDS: f64 = 10.0;

@@ -14,11 +14,11 @@ use kube::client::Body;
 use rustls::sign::CertifiedKey;
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, ServiceExt as _, service_fn};
+use zonewise_hints::words::{for_log, with_causes};
 
 use super::proxy::{self, Proxy, Stream};
 use super::tls::{self, TlsError, Trust};
 use crate::api::{ApiError, MAX_SILENCE};
-use zonewise_core::words::{for_log, with_causes};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEPALIVE: Duration = Duration::from_secs(30);

@@ -10,10 +10,10 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{AlertDescription, CertificateError, ClientConfig, InconsistentKeys, RootCertStore};
 use rustls_pki_types::pem::PemObject as _;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use zonewise_hints::words::with_causes;
 
 use super::kubeconfig::is_set;
 use super::target::Target;
-use zonewise_core::words::with_causes;
 
 /// The remedy for what rustls can't do. With it, kubectl does the TLS handshake.
 const WAY_AROUND: &str = "run kubectl proxy and pass --server http://127.0.0.1:8001";

@@ -14,6 +14,8 @@ use kube::core::Status;
 use tokio::time::{Instant, sleep};
 use tower::{BoxError, ServiceBuilder};
 use tower_http::decompression::DecompressionLayer;
+use zonewise_hints::VERSION;
+use zonewise_hints::words::for_log;
 
 use super::credential::Credential;
 use super::credentials::Credentials;
@@ -23,8 +25,6 @@ use super::route::{Http, Route};
 use super::target::Target;
 use super::tls::{TlsError, Trust};
 use crate::api::ApiError;
-use zonewise_core::VERSION;
-use zonewise_core::words::for_log;
 
 /// How often a request is repeated, and the delay if the server names none. Both are client-go's.
 const MAX_RETRIES: u32 = 10;

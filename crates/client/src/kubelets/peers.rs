@@ -7,18 +7,20 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::byte_rates::{Flow, PodFlows};
+use zonewise_hints::cluster::usage::counter_gaps::CounterGaps;
+use zonewise_hints::cluster::usage::pod_flows::add_to_rest;
+use zonewise_hints::words::{for_log, short_list};
+use zonewise_report::ServingPods;
+
 use super::summary::PodRate;
 use crate::downloads::{self, Download};
 use crate::samples::source::{Cause, SourceError};
 use crate::service_pods;
 use crate::workload::Workload;
-use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{CounterGaps, add_to_rest};
-use zonewise_core::report::ServingPods;
-use zonewise_core::words::{for_log, short_list};
 
 /// Before this many seconds, a pod's start outweighs its usual traffic: it fills its caches, and
 /// waits for clients.

@@ -15,11 +15,11 @@
 
 use jiff::Timestamp;
 use serde::Deserialize;
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::usage::byte_rates::Flow;
+use zonewise_report::ServingPods;
 
 use crate::prometheus::NODE_INTERFACES;
-use zonewise_core::cluster::byte_rates::Flow;
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::report::ServingPods;
 
 /// cAdvisor samples a node and its pods some seconds apart, so the same counter can differ so much.
 const SAME_COUNTER: f64 = 0.02;

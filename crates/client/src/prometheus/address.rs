@@ -2,9 +2,9 @@
 
 use hyper::http::uri::{Authority, InvalidUri};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use zonewise_hints::cluster::parse::selector::is_label;
 
 use crate::connect::{Login, Url, UrlError};
-use zonewise_core::cluster::selector::is_label;
 
 const QUERY_PATH: &str = "/api/v1/query";
 

@@ -9,10 +9,10 @@ use hyper::header::LOCATION;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
+use zonewise_hints::cluster::usage::byte_rates::MAX_RATE;
 
 use super::problem::Problem;
 use crate::api::ApiError;
-use zonewise_core::cluster::byte_rates::MAX_RATE;
 
 /// The labels of a series.
 #[derive(Deserialize, Default)]

@@ -9,11 +9,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::usage::byte_rates::{Flow, PodFlows};
+use zonewise_hints::cluster::usage::pod_flows::add_to_rest;
+use zonewise_report::ServingPods;
+
 use crate::workload::Workload;
-use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::internal::add_to_rest;
-use zonewise_core::report::ServingPods;
 
 /// Each window takes a query.
 const MAX_WINDOWS: usize = 5;

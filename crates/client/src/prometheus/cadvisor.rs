@@ -20,6 +20,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::byte_rates::{Flow, PodFlows};
+use zonewise_hints::cluster::usage::counter_gaps::CounterGaps;
+use zonewise_hints::words::short_list;
+use zonewise_report::ServingPods;
 
 use super::average::{ByPod, Workloads, each};
 use super::counters::{self, IN, POD_SERIES, RECEIVED, WAY};
@@ -31,12 +37,6 @@ use crate::downloads::{self, Download};
 use crate::samples::source::{Cause, SourceError};
 use crate::service_pods;
 use crate::zero_counters::{ZeroCounters, is_one_way};
-use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::CounterGaps;
-use zonewise_core::report::ServingPods;
-use zonewise_core::words::short_list;
 
 /// The labels that usually name the cluster in a shared store.
 pub(super) const CLUSTER_LABELS: [&str; 5] = [

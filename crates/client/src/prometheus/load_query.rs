@@ -14,15 +14,14 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use jiff::{SignedDuration, Timestamp};
+use zonewise_hints::cluster::usage::samples::{Sample, Samples};
+use zonewise_hints::words::for_log;
 
-use super::lookback;
 use super::query::{Query, WINDOW};
-use super::{Labels, Prometheus};
+use super::{Labels, Prometheus, lookback};
 use crate::duration::HumanDuration;
 use crate::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use crate::samples::wanted_pods::WantedPods;
-use zonewise_core::cluster::samples::{Sample, Samples};
-use zonewise_core::words::for_log;
 
 /// The unit is unknown, so only pods without any load are idle.
 const IDLE: f64 = 0.0;

@@ -3,13 +3,13 @@
 //! Each day has its own query, because one for the whole week takes several times the memory.
 
 use jiff::{SignedDuration, Timestamp};
+use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_report::History;
 
 use super::cadvisor::{CLUSTER_LABELS, SeriesSurvey};
 use super::query::{Matchers, Query, Subject};
 use super::{Labels, Prometheus};
 use crate::samples::source::{Cause, SourceError};
-use zonewise_core::cluster::sampling::Sampling;
-use zonewise_core::internal::History;
 
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 const CPU: &str = "container_cpu_usage_seconds_total";

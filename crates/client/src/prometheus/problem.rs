@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use hyper::StatusCode;
 use tower::BoxError;
+use zonewise_hints::words::{for_log, printable};
 
 use super::Prometheus;
 use super::query::{Query, Subject};
@@ -11,7 +12,6 @@ use crate::api::ApiError;
 use crate::connect::web::WebError;
 use crate::duration::HumanDuration;
 use crate::samples::source::{Cause, SourceError};
-use zonewise_core::words::{for_log, printable};
 
 /// In a tuple variant, a `String` is the server's own text. It may repeat a credential, so messages use [`Context::quote`].
 pub(super) enum Problem {

@@ -6,11 +6,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::usage::byte_rates::{Flow, PodFlows};
+
 use super::average::{ByPod, Workloads, each};
 use crate::downloads::{self, Download};
 use crate::workload::Workload;
-use zonewise_core::cluster::byte_rates::{Flow, PodFlows};
-use zonewise_core::cluster::pod_id::PodId;
 
 /// The windows for the pods that have started within that of their average, in minutes.
 const SHORTER_WINDOWS: [u64; 4] = [120, 30, 15, 5];

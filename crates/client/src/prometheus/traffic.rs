@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::byte_rates::{ByteRates, PodFlows, ServiceRate};
+
 use super::query::{Matchers, Query};
 use super::{Labels, Prometheus, cadvisor};
 use crate::samples::source::{Cause, SourceError};
-use zonewise_core::cluster::byte_rates::{ByteRates, PodFlows, ServiceRate};
-use zonewise_core::cluster::store::Cluster;
 
 #[derive(Clone)]
 pub struct TrafficSource {

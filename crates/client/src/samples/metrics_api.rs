@@ -12,6 +12,11 @@ use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams, Resour
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::Instant;
+use zonewise_hints::cluster::parse::wire::{NamedPodMetrics, Wire as _};
+use zonewise_hints::cluster::usage::pod_metrics::{PodSample, Usages};
+use zonewise_hints::cluster::usage::pod_signs::PodSign;
+use zonewise_hints::cluster::usage::samples::Samples;
+use zonewise_hints::words::{for_log, with_causes};
 
 use super::item_stream;
 use super::pods::PodReader;
@@ -19,11 +24,6 @@ use super::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use super::wanted_pods::WantedPods;
 use crate::api::ApiError;
 use crate::duration::HumanDuration;
-use zonewise_core::cluster::pod_metrics::{PodSample, Usages};
-use zonewise_core::cluster::samples::Samples;
-use zonewise_core::cluster::signs::PodSign;
-use zonewise_core::cluster::wire::{NamedPodMetrics, Wire as _};
-use zonewise_core::words::{for_log, with_causes};
 
 /// Twice the pods that Kubernetes supports.
 const MAX_PODS: usize = 300_000;

@@ -15,14 +15,14 @@ use kube::api::GetParams;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::usage::pod_resources::PodResources;
+use zonewise_hints::cluster::usage::samples::{Revision, Samples};
 
 use super::refusals::{Refusals, Turn};
 use super::source::{Cause, SourceError};
 use super::wanted_pods::WantedPods;
 use crate::api::{ApiError, call};
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::pod_resources::PodResources;
-use zonewise_core::cluster::samples::{Revision, Samples};
 
 /// The pods that are not read within this time wait for the next call, so that the samples stay fresh.
 const BUDGET: Duration = Duration::from_secs(2);

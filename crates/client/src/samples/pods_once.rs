@@ -8,15 +8,15 @@ use std::collections::BTreeMap;
 
 use futures::{StreamExt as _, stream};
 use kube::Client;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::pod_resources::PodResources;
+use zonewise_hints::cluster::usage::samples::Revision;
 
 use super::pods::read_pod;
 use super::source::SamplesByNamespace;
 use super::wanted_pods::WantedPods;
 use crate::api::{ApiError, Progress};
-use zonewise_core::cluster::pod_resources::PodResources;
-use zonewise_core::cluster::samples::Revision;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
 
 /// At 40 ms a call, 5,000 templates take 13 s. Each read needs a connection of its own.
 const CONCURRENT_READS: usize = 16;

@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tokio::time::Instant;
-
-use zonewise_core::cluster::name_hash::NameHash;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
 
 const MAX_WAIT: Duration = Duration::from_mins(10);
 

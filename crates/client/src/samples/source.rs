@@ -7,9 +7,9 @@ use futures::future::BoxFuture;
 use kube::Client;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
+use zonewise_hints::cluster::usage::samples::Samples;
 
 use super::wanted_pods::WantedPods;
-use zonewise_core::cluster::samples::Samples;
 
 /// The samples of each namespace that has any.
 pub type SamplesByNamespace = BTreeMap<Box<str>, Samples>;

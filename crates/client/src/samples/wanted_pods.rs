@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::samples::{Revision, Samples};
-use zonewise_core::cluster::store::{Cluster, ServiceState};
-use zonewise_core::internal::routed_endpoints;
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::store::routed::routed_endpoints;
+use zonewise_hints::cluster::store::{Cluster, ServiceState};
+use zonewise_hints::cluster::usage::samples::{Revision, Samples};
 
 /// The pods whose figures are wanted.
 #[derive(Debug, Default)]

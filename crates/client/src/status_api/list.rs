@@ -1,8 +1,7 @@
 //! `/api/v1/services`.
 
 use serde::{Deserialize, Serialize};
-
-use zonewise_core::report::Totals;
+use zonewise_report::Totals;
 
 pub const MAX_LIMIT: usize = 1000;
 

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::{Deserialize, Serialize};
+use zonewise_hints::words::Keyword;
+use zonewise_report::HoldReport;
 
 use crate::samples::source::SourceError;
-use zonewise_core::report::{HoldReport, Keyword};
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zonewise_hints::cluster::records::rewrites::Rewrites;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words::Keyword;
+use zonewise_report::{CapacityReport, NetCounts, Totals};
 
 use super::load::LoadSummary;
 use super::traffic::TrafficSummary;
-use zonewise_core::cluster::rewrites::Rewrites;
-use zonewise_core::internal::NetCounts;
-use zonewise_core::report::{CapacityReport, Keyword, Totals};
-use zonewise_core::settings::Mode;
 
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zonewise_report::Savings;
 
 use crate::duration::HumanDuration;
 use crate::samples::source::SourceError;
-use zonewise_core::report::Savings;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TrafficState {

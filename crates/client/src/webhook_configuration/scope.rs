@@ -5,11 +5,10 @@ use std::collections::{BTreeMap, HashSet};
 use k8s_openapi::api::admissionregistration::v1::RuleWithOperations;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde::Deserialize;
-
-use zonewise_core::cluster::selector::HashedLabels;
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::slices::Slices;
-use zonewise_core::cluster::store::Cluster;
+use zonewise_hints::cluster::parse::selector::HashedLabels;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::records::slices::Slices;
+use zonewise_hints::cluster::store::Cluster;
 
 /// Kubernetes sets this label to the name of each namespace.
 const NAMESPACE_NAME: &str = "kubernetes.io/metadata.name";
@@ -193,9 +192,9 @@ pub fn is_excluded(
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+    use zonewise_hints::cluster::parse::wire::EndpointSlice;
 
     use super::*;
-    use zonewise_core::cluster::wire::EndpointSlice;
 
     fn slice(labels: &Value) -> HashedLabels {
         let slice = json!({"metadata": {"labels": labels}});

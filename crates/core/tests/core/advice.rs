@@ -16,11 +16,11 @@ mod totals;
 mod windows;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Depth, Filter, QualityReport, Report, Reporter, ServiceReport, Sort};
-use zonewise_core::settings::Settings;
-use zonewise_core::words::{busiest, share};
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words::{busiest, share};
+use zonewise_report::{Depth, Filter, QualityReport, Report, Reporter, ServiceReport, Sort};
 
 const MODE: &str = "service.kubernetes.io/topology-mode";
 const KEY: &str = "zonewise.dev/heuristic";

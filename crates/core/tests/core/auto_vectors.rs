@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use zonewise_core::planner::allocation::{Needs, Threshold};
-use zonewise_core::planner::auto::Origin;
-use zonewise_core::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu};
-use zonewise_core::planner::quantity::Millicores;
-use zonewise_core::planner::reason::Reason;
-use zonewise_core::planner::{counts, plan};
+use zonewise_hints::planner::allocation::{Needs, Threshold};
+use zonewise_hints::planner::auto::Origin;
+use zonewise_hints::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu};
+use zonewise_hints::planner::quantity::Millicores;
+use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::planner::{counts, plan};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]

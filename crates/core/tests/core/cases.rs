@@ -2,16 +2,15 @@
 
 use std::path::Path;
 
-use zonewise_core::cluster::node::NodeRules;
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Snapshot, decide};
-use zonewise_core::files::Objects;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::report::summary;
-use zonewise_core::report::{Filter, PortsReport, RemedyReport, Report, ServiceReport};
-use zonewise_core::settings::Settings;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::cluster::records::node::NodeRules;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::decide::input::stored::StoredHints;
+use zonewise_hints::decide::{Snapshot, decide};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Filter, PortsReport, RemedyReport, Report, ServiceReport, summary};
 
 use crate::decisions::annotate;
 

@@ -17,14 +17,14 @@ mod spread;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::slice::{SliceRecord, service_of};
-use zonewise_core::cluster::store::{ClusterOptions, StoreRules, Writer};
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Decision, Snapshot, Verdict, decide};
-use zonewise_core::files::{Objects, typed_slice};
-use zonewise_core::patch::patch;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::{Mode, Settings};
+use zonewise_files::{Objects, typed_slice};
+use zonewise_hints::cluster::records::slice::{SliceRecord, service_of};
+use zonewise_hints::cluster::store::{ClusterOptions, StoreRules, Writer};
+use zonewise_hints::decide::input::stored::StoredHints;
+use zonewise_hints::decide::{Decision, Snapshot, Verdict, decide};
+use zonewise_hints::patch::patch;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::{Mode, Settings};
 
 use crate::builders::{self, Build as _, endpoint, node, service, zoneless_node};
 
@@ -348,7 +348,7 @@ fn a_node_without_a_zone_strips_hints_and_is_reported() {
         decision
             .reason
             .as_ref()
-            .map(zonewise_core::planner::reason::Reason::as_str),
+            .map(zonewise_hints::planner::reason::Reason::as_str),
         Some("InsufficientNodeInfo")
     );
     assert!(

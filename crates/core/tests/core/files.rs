@@ -6,10 +6,10 @@ mod loading;
 mod metrics;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::{FileError, FolderRules, Input};
-use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects, measure_once};
-use zonewise_core::settings::Settings;
+use zonewise_files::{FileError, FolderRules, Input};
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Depth, Filter, Reporter, Sort, SourceObjects, measure_once};
 
 use crate::dumps::{Folder, documents, objects};
 

@@ -15,13 +15,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::Value;
-use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::decide::{Snapshot, Verdict, params_for};
-use zonewise_core::files::Objects;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::planner::reason::Reason;
-use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects};
-use zonewise_core::settings::Settings;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::{Cluster, StoreRules};
+use zonewise_hints::decide::policy::effective::params_for;
+use zonewise_hints::decide::{Snapshot, Verdict};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Depth, Filter, Reporter, Sort, SourceObjects};
 
 use self::answers::{of_mutate, of_validate};
 use self::cluster::World;

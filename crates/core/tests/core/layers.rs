@@ -1,8 +1,5 @@
 //! No crate has a dependency cycle between modules. The check compares sibling modules, each including its
 //! submodules, so it also finds cycles between folders.
-//!
-//! A `#[doc(hidden)] pub use` is an *alias*: it keeps a released path of something that has moved. Declaring an alias is
-//! no dependency. Code that uses an alias depends on its target, so an alias can't hide a cycle.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -16,7 +13,16 @@ type Edges = BTreeMap<(Module, Module), Vec<String>>;
 #[test]
 fn modules_form_no_cycle() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let crates = ["client", "core", "server", "simulator"].map(|it| format!("crates/{it}/src"));
+    let crates = [
+        "client",
+        "files",
+        "hints",
+        "load",
+        "report",
+        "server",
+        "simulator",
+    ];
+    let crates = crates.map(|it| format!("crates/{it}/src"));
     for source in crates.iter().map(String::as_str).chain(["src"]) {
         let mut texts = BTreeMap::new();
         read(&root.join(source), &Vec::new(), &mut texts);
@@ -58,77 +64,49 @@ fn a_cycle_between_folders_is_found() {
 }
 
 #[test]
-fn an_alias_is_a_dependency_of_its_users_only() {
-    let cycles_if = |part: &str| {
-        let texts = [
-            ("high", "use crate::low::T;"),
-            ("low", "#[doc(hidden)]\npub use crate::high::{f, g};"),
-            ("low::part", part),
-        ];
-        cycles(&uses(&modules(&texts)))
-    };
-    assert!(cycles_if("use super::T;").is_empty());
-    assert_eq!(
-        cycles_if("use super::g;"),
-        ["high -> low", "low::part -> high"]
-    );
-}
-
-#[test]
-fn an_alias_of_a_whole_module_is_a_dependency_of_its_users_only() {
-    let cycles_if = |part: &str| {
-        let texts = [
-            ("high", "use crate::low::part::T;"),
-            ("low", "#[doc(hidden)]\npub use crate::high;"),
-            ("low::part", part),
-            ("user", "use crate::low::high::f;"),
-        ];
-        cycles(&uses(&modules(&texts)))
-    };
-    assert!(cycles_if("").is_empty());
-    assert_eq!(
-        cycles_if("use super::high::f;"),
-        ["high -> low::part", "low::part -> high"]
-    );
-}
-
-#[test]
 fn each_part_of_the_cluster_uses_only_those_above_it_in_its_table() {
-    assert_order("src", "cluster", &["split"]);
+    assert_order("hints/src", "cluster.rs", &["split"]);
 }
 
 #[test]
 fn each_part_of_decide_uses_only_those_above_it_in_its_table() {
-    assert_order("src", "decide", &[]);
+    assert_order("hints/src", "decide.rs", &[]);
 }
 
 #[test]
 fn each_part_of_the_reports_uses_only_those_above_it_in_their_table() {
-    assert_order("src", "report", &[]);
+    assert_order("report/src", "lib.rs", &[]);
 }
 
 #[test]
 fn each_part_of_the_command_line_uses_only_those_above_it_in_their_table() {
-    assert_order("../../src", "cli", &["command"]);
+    assert_order("../src", "cli.rs", &["command"]);
 }
 
-/// The comment of the `parent` has the table. Its parts may use only its items that are `allowed`.
+/// The comment of the file `parent` has the table. Its parts may use only its items that are
+/// `allowed`.
 fn assert_order(source: &str, parent: &str, allowed: &[&str]) {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(source);
+    let source = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("..")
+        .join(source);
     let mut texts = BTreeMap::new();
     read(&source, &Vec::new(), &mut texts);
-    let root = vec![parent.to_owned()];
-    let rows = texts[&root]
-        .lines()
-        .filter_map(|it| it.strip_prefix("//! | `"));
+    let root = match parent.trim_end_matches(".rs") {
+        "lib" => Vec::new(),
+        name => vec![name.to_owned()],
+    };
+    let table = fs::read_to_string(source.join(parent)).unwrap();
+    let rows = table.lines().filter_map(|it| it.strip_prefix("//! | `"));
     let order: Vec<&str> = rows.map(|row| row.split('`').next().unwrap()).collect();
     let rank = |module: &Module| {
         if !module.starts_with(&root) {
             return None;
         }
-        let part = module.get(1).filter(|it| !allowed.contains(&it.as_str()))?;
+        let part = module
+            .get(root.len())
+            .filter(|it| !allowed.contains(&it.as_str()))?;
         let rank = order.iter().position(|it| it == part);
-        Some(rank.unwrap_or_else(|| panic!("{module:?} is not in the table of {parent}.rs")))
+        Some(rank.unwrap_or_else(|| panic!("{module:?} is not in the table of {parent}")))
     };
 
     let mut compared = 0;
@@ -143,51 +121,6 @@ fn assert_order(source: &str, parent: &str, allowed: &[&str]) {
         }
     }
     assert!(compared > 200, "{compared}");
-}
-
-#[test]
-fn the_webhook_and_its_rules_use_no_report() {
-    let mut texts = BTreeMap::new();
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    read(&source, &Vec::new(), &mut texts);
-    let is_in = |module: &Module, folders: &[&str]| {
-        module.first().is_some_and(|it| folders.contains(&&**it))
-    };
-
-    let mut audited = uses(&texts);
-    audited.retain(|it, _| is_in(it, &["webhook", "patch", "decide", "cluster", "planner"]));
-    assert!(audited.len() > 50);
-    for (module, used) in &audited {
-        for other in used {
-            assert!(
-                !is_in(other, &["report", "advice"]),
-                "{module:?} uses {other:?}"
-            );
-        }
-    }
-}
-
-#[test]
-fn no_internal_crate_logs_under_its_own_name() {
-    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let mut texts = BTreeMap::new();
-    for name in ["client", "server", "simulator"] {
-        read(
-            &crates.join(name).join("src"),
-            &vec![name.into()],
-            &mut texts,
-        );
-    }
-    for (module, text) in &texts {
-        for call in code(text).split("tracing::").skip(1) {
-            let (name, arguments) = call.split_once("!(").unwrap_or_default();
-            let logs = ["trace", "debug", "info", "warn", "error", "event"].contains(&name);
-            assert!(
-                !logs || arguments.trim_start().starts_with("target:"),
-                "{module:?} must log with `crate::log`, or name a target"
-            );
-        }
-    }
 }
 
 fn modules(texts: &[(&str, &str)]) -> BTreeMap<Module, String> {
@@ -218,25 +151,13 @@ fn read(folder: &Path, module: &Module, texts: &mut BTreeMap<Module, String>) {
 
 /// The modules that each module refers to, except its ancestors and descendants.
 fn uses(texts: &BTreeMap<Module, String>) -> Uses {
-    let mut targets = BTreeMap::new();
-    let mut imports = BTreeMap::new();
-    for (module, text) in texts {
-        let (aliases, rest) = split_aliases(&code(text));
-        for target in paths(&aliases, module) {
-            let name = &target[target.len() - 1..];
-            targets.insert([module, name].concat(), target);
-        }
-        imports.insert(module, paths(&rest, module));
-    }
-    let of_module = |(module, paths): (&Module, Vec<Module>)| {
-        let used = paths.iter().filter_map(|path| {
-            let alias = targets.iter().find(|(alias, _)| path.starts_with(alias));
-            module_of(alias.map_or(path, |(_, target)| target), texts)
-        });
+    let of_module = |(module, text): (&Module, &String)| {
+        let paths = paths(&code(text), module);
+        let used = paths.iter().filter_map(|path| module_of(path, texts));
         let is_apart = |other: &Module| !other.starts_with(module) && !module.starts_with(other);
         (module.clone(), used.filter(is_apart).collect())
     };
-    imports.into_iter().map(of_module).collect()
+    texts.iter().map(of_module).collect()
 }
 
 /// The text without tests and comments.
@@ -245,19 +166,6 @@ fn code(text: &str) -> String {
     let lines = code.unwrap_or_default().lines();
     let code: Vec<&str> = lines.map(|l| l.split("//").next().unwrap_or("")).collect();
     code.join("\n")
-}
-
-/// Returns the declarations of aliases, and the other code.
-fn split_aliases(code: &str) -> (String, String) {
-    let mut parts = code.split("#[doc(hidden)]\npub use ");
-    let mut aliases = String::new();
-    let mut rest = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let (alias, after) = part.split_at(part.find(';').expect("a declaration ends") + 1);
-        aliases += alias;
-        rest += after;
-    }
-    (aliases, rest)
 }
 
 /// The innermost module that contains `path`.

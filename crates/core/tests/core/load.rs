@@ -27,12 +27,12 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-use zonewise_core::cluster::pod_metrics::IDLE_CORES;
-use zonewise_core::cluster::samples::{Sample, Samples};
-use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::files::Objects;
-use zonewise_core::load::{Fit, Measurement, Moment, NamespaceLoad, Silence};
-use zonewise_core::settings::Settings;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::{Cluster, StoreRules};
+use zonewise_hints::cluster::usage::pod_metrics::IDLE_CORES;
+use zonewise_hints::cluster::usage::samples::{Sample, Samples};
+use zonewise_hints::settings::Settings;
+use zonewise_load::{Fit, Measurement, Moment, NamespaceLoad, Silence};
 
 use crate::builders::{self, Build as _, endpoint, node, service};
 

@@ -19,14 +19,12 @@ mod naming;
 mod opt_in;
 mod properties;
 mod quantity_vectors;
-mod record_api;
 mod regions;
-#[rustfmt::skip]
-mod released;
 mod replica_table;
 mod reports;
 mod rewrites;
 mod sample;
+mod validate;
 
 use jiff::Timestamp;
 use zonewise_test_support::{builders, cluster, dice, dumps, for_all, geography, loads, tally};

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::{Input, Objects};
-use zonewise_core::report::{
+use zonewise_files::{Input, Objects};
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::{Settings, WeightsFrom};
+use zonewise_report::{
     Depth, Filter, Report, Reporter, ServiceReport, Sort, SourceObjects, measure_once,
 };
-use zonewise_core::settings::{Settings, WeightsFrom};
 
 use crate::builders::{self, Build as _, endpoint, node, slice};
 use crate::reports::pasted;

@@ -6,14 +6,14 @@ mod ignored;
 mod sums;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::byte_rates::{ByteRates, ServiceRate};
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{
+use zonewise_files::Objects;
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::cluster::usage::byte_rates::{ByteRates, ServiceRate};
+use zonewise_hints::settings::Settings;
+use zonewise_report::{
     Depth, Filter, Price, Report, Reporter, Savings, ServiceRow, Sort, SourceObjects, TrafficTable,
 };
-use zonewise_core::settings::Settings;
 
 use crate::builders::{self, Build as _, node, service, slice};
 use crate::decisions::annotate;

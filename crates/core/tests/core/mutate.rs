@@ -3,9 +3,9 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::{StoreRules, Writer};
-use zonewise_core::settings::Settings;
-use zonewise_core::webhook::mutate::mutate;
+use zonewise_hints::cluster::store::{StoreRules, Writer};
+use zonewise_hints::settings::Settings;
+use zonewise_hints::webhook::mutate::mutate;
 
 use crate::builders::{Build as _, hints};
 use crate::cluster::{

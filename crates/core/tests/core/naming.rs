@@ -1,7 +1,8 @@
 //! With `topology-mode: Auto`, hints name every zone with capacity. A zone's first letter is its region.
 
-use zonewise_core::files::Objects;
-use zonewise_core::planner::heuristic::Heuristic::{self, Auto, Overlap, PreferZone};
+use zonewise_files::Objects;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::heuristic::Heuristic::{Auto, Overlap, PreferZone};
 
 use crate::builders;
 use crate::decisions::annotate;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_hints::planner::heuristic::Heuristic;
 
 use crate::builders::{self, Build as _};
 use crate::regions::{cluster, service};

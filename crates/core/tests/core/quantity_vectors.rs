@@ -1,7 +1,7 @@
 //! CPU quantities against apimachinery's own parser: `tests/quantities` wrote the expected values.
 
 use serde::Deserialize;
-use zonewise_core::planner::quantity::{Millicores, parse_cpu};
+use zonewise_hints::planner::quantity::{Millicores, parse_cpu};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -1,11 +1,12 @@
 //! Small clusters with several regions, one for each rule.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
-use zonewise_core::planner::heuristic::Heuristic::{self, Auto, Overlap, PreferZone};
-use zonewise_core::report::{Filter, Report, ServiceReport};
-use zonewise_core::settings::Settings;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::heuristic::Heuristic::{Auto, Overlap, PreferZone};
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Filter, Report, ServiceReport};
 
 use crate::builders::{self, Build as _, endpoint, node, slice, zoneless_node};
 use crate::decisions::annotate;

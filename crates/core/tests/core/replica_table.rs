@@ -5,15 +5,15 @@
 use std::path::Path;
 
 use serde::Deserialize;
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Action, Snapshot, decide};
-use zonewise_core::files::{Objects, typed_slice};
-use zonewise_core::planner::allocation::Threshold;
-use zonewise_core::planner::kube_proxy::{RoutedEndpoint, Traffic};
-use zonewise_core::planner::zone_set::ZoneSet;
-use zonewise_core::settings::Settings;
+use zonewise_files::{Objects, typed_slice};
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::decide::input::stored::StoredHints;
+use zonewise_hints::decide::{Action, Snapshot, decide};
+use zonewise_hints::planner::allocation::Threshold;
+use zonewise_hints::planner::kube_proxy::{RoutedEndpoint, Traffic};
+use zonewise_hints::planner::zone_set::ZoneSet;
+use zonewise_hints::settings::Settings;
 
 use crate::builders::{Build as _, endpoint, node, service, slice};
 use crate::now;

@@ -4,15 +4,15 @@ use std::process::Command;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::files::{Objects, expand};
-use zonewise_core::report::{
+use zonewise_files::{Objects, expand};
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::cluster::store::changes::Subscriber;
+use zonewise_hints::cluster::store::{Cluster, StoreRules};
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words::share;
+use zonewise_report::{
     Category, Depth, Filter, RemedyReport, Report, Reporter, ServiceReport, Sort, Totals,
 };
-use zonewise_core::settings::Settings;
-use zonewise_core::words::share;
 
 use crate::builders::{self, Build as _, endpoint, node, slice};
 use crate::decisions::annotate;

@@ -1,12 +1,12 @@
 //! Which slices Kubernetes' controller rewrites. The cluster tests compare the rule with its real requests.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::rewrites::{Rewrites, rewritten};
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::files::Objects;
-use zonewise_core::planner::capacity::Measure;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::cluster::records::rewrites::{Rewrites, rewritten};
+use zonewise_hints::cluster::store::changes::Subscriber;
+use zonewise_hints::cluster::store::{Cluster, StoreRules};
+use zonewise_hints::planner::capacity::Measure;
 
 use crate::builders::{self, Build as _, service, slice};
 use crate::now;

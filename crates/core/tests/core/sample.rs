@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::files::{Objects, typed_slice};
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::Settings;
+use zonewise_files::{Objects, typed_slice};
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::{Cluster, StoreRules};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::Settings;
 
 use crate::builders::{self, Build as _, node, slice};
 use crate::dice::Dice;

@@ -4,6 +4,10 @@ use std::sync::Arc;
 
 use kube::Client;
 use prometheus_client::registry::Registry;
+use zonewise_client::connect::ApiConnection;
+use zonewise_client::samples::source::SampleSource;
+use zonewise_client::webhook_configuration::ConfigurationName;
+use zonewise_hints::cluster::store::Cluster;
 
 use super::tasks::{ELECTION, Tasks};
 use crate::controller::drift::{self, DriftDeps, DriftSettings};
@@ -17,10 +21,6 @@ use crate::server::drain::{Drain, Phase};
 use crate::status::StatusState;
 use crate::thread::on_runtime;
 use crate::watch::wait_for_sync;
-use zonewise_client::connect::ApiConnection;
-use zonewise_client::samples::source::SampleSource;
-use zonewise_client::webhook_configuration::ConfigurationName;
-use zonewise_core::cluster::store::Cluster;
 
 pub struct ControllerConfig {
     pub connection: ApiConnection,

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use zonewise_core::files::FileError;
+use zonewise_files::FileError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use prometheus_client::registry::Registry;
+use zonewise_hints::cluster::store::{Cluster, ClusterOptions, Writer};
 
 use super::controller::ControllerConfig;
 use super::error::StartError;
@@ -11,7 +12,6 @@ use super::tasks::Tasks;
 use crate::admin;
 use crate::file_sync::FileSync;
 use crate::watch::{self, WatchMetrics};
-use zonewise_core::cluster::store::{Cluster, ClusterOptions, Writer};
 
 pub enum Source {
     /// Watches the cluster that the controller is connected to.

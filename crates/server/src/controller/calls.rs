@@ -8,20 +8,20 @@ use kube::Client;
 use kube::api::{Patch, PatchParams};
 use kube::core::{Request, Resource as _};
 use serde_json::{Value, json};
-
-use super::work_queue::{SliceName, WriteOutcome};
 use zonewise_client::api::{ApiError, call, objects};
 use zonewise_client::probe::{nonce, responder};
 use zonewise_client::removal::{self, Removal, StoredSlice};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{self, Kind};
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::decide::Decision;
-use zonewise_core::decide::drift::SliceWrite;
-use zonewise_core::settings::FIELD_MANAGER;
-use zonewise_core::webhook::probe::{LABEL, Responder};
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::split;
+use zonewise_hints::decide::Decision;
+use zonewise_hints::decide::repair::drift::SliceWrite;
+use zonewise_hints::settings::FIELD_MANAGER;
+use zonewise_hints::webhook::probe::{LABEL, Responder};
+
+use super::work_queue::{SliceName, WriteOutcome};
 
 /// How often to read the webhook configuration.
 pub(super) const CONFIGURATION_PERIOD: Duration = Duration::from_secs(10);

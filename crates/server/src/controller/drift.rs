@@ -23,6 +23,16 @@ use kube::Client;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
+use zonewise_client::api::ApiError;
+use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::cluster::parse::interner::Interner;
+use zonewise_hints::cluster::store::changes::Subscriber;
+use zonewise_hints::cluster::store::{Cluster, MeasuredCapacity};
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::repair::caller_settling::Settling;
+use zonewise_hints::decide::repair::drift::SliceWrite;
+use zonewise_hints::settings::Settings;
 
 use self::breaches::Breaches;
 use self::bypasses::Bypasses;
@@ -37,16 +47,6 @@ use super::state::ControllerState;
 use super::work_queue::{Delays, SliceName, WorkQueue, WriteOutcome};
 use crate::change_log::ChangeLog;
 use crate::telemetry::Labels;
-use zonewise_client::api::ApiError;
-use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::interner::Interner;
-use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::cluster::store::{Cluster, MeasuredCapacity};
-use zonewise_core::decide::Snapshot;
-use zonewise_core::decide::drift::SliceWrite;
-use zonewise_core::decide::settling::Settling;
-use zonewise_core::settings::Settings;
 
 #[derive(Debug, Clone)]
 pub struct DriftSettings {

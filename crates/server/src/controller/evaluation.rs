@@ -5,19 +5,21 @@ use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use zonewise_core::cluster::slice::{AddressType, SliceRecord};
-use zonewise_core::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::decide::breach::Breach;
-use zonewise_core::decide::callers::CallerCounts;
-use zonewise_core::decide::drift::{SliceWrite, sort_writes};
-use zonewise_core::decide::policy::PlanParams;
-use zonewise_core::decide::removal::{OptInState, has_kubernetes_hints};
-use zonewise_core::decide::{Decision, Snapshot, Verdict, decide_all, is_ignored};
-use zonewise_core::internal::Priority;
-use zonewise_core::planner::reason::Reason;
-use zonewise_core::report::summary;
-use zonewise_core::settings::{Mode, Settings};
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
+use zonewise_hints::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
+use zonewise_hints::decide::input::callers::CallerCounts;
+use zonewise_hints::decide::input::same_zone::has_kubernetes_hints;
+use zonewise_hints::decide::input::siblings::is_ignored;
+use zonewise_hints::decide::policy::PlanParams;
+use zonewise_hints::decide::repair::breach::Breach;
+use zonewise_hints::decide::repair::drift::{SliceWrite, sort_writes};
+use zonewise_hints::decide::repair::priority::Priority;
+use zonewise_hints::decide::repair::removal::OptInState;
+use zonewise_hints::decide::{Decision, Snapshot, Verdict, decide_all};
+use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::settings::{Mode, Settings};
+use zonewise_report::summary;
 
 /// The decisions for a Service, with their inputs.
 #[derive(Debug, Default)]
@@ -329,8 +331,8 @@ impl ServiceEvaluation {
 #[cfg(test)]
 mod tests {
     use jiff::Timestamp;
-    use zonewise_core::cluster::store::StoreRules;
-    use zonewise_core::files::Objects;
+    use zonewise_files::Objects;
+    use zonewise_hints::cluster::store::StoreRules;
 
     use super::*;
     use crate::builders::{Build as _, endpoint, node, service, slice};

@@ -42,18 +42,17 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
 use tokio::sync::Notify;
 use tokio::time::sleep;
+use zonewise_client::api::{ApiError, Backoff, call};
+use zonewise_hints::cluster::records::slice::AddressType;
+use zonewise_hints::cluster::split;
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::planner::capacity::{InsufficientNode, Missing};
+use zonewise_hints::planner::reason::Reason;
 
 use self::journal::{Journal, Transition};
+pub use self::record::CONTROLLER;
 use crate::change_log::ChangeLog;
 use crate::telemetry::AddMetric as _;
-use zonewise_client::api::{ApiError, Backoff, call};
-use zonewise_core::cluster::slice::AddressType;
-use zonewise_core::cluster::split;
-use zonewise_core::decide::Verdict;
-use zonewise_core::planner::capacity::{InsufficientNode, Missing};
-use zonewise_core::planner::reason::Reason;
-
-pub use self::record::CONTROLLER;
 
 /// Limits the leader to five Events per second.
 pub(crate) const POST_INTERVAL: Duration = Duration::from_millis(200);

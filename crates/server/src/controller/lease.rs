@@ -42,12 +42,12 @@ use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
+use zonewise_client::api::{ApiError, CALL_TIMEOUT, call};
+use zonewise_hints::words::for_log;
 
 use super::owner::OwnerDeployment;
 use crate::change_log::ChangeLog;
 use crate::log;
-use zonewise_client::api::{ApiError, CALL_TIMEOUT, call};
-use zonewise_core::words::for_log;
 
 /// The leader election timings, named as in client-go.
 #[derive(Debug, Clone, Copy)]

@@ -34,6 +34,13 @@ use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use kube::Client;
 use tokio::time::{Instant, sleep_until};
+use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
+use zonewise_client::samples::wanted_pods::WantedPods;
+use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::samples::Samples;
+use zonewise_hints::settings::{Mode, Settings};
+use zonewise_load::ZoneWatch;
 
 use self::history::{NamespaceHistory, NamespaceRead, ServiceWindow};
 use self::proposals::Proposals;
@@ -43,13 +50,6 @@ use super::events::Events;
 use super::lease::Leadership;
 use crate::change_log::ChangeLog;
 use crate::log;
-use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
-use zonewise_client::samples::wanted_pods::WantedPods;
-use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_core::cluster::samples::Samples;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::load::ZoneWatch;
-use zonewise_core::settings::{Mode, Settings};
 
 /// Limits the reads of a slow source that overlap, and so the samples in memory.
 const MAX_READS: usize = 4;

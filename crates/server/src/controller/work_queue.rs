@@ -12,10 +12,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 use tokio::time::Instant;
-
-use zonewise_core::cluster::changes::ServiceChange;
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::internal::Priority;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::store::changes::ServiceChange;
+use zonewise_hints::decide::repair::priority::Priority;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Delays {

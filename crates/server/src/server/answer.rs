@@ -5,14 +5,14 @@ use std::panic::AssertUnwindSafe;
 use axum::body::Bytes;
 use axum::extract::Request;
 use tokio::time::{Instant, timeout_at};
+use zonewise_hints::webhook::answer::{Answer, ValidationNotice};
+use zonewise_hints::webhook::decision_log::DecisionLogEntry;
+use zonewise_hints::webhook::{mutate, validate};
 
 use super::app::App;
 use super::budget::{LARGE, Reservation};
 use super::request::RequestError;
 use crate::telemetry::Labels;
-use zonewise_core::webhook::answer::{Answer, ValidationNotice};
-use zonewise_core::webhook::decision_log::DecisionLogEntry;
-use zonewise_core::webhook::{mutate, validate};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum WebhookKind {
@@ -161,17 +161,15 @@ mod tests {
     use futures::FutureExt as _;
     use jiff::Timestamp;
     use prometheus_client::registry::Registry;
-
     use serde_json::json;
+    use zonewise_files::Objects;
+    use zonewise_hints::cluster::store::StoreRules;
+    use zonewise_hints::settings::{Settings, Validation};
 
     use super::*;
     use crate::builders::{Build as _, endpoint, node, service, slice};
     use crate::server::request::BodyLimits;
-
     use crate::telemetry::{Metrics, Readiness};
-    use zonewise_core::cluster::store::StoreRules;
-    use zonewise_core::files::Objects;
-    use zonewise_core::settings::{Settings, Validation};
 
     fn app(in_flight: usize) -> App {
         let objects = Objects {

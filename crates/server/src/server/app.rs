@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::settings::Settings;
+
 use super::request::BodyLimits;
 use crate::telemetry::{Metrics, Readiness};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::settings::Settings;
 
 #[derive(Debug, Clone)]
 pub(crate) struct App {

@@ -14,13 +14,12 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
 use rustls_pki_types::{CertificateDer, UnixTime};
-
-use crate::file_watch;
-use crate::log;
 use zonewise_client::certs::read::{self, Certificate, FileError};
 use zonewise_client::certs::{CertificateError, provider, signatures};
 use zonewise_client::docs::doc_link;
-use zonewise_core::words::for_log;
+use zonewise_hints::words::for_log;
+
+use crate::{file_watch, log};
 
 const MANUAL: &str = doc_link!("certificates.md#client-certificates");
 

@@ -10,11 +10,11 @@ use axum::response::{IntoResponse, Response};
 use futures::StreamExt as _;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
+use zonewise_hints::webhook::review::BadReview;
 
 use super::budget::{self, MemoryBudget, Reservation};
 use super::clients::ClientError;
 use super::pool::{Peer, PoolFull};
-use zonewise_core::webhook::review::BadReview;
 
 #[derive(Debug, Clone)]
 pub struct BodyLimits {

@@ -9,15 +9,15 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use serde::Deserialize;
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::store::Resource;
+use zonewise_hints::webhook::{MUTATE_PATH, VALIDATE_PATH};
 
 use super::answer::{self, WebhookKind};
 use super::app::App;
 use super::clients;
 use super::request::RequestError;
 use crate::log;
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::store::Resource;
-use zonewise_core::webhook::{MUTATE_PATH, VALIDATE_PATH};
 
 pub(crate) fn webhook(app: App) -> Router {
     let mutate = |app, parameters, request| serve(WebhookKind::Mutate, app, parameters, request);

@@ -6,18 +6,18 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::Serialize;
+use zonewise_hints::cluster::parse::interner::Interner;
+use zonewise_hints::cluster::records::rewrites::{Rewrites, ServiceRewrites};
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words::Keyword;
+use zonewise_report::{
+    Category, Depth, FullRow, NetCounts, NetReport, QualityReport, RowDetails, Savings, ServiceRow,
+    Totals, kubernetes_in_zone,
+};
 
 use super::inputs::ReportInputs;
-use zonewise_core::cluster::interner::Interner;
-use zonewise_core::cluster::rewrites::{Rewrites, ServiceRewrites};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{FullRow, NetCounts, NetReport};
-use zonewise_core::report::{
-    Category, Depth, Keyword, QualityReport, RowDetails, Savings, ServiceRow, Totals,
-    kubernetes_in_zone,
-};
-use zonewise_core::settings::Mode;
 
 const MAX_HISTORY: usize = 8;
 

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_hints::cluster::store::changes::Subscriber;
+use zonewise_report::{Depth, FullRow, TrafficTable};
+
 use super::index::{IndexedService, SharedValues};
 use super::inputs::ReportInputs;
 use super::state::StatusState;
-use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::internal::FullRow;
-use zonewise_core::report::{Depth, TrafficTable};
 
 /// Each step may spend this long on rows, and as long again on loads and on gains.
 const STEP_TIME: Duration = Duration::from_millis(40);

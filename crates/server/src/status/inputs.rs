@@ -3,15 +3,17 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use zonewise_client::webhook_configuration::scope::{self, Scope};
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{
+    Depth, Exposure, FullRecord, FullRow, Loads, Observer, Platform, RowFacts, ServiceFallback,
+    ServicePatch, ServiceRow, Survey, TrafficTable,
+};
+
 use super::response::HttpError;
 use crate::controller::load::store::LoadStore;
-use zonewise_client::webhook_configuration::scope::{self, Scope};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{DataPlane, FullRow, Loads, Observer, Platform, RowFacts, Survey};
-use zonewise_core::report::{
-    Depth, Exposure, FullRecord, ServiceFallback, ServicePatch, ServiceRow, TrafficTable,
-};
-use zonewise_core::settings::Settings;
 
 pub(super) struct ReportInputs<'a> {
     pub cluster: &'a Cluster,

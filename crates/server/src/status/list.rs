@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::value::{RawValue, to_raw_value};
+use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_report::{Depth, Filter, FullRow, NetState, ServiceRow, Sort, Totals};
 
 use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
-use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::internal::{DataPlane, FullRow, IgnoringNodes, NetState, Requirement};
-use zonewise_core::report::{Depth, Filter, ServiceRow, Sort, Totals};
 
 const DEFAULT_LIMIT: usize = 100;
 

@@ -13,12 +13,12 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
+use zonewise_hints::cluster::split;
+use zonewise_report::{QualityReport, ServiceRow};
 
 use super::index::{IndexedService, ServiceIndex};
 use super::state::StatusState;
 use crate::admin::{Descriptor, gauge, gauges, number};
-use zonewise_core::cluster::split;
-use zonewise_core::report::{QualityReport, ServiceRow};
 
 /// Bounds the series when many Services borrow at once, as after the loss of a zone's nodes.
 const MAX_BORROWERS: usize = 100;

@@ -4,6 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use zonewise_client::pricing::{self, price_for};
+use zonewise_client::prometheus::traffic::{Reading, TrafficSource};
+use zonewise_client::samples::source::{Cause, SourceError};
+use zonewise_client::status_api::traffic::TrafficState;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_report::{Price, Savings, TrafficTable};
 
 use super::state::StatusState;
 use super::traffic::Traffic;
@@ -11,12 +17,6 @@ use crate::change_log::ChangeLog;
 use crate::log;
 use crate::thread::on_runtime;
 use crate::watch::wait_for_sync;
-use zonewise_client::pricing::{self, price_for};
-use zonewise_client::prometheus::traffic::{Reading, TrafficSource};
-use zonewise_client::samples::source::{Cause, SourceError};
-use zonewise_client::status_api::traffic::TrafficState;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::report::{Price, Savings, TrafficTable};
 
 /// For how many intervals bytes stay in use while reads fail.
 const MAX_AGE_INTERVALS: u32 = 12;

@@ -5,8 +5,7 @@ use std::fmt::Display;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Serialize;
-
-use zonewise_core::report::SCHEMA_VERSION;
+use zonewise_report::SCHEMA_VERSION;
 
 pub(super) type JsonResult = Result<Response, HttpError>;
 

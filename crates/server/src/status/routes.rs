@@ -10,19 +10,18 @@ use axum::response::Response;
 use axum::routing::get;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::Serialize;
+use zonewise_client::docs::doc_link;
+use zonewise_client::samples::source::SourceError;
+use zonewise_client::status_api::timeline::TimelineReport;
+use zonewise_report::{CapacityReport, FullRecord};
 
-use super::guard;
 use super::index::PastDecision;
 use super::list::ListQuery;
 use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
-use super::summary;
+use super::{guard, summary};
 use crate::controller::work_queue::FailingSlice;
 use crate::page;
-use zonewise_client::docs::doc_link;
-use zonewise_client::samples::source::SourceError;
-use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::report::{CapacityReport, FullRecord};
 
 type SharedStatus = State<Arc<StatusState>>;
 

@@ -5,6 +5,11 @@ use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::Mutex;
+use zonewise_client::status_api::traffic::TrafficState;
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::settings::Settings;
+use zonewise_report::TrafficTable;
 
 use super::index::ServiceIndex;
 use super::inputs::ReportInputs;
@@ -12,11 +17,6 @@ use super::response::{HttpError, JsonResult};
 use super::traffic::Traffic;
 use crate::controller::load::replay::Replay;
 use crate::controller::state::ControllerState;
-use zonewise_client::status_api::traffic::TrafficState;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::DataPlane;
-use zonewise_core::report::TrafficTable;
-use zonewise_core::settings::Settings;
 
 /// How long a costly request waits for the earlier ones.
 const MAX_QUEUE_TIME: Duration = Duration::from_secs(10);

@@ -1,15 +1,15 @@
 //! Builds `/api/v1/summary`.
 
-use super::index::ServiceIndex;
-use super::state::StatusState;
-use crate::controller::lease::Leadership;
 use zonewise_client::status_api::summary::{
     ReplicaIdentity, ReplicaSummary, SettingsReport, Unprotected,
 };
-use zonewise_core::VERSION;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::{NetCounts, uneven_services};
-use zonewise_core::report::CapacityReport;
+use zonewise_hints::VERSION;
+use zonewise_hints::decide::Snapshot;
+use zonewise_report::{CapacityReport, NetCounts, uneven_services};
+
+use super::index::ServiceIndex;
+use super::state::StatusState;
+use crate::controller::lease::Leadership;
 
 const MAX_NAMES: usize = 100;
 

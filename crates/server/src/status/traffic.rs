@@ -4,10 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-
 use zonewise_client::samples::source::SourceError;
 use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
-use zonewise_core::report::{Savings, TrafficTable};
+use zonewise_report::{Savings, TrafficTable};
 
 /// What the reads so far have left.
 #[derive(Debug, Clone, Default)]

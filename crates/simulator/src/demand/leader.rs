@@ -7,18 +7,17 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::pod_metrics::IDLE_CORES;
+use zonewise_hints::cluster::usage::pod_resources::PodResources;
+use zonewise_hints::cluster::usage::samples::{Revision, Sample, Samples};
+use zonewise_hints::settings::Settings;
+use zonewise_load::{Driven, Driver, NamespaceLoad, Stance, Tracker, ZoneWatch};
 
 use super::population::{self, TrueDemand};
 use super::service::SimulatedService;
 use super::{Model, float};
 use crate::random::SplitMix64;
-use zonewise_core::cluster::pod_metrics::IDLE_CORES;
-use zonewise_core::cluster::pod_resources::PodResources;
-use zonewise_core::cluster::samples::{Revision, Sample, Samples};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{Driven, Driver};
-use zonewise_core::load::{NamespaceLoad, Stance, Tracker, ZoneWatch};
-use zonewise_core::settings::Settings;
 
 pub(super) const WINDOW: SignedDuration = SignedDuration::from_mins(1);
 const STEP: SignedDuration = SignedDuration::from_secs(15);

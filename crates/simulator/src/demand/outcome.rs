@@ -1,12 +1,12 @@
 //! The true figures of a population.
 
 use serde::Serialize;
+use zonewise_hints::planner::counts::ratio;
 
 use super::day::WARM_UP;
 use super::population::{TrueDemand, ZONES};
 use super::service::{SimulatedService, Truth};
 use super::{Model, Scenario, float};
-use zonewise_core::planner::counts::ratio;
 
 /// How many windows pass before the peak is taken, so that it does not show the starting weights.
 const PEAK_WARM_UP: usize = 30;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use zonewise_hints::planner::heuristic::Heuristic;
+
 use super::connections::{Connections, Split};
 use super::float;
 use super::population::{self, TrueDemand, ZONES};
@@ -10,7 +12,6 @@ use crate::event::{Event, Pod, SimulatedNode};
 use crate::simulator::Simulator;
 use crate::slices::SliceEndpoint;
 use crate::trace::{Header, Trace, VERSION};
-use zonewise_core::planner::heuristic::Heuristic;
 
 #[derive(Clone, Copy)]
 pub(super) struct PlacedPod {

@@ -3,15 +3,15 @@
 //! Only the demand is made up. The loop's own rules see the CPU that follows from it, and the planner sets the hints.
 
 use jiff::Timestamp;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Filter, Report};
+use zonewise_server::status::{Replay, StatusState};
 
 use super::demand::DemoDemand;
 use super::sample;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Filter, Report};
-use zonewise_core::settings::Settings;
-use zonewise_server::status::{Replay, StatusState};
 
 pub(super) const SERVICE: &str = "shop/cart";
 

@@ -9,17 +9,17 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use json_patch::Patch;
 use serde_json::Value;
+use zonewise_files::{Input, Objects};
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words;
+use zonewise_report::{CapacityReport, Filter, Report};
+use zonewise_server::status::StatusState;
 
 use super::comparison::is_as_planned;
 use super::server::DemoServer;
 use crate::cli::render;
 use crate::cli::support::Failure;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::{Input, Objects};
-use zonewise_core::report::{CapacityReport, Filter, Report};
-use zonewise_core::settings::Settings;
-use zonewise_core::words;
-use zonewise_server::status::StatusState;
 
 const CLUSTER: &str = include_str!("../../../../examples/cluster.yaml");
 const HINTED: &str = include_str!("../../../../examples/reviews/hints.json");

@@ -1,9 +1,8 @@
 //! Compares the webhook's answer with the plan.
 
 use serde_json::Value;
-
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
 /// Whether the whole slice is as planned, apart from the two annotations that zonewise stores.
 /// The plan has only the hints, but the webhook also copies or removes those annotations.

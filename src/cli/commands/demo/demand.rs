@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-
-use zonewise_core::cluster::pod_metrics::IDLE_CORES;
-use zonewise_core::cluster::pod_resources::PodResources;
-use zonewise_core::cluster::samples::{Revision, Sample, Samples};
+use zonewise_hints::cluster::usage::pod_metrics::IDLE_CORES;
+use zonewise_hints::cluster::usage::pod_resources::PodResources;
+use zonewise_hints::cluster::usage::samples::{Revision, Sample, Samples};
 
 /// The CPU limit of each pod, in cores.
 pub(super) const LIMIT: f64 = 0.5;

@@ -3,15 +3,15 @@
 use std::io::{self, Write};
 
 use jiff::Timestamp;
+use zonewise_files::Input;
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::store::Writer;
+use zonewise_report::{Filter, Recommendation, SourceObjects, Survey};
 
 use crate::cli::commands::recommend;
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::render;
 use crate::survey::Surveyor;
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::files::Input;
-use zonewise_core::internal::{DataPlane, Recommendation, Survey};
-use zonewise_core::report::{Filter, SourceObjects};
 
 /// Calls `ask` with the survey that `recommend` would have for the files.
 pub(super) fn ask<T>(input: &Input, ask: fn(&Survey<'_>, &Filter) -> T) -> T {

@@ -7,18 +7,18 @@ use std::io::{self, Write};
 use jiff::Timestamp;
 use json_patch::Patch;
 use serde_json::{Value, json};
+use zonewise_files::{Input, typed_slice};
+use zonewise_hints::cluster::store::Writer;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words;
+use zonewise_load::{NamespaceLoad, Tracker};
+use zonewise_server::status::{Replay, StatusState};
 
 use super::demand::{DemoDemand, LIMIT};
 use super::sample;
 use super::server::DemoServer;
 use crate::cli::render::{self, Cell, Column, Table};
 use crate::cli::support::Failure;
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::files::{Input, typed_slice};
-use zonewise_core::load::{NamespaceLoad, Tracker};
-use zonewise_core::settings::Settings;
-use zonewise_core::words;
-use zonewise_server::status::{Replay, StatusState};
 
 pub(super) const SERVICE: &str = "shop/checkout";
 

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
+use zonewise_files::{Input, Objects, Problem};
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::{ClusterOptions, Writer};
 
 use crate::cli::support::Failure;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::{ClusterOptions, Writer};
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::files::{Input, Objects, Problem};
 
 const TEXT: &str = include_str!("../../../../examples/demo.yaml");
 

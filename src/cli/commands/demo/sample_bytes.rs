@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-
-use zonewise_core::cluster::byte_rates::ByteRates;
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Price, TrafficTable};
+use zonewise_files::Objects;
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::cluster::usage::byte_rates::ByteRates;
+use zonewise_report::{Price, TrafficTable};
 
 /// MB a second of each pod, by the start of its name.
 const MEGABYTES: [(&str, f64); 6] = [

@@ -13,14 +13,12 @@ use json_patch::Patch;
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use serde_json::{Value, json};
-
-use crate::cli::support::{Failure, Signals, ignore_closed_pipe, shell_line};
 use zonewise_client::certs;
 use zonewise_client::certs::serving::{self, ServingCertificate};
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::report::slice_name;
-use zonewise_core::settings::Settings;
-use zonewise_core::words::with_causes;
+use zonewise_hints::cluster::store::Writer;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words::with_causes;
+use zonewise_report::slice_name;
 use zonewise_server::app::running::Running;
 use zonewise_server::app::{self, StartError};
 use zonewise_server::config::{
@@ -28,6 +26,8 @@ use zonewise_server::config::{
     Timeouts,
 };
 use zonewise_server::status::StatusState;
+
+use crate::cli::support::{Failure, Signals, ignore_closed_pipe, shell_line};
 
 pub(super) struct DemoServer {
     app: Running,

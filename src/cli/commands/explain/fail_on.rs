@@ -2,18 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use zonewise_client::status_api::timeline::TimelineReport;
+use zonewise_hints::decide::policy::OptInSource;
+use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::words;
+use zonewise_report::{
+    Category, FullRow, NetPreview, NetReports, NoForecast, Savings, ServiceRow, Totals,
+    uneven_services,
+};
+
 use super::rewrites::ClusterRewrites;
 use crate::cli::reading::invalid::Mistake;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
 use crate::cli::render;
 use crate::cli::support::{Failure, warn};
-use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{FullRow, NetPreview, NetReports, NoForecast, uneven_services};
-use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{Category, Savings, ServiceRow, Totals};
-use zonewise_core::words;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum FailOn {

@@ -2,6 +2,9 @@
 
 use std::io::{self, IsTerminal as _, Write as _};
 
+use zonewise_hints::settings::Mode;
+use zonewise_report::{Filter, FullRow, Report, ServiceRow, has_uncertain_gain};
+
 use super::ExplainArgs;
 use super::fail_on::Basis;
 use super::rewrites::{Budget, Forecast};
@@ -10,9 +13,6 @@ use super::show::{explain_absent, print_mode};
 use crate::cli::flags::repeat::unused_file;
 use crate::cli::render;
 use crate::cli::support::{Failure, ignore_closed_pipe};
-use zonewise_core::internal::{FullRow, has_uncertain_gain};
-use zonewise_core::report::{Filter, Report, ServiceRow};
-use zonewise_core::settings::Mode;
 
 /// With more Services, the totals and the warnings come first, and a terminal shows only this many.
 const SHORT_LIST: usize = 20;

@@ -3,6 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use zonewise_client::status_api::list::Detail;
+use zonewise_client::status_api::summary::ReplicaSummary;
+use zonewise_client::status_api::timeline::TimelineReport;
+use zonewise_client::status_api::traffic::TrafficSummary;
+use zonewise_hints::words;
+use zonewise_report::{
+    Category, Filter, FullRecord, FullRow, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch,
+    ServiceRow, Sort, Totals, command_totals, rewrites_when_decided,
+};
+
 use super::fail_on::{Basis, FailOn};
 use super::rewrites::ClusterRewrites;
 use super::services::{self, ServiceArgs};
@@ -12,16 +22,6 @@ use crate::check::data_plane::Detection;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::support::{Failure, warn};
 use crate::replicas::live::LiveReplica;
-use zonewise_client::status_api::list::Detail;
-use zonewise_client::status_api::summary::ReplicaSummary;
-use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_client::status_api::traffic::TrafficSummary;
-use zonewise_core::internal::{FullRow, command_totals, rewrites_when_decided};
-use zonewise_core::report::{
-    Category, Filter, FullRecord, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceRow,
-    Sort, Totals,
-};
-use zonewise_core::words;
 
 pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     if matches!(args.output, ExplainOutput::Slices) {
@@ -258,11 +258,10 @@ fn report<S>(
 
 #[cfg(test)]
 mod tests {
-    use zonewise_core::cluster::store::StoreRules;
-    use zonewise_core::files::Objects;
-    use zonewise_core::internal::NetReports;
-    use zonewise_core::report::{Depth, Reporter};
-    use zonewise_core::settings::Settings;
+    use zonewise_files::Objects;
+    use zonewise_hints::cluster::store::StoreRules;
+    use zonewise_hints::settings::Settings;
+    use zonewise_report::{Depth, NetReports, Reporter};
 
     use super::*;
     use crate::builders::{Build as _, service};

@@ -4,6 +4,22 @@ mod placement;
 
 use std::io::{self, Write};
 
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::kube_proxy::TrafficMode;
+use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_hints::words::{busiest, in_percent, share};
+use zonewise_report::summary::port_list;
+use zonewise_report::weights::WeightsSource;
+use zonewise_report::{
+    CapacityReport, Category, FullRecord, QualityReport, RegionalReport, RemedyReport, Report,
+    Savings, ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport, has_unseen_opt_in,
+    ignored_hints_caveat, lends_a_pod, net_of_record, omits_threshold, recommended_of_record,
+    weights_sentences,
+};
+
 use self::placement::{goal, placement};
 use crate::cli::render::measured::{self, measured};
 use crate::cli::render::safety_net::is_relative;
@@ -12,21 +28,6 @@ use crate::cli::render::{
     decision, decision_style, exact_share, figures, heuristic, length, notes, paragraph,
     safety_net, service_name, traffic, width,
 };
-use zonewise_core::decide::Verdict;
-use zonewise_core::internal::{
-    has_unseen_opt_in, ignored_hints_caveat, lends_a_pod, net_of_record, omits_threshold,
-    recommended_of_record, weights_sentences,
-};
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::planner::kube_proxy::TrafficMode;
-use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::weights::WeightsSource;
-use zonewise_core::report::{
-    CapacityReport, Category, FullRecord, QualityReport, RegionalReport, RemedyReport, Report,
-    Savings, ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport, port_list,
-};
-use zonewise_core::settings::Mode;
-use zonewise_core::words::{self, busiest, in_percent, share};
 
 /// Prints the long form of each Service, and then the findings about nodes.
 pub(super) fn details(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
@@ -596,11 +597,10 @@ fn exception(zone: &ZoneReport) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use serde::de::DeserializeOwned;
-    use zonewise_core::cluster::store::StoreRules;
-    use zonewise_core::files::{Objects, expand};
-    use zonewise_core::internal::NetReports;
-    use zonewise_core::report::{Depth, Filter, Reporter, Sort};
-    use zonewise_core::settings::Settings;
+    use zonewise_files::{Objects, expand};
+    use zonewise_hints::cluster::store::StoreRules;
+    use zonewise_hints::settings::Settings;
+    use zonewise_report::{Depth, Filter, NetReports, Reporter, Sort};
 
     use super::*;
     use crate::cli::render::{Moves, gain_totals, gains, list};

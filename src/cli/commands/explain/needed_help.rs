@@ -1,8 +1,9 @@
 //! What `explain --live` says about the Services that needed a spread in the last day.
 
-use crate::cli::support::Failure;
 use zonewise_client::status_api::load::{LoadState, LoadSummary, NeededHelp};
-use zonewise_core::words;
+use zonewise_hints::words;
+
+use crate::cli::support::Failure;
 
 /// What to say if `--needed-help` selects nothing. Fails if the replica in `pod` can't apply that filter.
 pub(super) fn empty_message(load: Option<&LoadSummary>, pod: &str) -> Result<String, Failure> {

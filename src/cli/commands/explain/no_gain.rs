@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_report::{CapacityReport, Category, FullRow, ignored_hints_caveat};
+
 use crate::cli::render::{DIM, Indent, PLAIN, YELLOW, by_text, paragraph, wrapped};
-use zonewise_core::internal::{FullRow, ignored_hints_caveat};
-use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{CapacityReport, Category};
-use zonewise_core::settings::Mode;
-use zonewise_core::words;
 
 /// The row of slices without a Service has no name.
 fn named(rows: &[FullRow]) -> impl Iterator<Item = &FullRow> {

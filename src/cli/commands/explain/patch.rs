@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use serde_json::json;
+use zonewise_hints::words::printable;
+use zonewise_report::{
+    PatchStep, ServicePatch, ServiceRow, has_busy_gain, has_device, has_uncertain_gain,
+};
 
 use crate::cli::render::{self, Figures};
-use zonewise_core::internal::{has_busy_gain, has_device, has_uncertain_gain};
-use zonewise_core::report::{PatchStep, ServicePatch, ServiceRow};
-use zonewise_core::words::printable;
 
 /// Kustomize applies patches before it sets the namespace, and matches them by name and namespace.
 const HEADING: &str = "\

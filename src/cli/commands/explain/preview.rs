@@ -8,14 +8,14 @@ mod risks;
 use std::collections::HashMap;
 use std::io::{self, Write};
 
+use zonewise_hints::settings::WeightsFrom;
+use zonewise_hints::words;
+use zonewise_report::{Filter, NetInstallation, NetPreview, Survey, WithoutForecast};
+
 pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
 use crate::cli::reading::view::View;
 use crate::cli::render::{self, by_text};
-use zonewise_core::internal::{NetInstallation, NetPreview, Survey, WithoutForecast};
-use zonewise_core::report::Filter;
-use zonewise_core::settings::WeightsFrom;
-use zonewise_core::words;
 
 /// The table of risks gives up rows, down to the fewest, while the answer has more lines.
 const SCREEN: usize = 24;

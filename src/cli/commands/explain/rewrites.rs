@@ -3,17 +3,17 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use serde::Serialize;
+use zonewise_client::docs::doc_link;
+use zonewise_hints::cluster::facts::rewrite_limit::{
+    MAX_REWRITES, fits_rewrite_limit, rewrite_warning,
+};
+use zonewise_hints::decide::policy::OptInSource;
+use zonewise_hints::words;
+use zonewise_report::{Category, FullRow, ServiceRow, Sort, rewrites_when_decided};
 
 use super::patch::is_safe_step;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::support::warn;
-use zonewise_client::docs::doc_link;
-use zonewise_core::decide::policy::OptInSource;
-use zonewise_core::internal::{
-    FullRow, MAX_REWRITES, fits_rewrite_limit, rewrite_warning, rewrites_when_decided,
-};
-use zonewise_core::report::{Category, ServiceRow, Sort};
-use zonewise_core::words;
 
 const DOCS: &str = doc_link!("troubleshooting.md#check-rewrites");
 

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use strum::VariantNames as _;
+use zonewise_report::{Filter, ServiceRow, Sort};
 
 use crate::cli::flags::selection::{SelectionArgs, exists, no_match_message};
 use crate::cli::flags::values;
 use crate::cli::reading::view::input::InputReport;
 use crate::cli::support::Failure;
-use zonewise_core::report::{Filter, ServiceRow, Sort};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ServiceArgs {

@@ -4,6 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use serde::Serialize;
+use zonewise_client::status_api::timeline::TimelineReport;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_report::{
+    CapacityReport, Category, Depth, Filter, FullRecord, FullRow, NetPreview, Report, ServicePatch,
+    ServiceRow, Sort, Survey, Totals, command_totals, recommended_of_record,
+};
 
 use super::fail_on::{self, Basis};
 use super::patch::PatchFile;
@@ -14,14 +21,6 @@ use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
 use crate::cli::render;
 use crate::cli::support::{Failure, ignore_closed_pipe};
-use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::internal::{FullRow, NetPreview, Survey, command_totals, recommended_of_record};
-use zonewise_core::report::{
-    CapacityReport, Category, Depth, Filter, FullRecord, Report, ServicePatch, ServiceRow, Sort,
-    Totals,
-};
-use zonewise_core::settings::Mode;
-use zonewise_core::words;
 
 impl ExplainArgs {
     /// Whether the output needs only a row for each Service, and not its full record.

@@ -2,9 +2,10 @@
 
 use std::io::{self, Write};
 
-use crate::cli::render::{BOLD, DIM, Indent, PLAIN, YELLOW, paragraph, wrapped};
 use zonewise_client::status_api::timeline::{PresentSpread, TimelineReport};
-use zonewise_core::words::share;
+use zonewise_hints::words::share;
+
+use crate::cli::render::{BOLD, DIM, Indent, PLAIN, YELLOW, paragraph, wrapped};
 
 pub(super) fn timeline(
     out: &mut impl Write,

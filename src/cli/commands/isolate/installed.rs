@@ -1,11 +1,12 @@
 //! The flags of `serve` that decide what an isolation does. They come from the installation where possible.
 
+use zonewise_hints::cluster::store::{ClusterOptions, Writer};
+
 use crate::check::data_plane::Detection;
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::values;
 use crate::isolate::preview::ClusterCopy;
 use crate::survey::Surveyor;
-use zonewise_core::cluster::store::{ClusterOptions, Writer};
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Installation")]

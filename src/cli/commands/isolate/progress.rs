@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use anyhow::{anyhow, bail};
 use indicatif::ProgressBar;
 use kube::Client;
+use zonewise_client::duration::HumanDuration;
+use zonewise_hints::cluster::store::Resource;
+use zonewise_hints::words;
 
 use crate::cli::render::interaction;
 use crate::cli::support::{Failure, Signals};
 use crate::isolate::preview::{ClusterCopy, Preview};
-use zonewise_client::duration::HumanDuration;
-use zonewise_core::cluster::store::Resource;
-use zonewise_core::words;
 
 const MIN_PAUSE: Duration = Duration::from_millis(200);
 

@@ -4,12 +4,12 @@ use std::io::{self, Write};
 
 use jiff::Timestamp;
 use serde_json::json;
+use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::words;
+use zonewise_report::{IsolatedZoneReport, SCHEMA_VERSION};
 
 use crate::cli::render::{self, Output};
 use crate::cli::support::{Failure, ignore_closed_pipe, warn};
-use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::report::{IsolatedZoneReport, SCHEMA_VERSION};
-use zonewise_core::words;
 
 pub(super) fn print(isolation: Isolation, is_invalid: bool, output: Output) -> Result<(), Failure> {
     if is_invalid {

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
+use zonewise_hints::words;
+use zonewise_report::{Dependence, Exposure};
+
 use crate::cli::render::{
     BOLD, Column, DIM, Indent, PLAIN, RED, Table, UNLIMITED, YELLOW, change, paragraph, wrapped,
 };
 use crate::isolate::preview::Preview;
-use zonewise_core::report::{Dependence, Exposure};
-use zonewise_core::words;
 
 /// The Services that one paragraph names.
 const MAX_NAMES: usize = 20;

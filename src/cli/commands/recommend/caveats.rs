@@ -2,16 +2,16 @@
 
 use std::io::{self, Write};
 
+use zonewise_client::prometheus::peaks::Peaks;
+use zonewise_hints::cluster::metadata::annotations::THREADS;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_report::{Action, Health, Recommendation, ServiceAction, Weighing, WhyNoAction};
+
 use super::Answer;
 use crate::cli::reading::view::data_plane::Interest;
 use crate::cli::reading::view::{Origin, View};
 use crate::cli::render;
-use zonewise_client::prometheus::peaks::Peaks;
-use zonewise_core::internal::{
-    Action, Health, Recommendation, ServiceAction, THREADS, Weighing, WhyNoAction,
-};
-use zonewise_core::settings::Mode;
-use zonewise_core::words;
 
 /// The sentence for the report and the headings, if no installation has confirmed the safe start
 /// that the changes assume.

@@ -3,12 +3,12 @@
 use std::io::{self, Write};
 
 use serde_json::{Value, json};
+use zonewise_hints::words;
+use zonewise_report::{Recommendation, ServiceAction};
 
 use super::{Answer, caveats};
 use crate::cli::render;
 use crate::cli::support::Failure;
-use zonewise_core::internal::{Recommendation, ServiceAction};
-use zonewise_core::words;
 
 const HEADING: &str = "\
 # Written by zonewise recommend. Make this change in the values of the Service's chart.

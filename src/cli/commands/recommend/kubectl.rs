@@ -4,11 +4,12 @@ use std::env;
 use std::io::{self, Write};
 use std::path::{self, Path};
 
+use zonewise_report::ChangeCommands;
+
 use super::{Answer, caveats};
 use crate::cli::flags::repeat::{is_repeatable, zonewise};
 use crate::cli::render;
 use crate::cli::support::{shell_line, warn};
-use zonewise_core::internal::ChangeCommands;
 
 const KUBECONFIG: &str = "KUBECONFIG";
 

@@ -11,12 +11,12 @@ use std::collections::{BTreeSet, HashMap};
 use std::io::{self, Write};
 
 use serde_json::{Value, json};
+use zonewise_hints::cluster::split;
+use zonewise_report::ServiceSettings;
 
 use super::{Answer, caveats};
 use crate::cli::render;
 use crate::cli::support::warn;
-use zonewise_core::cluster::split;
-use zonewise_core::internal::ServiceSettings;
 
 const HEADING: &str = "\
 # Written by zonewise recommend. List this file under transformers: in the overlay of its namespace.

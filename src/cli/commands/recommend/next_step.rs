@@ -2,12 +2,13 @@
 
 use std::io::{self, Write};
 
+use zonewise_client::docs::doc_link;
+use zonewise_hints::words;
+use zonewise_report::{Action, Health, WhyNoAction};
+
 use super::{Answer, caveats, risk_of_applying};
 use crate::cli::flags::repeat::unused_file;
 use crate::cli::render;
-use zonewise_client::docs::doc_link;
-use zonewise_core::internal::{Action, Health, WhyNoAction};
-use zonewise_core::words;
 
 /// Sentences, and the lines that the user pastes.
 struct Step {

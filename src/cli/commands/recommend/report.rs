@@ -4,13 +4,14 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use crate::cli::reading::view::bytes::ByteStatus;
-use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 use zonewise_client::docs::doc_url;
-use zonewise_core::internal::{
+use zonewise_hints::words;
+use zonewise_report::{
     Action, Recommendation, ServiceAction, StepTotals, Steps, Weighing, WhyNoAction, is_much_more,
 };
-use zonewise_core::words;
+
+use crate::cli::reading::view::bytes::ByteStatus;
+use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 
 const COST: &str = "COST/MO";
 const SHARE: &str = "SHARE";

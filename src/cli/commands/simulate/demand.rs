@@ -4,14 +4,14 @@ use std::io::{self, Write};
 
 use clap::builder::RangedU64ValueParser;
 use serde::Serialize;
+use zonewise_hints::cluster::metadata::cpu_annotations::CpuTarget;
+use zonewise_hints::words;
+use zonewise_simulator::ReplayConfig;
+use zonewise_simulator::demand::{Model, Outcome, Scenario, compare, zone_cpu};
 
 use crate::cli::flags::values;
 use crate::cli::render::{self, Output};
 use crate::cli::support::{Failure, ignore_closed_pipe};
-use zonewise_core::cluster::cpu_annotations::CpuTarget;
-use zonewise_core::words;
-use zonewise_simulator::ReplayConfig;
-use zonewise_simulator::demand::{Model, Outcome, Scenario, compare, zone_cpu};
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "True demand")]

@@ -3,6 +3,11 @@
 use std::collections::BTreeMap;
 
 use kube::Client;
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::store::{ClusterOptions, Resource, Writer};
+use zonewise_hints::settings::{Settings, WeightsFrom};
+use zonewise_hints::words;
+use zonewise_report::{DistributionCommands, ServiceFallback};
 
 use super::{StripArgs, connection_suffix};
 use crate::check::data_plane::Detection;
@@ -11,13 +16,6 @@ use crate::cli::support::warn;
 use crate::strip::opt_ins::OptIns;
 use crate::strip::selection::{Selection, StripPlan};
 use crate::survey::Surveyor;
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::cluster::store::{ClusterOptions, Resource};
-use zonewise_core::internal::DataPlane;
-use zonewise_core::internal::DistributionCommands;
-use zonewise_core::report::ServiceFallback;
-use zonewise_core::settings::{Settings, WeightsFrom};
-use zonewise_core::words;
 
 pub(super) type Fallbacks = BTreeMap<String, ServiceFallback>;
 

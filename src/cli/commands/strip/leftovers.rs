@@ -1,8 +1,9 @@
 //! Names the hints that remain after `strip`, and the command that removes them.
 
+use zonewise_hints::words;
+
 use super::StripArgs;
 use crate::strip::selection::Selection;
-use zonewise_core::words;
 
 /// `slices` have hints that Kubernetes did not ask for. The command ignores the slices of `ignored_managers`.
 pub(super) fn report(

@@ -5,6 +5,8 @@ use std::time::Duration;
 use indicatif::ProgressBar;
 use kube::Client;
 use tokio::time::{MissedTickBehavior, interval};
+use zonewise_client::removal::Removal;
+use zonewise_hints::words;
 
 use super::{StripArgs, kept_suffix, print, restored};
 use crate::cli::render::interaction;
@@ -12,8 +14,6 @@ use crate::cli::support::{Failure, Signals};
 use crate::strip::opt_ins::OptIns;
 use crate::strip::selection::StripPlan;
 use crate::strip::write::{self, StripError, StripOutcome};
-use zonewise_client::removal::Removal;
-use zonewise_core::words;
 
 /// Strips the slices one at a time and counts the results.
 pub(super) struct StripRun<'a> {

@@ -6,25 +6,24 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use serde::Serialize;
-
-use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
-use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
-use crate::cli::render;
-use crate::cli::support::{Failure, warn};
 use zonewise_client::kubelets::Kubelets;
 use zonewise_client::pricing::{self, price_for};
 use zonewise_client::prometheus::traffic::{Rates, Reading};
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{
-    CounterGaps, bypass_caveat, command_totals, ignored_hints_caveat, is_much_more,
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::counter_gaps::CounterGaps;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words;
+use zonewise_report::{
+    Price, Savings, ServiceRow, Stages, Totals, TrafficTable, TrafficTotals, bypass_caveat,
+    command_totals, ignored_hints_caveat, is_much_more, kubernetes_in_zone,
 };
-use zonewise_core::report::{
-    Price, Savings, ServiceRow, Stages, Totals, TrafficTable, TrafficTotals, kubernetes_in_zone,
-};
-use zonewise_core::settings::Settings;
-use zonewise_core::words;
+
+use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
+use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
+use crate::cli::render;
+use crate::cli::support::{Failure, warn};
 
 pub(in crate::cli) fn sources(
     args: &PrometheusArgs,

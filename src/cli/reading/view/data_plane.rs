@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
+use zonewise_report::{BrokenConnections, Platform, ServiceRow, has_unseen_opt_in};
+
 use crate::check::data_plane::Detection;
 use crate::check::report::Finding;
 use crate::check::versions::{self, Version};
-use zonewise_core::internal::{
-    BrokenConnections, IgnoringNodes, Platform, Requirement, has_unseen_opt_in,
-};
-use zonewise_core::report::ServiceRow;
 
 const UNKNOWN: &str = "the data plane is unknown, so it may ignore hints";
 

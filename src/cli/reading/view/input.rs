@@ -1,14 +1,13 @@
 //! What a report says about its input, if that is files or only a part of a cluster.
 
 use serde::Serialize;
+use zonewise_files::{Input, Problem, Warning};
+use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::words;
+use zonewise_report::{Filter, ServiceRow, Survey};
 
 use super::refusals::Refusals;
 use crate::cli::support::Failure;
-use zonewise_core::files::{Input, Problem, Warning};
-use zonewise_core::internal::Survey;
-use zonewise_core::planner::reason::ReasonName;
-use zonewise_core::report::{Filter, ServiceRow};
-use zonewise_core::words;
 
 /// The key `input` of the JSON output.
 #[derive(Debug, Default, Serialize)]

@@ -6,6 +6,14 @@ use k8s_openapi::api::core::v1 as core;
 use kube::api::ApiResource;
 use kube::{Api, Client};
 use serde_json::{Value, json};
+use zonewise_client::api::loader::{Listed, load};
+use zonewise_client::api::{ApiError, call};
+use zonewise_files::{Objects, Retention, is_read_by_lists};
+use zonewise_hints::cluster::parse::wire::{Namespace, Wire as _};
+use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
+use zonewise_hints::cluster::store::{Resource, Writer};
+use zonewise_hints::cluster::usage::sampling::SteadySlice;
+use zonewise_hints::planner::capacity::ZONE_LABEL;
 
 use super::Request;
 use super::refusals::Refusals;
@@ -13,14 +21,6 @@ use crate::check::versions::{Version, kubelet};
 use crate::cli::flags::connect::{ApiConnection, list_failure};
 use crate::cli::reading::invalid;
 use crate::cli::support::Failure;
-use zonewise_client::api::loader::{Listed, load};
-use zonewise_client::api::{ApiError, call};
-use zonewise_core::cluster::sampling::SteadySlice;
-use zonewise_core::cluster::slice::SERVICE_NAME_LABEL;
-use zonewise_core::cluster::store::{Resource, Writer};
-use zonewise_core::cluster::wire::{Namespace, Wire as _};
-use zonewise_core::files::{Objects, Retention, is_read_by_lists};
-use zonewise_core::planner::capacity::ZONE_LABEL;
 
 /// The wire type of a Namespace has only metadata, so it fits every kind.
 type MetadataOnly = Namespace<Box<str>>;

@@ -1,6 +1,6 @@
 //! What a report lacks if the user may read only one namespace of the cluster.
 
-use zonewise_core::cluster::store::Resource;
+use zonewise_hints::cluster::store::Resource;
 
 #[derive(Debug, Default)]
 pub(in crate::cli) struct Refusals {

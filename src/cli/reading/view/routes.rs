@@ -3,11 +3,10 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::APIGroup;
 use kube::Client;
 use kube::api::{ApiResource, GroupVersionKind};
-
 use zonewise_client::api::loader::{Listed, list_kind};
 use zonewise_client::api::{ApiError, call};
-use zonewise_core::cluster::signs::ProxiedServices;
-use zonewise_core::internal::route_kinds;
+use zonewise_hints::cluster::facts::signs::ProxiedServices;
+use zonewise_hints::cluster::facts::signs::routes::route_kinds;
 
 /// The backends of the routes in all namespaces. If the user may not list those, those in `namespace`.
 /// Also returns whether routes of the selection were refused. `is_only` says that `namespace` has

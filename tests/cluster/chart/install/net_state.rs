@@ -12,7 +12,7 @@ use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use k8s_openapi::api::events::v1::Event;
 use kube::api::{DeleteParams, ListParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::tuning::TUNING;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_test_support::http;
 
 use super::emergency::{commands, install, run};

@@ -9,8 +9,8 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::ResourceExt as _;
 use kube::api::{ListParams, Patch, PatchParams, WatchEvent, WatchParams};
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::TOPOLOGY_AWARE_HINTS;
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::annotations::TOPOLOGY_AWARE_HINTS;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
 use super::emergency::{commands, install, run};
 use super::env::InstallEnv;

@@ -12,7 +12,7 @@ use kube::ResourceExt as _;
 use kube::api::{Api, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, oneshot};
-use zonewise_core::cluster::annotations::{HEURISTIC, WEIGHTS_FROM};
+use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, WEIGHTS_FROM};
 
 use super::trace::{Trace, Truth, Window};
 use super::workload::{Moment, Pod, Traffic, Workload, count, route};

@@ -8,7 +8,7 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{Api, ListParams, Patch, PatchParams};
 use serde_json::json;
 use tokio::time::sleep;
-use zonewise_core::cluster::annotations::ISOLATE;
+use zonewise_hints::cluster::metadata::annotations::ISOLATE;
 
 use super::rig::{FAULT, FaultRow, RECONNECT, Rig, reaches, require};
 use super::writes::slice;

@@ -9,15 +9,14 @@ use kube::api::{Patch, PatchParams, PostParams};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tokio::time::{Instant, sleep_until};
-use zonewise_core::cluster::annotations::WEIGHTS_FROM;
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::annotations::WEIGHTS_FROM;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
 use super::rig::{FAULT, FaultRow, Rig, reaches, require};
 use crate::certificates::env::{CertEnv, number};
 use crate::support::endpoint::spread;
 use crate::support::objects::{self, ZONES, from_json};
-use crate::support::plane::ClientLimits;
-use crate::support::plane::Plane;
+use crate::support::plane::{ClientLimits, Plane};
 use crate::support::prometheus::{Prometheus, Series};
 use crate::support::replica::Replica;
 use crate::support::resource_metrics::{PodCpu, ResourceMetrics};

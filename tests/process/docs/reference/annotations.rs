@@ -1,17 +1,16 @@
 //! The table of the annotations and labels that zonewise reads or writes.
 
-use zonewise_core::cluster::annotations::{
-    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, OWN_PREFIX, SPREAD,
-    TARGET_CPU, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS, on_namespaces,
-    on_services,
+use zonewise_hints::cluster::metadata::annotations::{
+    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, OWN_PREFIX, SAFETY_NET,
+    SPREAD, TARGET_CPU, THREADS, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS,
+    on_namespaces, on_services,
 };
-use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, SERVICE_NAME_LABEL, TRIGGER_TIME};
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::weights::WEIGHTS;
-use zonewise_core::internal::{SAFETY_NET, THREADS};
-use zonewise_core::planner::capacity::ZONE_LABEL;
-use zonewise_core::planner::regions::REGION_LABEL;
-use zonewise_core::webhook::probe;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_hints::cluster::records::slice::{MANAGED_BY_LABEL, SERVICE_NAME_LABEL, TRIGGER_TIME};
+use zonewise_hints::planner::capacity::ZONE_LABEL;
+use zonewise_hints::planner::regions::REGION_LABEL;
+use zonewise_hints::webhook::probe;
 
 use super::names_in_code;
 

@@ -3,16 +3,16 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::{FolderRules, Input, Problem, Warning};
-use zonewise_core::load::TOLERANCE;
-use zonewise_core::report::{
+use zonewise_files::{FolderRules, Input, Problem, Warning};
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words::busiest;
+use zonewise_load::TOLERANCE;
+use zonewise_report::{
     Category, Depth, Filter, QualityReport, Reporter, ServiceReport, Sort, SourceObjects,
     measure_once,
 };
-use zonewise_core::settings::Settings;
-use zonewise_core::words::busiest;
 
 use super::scene::{Scene, Seen};
 use super::{KEY, assert_names, doubts, figures, load_steps, remedies, report_with};

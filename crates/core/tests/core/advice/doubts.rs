@@ -3,13 +3,12 @@
 use std::path::Path;
 
 use serde_json::json;
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
-use zonewise_core::internal::has_uncertain_gain;
-use zonewise_core::report::{Category, Depth, RemedyReport, Reporter, ServiceReport};
-use zonewise_core::settings::Settings;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::cluster::store::changes::Subscriber;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Category, Depth, RemedyReport, Reporter, ServiceReport, has_uncertain_gain};
 
 use super::{
     KEY, MODE, OVERLAP, assert_names, case, doubts, figures, label, plain, report, report_with, web,
@@ -354,11 +353,11 @@ fn the_number_of_nodes_counts_only_for_traffic_that_crosses_them() {
 fn no_flag_is_blamed_for_the_slice_of_helm_test() {
     let blames_flag = |manager: &str| {
         let manager = manager.into();
-        let message = zonewise_core::planner::reason::Reason::IgnoredManager { manager }.message();
+        let message = zonewise_hints::planner::reason::Reason::IgnoredManager { manager }.message();
         message.contains("--ignored-slice-managers")
     };
     assert!(blames_flag("mesh.example.com"));
-    assert!(!blames_flag(zonewise_core::internal::HELM_TEST_MANAGER));
+    assert!(!blames_flag(zonewise_hints::helm_test::HELM_TEST_MANAGER));
 }
 
 #[test]

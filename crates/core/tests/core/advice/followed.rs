@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_core::internal::{IgnoringNodes, Requirement, has_uncertain_gain};
-use zonewise_core::load::{MARGIN, TOLERANCE};
-use zonewise_core::report::{
-    Depth, Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort,
+use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
+use zonewise_hints::settings::WeightsFrom;
+use zonewise_hints::words::looks_even;
+use zonewise_load::{MARGIN, TOLERANCE};
+use zonewise_report::{
+    Depth, Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort, has_uncertain_gain,
 };
-use zonewise_core::settings::WeightsFrom;
-use zonewise_core::words::looks_even;
 
 use super::scene::{Scene, Seen, WEB};
 use super::{KEY, MODE};

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::files::Objects;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::report::{Category, RemedyReport};
+use zonewise_files::Objects;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_report::{Category, RemedyReport};
 
 use super::{KEY, MODE, OVERLAP, assert_names, figures, plain, web};
 use crate::decisions::annotate;

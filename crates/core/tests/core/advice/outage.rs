@@ -1,16 +1,16 @@
 //! What Kubernetes does with a Service without zonewise. The cluster tests compare the figures with its real controller.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::namespace::NamespaceRecord;
-use zonewise_core::cluster::rewrites::Rewrites;
-use zonewise_core::cluster::service::ServiceRecord;
-use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, Manager};
-use zonewise_core::decide::policy::Policy;
-use zonewise_core::files::Objects;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::report::{ServiceFallback, Totals, fallback_removal};
-use zonewise_core::settings::Settings;
-use zonewise_core::words::busiest;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::records::namespace::NamespaceRecord;
+use zonewise_hints::cluster::records::rewrites::Rewrites;
+use zonewise_hints::cluster::records::service::ServiceRecord;
+use zonewise_hints::cluster::records::slice::{MANAGED_BY_LABEL, Manager};
+use zonewise_hints::decide::policy::Policy;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words::busiest;
+use zonewise_report::{ServiceFallback, Totals, fallback_removal};
 
 use super::opt_in::{OLD, with};
 use super::scene::{Scene, Seen};

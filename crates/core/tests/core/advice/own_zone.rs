@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use zonewise_core::files::Objects;
+use zonewise_files::Objects;
 
 use super::{KEY, MODE, OVERLAP, assert_names, case, doubts, figures, remedies, web};
 use crate::builders::hints;

@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_core::internal::{FullRow, ObjectFault, RowFacts};
-use zonewise_core::report::{Depth, QualityReport, ServicePatch};
+use zonewise_report::{Depth, FullRow, ObjectFault, QualityReport, RowFacts, ServicePatch};
 
 use super::scene::{Scene, Seen, WEB, WEIGHTS_FROM};
 use super::{KEY, MODE, OVERLAP, figures};

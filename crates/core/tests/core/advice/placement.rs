@@ -1,8 +1,8 @@
 //! Each piece of placement advice is applied, and gives its figure.
 
 use serde_json::{Value, json};
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Category, RemedyReport, ServiceReport};
+use zonewise_files::Objects;
+use zonewise_report::{Category, RemedyReport, ServiceReport};
 
 use super::scene::Scene;
 use super::{KEY, MODE, OVERLAP, doubts, figures, web};

@@ -5,20 +5,20 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-use zonewise_core::cluster::byte_rates::{ByteRates, ServiceRate};
-use zonewise_core::cluster::pod_metrics::IDLE_CORES;
-use zonewise_core::cluster::samples::{Sample, Samples};
-use zonewise_core::cluster::sampling::Sampling;
-use zonewise_core::cluster::store::{Cluster, StoreRules};
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::files::Objects;
-use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement, Survey};
-use zonewise_core::load::{Hold, Moment, NamespaceLoad, Stance, Tracker};
-use zonewise_core::report::{
-    Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, TrafficTable,
-    measure_once,
+use zonewise_files::Objects;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::store::{Cluster, StoreRules};
+use zonewise_hints::cluster::usage::byte_rates::{ByteRates, ServiceRate};
+use zonewise_hints::cluster::usage::pod_metrics::IDLE_CORES;
+use zonewise_hints::cluster::usage::samples::{Sample, Samples};
+use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_hints::settings::{Settings, WeightsFrom};
+use zonewise_load::{Hold, Moment, NamespaceLoad, Stance, Tracker};
+use zonewise_report::{
+    Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, Survey,
+    TrafficTable, measure_once,
 };
-use zonewise_core::settings::{Settings, WeightsFrom};
 
 use super::placement::{ZONES, cluster};
 use super::{KEY, MODE};

@@ -1,9 +1,9 @@
 //! Situations in which plausible advice does harm.
 
 use serde_json::{Value, json};
-use zonewise_core::load::Hold;
-use zonewise_core::report::{Category, Filter, RemedyReport, ServiceReport, Sort};
-use zonewise_core::settings::WeightsFrom;
+use zonewise_hints::settings::WeightsFrom;
+use zonewise_load::Hold;
+use zonewise_report::{Category, Filter, RemedyReport, ServiceReport, Sort};
 
 use super::scene::{Scene, Seen, WEIGHTS_FROM};
 use super::{MODE, assert_names, doubts, figures, load_steps, remedies, report};

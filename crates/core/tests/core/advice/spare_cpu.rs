@@ -1,6 +1,6 @@
 //! What reports say about the pods' CPU capacity, and the advice that it rules out.
 
-use zonewise_core::report::{Depth, LoadRemedy, RemedyReport, ServiceReport};
+use zonewise_report::{Depth, LoadRemedy, RemedyReport, ServiceReport};
 
 use super::scene::{Scene, Seen, WEB};
 use super::{assert_names, doubts};

@@ -1,7 +1,6 @@
 //! What reports say about `zonewise.dev/spread`. The value that they give is applied.
 
-use zonewise_core::report::Depth;
-use zonewise_core::report::FullRecord;
+use zonewise_report::{Depth, FullRecord};
 
 use super::scene::{Scene, Seen, WEB};
 use super::{KEY, MODE, assert_names, doubts};

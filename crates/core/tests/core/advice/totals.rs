@@ -1,10 +1,10 @@
 //! The totals follow from the rows that a list shows.
 
 use serde_json::Value;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Category, Depth, Filter, Reporter, ServiceRow, Sort};
-use zonewise_core::settings::{Mode, Settings};
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::{Mode, Settings};
+use zonewise_report::{Category, Depth, Filter, Reporter, ServiceRow, Sort};
 
 use super::placement::cluster;
 use super::{figures, report, web};

@@ -1,9 +1,9 @@
 //! Windows nodes and their pods have no weight.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::cluster::store::changes::Subscriber;
 
 use super::{assert_names, case, doubts, figures, label, report, web};
 use crate::builders::{Build as _, ZONE, endpoint, service};

@@ -1,6 +1,6 @@
 //! Which stored hints are a breach.
 
-use zonewise_core::decide::breach::Breach;
+use zonewise_hints::decide::repair::breach::Breach;
 
 use super::*;
 

@@ -1,13 +1,14 @@
 //! Dead pods that Kubernetes lists as ready.
 
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::decide::breach::Breach;
-use zonewise_core::decide::rounds::MAX_ROUNDS;
-use zonewise_core::decide::{decide_all, decide_stored};
-use zonewise_core::planner::kube_proxy::TrafficMode;
-use zonewise_core::report::{Filter, Report, ServiceReport, ZoneReport};
+use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::store::changes::Subscriber;
+use zonewise_hints::decide::decide_all;
+use zonewise_hints::decide::pipeline::slice::decide_stored;
+use zonewise_hints::decide::repair::breach::Breach;
+use zonewise_hints::decide::repair::rounds::MAX_ROUNDS;
+use zonewise_hints::planner::kube_proxy::TrafficMode;
+use zonewise_report::{Filter, Report, ServiceReport, ZoneReport};
 
 use super::*;
 use crate::dice::Dice;
@@ -421,7 +422,7 @@ fn report(env: &Fixture) -> ServiceReport {
 /// The columns `ready` and `load` of each zone, such as `2 83%`.
 fn ready_and_load(zones: &[ZoneReport]) -> Vec<String> {
     let columns = |zone: &ZoneReport| {
-        let load = zonewise_core::words::share(zone.overload.map(|it| 1.0 + it));
+        let load = zonewise_hints::words::share(zone.overload.map(|it| 1.0 + it));
         format!("{} {load}", zone.endpoints)
     };
     zones.iter().map(columns).collect()

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use zonewise_hints::planner::auto::Origin;
+use zonewise_hints::planner::evaluation::Evaluation;
+use zonewise_hints::planner::zone_set::ZoneSet;
+
 use super::*;
-use zonewise_core::planner::auto::Origin;
-use zonewise_core::planner::evaluation::Evaluation;
-use zonewise_core::planner::zone_set::ZoneSet;
 
 const SAME_ZONE: &str = "PreferSameZone";
 
@@ -336,12 +337,12 @@ fn two_slices_converge_to_the_quality_of_a_single_slice() {
         }
     }
     let cluster = env.writer().cluster();
-    let filter = zonewise_core::report::Filter::default();
+    let filter = zonewise_report::Filter::default();
     let objects = Objects {
         slices: slices.to_vec(),
         ..env.objects.clone()
     };
-    let report = zonewise_core::report::Report::new(&cluster, &env.settings, &objects, &filter);
+    let report = zonewise_report::Report::new(&cluster, &env.settings, &objects, &filter);
     let in_zone = report.services[0].in_zone_share;
     assert!(in_zone > Some(0.73), "{in_zone:?}");
     assert_eq!(report.services[0].row.decision.as_str(), "Hints");
@@ -369,11 +370,11 @@ fn a_weight_for_a_zone_without_counted_nodes_is_reported() {
     );
     env.add(slice("abc"));
     let cluster = env.writer().cluster();
-    let report = zonewise_core::report::Report::new(
+    let report = zonewise_report::Report::new(
         &cluster,
         &env.settings,
         &env.objects,
-        &zonewise_core::report::Filter::default(),
+        &zonewise_report::Filter::default(),
     );
     assert_eq!(
         report.services[0].row.reason.as_deref(),

@@ -1,11 +1,11 @@
 //! What an invalid annotation costs a Service.
 
-use zonewise_core::cluster::annotations::{
+use zonewise_hints::cluster::metadata::annotations::{
     CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, SPREAD, TARGET_CPU,
     TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS,
 };
-use zonewise_core::decide::decide_all;
-use zonewise_core::decide::rounds::MAX_ROUNDS;
+use zonewise_hints::decide::decide_all;
+use zonewise_hints::decide::repair::rounds::MAX_ROUNDS;
 
 use super::net_switch::measured;
 use super::*;

@@ -1,10 +1,10 @@
 //! The state of an isolation, and the hints during one.
 
 use jiff::SignedDuration;
-use zonewise_core::cluster::annotations::ISOLATE;
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::cluster::isolation::Isolation;
-use zonewise_core::decide::breach::Breach;
+use zonewise_hints::cluster::metadata::annotations::ISOLATE;
+use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::cluster::store::changes::Subscriber;
+use zonewise_hints::decide::repair::breach::Breach;
 
 use super::*;
 

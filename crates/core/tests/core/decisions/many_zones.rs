@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use zonewise_core::cluster::selector::Selector;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::planner::capacity::MAX_ZONES;
-use zonewise_core::planner::reason::Reason;
-use zonewise_core::report::{Filter, Report};
+use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::planner::capacity::MAX_ZONES;
+use zonewise_hints::planner::reason::Reason;
+use zonewise_report::{Filter, Report};
 
 use super::{Fixture, annotated, hinted, slice};
 use crate::builders::{self, Build as _, endpoint, node};

@@ -1,9 +1,9 @@
 //! The rules of an opt-in that do not apply to the help of the safety net, and how that help ends.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::{HEURISTIC, TOPOLOGY_MODE};
-use zonewise_core::decide::removal::strip_stale;
-use zonewise_core::planner::regions::REGION_LABEL;
+use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, TOPOLOGY_MODE};
+use zonewise_hints::decide::repair::removal::strip_stale;
+use zonewise_hints::planner::regions::REGION_LABEL;
 
 use super::net_switch::{LOST_POD, measured, net, sent};
 use super::{hinted, slice_from};

@@ -2,18 +2,18 @@
 //! nodes shows in the hints of even pods.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::annotations::{
-    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, SPREAD, TARGET_CPU,
-    TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS,
+use zonewise_hints::cluster::metadata::annotations::{
+    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, SAFETY_NET, SPREAD,
+    TARGET_CPU, TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS,
 };
-use zonewise_core::cluster::slice::MANAGED_BY_LABEL;
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::weights::WEIGHTS;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::{Cover, CoverGap, SAFETY_NET};
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::{Validation, WeightsFrom};
-use zonewise_core::webhook::validate::validate;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_hints::cluster::records::slice::MANAGED_BY_LABEL;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::{Cover, CoverGap};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::{Validation, WeightsFrom};
+use zonewise_hints::webhook::validate::validate;
 
 use super::{Fixture, hinted, slice, slice_from};
 use crate::builders::{Build as _, node, service};

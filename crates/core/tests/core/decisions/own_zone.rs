@@ -1,9 +1,10 @@
 //! Behind a node port, a load balancer or an external IP, Overlap keeps each endpoint in its own zone.
 
-use zonewise_core::cluster::annotations::ISOLATE;
-use zonewise_core::cluster::changes::Subscriber;
-use zonewise_core::decide::breach::Breach;
-use zonewise_core::decide::{EndpointHints, decide_all};
+use zonewise_hints::cluster::metadata::annotations::ISOLATE;
+use zonewise_hints::cluster::store::changes::Subscriber;
+use zonewise_hints::decide::decide_all;
+use zonewise_hints::decide::pipeline::kept::EndpointHints;
+use zonewise_hints::decide::repair::breach::Breach;
 
 use super::*;
 use crate::loads::Loads;

@@ -1,11 +1,11 @@
 //! Slices whose hints could change with every write.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::decide::endpoint_set::EndpointSet;
-use zonewise_core::files::typed_slice;
-use zonewise_core::planner::zone_set::ZoneSet;
+use zonewise_files::typed_slice;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::input::endpoint_set::EndpointSet;
+use zonewise_hints::planner::zone_set::ZoneSet;
 
 use super::{Fixture, annotated, slice_from};
 use crate::builders::{self, node};

@@ -1,6 +1,6 @@
 //! `zonewise.dev/spread` in the cases that random Services do not reach.
 
-use zonewise_core::decide::decide_all;
+use zonewise_hints::decide::decide_all;
 
 use super::*;
 

@@ -1,7 +1,7 @@
 //! Encodings and layouts of one file.
 
 use serde_json::{Value, json};
-use zonewise_core::files::{FileError, Problem, Warning};
+use zonewise_files::{FileError, Problem, Warning};
 
 use super::{assert_clean, read_file, report, try_read_file};
 use crate::builders::Build as _;

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::{StoreRules, Writer};
-use zonewise_core::files::{FolderRules, Input, Retention, expand};
-use zonewise_core::report::{Depth, Filter, Reporter, Sort, SourceObjects, measure_once};
-use zonewise_core::settings::Settings;
+use zonewise_files::{FolderRules, Input, Retention, expand};
+use zonewise_hints::cluster::store::{StoreRules, Writer};
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Depth, Filter, Reporter, Sort, SourceObjects, measure_once};
 
 use crate::builders::{Build as _, SERVICE_NAME, node, service};
 use crate::cluster::balanced;

@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::settings::Settings;
-use zonewise_core::webhook::answer::Answer;
-use zonewise_core::webhook::mutate::mutate;
-use zonewise_core::webhook::validate::validate;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::webhook::answer::Answer;
+use zonewise_hints::webhook::mutate::mutate;
+use zonewise_hints::webhook::validate::validate;
 
 /// The effect of one response from `/mutate` or `/validate`.
 pub struct Effect {

@@ -2,10 +2,10 @@
 
 use serde::Deserialize as _;
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::{StoreRules, Writer};
-use zonewise_core::cluster::wire::Namespace;
-use zonewise_core::files::{Objects, typed_slice};
-use zonewise_core::settings::Settings;
+use zonewise_files::{Objects, typed_slice};
+use zonewise_hints::cluster::parse::wire::Namespace;
+use zonewise_hints::cluster::store::{StoreRules, Writer};
+use zonewise_hints::settings::Settings;
 
 use super::answers;
 use super::slices::Slices;

@@ -1,10 +1,10 @@
 //! Random AdmissionReviews about the slices and the Service of a cluster.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::planner::allocation::Threshold;
-use zonewise_core::planner::heuristic::Heuristic;
-use zonewise_core::settings::{Mode, Settings, Validation};
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::planner::allocation::Threshold;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::{Mode, Settings, Validation};
 
 use super::answers;
 use super::cluster::{World, service};

@@ -3,7 +3,8 @@
 
 use std::fmt::Write as _;
 
-use zonewise_core::decide::{Snapshot, decide_stored};
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::pipeline::slice::decide_stored;
 
 use super::{FNV_OFFSET, fnv, update_golden, update_help};
 use crate::dice::Dice;

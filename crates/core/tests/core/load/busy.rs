@@ -4,13 +4,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_core::cluster::pod_metrics::{PodSample, Usages};
-use zonewise_core::cluster::pod_resources::PodResources;
-use zonewise_core::cluster::samples::{Sample, Samples};
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::load::{ChangeCause, NamespaceLoad, SpreadWait, Stance, Tracker, ZoneWatch};
-use zonewise_core::settings::Settings;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::usage::pod_metrics::{PodSample, Usages};
+use zonewise_hints::cluster::usage::pod_resources::PodResources;
+use zonewise_hints::cluster::usage::samples::{Sample, Samples};
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_hints::settings::Settings;
+use zonewise_load::{ChangeCause, NamespaceLoad, SpreadWait, Stance, Tracker, ZoneWatch};
 
 use super::world::{EVEN, NINE, SIX, World, annotations};
 use super::{MINUTE, Scene};

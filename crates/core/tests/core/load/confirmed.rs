@@ -1,6 +1,6 @@
 //! Tests the weights by capacity that the load has confirmed.
 
-use zonewise_core::load::ChangeCause;
+use zonewise_load::ChangeCause;
 
 use super::world::{EVEN, NINE, SIX, World, annotations};
 use crate::builders::node;

@@ -1,8 +1,8 @@
 //! Tests that the loop trusts a sample only after the load has followed the hints. A pod's limit is
 //! one core.
 
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::load::{ChangeCause, SpreadWait, Stance};
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_load::{ChangeCause, SpreadWait, Stance};
 
 use super::start::{HALF_EVEN, HALF_IN_A, IDLE, fullest, starting, wait};
 use super::world::{NINE, SIX, Variability, World, annotations};

@@ -1,6 +1,6 @@
 //! Tests the hold for a zone that fails as a whole.
 
-use zonewise_core::load::{Hold, ZoneWatch};
+use zonewise_load::{Hold, ZoneWatch};
 
 use super::world::{EVEN, NINE, SIX, World, annotations};
 use crate::builders::node;

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::json;
-use zonewise_core::cluster::pod_metrics::{PodSample, Usages};
-use zonewise_core::cluster::pod_resources::PodResources;
-use zonewise_core::cluster::samples::{Sample, Samples};
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::cluster::weights::WEIGHTS;
-use zonewise_core::internal::{Driven, Driver, FullPod};
-use zonewise_core::load::{NamespaceLoad, SpreadWait, Tracker};
-use zonewise_core::settings::Settings;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_hints::cluster::usage::full_pod::FullPod;
+use zonewise_hints::cluster::usage::pod_metrics::{PodSample, Usages};
+use zonewise_hints::cluster::usage::pod_resources::PodResources;
+use zonewise_hints::cluster::usage::samples::{Sample, Samples};
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_hints::settings::Settings;
+use zonewise_load::{Driven, Driver, NamespaceLoad, SpreadWait, Tracker};
 
 use super::world::{NAME, SIX, annotations};
 use super::{MINUTE, Scene};

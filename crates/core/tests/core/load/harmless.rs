@@ -1,7 +1,7 @@
 //! Tests that the loop does not make a Service worse, and does not get stuck.
 
 use serde_json::json;
-use zonewise_core::load::Hold;
+use zonewise_load::Hold;
 
 use super::world::{EVEN, NINE, SIX, World};
 use crate::builders::node;

@@ -1,8 +1,9 @@
 //! Tests the threshold that follows the pods' spare CPU. Their CPU capacity is 5, so an even load is at 20 %.
 
-use zonewise_core::decide::{Snapshot, params_for};
-use zonewise_core::load::ChangeCause;
-use zonewise_core::settings::Settings;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::effective::params_for;
+use zonewise_hints::settings::Settings;
+use zonewise_load::ChangeCause;
 
 use super::world::{NINE, SIX, World, annotations};
 

@@ -1,10 +1,11 @@
 //! Tests when measured load changes the weights, and which weights a decision uses.
 
 use serde_json::json;
-use zonewise_core::decide::weights::WeightsAction;
-use zonewise_core::decide::{Snapshot, decide_stored};
-use zonewise_core::load::{ChangeCause, Hold, Silence, Stance};
-use zonewise_core::settings::{Settings, WeightsFrom};
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::pipeline::slice::decide_stored;
+use zonewise_hints::decide::pipeline::weights::WeightsAction;
+use zonewise_hints::settings::{Settings, WeightsFrom};
+use zonewise_load::{ChangeCause, Hold, Silence, Stance};
 
 use super::world::{EVEN, NINE, SIX, World, annotations};
 use super::{Scene, slice};

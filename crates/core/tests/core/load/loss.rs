@@ -1,7 +1,7 @@
 //! Tests the need of a Service without a CPU target, and changes of mode.
 //! A pod's limit is one core.
 
-use zonewise_core::cluster::tuning::TUNING;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
 
 use super::world::{SIX, World};
 

@@ -1,6 +1,6 @@
 //! Tests that no change of Overlap fills a pod that is slow or small. A pod's limit is one core.
 
-use zonewise_core::load::{ChangeCause, SpreadWait, Stance};
+use zonewise_load::{ChangeCause, SpreadWait, Stance};
 
 use super::start::{starting, wait};
 use super::unequal_pods::most_wanted;

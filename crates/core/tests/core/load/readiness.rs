@@ -1,7 +1,7 @@
 //! Tests the help for pods that fail their probes before any sample shows that they are full.
 
-use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::load::ChangeCause;
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_load::ChangeCause;
 
 use super::world::{EVEN, NAME, NINE, World};
 

@@ -1,6 +1,6 @@
 //! Tests the loop where the load follows the hints late, or not at all.
 
-use zonewise_core::load::Stance;
+use zonewise_load::Stance;
 
 use super::world::{EVEN, NINE, SIX, World};
 

@@ -3,8 +3,8 @@
 mod cases;
 mod population;
 
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::weights::WEIGHTS;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
 use super::world::{NINE, SIX, World, annotations};
 use crate::builders::{node, zoneless_node};

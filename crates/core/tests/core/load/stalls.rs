@@ -1,8 +1,8 @@
 //! Tests that no step waits for ever, and that a new leader waits where the last one would have. A
 //! pod's limit is one core.
 
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::load::{ChangeCause, SpreadWait};
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_load::{ChangeCause, SpreadWait};
 
 use super::effect::{is_in_test, restart_clients, waiting};
 use super::start::{HALF_EVEN, HALF_IN_A, IDLE, fullest, starting, wait};

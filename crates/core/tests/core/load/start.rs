@@ -1,8 +1,8 @@
 //! Tests the safe start of Overlap, and the steps that narrow a spread. An even load is 1 core.
 
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::cluster::weights::WEIGHTS;
-use zonewise_core::load::{ChangeCause, SpreadWait};
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_load::{ChangeCause, SpreadWait};
 
 use super::effect::{NEVER, is_in_test};
 use super::world::{EVEN, NINE, SIX, World, annotations};

@@ -1,9 +1,9 @@
 //! Tests the statement `cpu.zonewise.dev/threads`, and the report of a false one. All loads are in
 //! cores.
 
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::internal::THREADS;
-use zonewise_core::load::SpreadWait;
+use zonewise_hints::cluster::metadata::annotations::THREADS;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_load::SpreadWait;
 
 use super::start::{starting, wait};
 use super::world::{Container, SIX, World, annotations};

@@ -1,7 +1,7 @@
 //! Tests Overlap with pods that differ in their speed, and with noisy ones. A pod's limit is one
 //! core.
 
-use zonewise_core::load::{ChangeCause, SpreadWait};
+use zonewise_load::{ChangeCause, SpreadWait};
 
 use super::effect::{NEVER, is_in_test, restart_clients, waiting};
 use super::start::{HALF_EVEN, HALF_IN_A, starting, wait};

@@ -1,9 +1,9 @@
 //! Tests a Service whose selector also matches pods without its port.
 
 use serde_json::json;
-use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::load::{NamespaceLoad, Tracker};
-use zonewise_core::settings::Settings;
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_hints::settings::Settings;
+use zonewise_load::{NamespaceLoad, Tracker};
 
 use super::world::{NAME, annotations};
 use super::{Scene, samples};

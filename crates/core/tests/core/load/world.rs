@@ -37,11 +37,11 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
-use zonewise_core::cluster::store::{StoreRules, Writer};
-use zonewise_core::cluster::weights::WEIGHTS;
-use zonewise_core::internal::{Driver, Rescues};
-use zonewise_core::load::{Observation, Stance, Tracker, ZoneWatch};
-use zonewise_core::settings::Settings;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_hints::cluster::store::{StoreRules, Writer};
+use zonewise_hints::settings::Settings;
+use zonewise_load::{Driver, Observation, Stance, Tracker, ZoneWatch};
+use zonewise_report::Rescues;
 
 pub use self::autoscaler::Autoscaler;
 pub use self::chance::Variability;
@@ -252,7 +252,7 @@ impl World {
         let total = self.weights.iter().sum();
         self.weights
             .iter()
-            .map(|it| zonewise_core::planner::counts::ratio(*it, total))
+            .map(|it| zonewise_hints::planner::counts::ratio(*it, total))
             .collect()
     }
 

@@ -1,8 +1,8 @@
 //! What zonewise saves against Kubernetes' own hints, for a Service that moves 3 MB/s.
 
 use serde_json::json;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Price, Savings, kubernetes_in_zone};
+use zonewise_files::Objects;
+use zonewise_report::{Price, Savings, kubernetes_in_zone};
 
 use super::{MODE, PODS, assert_has, cluster, decided, of_web, with_reporter};
 use crate::decisions::annotate;

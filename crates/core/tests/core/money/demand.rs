@@ -1,8 +1,8 @@
 //! The zones of clients, compared with the weights.
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::byte_rates::ByteRates;
-use zonewise_core::files::Objects;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::usage::byte_rates::ByteRates;
 
 use super::{MODE, assert_has, cluster, decided, of_web, report};
 use crate::decisions::annotate;
@@ -157,7 +157,7 @@ fn no_listed_command_overloads_a_pod_under_the_true_demand() {
             for command in commands.into_iter().flatten() {
                 let now = demand(&decided(pasted(command, objects())), &rates)["now"].take();
                 assert!(
-                    now["worstOverload"].as_f64().unwrap() <= 0.2 + zonewise_core::load::MARGIN,
+                    now["worstOverload"].as_f64().unwrap() <= 0.2 + zonewise_load::MARGIN,
                     "{command}: {now}"
                 );
                 with_weights += usize::from(command.contains("zone-weights"));

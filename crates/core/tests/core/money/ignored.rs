@@ -1,7 +1,7 @@
 //! Hints that the data plane ignores save no money.
 
-use zonewise_core::internal::{DataPlane, IgnoringNodes, Requirement, Survey};
-use zonewise_core::report::{Filter, Price, Savings, Sort};
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
+use zonewise_report::{Filter, Price, Savings, Sort, Survey};
 
 use super::{PODS, cluster, decided, of_web, with_reporter};
 use crate::decisions::annotate;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
-use zonewise_core::report::{ServiceRow, Totals};
+use zonewise_report::{ServiceRow, Totals};
 
 use super::{MB, MODE, assert_has, by_pod, cluster, copy_slice, report};
 use crate::decisions::annotate;

@@ -11,6 +11,9 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::TestCaseResult;
 use serde_json::Value;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::decide::Snapshot;
 
 use super::cluster::{SERVICE, World, worlds};
 use super::regions::{Convergence, beside_auto, cases, hinted_objects};
@@ -20,9 +23,6 @@ use crate::dice::Dice;
 use crate::for_all::{for_all, is_often};
 use crate::geography::{Geography, SOURCES, set_region};
 use crate::tally::Tally;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::files::Objects;
 
 /// Cilium releases that differ in backend selection.
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -6,13 +6,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::slice::{EndpointRecord, HintSet, SliceRecord};
-use zonewise_core::decide::breach::Breach;
-use zonewise_core::decide::drift::sort_writes;
-use zonewise_core::decide::rounds::MAX_ROUNDS;
-use zonewise_core::decide::traffic::{by_port, quality};
-use zonewise_core::decide::{EndpointHints, Snapshot, Verdict, decide_all, decide_stored};
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::records::slice::{EndpointRecord, HintSet, SliceRecord};
+use zonewise_hints::decide::input::traffic::{by_port, quality};
+use zonewise_hints::decide::pipeline::kept::EndpointHints;
+use zonewise_hints::decide::pipeline::slice::decide_stored;
+use zonewise_hints::decide::repair::breach::Breach;
+use zonewise_hints::decide::repair::drift::sort_writes;
+use zonewise_hints::decide::repair::rounds::MAX_ROUNDS;
+use zonewise_hints::decide::{Snapshot, Verdict, decide_all};
 
 use super::model::{KUBERNETES, Position};
 use crate::dice::Dice;

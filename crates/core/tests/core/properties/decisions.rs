@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
-use zonewise_core::decide::{Decision, Verdict};
+use zonewise_hints::decide::{Decision, Verdict};
 
 use super::checks::{HINTED_FAMILIES, check_completeness, check_guarantee, check_ports};
 use super::cluster::{

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::{Snapshot, decide};
-use zonewise_core::files::{Objects, typed_slice};
-use zonewise_core::settings::Settings;
+use zonewise_files::{Objects, typed_slice};
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::decide::input::stored::StoredHints;
+use zonewise_hints::decide::{Snapshot, decide};
+use zonewise_hints::settings::Settings;
 
 use super::cluster::SERVICE;
 use super::model;
@@ -65,8 +65,8 @@ fn views(slices: &[Arc<SliceRecord>]) -> Vec<Vec<(u8, BTreeSet<u8>)>> {
     }
     let number = |key| {
         let mut zones = (0..).zip(ZONES);
-        let found =
-            zones.find(|(_, zone)| key == zonewise_core::cluster::name_hash::NameHash::of(zone));
+        let found = zones
+            .find(|(_, zone)| key == zonewise_hints::cluster::parse::name_hash::NameHash::of(zone));
         found.expect("there is no other zone").0
     };
     let mut views = vec![Vec::new()];

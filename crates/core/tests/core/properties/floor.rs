@@ -4,12 +4,13 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::slice::{EndpointRecord, SliceRecord};
-use zonewise_core::decide::{Snapshot, decide_stored};
-use zonewise_core::files::typed_slice;
-use zonewise_core::planner::counts::ratio;
-use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_files::typed_slice;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::records::slice::{EndpointRecord, SliceRecord};
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::pipeline::slice::decide_stored;
+use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::planner::heuristic::Heuristic;
 
 use super::convergence::Run;
 use crate::builders::{Build as _, endpoint, node, service, slice};

@@ -9,10 +9,11 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value, json};
-use zonewise_core::cluster::loose::Text;
-use zonewise_core::cluster::wire::EndpointSlice;
-use zonewise_core::webhook::json::{Reader, Result};
-use zonewise_core::webhook::review::{self, BadReview};
+use zonewise_hints::cluster::parse::loose::Text;
+use zonewise_hints::cluster::parse::wire::EndpointSlice;
+use zonewise_hints::webhook::json::{Reader, Result};
+use zonewise_hints::webhook::review;
+use zonewise_hints::webhook::review::BadReview;
 
 use super::malformed_json::{anything, malformed_slices};
 use crate::for_all::{for_all, is_often};
@@ -238,7 +239,7 @@ fn both_slices_of_a_review_are_read_as_serde_reads_them() {
             (&request.old_object, &review.1),
         ] {
             let expected: EndpointSlice<Box<str>> =
-                zonewise_core::files::typed_slice(json).expect("its fields can't fail");
+                zonewise_files::typed_slice(json).expect("its fields can't fail");
             let read = read.slice.get().expect("it is an object");
             prop_assert_eq!(debug(read), debug(&expected));
         }

@@ -1,13 +1,13 @@
 //! Checks the Overlap heuristic against an integer model of kube-proxy and against a brute-force search.
 
-use zonewise_core::files::Objects;
-use zonewise_core::planner::allocation::Threshold;
-use zonewise_core::planner::auto::Origin;
-use zonewise_core::planner::evaluation::Evaluation;
-use zonewise_core::planner::keep::KeepRules;
-use zonewise_core::planner::overlap::{self, OverlapEndpoint, Plan, PlanError};
-use zonewise_core::planner::plan;
-use zonewise_core::planner::zone_set::ZoneSet;
+use zonewise_files::Objects;
+use zonewise_hints::planner::allocation::Threshold;
+use zonewise_hints::planner::auto::Origin;
+use zonewise_hints::planner::evaluation::Evaluation;
+use zonewise_hints::planner::keep::KeepRules;
+use zonewise_hints::planner::overlap::{OverlapEndpoint, Plan, PlanError};
+use zonewise_hints::planner::zone_set::ZoneSet;
+use zonewise_hints::planner::{overlap, plan};
 
 use super::cluster::{Node, NodeState, World, endpoint, http_slice};
 use super::remedies::{THRESHOLD, TOPOLOGY_MODE, report};

@@ -5,12 +5,12 @@ use std::cell::Cell;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use zonewise_core::planner::allocation::{Needs, Threshold, least_threshold};
-use zonewise_core::planner::auto::Origin;
-use zonewise_core::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu, Exclusion};
-use zonewise_core::planner::kube_proxy::{RoutedEndpoint, Traffic, TrafficMode};
-use zonewise_core::planner::plan;
-use zonewise_core::planner::quantity::Millicores;
+use zonewise_hints::planner::allocation::{Needs, Threshold, least_threshold};
+use zonewise_hints::planner::auto::Origin;
+use zonewise_hints::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu, Exclusion};
+use zonewise_hints::planner::kube_proxy::{RoutedEndpoint, Traffic, TrafficMode};
+use zonewise_hints::planner::plan;
+use zonewise_hints::planner::quantity::Millicores;
 
 use super::model;
 use crate::dice::Dice;

@@ -1,7 +1,7 @@
 //! Parsing arbitrary text as a CPU quantity.
 
 use proptest::prelude::*;
-use zonewise_core::planner::quantity::{Millicores, parse_cpu};
+use zonewise_hints::planner::quantity::{Millicores, parse_cpu};
 
 use super::malformed_json::{PRINTABLE, matching};
 use crate::for_all::for_all;

@@ -5,10 +5,10 @@ use std::cell::Cell;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use zonewise_core::cluster::store::StoreRules;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Category, Depth, Reporter, ServiceRow};
-use zonewise_core::settings::Settings;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Category, Depth, Reporter, ServiceRow};
 
 use crate::builders::{Build as _, endpoint, node, service, slice};
 use crate::for_all::{for_all, is_often};

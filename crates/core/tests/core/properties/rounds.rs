@@ -2,9 +2,9 @@
 
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::decide::Verdict;
-use zonewise_core::decide::rounds::MAX_ROUNDS;
+use zonewise_hints::cluster::store::Writer;
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::decide::repair::rounds::MAX_ROUNDS;
 
 use super::checks::{
     HINTED_FAMILIES, check_completeness, check_followed_hints, check_guarantee, check_not_ready,

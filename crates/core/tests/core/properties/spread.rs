@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::files::typed_slice;
-use zonewise_core::planner::heuristic::Heuristic;
+use zonewise_files::typed_slice;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::planner::heuristic::Heuristic;
 
 use super::convergence::Run;
 use super::floor::{learn, worst_load};

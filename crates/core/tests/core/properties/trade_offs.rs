@@ -4,9 +4,9 @@ use std::cell::Cell;
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use zonewise_core::files::Objects;
-use zonewise_core::report::{Depth, Reporter, ServiceReport, TradeOffReport};
-use zonewise_core::settings::Settings;
+use zonewise_files::Objects;
+use zonewise_hints::settings::Settings;
+use zonewise_report::{Depth, Reporter, ServiceReport, TradeOffReport};
 
 use super::cluster::{CLEAR_DUPS, small_worlds};
 use super::remedies::settle;

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use proptest::collection::{btree_set, vec};
 use proptest::prelude::*;
-use zonewise_core::planner::kube_proxy::{
-    self, FallbackCause, HintMatch, ReadyEndpoint, Traffic, TrafficMode,
+use zonewise_hints::planner::kube_proxy;
+use zonewise_hints::planner::kube_proxy::{
+    FallbackCause, HintMatch, ReadyEndpoint, Traffic, TrafficMode,
 };
 
 use super::model;

@@ -1,4 +1,4 @@
-//! Finds breaches (see [`zonewise_core::decide::breach`]) as soon as something changes, and counts and logs them. Only
+//! Finds breaches (see [`zonewise_hints::decide::repair::breach`]) as soon as something changes, and counts and logs them. Only
 //! the leader does so.
 //!
 //! An evaluation waits for the debounce or a quiet period. A *check* does not: it reads only the stored hints. If their
@@ -9,14 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
+use zonewise_client::webhook_configuration::scope;
+use zonewise_hints::decide::repair::breach::Breach;
 
 use super::DriftController;
 use super::evaluate::Yielder;
 use crate::controller::evaluation::may_be_urgent;
 use crate::controller::metrics::ControllerMetrics;
 use crate::log;
-use zonewise_client::webhook_configuration::scope;
-use zonewise_core::decide::breach::Breach;
 
 /// After a batch of checks, the next waits this many times as long as the batch took. This bounds their share of the
 /// CPU while large Services or many nodes keep changing.

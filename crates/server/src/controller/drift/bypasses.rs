@@ -12,13 +12,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::cluster::store::changes::ChangeSet;
+use zonewise_hints::decide::input::same_zone::has_kubernetes_hints;
 
 use crate::controller::evaluation::{Bypass, ServiceEvaluation};
 use crate::controller::work_queue::WATCH_WAIT;
-use zonewise_core::cluster::changes::ChangeSet;
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::store::ServiceState;
-use zonewise_core::decide::removal::has_kubernetes_hints;
 
 /// How long changes are kept. The evaluation of a write can wait for a quiet period.
 const HISTORY: Duration = Duration::from_mins(1);

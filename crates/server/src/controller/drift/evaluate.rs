@@ -7,17 +7,17 @@ use std::time::Duration;
 
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::Instant;
+use zonewise_client::webhook_configuration::scope;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::decide::repair::priority::Priority;
+use zonewise_hints::decide::repair::removal::OptInState;
+use zonewise_hints::settings::Settings;
 
 use super::DriftController;
 use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, evaluate};
 use crate::log;
 use crate::telemetry::Labels;
-use zonewise_client::webhook_configuration::scope;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::Verdict;
-use zonewise_core::decide::removal::OptInState;
-use zonewise_core::internal::Priority;
-use zonewise_core::settings::Settings;
 
 /// How long evaluations run before they yield to other tasks.
 const YIELD_AFTER: Duration = Duration::from_millis(10);

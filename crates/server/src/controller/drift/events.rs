@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use zonewise_hints::settings::Mode;
+
 use super::DriftController;
 use crate::controller::evaluation::{ServiceEvaluation, summary};
 use crate::controller::events::{EventState, Subject};
-use zonewise_core::settings::Mode;
 
 impl DriftController {
     /// Records the state of a Service.

@@ -4,8 +4,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use zonewise_hints::decide::repair::drift::SliceWrite;
+
 use crate::controller::work_queue::{FAILING_TRIES, SliceName, WriteOutcome};
-use zonewise_core::decide::drift::SliceWrite;
 
 /// By Service and slice, because only the tries for one slice have a pause between them, in which a
 /// cache can catch up. A Service has an entry only while it drifts.

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use tokio::time::Instant;
+use zonewise_report::Sighting;
 
 use super::DriftController;
 use crate::controller::evaluation::ServiceEvaluation;
 use crate::controller::events::EventState;
 use crate::log;
-use zonewise_core::internal::Sighting;
 
 impl DriftController {
     /// Looks at the stored hints of a Service. Returns when to look again even without a change.

@@ -14,18 +14,18 @@ use jiff::Timestamp;
 use kube::client::Body;
 use prometheus_client::registry::Registry;
 use serde_json::{Value, json};
+use zonewise_files::Objects;
+use zonewise_hints::cluster::parse::wire::{EndpointSlice, Node, Service};
+use zonewise_hints::cluster::records::slice::{MANAGED_BY_LABEL, Manager};
+use zonewise_hints::cluster::store::{StoreRules, Writer};
+use zonewise_hints::decide::Decision;
+use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::settings::Mode;
 
 use super::*;
 use crate::builders::{self, Build as _, endpoint, hints};
 use crate::controller::evaluation;
 use crate::controller::lease::{Elector, LeaseSettings};
-use zonewise_core::cluster::slice::{MANAGED_BY_LABEL, Manager};
-use zonewise_core::cluster::store::{StoreRules, Writer};
-use zonewise_core::cluster::wire::{EndpointSlice, Node, Service};
-use zonewise_core::decide::Decision;
-use zonewise_core::files::Objects;
-use zonewise_core::planner::reason::Reason;
-use zonewise_core::settings::Mode;
 
 /// A fake API server with one Lease. It records Events and patches, and applies patches to stored slices.
 #[derive(Clone)]

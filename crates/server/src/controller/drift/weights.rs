@@ -4,15 +4,15 @@
 use std::sync::Arc;
 
 use tokio::time::Instant;
+use zonewise_hints::decide::policy::PlanParams;
+use zonewise_hints::decide::repair::priority::Priority;
+use zonewise_load::Hold;
 
 use super::DriftController;
 use crate::controller::evaluation::{ServiceEvaluation, is_breach_under};
 use crate::controller::events::EventState;
 use crate::controller::load::proposals::{Proposal, ProposalEvent};
 use crate::log;
-use zonewise_core::decide::policy::PlanParams;
-use zonewise_core::internal::Priority;
-use zonewise_core::load::Hold;
 
 /// No confirmation joins a queue of this many writes. Each would hold about 4 KiB while it waits, and the load loop proposes
 /// it again in the next window.

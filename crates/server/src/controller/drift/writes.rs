@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use tokio::task::JoinError;
 use tokio::time::Instant;
+use zonewise_client::api::ApiError;
+use zonewise_client::pace::writes_per_second;
+use zonewise_client::webhook_configuration::scope;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::decide::repair::drift::SliceWrite;
 
 use super::{DriftController, MAX_TASKS, TaskResult};
 use crate::controller::calls::{self, CONFIGURATION_PERIOD, WebhookScopes};
 use crate::controller::work_queue::{SliceName, WriteOutcome};
 use crate::log;
-use zonewise_client::api::ApiError;
-use zonewise_client::pace::writes_per_second;
-use zonewise_client::webhook_configuration::scope;
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::decide::drift::SliceWrite;
 
 impl DriftController {
     fn may_write(&self) -> bool {

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::records::slice::AddressType;
 
 use super::{EventState, Subject};
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::slice::AddressType;
 
 /// About half an hour of Events at five per second. Further changes are dropped, but routine ones give way.
 const MAX_PENDING: usize = 10_000;
@@ -186,7 +186,7 @@ impl Journal {
 mod tests {
     use std::time::Duration;
 
-    use zonewise_core::cluster::slice::AddressType;
+    use zonewise_hints::cluster::records::slice::AddressType;
 
     use super::*;
 

@@ -5,10 +5,10 @@ use std::borrow::Cow;
 use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
+use zonewise_client::certs;
 
 use super::journal::Transition;
 use super::{EventState, Subject};
-use zonewise_client::certs;
 
 /// The Events' `reportingController`.
 pub const CONTROLLER: &str = "zonewise.dev/controller";
@@ -157,7 +157,7 @@ mod tests {
 
     use jiff::Timestamp;
     use proptest::prelude::*;
-    use zonewise_core::cluster::slice::AddressType;
+    use zonewise_hints::cluster::records::slice::AddressType;
 
     use super::super::journal::Journal;
     use super::*;

@@ -1,7 +1,7 @@
 //! Decides whether the gaps in a Service's samples are a fault of their source.
 
 use zonewise_client::samples::source::Cause;
-use zonewise_core::load::{Measurement, Silence};
+use zonewise_load::{Measurement, Silence};
 
 /// A new pod has no sample until its second scrape, which can take two windows.
 const MISSING_WINDOWS: u8 = 3;

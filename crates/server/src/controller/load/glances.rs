@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex};
 use futures::{StreamExt as _, stream};
 use jiff::Timestamp;
 use tokio::time::sleep;
+use zonewise_client::samples::source::SamplesByNamespace;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_load::{Driver, Due};
 
 use super::{LoadLoop, MAX_READS, Term, lock};
-use zonewise_client::samples::source::SamplesByNamespace;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::internal::{Driver, Due};
 
 /// The namespaces whose glance is due.
 fn take_due(cluster: &Cluster, term: &Mutex<Term>) -> Vec<(Arc<str>, Due)> {

@@ -5,32 +5,32 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use zonewise_client::samples::source::{Cause, SourceError};
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::full_pod::FullPod;
+use zonewise_hints::cluster::usage::samples::Samples;
+use zonewise_hints::cluster::usage::threads::PinnedPods;
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::effective::params_for;
+use zonewise_hints::decide::policy::{Cover, PlanParams, Policy};
+use zonewise_hints::planner::allocation::Threshold;
+use zonewise_hints::settings::{Mode, Settings};
+use zonewise_hints::words;
+use zonewise_load::{
+    Change, ChangeCause, Driven, Driver, Due, Glance, Hold, NamespaceLoad, Observation,
+    OverloadLimit, Silence, SpreadWait, Stance, TOLERANCE, Tracker, ZoneWatch, assumes_one_thread,
+    has_headroom,
+};
+use zonewise_report::{ServiceLoad, SlowSamples};
 
 use super::gaps::Gaps;
 use super::proposals::{Proposal, ProposalEvent};
 use super::state::{HoldReason, LoopStatus};
 use super::store::{Entry, LoadStore};
 use super::timeline::{LoopChange, Reading};
-use zonewise_client::samples::source::{Cause, SourceError};
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::samples::Samples;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::decide::policy::{PlanParams, Policy};
-use zonewise_core::decide::{Snapshot, params_for};
-use zonewise_core::internal::{
-    Cover, Driven, Driver, Due, FullPod, Glance, OverloadLimit, PinnedPods, SlowSamples,
-    assumes_one_thread, has_headroom,
-};
-use zonewise_core::load::{
-    Change, ChangeCause, Hold, NamespaceLoad, Observation, Silence, SpreadWait, Stance, TOLERANCE,
-    Tracker, ZoneWatch,
-};
-use zonewise_core::planner::allocation::Threshold;
-use zonewise_core::report::ServiceLoad;
-use zonewise_core::settings::{Mode, Settings};
-use zonewise_core::words;
 
 #[derive(Debug, Default)]
 pub(super) struct NamespaceHistory {

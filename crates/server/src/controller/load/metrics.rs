@@ -10,15 +10,15 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use strum::VariantArray as _;
+use zonewise_client::samples::source::Cause;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::utilization::{Basis, Pressure};
 
 use super::state::HoldReason;
 use super::store::{LoadStore, Loads};
 use super::summary::MAX_LISTED;
 use crate::admin::{Descriptor, gauge, gauges, number};
-use zonewise_client::samples::source::Cause;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::utilization::{Basis, Pressure};
 
 #[derive(Debug)]
 pub(crate) struct LoadCollector {

@@ -1,14 +1,15 @@
 //! The log lines and Events of the load loop. Events report changes of state, not each step.
 
-use crate::log;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::utilization::Utilization;
-use zonewise_core::internal::{FullPod, ONE_THREAD, PinnedPods, assumes_one_thread};
-use zonewise_core::load::{FailingZone, SpreadWait};
-use zonewise_core::report::HoldReport;
-use zonewise_core::words;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::full_pod::{FullPod, ONE_THREAD};
+use zonewise_hints::cluster::usage::threads::PinnedPods;
+use zonewise_hints::cluster::usage::utilization::Utilization;
+use zonewise_hints::words;
+use zonewise_load::{FailingZone, SpreadWait, assumes_one_thread};
+use zonewise_report::HoldReport;
 
 use crate::controller::events::{EventState, Events};
+use crate::log;
 
 pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: HoldReport) {
     let message = format!("The zone weights stay, because {}.", hold.message);

@@ -7,18 +7,18 @@
 use std::sync::Arc;
 
 use tokio::time::{Instant, sleep_until};
+use zonewise_client::api::ApiError;
+use zonewise_client::webhook_configuration::scope;
+use zonewise_hints::cluster::split;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::input::siblings::is_ignored;
+use zonewise_hints::decide::policy::{Cover, Policy};
+use zonewise_hints::settings::Mode;
 
 use super::LoadLoop;
 use crate::change_log::ChangeLog;
 use crate::controller::calls;
 use crate::controller::work_queue::SliceName;
-use zonewise_client::api::ApiError;
-use zonewise_client::webhook_configuration::scope;
-use zonewise_core::cluster::split;
-use zonewise_core::decide::policy::Policy;
-use zonewise_core::decide::{Snapshot, is_ignored};
-use zonewise_core::internal::Cover;
-use zonewise_core::settings::Mode;
 
 /// The unanswered probes in a row that change the state. One call can fail when a replica stops.
 const MISSES: u32 = 2;

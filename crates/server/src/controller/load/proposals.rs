@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::decide::repair::priority::Priority;
+use zonewise_load::Hold;
 
 use super::timeline::LoopChange;
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::internal::Priority;
-use zonewise_core::load::Hold;
 
 /// How many proposals of one Service are kept. While writes fail, each window and each glance can add one.
 const MAX_PENDING: usize = 4;

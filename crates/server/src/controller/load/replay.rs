@@ -4,15 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::samples::Samples;
+use zonewise_hints::settings::Settings;
+use zonewise_load::ZoneWatch;
+use zonewise_report::Sighting;
 
 use super::history::{NamespaceHistory, NamespaceRead};
 use super::store::LoadStore;
-use zonewise_core::cluster::samples::Samples;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::internal::Sighting;
-use zonewise_core::load::ZoneWatch;
-use zonewise_core::settings::Settings;
 
 /// Follows one Service, and writes its timeline.
 pub struct Replay {

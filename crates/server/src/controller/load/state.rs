@@ -4,9 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-
-use zonewise_core::load::Hold;
-use zonewise_core::report::HoldReport;
+use zonewise_load::Hold;
+use zonewise_report::HoldReport;
 
 /// What is reported about a Service whose weights follow its load.
 #[derive(Debug, Clone, PartialEq)]

@@ -6,20 +6,20 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use tokio::sync::Notify;
+use zonewise_client::samples::source::{Cause, SourceError};
+use zonewise_client::status_api::timeline::TimelineReport;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::full_pod::FullPod;
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_load::{FailingZone, MARGIN, SpreadWait, ZoneLoad};
+use zonewise_report::{
+    Health, HoldReport, NetInstallation, ReplicaFacts, RescueChange, Rescues, SampleProblem,
+    ServiceLoad, Sighting, SlowSamples,
+};
 
 use super::state::{HoldReason, LoopStatus};
 use super::timeline::{LoopChange, Reading, Recent, Timeline};
-use zonewise_client::samples::source::{Cause, SourceError};
-use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::internal::{
-    FullPod, Health, NetInstallation, ReplicaFacts, RescueChange, Rescues, SampleProblem, Sighting,
-    SlowSamples,
-};
-use zonewise_core::load::{FailingZone, MARGIN, SpreadWait, ZoneLoad};
-use zonewise_core::report::{HoldReport, ServiceLoad};
 
 #[derive(Debug)]
 pub(crate) struct LoadStore {

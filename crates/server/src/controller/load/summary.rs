@@ -4,18 +4,17 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use zonewise_client::status_api::load::{
+    BusyService, FailingZone, Held, LoadState, LoadSummary, NamedPod, Overloaded, StayingSpread,
+};
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_load::Hold;
+use zonewise_report::{HoldReport, SlowSamples};
 
 use super::state::HoldReason;
 use super::store::{LoadStore, Loads};
 use super::timeline::count_needed_help;
 use crate::controller::lease::Leadership;
-use zonewise_client::status_api::load::{
-    BusyService, FailingZone, Held, LoadState, LoadSummary, NamedPod, Overloaded, StayingSpread,
-};
-use zonewise_core::cluster::utilization::Pressure;
-use zonewise_core::internal::SlowSamples;
-use zonewise_core::load::Hold;
-use zonewise_core::report::HoldReport;
 
 /// The most Services in a list of the summary, or with a series of their own.
 pub(super) const MAX_LISTED: usize = 100;

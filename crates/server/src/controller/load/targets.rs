@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use zonewise_core::cluster::split;
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::{Cover, NetSwitch};
-use zonewise_core::settings::{Mode, Settings, WeightsFrom};
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::{Cover, NetSwitch};
+use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
 
 /// A namespace with Services to measure.
 #[derive(Debug)]

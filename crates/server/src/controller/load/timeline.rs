@@ -11,14 +11,14 @@ use std::cmp::Reverse;
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use zonewise_client::status_api::load::NeededHelp;
+use zonewise_client::status_api::timeline::{ChangeReport, PresentSpread, TimelineReport};
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_report::RescueChange;
 
 pub(crate) use self::change::LoopChange;
 use self::points::Points;
 pub(super) use self::reading::Reading;
-use zonewise_client::status_api::load::NeededHelp;
-use zonewise_client::status_api::timeline::{ChangeReport, PresentSpread, TimelineReport};
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::internal::RescueChange;
 
 const MAX_CHANGES: usize = 8;
 
@@ -223,7 +223,7 @@ impl Percent {
             return Self::UNKNOWN;
         };
         // This rounds as reports do. The cast saturates.
-        let percent = zonewise_core::words::in_percent(fraction).round_ties_even();
+        let percent = zonewise_hints::words::in_percent(fraction).round_ties_even();
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
         Self((percent + 1.0) as u16)
     }

@@ -3,15 +3,15 @@ use axum::http::Request;
 use jiff::Timestamp;
 use serde_json::{Value, from_value, json};
 use tower::ServiceExt as _;
+use zonewise_files::Objects;
+use zonewise_hints::cluster::store::{StoreRules, Writer};
+use zonewise_hints::cluster::usage::byte_rates::{ByteRates, ServiceRate};
+use zonewise_load::{Fit, HotPod, ZoneLoad};
+use zonewise_report::{Price, ServiceLoad, ServiceRow, Totals};
 
 use super::*;
 use crate::builders::{self, Build as _, endpoint, node};
 use crate::status::routes::router;
-use zonewise_core::cluster::byte_rates::{ByteRates, ServiceRate};
-use zonewise_core::cluster::store::{StoreRules, Writer};
-use zonewise_core::files::Objects;
-use zonewise_core::load::{Fit, HotPod, ZoneLoad};
-use zonewise_core::report::{Price, ServiceLoad, ServiceRow, Totals};
 
 fn service(name: &str, mode: &str) -> Value {
     builders::service(name).mode(mode)
@@ -126,7 +126,7 @@ fn the_time_without_hints_survives_a_change_of_reason() {
 
 #[test]
 fn rows_follow_the_selectors_and_the_labels_of_a_namespace() {
-    use zonewise_core::report::Category::{Excluded, Hinted};
+    use zonewise_report::Category::{Excluded, Hinted};
     let (mut writer, mut indexer) = start();
     let controller = indexer.state.controller.clone();
     let mut category = |labels: Value| {

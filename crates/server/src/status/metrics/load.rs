@@ -7,10 +7,10 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
+use zonewise_hints::cluster::split;
 
 use crate::controller::load::store::LoadStore;
 use crate::status::index::IndexedService;
-use zonewise_core::cluster::split;
 
 pub(super) fn encode_services(
     encoder: &mut DescriptorEncoder<'_>,

@@ -7,13 +7,13 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 use strum::VariantArray as _;
+use zonewise_client::samples::source::Cause;
+use zonewise_report::{Savings, Stages, TrafficReport, TrafficTotals};
 
 use super::labels;
 use crate::admin::{Descriptor, gauge, gauges};
 use crate::status::index::IndexedService;
 use crate::status::traffic::Traffic;
-use zonewise_client::samples::source::Cause;
-use zonewise_core::report::{Savings, Stages, TrafficReport, TrafficTotals};
 
 pub(super) fn encode_source(encoder: &mut DescriptorEncoder<'_>, traffic: &Traffic) -> fmt::Result {
     let failing = Descriptor {

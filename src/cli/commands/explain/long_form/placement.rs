@@ -2,11 +2,11 @@
 
 use std::io::{self, Write};
 
+use zonewise_hints::words::{printable, sentence};
+use zonewise_report::{FullRecord, recommended_of_record};
+
 use crate::cli::render::safety_net::is_relative;
 use crate::cli::render::{BOLD, CYAN, Indent, PLAIN, figures, paragraph, traffic};
-use zonewise_core::internal::recommended_of_record;
-use zonewise_core::report::FullRecord;
-use zonewise_core::words::{printable, sentence};
 
 /// How a step against a load above the threshold begins.
 pub(super) fn goal(service: &FullRecord) -> &'static str {

@@ -3,19 +3,17 @@
 use std::io::{self, Write};
 
 use serde_json::json;
+use zonewise_hints::cluster::split;
+use zonewise_hints::decide::policy::NetSwitch;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words;
+use zonewise_report::{Candidate, Filter, Health, NetPreview, Survey, traffic_distribution};
 
 use super::{BY_HISTORY, BY_SAMPLE, without_forecast};
 use crate::cli::commands::explain::{ExplainArgs, ExplainOutput, patch};
 use crate::cli::reading::view::View;
 use crate::cli::render;
 use crate::cli::support::warn;
-use zonewise_core::cluster::split;
-use zonewise_core::internal::{
-    Candidate, Health, NetPreview, NetSwitch, Survey, traffic_distribution,
-};
-use zonewise_core::report::Filter;
-use zonewise_core::settings::Mode;
-use zonewise_core::words;
 
 /// Even a server-side apply of partial Services is harmful: kubectl hands it the fields of an earlier
 /// client-side apply, and the next one then removes them.

@@ -1,7 +1,8 @@
 //! Says where the preview lacks the week's peaks, and has to keep to the sample.
 
+use zonewise_report::{NetPreview, NoHistory};
+
 use super::by_text;
-use zonewise_core::internal::{NetPreview, NoHistory};
 
 /// One paragraph for each reason.
 pub(super) fn warnings(preview: &NetPreview) -> Vec<String> {

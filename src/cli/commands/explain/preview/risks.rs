@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use zonewise_hints::words;
+use zonewise_report::{LossForecast, NetPreview, Risk};
+
 use super::by_text;
 use crate::cli::render::{self, Cell, Column, Table};
-use zonewise_core::internal::{LossForecast, NetPreview, Risk};
-use zonewise_core::words;
 
 /// Prints at most so many `rows`.
 pub(super) fn print(

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
-use zonewise_core::webhook::probe::LABEL;
+use zonewise_hints::webhook::probe::LABEL;
 
 use super::{
     a_lost_pod_is_rescued, cover_a_service, has_full_pod, leader_names, leader_says, serve_metrics,

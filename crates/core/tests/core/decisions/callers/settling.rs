@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use zonewise_core::cluster::annotations::CALLERS;
-use zonewise_core::cluster::store::Writer;
-use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
-use zonewise_core::decide::callers::CallerCounts;
-use zonewise_core::decide::settling::Settling;
-use zonewise_core::decide::{Snapshot, params_for};
-use zonewise_core::files::typed_slice;
+use zonewise_files::typed_slice;
+use zonewise_hints::cluster::metadata::annotations::CALLERS;
+use zonewise_hints::cluster::metadata::weights::{StoredWeights, WEIGHTS};
+use zonewise_hints::cluster::store::Writer;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::input::callers::CallerCounts;
+use zonewise_hints::decide::policy::effective::params_for;
+use zonewise_hints::decide::repair::caller_settling::Settling;
 
 use super::{answer, called_by, caller_slice, patched};
 use crate::builders::Build as _;

@@ -4,8 +4,8 @@
 mod cores;
 mod lasting_help;
 
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::load::{Stance, ZoneWatch};
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_load::{Stance, ZoneWatch};
 
 use super::super::world::{Container, TICKS_IN_WINDOW, World};
 

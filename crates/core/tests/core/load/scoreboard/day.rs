@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use zonewise_core::internal::{Action, ServiceAction};
+use zonewise_report::{Action, ServiceAction};
 
 use super::super::world::{Router, Scrapes, TICKS_IN_WINDOW};
 use super::event::DAILY_SWING;

@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use zonewise_core::cluster::tuning::TUNING;
-use zonewise_core::load::ZoneWatch;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_load::ZoneWatch;
 
 use super::super::world::{
     Container, NodeState, Reading, Router, Scrapes, TICKS_IN_WINDOW, Workload, World, float,

@@ -1,6 +1,6 @@
 //! The figures of one play, over its watched ticks.
 
-use zonewise_core::cluster::utilization::Pressure;
+use zonewise_hints::cluster::usage::utilization::Pressure;
 
 use super::super::world::{Pod, Reading, TICK, World, float};
 

@@ -1,15 +1,16 @@
 //! Writes the slice, as the EndpointSlice controller and the webhook do.
 
 use serde::Deserialize;
-use zonewise_core::cluster::slice::SliceRecord;
-use zonewise_core::cluster::store::{ClusterOptions, Writer};
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::cluster::wire::EndpointSlice;
-use zonewise_core::decide::stored::StoredHints;
-use zonewise_core::decide::weights::WeightsAction;
-use zonewise_core::decide::{Decision, EndpointHints, Snapshot, decide_all};
-use zonewise_core::internal::decide_write;
-use zonewise_core::load::ChangeCause;
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::parse::wire::EndpointSlice;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::{ClusterOptions, Writer};
+use zonewise_hints::decide::input::stored::StoredHints;
+use zonewise_hints::decide::pipeline::kept::EndpointHints;
+use zonewise_hints::decide::pipeline::safe_start::decide_write;
+use zonewise_hints::decide::pipeline::weights::WeightsAction;
+use zonewise_hints::decide::{Decision, Snapshot, decide_all};
+use zonewise_load::ChangeCause;
 
 use super::{NAME, Pod, World, annotations, store_rules};
 use crate::builders::{Build as _, hints, service};

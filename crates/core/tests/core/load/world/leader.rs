@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use zonewise_core::internal::{Driven, Driver};
-use zonewise_core::load::{NamespaceLoad, ZoneWatch};
+use zonewise_load::{Driven, Driver, NamespaceLoad, ZoneWatch};
 
 use super::{TICK, World};
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
-use zonewise_core::cluster::pod_id::PodId;
-use zonewise_core::cluster::pod_metrics::{PodSample, Usages};
-use zonewise_core::cluster::pod_resources::PodResources;
-use zonewise_core::cluster::samples::{Revision, Samples};
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::usage::pod_metrics::{PodSample, Usages};
+use zonewise_hints::cluster::usage::pod_resources::PodResources;
+use zonewise_hints::cluster::usage::samples::{Revision, Samples};
 
 use super::pod::Usage;
 use super::{Pod, TICK, World, float};

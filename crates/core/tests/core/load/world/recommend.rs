@@ -1,10 +1,11 @@
 //! Asks `recommend` about the Service, as a user does before zonewise is installed.
 
-use zonewise_core::cluster::sampling::Sampling;
-use zonewise_core::cluster::store::{ClusterOptions, StoreRules, Writer};
-use zonewise_core::internal::{Loads, OneSample, Platform, Recommendation, ServiceAction, Survey};
-use zonewise_core::report::{Depth, Filter, Reporter};
-use zonewise_core::settings::{Settings, WeightsFrom};
+use zonewise_hints::cluster::store::{ClusterOptions, StoreRules, Writer};
+use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_hints::settings::{Settings, WeightsFrom};
+use zonewise_report::{
+    Depth, Filter, Loads, OneSample, Platform, Recommendation, Reporter, ServiceAction, Survey,
+};
 
 use super::World;
 use crate::builders::{Build as _, service};

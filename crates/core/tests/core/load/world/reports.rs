@@ -1,10 +1,10 @@
 //! What the leader says about the Service under the safety net.
 
-use zonewise_core::decide::Snapshot;
-use zonewise_core::internal::{
-    Borrowing, Health, NetInstallation, NetState, Observer, PinnedPods, Sighting, Survey,
+use zonewise_hints::cluster::usage::threads::PinnedPods;
+use zonewise_hints::decide::Snapshot;
+use zonewise_report::{
+    Borrowing, Depth, Health, NetInstallation, NetState, Observer, Reporter, Sighting, Survey,
 };
-use zonewise_core::report::{Depth, Reporter};
 
 use super::leader::WINDOW;
 use super::{NAME, World};

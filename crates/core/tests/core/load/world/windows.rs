@@ -1,10 +1,10 @@
 //! Plays a whole window or glance as one step, with pods that the test sets and samples that are neither late nor noisy.
 
 use jiff::{SignedDuration, Timestamp};
-use zonewise_core::cluster::samples::Samples;
-use zonewise_core::cluster::weights::StoredWeights;
-use zonewise_core::load::{NamespaceLoad, Observation, ZoneWatch};
-use zonewise_core::settings::Settings;
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::usage::samples::Samples;
+use zonewise_hints::settings::Settings;
+use zonewise_load::{NamespaceLoad, Observation, ZoneWatch};
 
 use super::super::MINUTE;
 use super::{Container, NAME, Pod, Reading, Scrapes, World, float};

@@ -1,8 +1,9 @@
 //! Breaches are repaired and counted while other drift waits. The delays are an hour, so only a breach causes a write.
 
+use zonewise_hints::decide::repair::breach::Breach;
+
 use super::*;
 use crate::controller::drift::breaches::Breaches;
-use zonewise_core::decide::breach::Breach;
 
 /// A slice with an endpoint for each letter, which is the endpoint's zone and its hint.
 pub(super) fn part(service: &str, number: usize, zones: &str) -> Value {

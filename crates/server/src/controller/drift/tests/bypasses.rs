@@ -1,8 +1,9 @@
 //! Writes that leave Kubernetes' hints on a Service that borrows, and that the first repair mends.
 
+use zonewise_hints::cluster::metadata::annotations::SAFETY_NET;
+
 use super::*;
 use crate::controller::work_queue::WATCH_WAIT;
-use zonewise_core::internal::SAFETY_NET;
 
 /// A fixed spread makes the zones borrow without samples.
 fn borrowing(name: &str) -> Value {

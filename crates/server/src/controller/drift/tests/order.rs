@@ -1,16 +1,17 @@
 //! The order and the rate of the leader's writes while many wait.
 
+use zonewise_hints::cluster::metadata::annotations::{
+    CALLERS, HEURISTIC, OVERLOAD_THRESHOLD, SPREAD, WEIGHTS_FROM,
+};
+use zonewise_hints::cluster::metadata::tuning::Tuning;
+use zonewise_hints::cluster::metadata::weights::{StoredWeights, WEIGHTS};
+use zonewise_load::ChangeCause;
+
 use super::breaches::{part, rewritten};
 use super::*;
 use crate::controller::drift::weights::LONG_QUEUE;
 use crate::controller::load::proposals::Proposal;
 use crate::controller::load::timeline::LoopChange;
-use zonewise_core::cluster::annotations::{
-    CALLERS, HEURISTIC, OVERLOAD_THRESHOLD, SPREAD, WEIGHTS_FROM,
-};
-use zonewise_core::cluster::tuning::Tuning;
-use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
-use zonewise_core::load::ChangeCause;
 
 /// A leader with the default rate and delays.
 struct Fixture {

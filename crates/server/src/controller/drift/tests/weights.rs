@@ -1,13 +1,14 @@
 //! Tests what becomes of a proposal of the load loop while its write is under way.
 
+use jiff::Timestamp;
+use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, WEIGHTS_FROM};
+use zonewise_hints::cluster::metadata::tuning::Tuning;
+use zonewise_hints::cluster::metadata::weights::{StoredWeights, WEIGHTS};
+use zonewise_load::ChangeCause;
+
 use super::*;
 use crate::controller::load::proposals::{Proposal, ProposalEvent};
 use crate::controller::load::timeline::LoopChange;
-use jiff::Timestamp;
-use zonewise_core::cluster::annotations::{HEURISTIC, WEIGHTS_FROM};
-use zonewise_core::cluster::tuning::Tuning;
-use zonewise_core::cluster::weights::{StoredWeights, WEIGHTS};
-use zonewise_core::load::ChangeCause;
 
 const FIRST: &str = "2026-01-01T00:00:01Z zone-a=34.5,zone-b=33,zone-c=32.5";
 const SECOND: &str = "2026-01-01T00:00:02Z zone-a=35.5,zone-b=32,zone-c=32.5";

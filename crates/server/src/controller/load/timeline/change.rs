@@ -2,15 +2,16 @@
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use zonewise_client::status_api::timeline::ChangeReport;
+use zonewise_hints::cluster::metadata::tuning::Tuning;
+use zonewise_hints::cluster::usage::utilization::Basis;
+use zonewise_hints::decide::repair::priority::Priority;
+use zonewise_hints::planner::entries::rounded_weights;
+use zonewise_hints::planner::zone_weights::ZoneWeights;
+use zonewise_hints::words;
+use zonewise_load::{Change, ChangeCause};
 
 use super::{Percent, time};
-use zonewise_client::status_api::timeline::ChangeReport;
-use zonewise_core::cluster::tuning::Tuning;
-use zonewise_core::cluster::utilization::Basis;
-use zonewise_core::internal::{Priority, rounded_weights};
-use zonewise_core::load::{Change, ChangeCause};
-use zonewise_core::planner::zone_weights::ZoneWeights;
-use zonewise_core::words;
 
 #[derive(Debug, Clone)]
 pub(crate) struct LoopChange {

@@ -3,16 +3,17 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use zonewise_client::status_api::timeline::PresentSpread;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::input::traffic::{by_port, quality};
+use zonewise_hints::decide::policy::effective::params_for;
+use zonewise_hints::settings::Settings;
+use zonewise_load::Tracker;
 
 use super::time;
-use zonewise_client::status_api::timeline::PresentSpread;
-use zonewise_core::cluster::name_hash::NameHash;
-use zonewise_core::cluster::slice::{AddressType, SliceRecord};
-use zonewise_core::cluster::store::Cluster;
-use zonewise_core::decide::traffic::{by_port, quality};
-use zonewise_core::decide::{Snapshot, params_for};
-use zonewise_core::load::Tracker;
-use zonewise_core::settings::Settings;
 
 /// CPU is a fraction of a pod's capacity.
 #[derive(Debug, Default)]

@@ -1,10 +1,11 @@
 use std::time::Duration;
 
+use zonewise_hints::cluster::metadata::tuning::Tuning;
+use zonewise_hints::cluster::usage::utilization::Basis;
+use zonewise_hints::planner::zone_weights::ZoneWeights;
+use zonewise_load::{Change, ChangeCause};
+
 use super::*;
-use zonewise_core::cluster::tuning::Tuning;
-use zonewise_core::cluster::utilization::Basis;
-use zonewise_core::load::{Change, ChangeCause};
-use zonewise_core::planner::zone_weights::ZoneWeights;
 
 const START: i64 = 1_800_000_000;
 const DAY: i64 = 24 * 60;

@@ -1,7 +1,7 @@
 //! Plays a time in which neither the pods nor the clients change. So if a pod becomes full in it,
 //! zonewise has filled it.
 
-use zonewise_core::load::SpreadWait;
+use zonewise_load::SpreadWait;
 
 use super::super::super::world::{Pod, TICKS_IN_WINDOW, World, float};
 use super::super::play::Play;

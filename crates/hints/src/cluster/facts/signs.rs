@@ -1,0 +1,192 @@
+//! Signs that hints can't reach a Service's traffic, from objects that only commands read. They affect only advice.
+
+pub mod routes;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use crate::cluster::parse::name_hash::NameHash;
+use crate::cluster::parse::pod_id::PodId;
+use crate::cluster::parse::value::text;
+use crate::cluster::parse::wire::Wire as _;
+use crate::cluster::records::service_facts::{FullService, ServiceFacts};
+use crate::cluster::store::Bypass;
+use crate::cluster::usage::pod_signs::PodSign;
+
+/// Kubernetes' own kinds of object that make a proxy send to a Service's pods: the kind, its API group, and its plural.
+pub const ROUTES: [(&str, &str, &str); 6] = [
+    ("Ingress", "networking.k8s.io", "ingresses"),
+    ("HTTPRoute", "gateway.networking.k8s.io", "httproutes"),
+    ("GRPCRoute", "gateway.networking.k8s.io", "grpcroutes"),
+    ("TLSRoute", "gateway.networking.k8s.io", "tlsroutes"),
+    ("TCPRoute", "gateway.networking.k8s.io", "tcproutes"),
+    ("UDPRoute", "gateway.networking.k8s.io", "udproutes"),
+];
+
+/// The Services whose pods get traffic straight from a proxy or a load balancer, and those whose connections stay open.
+#[derive(Debug, Clone, Default)]
+pub struct ProxiedServices {
+    bypasses: HashMap<(String, String), Bypass>,
+    /// By `namespace/name`.
+    facts: HashMap<String, Arc<ServiceFacts>>,
+    /// Those of the Pods in files, which may have no metrics. The key has the namespace.
+    pub pod_signs: HashMap<(NameHash, PodId), Box<[PodSign]>>,
+}
+
+impl ProxiedServices {
+    /// Adds the backends of a route of this `kind`.
+    pub fn add_route(&mut self, kind: &'static str, route: &Value) {
+        let own_namespace = text(&route["metadata"]["namespace"]);
+        for (namespace, name) in routes::backends(route) {
+            let namespace = namespace.unwrap_or(own_namespace);
+            let key = (namespace.to_owned(), name.to_owned());
+            self.bypasses.entry(key).or_insert(Bypass::Route(kind));
+        }
+    }
+
+    /// Adds what the ports and the load balancer of a Service show. Only a cache that is filled with `Writer::apply_service`
+    /// lacks that.
+    pub fn add_service(&mut self, service: &Value) {
+        let service = FullService::deserialize(service).unwrap_or_default();
+        let name = service.full_name();
+        if service.facts.has_pod_targets {
+            let (namespace, name) = crate::cluster::split(&name);
+            let key = (namespace.to_owned(), name.to_owned());
+            self.bypasses.insert(key, Bypass::PodTargets);
+        }
+        self.facts.insert(name, service.facts);
+    }
+
+    /// Whether no route names a Service.
+    pub fn is_empty(&self) -> bool {
+        self.bypasses.is_empty() && self.facts.is_empty()
+    }
+
+    pub fn extend(&mut self, other: Self) {
+        self.bypasses.extend(other.bypasses);
+        self.facts.extend(other.facts);
+    }
+
+    /// Puts the backends of routes without a namespace into `default`.
+    pub fn in_namespace(mut self, default: &str) -> Self {
+        let mut all = HashMap::new();
+        for ((mut namespace, name), bypass) in std::mem::take(&mut self.bypasses) {
+            if namespace.is_empty() {
+                default.clone_into(&mut namespace);
+            }
+            all.insert((namespace, name), bypass);
+        }
+        Self {
+            bypasses: all,
+            ..self
+        }
+    }
+
+    /// The facts of the Service `namespace/name`, if it was added.
+    pub fn facts(&self, service: &str) -> Option<Arc<ServiceFacts>> {
+        self.facts.get(service).cloned()
+    }
+
+    pub fn bypass(&self, namespace: &str, name: &str) -> Option<Bypass> {
+        let key = (namespace.to_owned(), name.to_owned());
+        self.bypasses.get(&key).cloned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn backends(route: &Value) -> Vec<String> {
+        let mut all = ProxiedServices::default();
+        all.add_route("Ingress", route);
+        let keys = all.in_namespace("shop").bypasses.into_keys();
+        let names = keys.map(|(namespace, name)| namespace + "/" + &name);
+        let mut names: Vec<String> = names.collect();
+        names.sort();
+        names
+    }
+
+    #[test]
+    fn nginx_picks_the_pods_of_each_upstream_without_the_cluster_ip() {
+        let server = json!({"spec": {"upstreams": [
+            {"name": "one", "service": "web"},
+            {"name": "two", "service": "direct", "use-cluster-ip": true},
+            {"name": "three", "service": "blog/site"},
+            7,
+        ]}});
+        assert_eq!(backends(&server), ["blog/site", "shop/web"]);
+    }
+
+    #[test]
+    fn a_route_names_only_its_services() {
+        let mut ingress = json!({"metadata": {"namespace": "blog"}, "spec": {
+            "defaultBackend": {"service": {"name": "a"}},
+            "rules": [{"http": {"paths": [{"backend": {"service": {"name": "b"}}}, {"backend": {"resource": {"name": "c"}}}]}}],
+        }});
+        assert_eq!(backends(&ingress), ["blog/a", "blog/b"]);
+        ingress["metadata"]["annotations"] =
+            json!({"nginx.ingress.kubernetes.io/service-upstream": "true"});
+        assert!(backends(&ingress).is_empty());
+        let route = json!({"spec": {"rules": [7, {"backendRefs": [
+            {"name": "a", "kind": "Service", "group": ""},
+            {"name": "b", "namespace": "blog"},
+            {"name": "c", "kind": "ServiceImport", "group": "multicluster.x-k8s.io"},
+        ]}]}});
+        assert_eq!(backends(&route), ["blog/b", "shop/a"]);
+    }
+
+    #[test]
+    fn a_backend_behind_the_data_plane_is_left_out() {
+        let traefik = json!({"spec": {"routes": [{"kind": "Rule", "services": [
+            {"name": "a"},
+            {"name": "b", "namespace": "blog", "kind": "Service", "nativeLB": false},
+            {"name": "c", "kind": "TraefikService"},
+            {"name": "d", "nativeLB": true},
+            {"name": "e", "nodePortLB": true},
+        ]}]}});
+        assert_eq!(backends(&traefik), ["blog/b", "shop/a"]);
+        let contour = json!({"spec": {"tcpproxy": {"services": [{"name": "a"}]}}});
+        assert_eq!(backends(&contour), ["shop/a"]);
+        for (target_type, count) in [(Some("ip"), 1), (None, 1), (Some("instance"), 0)] {
+            let binding = json!({"spec": {"targetType": target_type, "serviceRef": {"name": "a"}}});
+            assert_eq!(backends(&binding).len(), count, "{target_type:?}");
+        }
+    }
+
+    #[test]
+    fn a_load_balancer_with_node_ports_as_targets_is_no_route() {
+        for (target_type, count) in [("ip", 1), ("instance", 0)] {
+            let annotations = json!({"alb.ingress.kubernetes.io/target-type": target_type});
+            let spec = json!({"defaultBackend": {"service": {"name": "a"}}});
+            let ingress = json!({"metadata": {"annotations": annotations}, "spec": spec});
+            assert_eq!(backends(&ingress).len(), count, "{target_type}");
+        }
+    }
+
+    #[test]
+    fn a_virtual_service_counts_if_a_gateway_uses_it() {
+        let to = |host: &str| json!([{"route": [{"destination": {"host": host}}]}]);
+        let mut route = json!({"spec": {
+            "hosts": ["example.com"],
+            "http": to("a"),
+            "tcp": to("b.blog.svc.cluster.local"),
+            "tls": to("c.example.com"),
+        }});
+        assert!(backends(&route).is_empty());
+        route["spec"]["gateways"] = json!(["mesh"]);
+        assert!(backends(&route).is_empty());
+        route["spec"]["http"][0]["match"] = json!([{"gateways": ["edge"]}]);
+        assert_eq!(backends(&route), ["shop/a"]);
+        route["spec"]["gateways"] = json!(["mesh", "edge/public"]);
+        assert_eq!(backends(&route), ["blog/b", "shop/a"]);
+
+        let delegate = json!({"spec": {"http": to("a.blog.svc")}});
+        assert_eq!(backends(&delegate), ["blog/a"]);
+    }
+}

@@ -1,0 +1,9 @@
+//! What users and the load loop write into the metadata of objects. Start at `annotations.rs`.
+
+pub mod annotations;
+pub(crate) mod callers;
+pub mod cpu_annotations;
+pub mod isolation;
+pub mod need;
+pub mod tuning;
+pub mod weights;

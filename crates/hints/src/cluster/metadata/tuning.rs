@@ -1,0 +1,155 @@
+//! What the load loop asks of a plan besides its weights. It is stored on the slices, so that all replicas plan alike.
+//!
+//! The annotation repeats the time of `zonewise.dev/weights`, and counts only beside weights with that time. So a
+//! release that does not know it ends it with its next weights.
+
+use std::fmt;
+
+use super::need::Need;
+use crate::cluster::parse::name_hash::NameHash;
+use crate::planner::allocation::Threshold;
+use crate::planner::floor::EVEN;
+
+/// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=65`.
+pub const TUNING: &str = "zonewise.dev/tuning";
+
+/// The key of the unlent zone, as in `spread=100,except=eu-1c`. Only the weights have the zone's name, so they write it.
+pub(in crate::cluster) const UNLENT: &str = "except";
+
+/// A CPU target raises the threshold no further, except under the safety net.
+pub const MAX_RAISED: Threshold = Threshold::from_millionths(2_000_000);
+
+/// The loop's demands on the plan of one Service. The default demands nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Tuning {
+    /// Each zone is served by at least this percentage of its region's endpoints.
+    pub spread: u8,
+    /// The threshold in percent that the CPU target allowed when this was stored, or 0 for the configured one. Plans use it only
+    /// without a need, which 0.1.4 neither reads nor keeps.
+    pub threshold: u8,
+    /// The zone whose endpoints the spread does not lend to other zones.
+    pub unlent: Option<NameHash>,
+    pub need: Option<Need>,
+    /// Whether the spread is that of the Service's safe start, or one of its steps.
+    pub is_start: bool,
+    /// Whether the hints are those of the first step from equal hints. They are uneven on purpose,
+    /// to test whether the load follows them. Release 0.1.9 plans the same spread evenly.
+    pub is_test: bool,
+}
+
+impl Tuning {
+    /// What a safe start begins with.
+    pub const START: Self = Self {
+        spread: EVEN,
+        threshold: 0,
+        unlent: None,
+        need: None,
+        is_start: true,
+        is_test: false,
+    };
+
+    /// Reads the annotation beside weights of this `time`. A malformed value counts as absent.
+    pub(in crate::cluster) fn parse(text: &str, time: &str) -> Option<Self> {
+        let mut tuning = Self::default();
+        for item in text.strip_prefix(time)?.strip_prefix(' ')?.split(',') {
+            match item.split_once('=')? {
+                ("spread", value) => tuning.spread = value.parse().ok()?,
+                ("threshold", value) => tuning.threshold = value.parse().ok()?,
+                ("need", value) => tuning.need = Some(Need::parse(value)?),
+                (UNLENT, zone) => tuning.unlent = Some(NameHash::of(zone)),
+                ("cause", value) => tuning.is_start = value == "start",
+                ("hints", value) => tuning.is_test = value == "test",
+                // A later release may store more.
+                _ => {}
+            }
+        }
+        if tuning.spread > 100 {
+            return None;
+        }
+        Some(tuning)
+    }
+
+    pub fn without_spread(self) -> Self {
+        Self {
+            spread: 0,
+            unlent: None,
+            is_start: false,
+            is_test: false,
+            ..self
+        }
+    }
+
+    /// [`Self::threshold`] in the planner's form.
+    pub fn raised_threshold(self) -> Threshold {
+        Threshold::from_millionths(u32::from(self.threshold) * 10_000)
+    }
+}
+
+impl fmt::Display for Tuning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            spread, threshold, ..
+        } = self;
+        match (spread, threshold) {
+            (_, 0) => write!(f, "spread={spread}"),
+            (0, _) => write!(f, "threshold={threshold}"),
+            _ => write!(f, "spread={spread},threshold={threshold}"),
+        }?;
+        if self.is_start {
+            f.write_str(",cause=start")?;
+        }
+        if self.is_test {
+            f.write_str(",hints=test")?;
+        }
+        match self.need {
+            Some(need) => write!(f, ",need={need}"),
+            None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIME: &str = "2026-01-01T00:00:00Z";
+
+    #[test]
+    fn a_value_reads_as_it_was_written() {
+        for (spread, threshold, is_start, is_test) in [
+            (100, 0, true, false),
+            (83, 0, true, true),
+            (0, 200, false, false),
+            (65, 35, false, true),
+        ] {
+            let tuning = Tuning {
+                spread,
+                threshold,
+                is_start,
+                is_test,
+                ..Tuning::default()
+            };
+            let text = format!("{TIME} {tuning},later=1");
+            assert_eq!(Tuning::parse(&text, TIME), Some(tuning));
+        }
+    }
+
+    #[test]
+    fn a_malformed_value_or_one_of_other_weights_counts_as_absent() {
+        for rest in [
+            "",
+            " ",
+            " spread",
+            " spread=101",
+            " spread=-1",
+            " threshold=1000",
+        ] {
+            assert_eq!(
+                Tuning::parse(&format!("{TIME}{rest}"), TIME),
+                None,
+                "{rest}"
+            );
+        }
+        assert_eq!(Tuning::parse("2025-01-01T00:00:00Z spread=80", TIME), None);
+    }
+}

@@ -1,0 +1,299 @@
+//! The zone weights that the leader derives from callers or measured load, and stores on a Service's slices.
+//!
+//! Learned weights are percentages with decimals. The stored format has no other way to tell them from the counts of
+//! callers, which keep their own settling. Weights by capacity that the load has confirmed add up to less than 1. A release
+//! that does not know these takes them for learned weights, and so plans with them too.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+
+use super::tuning::{TUNING, Tuning, UNLENT};
+use crate::cluster::parse::loose::WireText;
+use crate::cluster::parse::name_hash::NameHash;
+use crate::cluster::parse::wire::{EndpointSlice, Wire as _};
+use crate::planner::capacity::{MAX_ZONES, Zone};
+use crate::planner::decimal;
+use crate::planner::floor::EVEN;
+use crate::planner::zone_weights::ZoneWeights;
+
+/// The annotation that stores weights on a slice, such as `2026-01-01T00:00:00Z eu-1a=5,eu-1b=7`. A time without
+/// weights means that the weights without callers and measured load apply.
+pub const WEIGHTS: &str = "zonewise.dev/weights";
+
+/// The weights 1 and 0.01, in millionths.
+const ONE: u64 = 1_000_000;
+const HUNDREDTH: u64 = ONE / 100;
+
+/// The limit for the sum of the weights, in millionths.
+pub(crate) const MAX_TOTAL: u64 = 200_000_000_000_000;
+
+/// Enough for the most zones with the longest names and weights. The size is limited because the webhook copies the
+/// annotation to every slice.
+const MAX_BYTES: usize = 82 * MAX_ZONES;
+
+/// Valid times end here, in the year 6325. A value with the latest possible time could never be replaced.
+const MAX_SECOND: i64 = 1 << 37;
+
+/// A valid value of [`WEIGHTS`], with the [`Tuning`] that belongs to it. The time has a fixed format, so comparing values
+/// as text orders them by time, then by weights. Of two equal texts, the one that has not lost its tuning is the newer.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StoredWeights(Arc<str>, Tuning);
+
+impl StoredWeights {
+    /// Returns `None` for a malformed value, which then counts as absent.
+    pub fn parse(text: &str) -> Option<Self> {
+        if text.len() > MAX_BYTES {
+            return None;
+        }
+        let value = Self(text.into(), Tuning::default());
+
+        let second = value.second()?;
+        if !(0..MAX_SECOND).contains(&second) {
+            return None;
+        }
+        // Values are compared as text, so each time may have only one spelling.
+        let canonical = Timestamp::from_second(second).ok()?.to_string();
+        if value.time() != canonical {
+            return None;
+        }
+
+        let mut total: u64 = 0;
+        for item in value.items() {
+            let (_, weight) = item?;
+            total = total.checked_add(weight)?;
+        }
+        if total > MAX_TOTAL {
+            return None;
+        }
+        Some(value)
+    }
+
+    /// Reads the annotations of a slice.
+    pub fn read<T: WireText>(slice: &EndpointSlice<T>) -> Option<Self> {
+        let metadata = slice.metadata()?;
+        let weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
+        let text = metadata.annotation(TUNING);
+        let tuning = text.and_then(|text| Tuning::parse(text, weights.time()));
+        Some(weights.with_tuning(tuning.unwrap_or_default()))
+    }
+
+    /// The annotations of a slice that stores `weights`, or none. A key without a value must be absent.
+    pub fn annotations(weights: Option<&Self>) -> [(&'static str, Option<String>); 2] {
+        let mut tuning = None;
+        if let Some(weights) = weights
+            && weights.tuning() != Tuning::default()
+        {
+            let text = format!("{} {}", weights.time(), weights.tuning());
+            tuning = Some(match weights.spared_zone() {
+                Some(zone) => format!("{text},{UNLENT}={zone}"),
+                None => text,
+            });
+        }
+        let weights = weights.map(|weights| weights.as_str().to_owned());
+        [(WEIGHTS, weights), (TUNING, tuning)]
+    }
+
+    /// What the load loop asks of the plan besides the weights.
+    pub fn tuning(&self) -> Tuning {
+        self.1
+    }
+
+    /// The zone whose endpoints the spread does not lend to other zones.
+    pub fn spared_zone(&self) -> Option<&str> {
+        let unlent = self.1.unlent?;
+        let mut names = self.zones().map(|(name, _)| name);
+        names.find(|name| NameHash::of(name) == unlent)
+    }
+
+    /// Only a spread can be a start, or have an unlent zone. The weights must name that zone.
+    pub fn with_tuning(self, mut tuning: Tuning) -> Self {
+        if tuning.spread == 0 {
+            tuning = tuning.without_spread();
+        }
+        let mut value = Self(self.0, tuning);
+        if value.spared_zone().is_none() {
+            value.1.unlent = None;
+        }
+        value
+    }
+
+    /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays.
+    pub fn after(previous: Option<&Self>, now: Timestamp, weights: &ZoneWeights) -> Option<Self> {
+        let earliest = match previous.and_then(Self::second) {
+            // The newest value wins, so the time must advance even if the clock is behind or the second is the same.
+            Some(second) => second + 1,
+            None => 0,
+        };
+        let time = Timestamp::from_second(now.as_second().max(earliest)).ok()?;
+        let value = Self::parse(format!("{time} {weights}").trim_end())?;
+        let tuning = previous.map(Self::tuning).unwrap_or_default();
+        Some(value.with_tuning(tuning.without_spread()))
+    }
+
+    /// Stops a client from storing the last valid time, which the leader could never replace. A time beyond `MAX_SECOND
+    /// / 2` is allowed only up to a minute after `newest`.
+    pub(crate) fn may_follow(&self, newest: Option<&Self>) -> bool {
+        let mut latest = MAX_SECOND / 2;
+        if let Some(second) = newest.and_then(Self::second) {
+            latest = latest.max(second + 60);
+        }
+        self.second().is_none_or(|second| second <= latest)
+    }
+
+    /// The text of the annotation.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// The time in RFC 3339: UTC, whole seconds.
+    pub fn time(&self) -> &str {
+        self.parts().0
+    }
+
+    /// Each zone with its weight in millionths.
+    pub fn zones(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.items().flatten()
+    }
+
+    /// Whether the value comes from measured load, on a Service that also has callers. Learned weights are percentages,
+    /// and at least one has decimals. The weights of callers are counts of pods.
+    pub(crate) fn is_learned(&self) -> bool {
+        let weights = || self.zones().map(|(_, weight)| weight);
+        // Each percentage is rounded to two decimals, so the sum may miss 100 by 0.01 for each zone.
+        let rounding = weights().count() as u64 * HUNDREDTH;
+        let are_percentages = weights().sum::<u64>().abs_diff(100 * ONE) <= rounding;
+        are_percentages && weights().any(|weight| weight % ONE != 0)
+    }
+
+    /// Like [`Self::after`] for percentages, so that [`Self::is_learned`] holds: 50 and 50 become 49.99 and 50.
+    pub fn learned(
+        previous: Option<&Self>,
+        now: Timestamp,
+        percentages: &ZoneWeights,
+    ) -> Option<Self> {
+        if let Some(exact) = Self::after(previous, now, percentages)
+            && exact.is_learned()
+        {
+            return Some(exact);
+        }
+
+        let mut marked: Vec<(&str, u64)> = percentages.entries().collect();
+        if let Some((_, first)) = marked.first_mut() {
+            *first = first.saturating_sub(HUNDREDTH);
+        }
+        Self::after(previous, now, &marked.into_iter().collect())
+    }
+
+    /// Whether the value is a capacity that the load has confirmed.
+    pub fn is_confirmed(&self) -> bool {
+        let total: u64 = self.zones().map(|(_, weight)| weight).sum();
+        (1..ONE).contains(&total)
+    }
+
+    /// Like [`Self::after`] for the zones' capacity, so that [`Self::is_confirmed`] holds: 16, 16 and 32 cores become 0.16,
+    /// 0.16 and 0.32. Unlike percentages, these have the exact proportions, and so the same plan.
+    pub fn confirmed(
+        previous: Option<&Self>,
+        now: Timestamp,
+        zones: &[Zone],
+        weights: &[u64],
+    ) -> Option<Self> {
+        let total: u64 = weights.iter().sum();
+        let digits = total.checked_ilog10()? + 1;
+        let weights = zones.iter().zip(weights).map(|(zone, weight)| {
+            let scaled = u128::from(*weight) * u128::from(ONE) / 10_u128.pow(digits);
+            (&*zone.name, u64::try_from(scaled).unwrap_or(ONE).max(1))
+        });
+        Self::after(previous, now, &weights.collect()).filter(Self::is_confirmed)
+    }
+
+    /// When the leader wrote the value. The webhook reads no clock, so the time of a safe start
+    /// only orders it.
+    pub fn written_at(&self) -> Option<Timestamp> {
+        if self.is_first_of_start() {
+            return None;
+        }
+        self.timestamp()
+    }
+
+    /// Whether the value has the equal hints with which a safe start begins. Its weights are
+    /// the zones' capacity, although they have the form of learned ones.
+    pub fn is_first_of_start(&self) -> bool {
+        self.1.is_start && self.1.spread == EVEN
+    }
+
+    pub fn timestamp(&self) -> Option<Timestamp> {
+        self.time().parse().ok()
+    }
+
+    /// The time and the list of weights.
+    fn parts(&self) -> (&str, &str) {
+        self.0.split_once(' ').unwrap_or((&self.0, ""))
+    }
+
+    fn second(&self) -> Option<i64> {
+        self.timestamp().map(Timestamp::as_second)
+    }
+
+    /// Each zone with its weight, or `None` for a malformed item.
+    fn items(&self) -> impl Iterator<Item = Option<(&str, u64)>> {
+        self.parts().1.split_terminator(',').map(|item| {
+            let (zone, weight) = item.split_once('=')?;
+            let weight = decimal::millionths(weight, u32::MAX)?;
+            if weight == 0 {
+                return None;
+            }
+            Some((zone, weight))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn malformed_values_count_as_absent() {
+        for text in [
+            "",
+            "a=1",
+            "yesterday a=1",
+            "2026-01-01T01:00:00+01:00 a=1",
+            "2026-01-01T00:00:00.5Z a=1",
+            "9999-01-01T00:00:00Z a=1",
+            "2026-01-01T00:00:00Z a",
+            "2026-01-01T00:00:00Z a=0",
+            "2026-01-01T00:00:00Z a=200000000,b=1",
+            &format!("2026-01-01T00:00:00Z {}=1", "a".repeat(MAX_BYTES)),
+        ] {
+            assert_eq!(StoredWeights::parse(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn the_weights_of_the_most_zones_can_be_stored() {
+        let names: Vec<_> = (0..MAX_ZONES).map(|zone| format!("{zone:063}")).collect();
+        let weight = MAX_TOTAL / MAX_ZONES as u64 - 1;
+        let weights = names.iter().map(|name| (&**name, weight)).collect();
+        let stored = StoredWeights::after(None, Timestamp::UNIX_EPOCH, &weights).unwrap();
+        assert!(stored.zones().eq(weights.entries()));
+    }
+
+    #[test]
+    fn a_new_value_supersedes_one_from_the_future() {
+        let now = "2026-01-01T00:00:00.7Z".parse().unwrap();
+        let weights = ZoneWeights::parse("a=1.5,b=20").unwrap();
+        let after = |previous| {
+            StoredWeights::after(StoredWeights::parse(previous).as_ref(), now, &weights).unwrap()
+        };
+        assert_eq!(
+            after("2025-01-01T00:00:00Z").as_str(),
+            "2026-01-01T00:00:00Z a=1.5,b=20"
+        );
+        assert_eq!(
+            after("2999-12-31T23:59:59Z c=1").time(),
+            "3000-01-01T00:00:00Z"
+        );
+    }
+}

@@ -1,0 +1,368 @@
+//! Reads a Service for the cache. Watches, lists and files all use this reader, so a replica and a command know the same.
+//!
+//! The released wire types and `ServiceRecord` can't get a field. A new fact about a Service belongs in [`ServiceFacts`].
+
+use std::sync::Arc;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::open_connections::Port;
+use super::service::has_node_port;
+use super::slice::SliceRecord;
+use crate::cluster::metadata::annotations::{
+    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS,
+    TOPOLOGY_MODE,
+};
+use crate::cluster::metadata::cpu_annotations::read_spread;
+use crate::cluster::parse::loose::{Field, Loose, Shape};
+use crate::cluster::parse::wire::{
+    Metadata, Service, ServicePort, ServiceSpec, ServiceStatus, Wire,
+};
+
+/// The annotations that an action of `recommend` can set or remove.
+const CHANGEABLE: [&str; 7] = [
+    FOLLOWS_HINTS,
+    HEURISTIC,
+    SAFETY_NET,
+    SPREAD,
+    STARTING_SPREAD,
+    TOPOLOGY_AWARE_HINTS,
+    TOPOLOGY_MODE,
+];
+
+/// Valid values of those annotations are far shorter. The limit bounds the memory of the cache.
+const MAX_VALUE_BYTES: usize = 200;
+
+/// What only advice needs to know about a Service. Services with the same facts share one copy.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct ServiceFacts {
+    /// Whether a load balancer sends to the pods' addresses.
+    pub has_pod_targets: bool,
+    pub has_node_port: bool,
+    /// Whether `trafficDistribution` has a value, even one that zonewise does not know.
+    pub has_distribution: bool,
+    /// Unlike zonewise, some data planes know only this older name of `PreferSameZone`.
+    pub says_prefer_close: bool,
+    /// Whether it has an `ownerReference`. Operators such as Strimzi revert a change although their
+    /// reference says `controller: false`.
+    pub has_owner: bool,
+    /// [`STARTING_SPREAD`] in percent, if it is valid.
+    pub starting_spread: Option<u8>,
+    /// Whether [`FOLLOWS_HINTS`] is `true`.
+    pub follows_hints: bool,
+    /// The [`CHANGEABLE`] annotations that the Service has, as they are spelled.
+    annotations: Vec<(&'static str, Box<str>)>,
+    /// The ports whose connections stay open.
+    open_ports: Vec<OpenPort>,
+    /// The names of the ports whose `appProtocol` shows HTTP/1.1. The cached slices lack that field.
+    http_ports: Vec<String>,
+}
+
+/// A port whose connections stay open.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct OpenPort {
+    name: String,
+    /// The name, or else the number.
+    label: String,
+    is_grpc: bool,
+    is_kafka: bool,
+}
+
+impl OpenPort {
+    fn of(port: &Port<'_>) -> Self {
+        Self {
+            name: port.name.to_owned(),
+            label: port.label(),
+            is_grpc: port.declares_grpc(),
+            is_kafka: port.suggests_kafka(),
+        }
+    }
+}
+
+impl ServiceFacts {
+    /// The facts in the fields of the released type, and in the `class` of the load balancer.
+    pub fn read(wire: &Service<Box<str>>, class: Option<&str>) -> Self {
+        let spec = wire.spec.get();
+        let distribution = spec.and_then(|it| it.traffic_distribution.text());
+        let starting_spread = wire
+            .metadata()
+            .and_then(|it| it.annotation(STARTING_SPREAD));
+        let follows_hints = wire.metadata().and_then(|it| it.annotation(FOLLOWS_HINTS));
+        Self {
+            follows_hints: follows_hints.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
+            starting_spread: starting_spread.and_then(|it| read_spread(it).ok()),
+            has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
+            has_node_port: spec.is_some_and(has_node_port),
+            has_distribution: distribution.is_some_and(|it| !it.is_empty()),
+            says_prefer_close: distribution == Some("PreferClose"),
+            annotations: wire.metadata().map(changeable).unwrap_or_default(),
+            ..Self::default()
+        }
+    }
+
+    /// The exact text of an annotation that an action can change.
+    pub fn annotation(&self, key: &str) -> Option<&str> {
+        let (_, value) = self.annotations.iter().find(|(known, _)| *known == key)?;
+        Some(value)
+    }
+
+    fn add_port(&mut self, port: &PortFields) {
+        let port = Port {
+            name: port.name.text().unwrap_or_default(),
+            protocol: port.protocol.text().unwrap_or_default(),
+            app_protocol: port.app_protocol.text().unwrap_or_default(),
+            number: port.port.get().copied().unwrap_or_default(),
+        };
+        if port.stays_open() {
+            self.open_ports.push(OpenPort::of(&port));
+        } else if port.declares_http() {
+            self.http_ports.push(port.name.to_owned());
+        }
+    }
+
+    /// The first port whose connections stay open, unless the owner has overruled that guess.
+    pub fn open_port(&self, slice: &SliceRecord) -> Option<String> {
+        if self.follows_hints {
+            return None;
+        }
+        Some(self.all_open_ports(slice).into_iter().next()?.label)
+    }
+
+    /// Whether each port whose connections stay open says gRPC.
+    pub fn keeps_only_grpc_open(&self, slice: &SliceRecord) -> bool {
+        self.all_open_ports(slice).iter().all(|it| it.is_grpc)
+    }
+
+    /// Whether a port suggests Kafka, unless the owner has overruled that guess.
+    pub fn has_kafka_port(&self, slice: &SliceRecord) -> bool {
+        !self.follows_hints && self.all_open_ports(slice).iter().any(|it| it.is_kafka)
+    }
+
+    /// Those of the Service, and then the others of this slice, which has the pods' numbers.
+    fn all_open_ports(&self, slice: &SliceRecord) -> Vec<OpenPort> {
+        let mut all = self.open_ports.clone();
+        for (key, number) in slice.ports.iter().zip(slice.port_numbers.iter()) {
+            let is_known = self.open_ports.iter().any(|it| *it.name == *key.name);
+            let is_http = self.http_ports.iter().any(|name| **name == *key.name);
+            let port = Port {
+                name: &key.name,
+                protocol: &key.protocol,
+                app_protocol: if is_http { "http" } else { "" },
+                number: *number,
+            };
+            if !is_known && port.stays_open() {
+                all.push(OpenPort::of(&port));
+            }
+        }
+        all
+    }
+}
+
+fn changeable(metadata: &Metadata<Box<str>>) -> Vec<(&'static str, Box<str>)> {
+    let mut annotations = Vec::new();
+    for key in CHANGEABLE {
+        if let Some(value) = metadata.annotation(key)
+            && value.len() <= MAX_VALUE_BYTES
+        {
+            annotations.push((key, value.into()));
+        }
+    }
+    annotations
+}
+
+/// Whether a load balancer of AWS or GKE targets the pods. That of EKS Auto Mode, which has its own `class`, does by default.
+///
+/// GKE sets `cloud.google.com/neg: {"ingress": true}` by default, so that alone shows nothing. `neg-status` lists the groups
+/// that exist. The one for port 0 belongs to a passthrough load balancer, and has nodes.
+fn has_pod_targets(metadata: &Metadata<Box<str>>, class: Option<&str>) -> bool {
+    let value = |key| metadata.annotation(key).map(str::trim);
+    let target_type = value("service.beta.kubernetes.io/aws-load-balancer-nlb-target-type");
+    target_type == Some("ip")
+        || (class == Some("eks.amazonaws.com/nlb") && target_type != Some("instance"))
+        || value("service.beta.kubernetes.io/aws-load-balancer-type") == Some("nlb-ip")
+        || value("alb.ingress.kubernetes.io/target-type") == Some("ip")
+        || value("cloud.google.com/neg").is_some_and(|json| json.contains("exposed_ports"))
+        || value("cloud.google.com/neg-status").is_some_and(|json| !json.contains(r#"{"0":"#))
+}
+
+/// A [`Service`] with the facts that the released type has no fields for.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(from = "Fields")]
+pub struct FullService {
+    pub wire: Service<Box<str>>,
+    pub facts: Arc<ServiceFacts>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Fields {
+    metadata: Loose<MetadataFields>,
+    spec: Loose<SpecFields>,
+    status: Loose<ServiceStatus<Box<str>>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct MetadataFields {
+    owner_references: Loose<Vec<Loose<OwnerFields>>>,
+    /// serde would buffer this large field for `others` if it had no name here.
+    #[serde(rename = "managedFields")]
+    _managed_fields: IgnoredAny,
+    #[serde(flatten)]
+    others: Metadata<Box<str>>,
+}
+
+#[derive(Default, Deserialize)]
+struct OwnerFields {}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct SpecFields {
+    load_balancer_class: Loose<Box<str>>,
+    ports: Loose<Vec<Loose<PortFields>>>,
+    #[serde(flatten)]
+    others: ServiceSpec<Box<str>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct PortFields {
+    name: Loose<Box<str>>,
+    protocol: Loose<Box<str>>,
+    app_protocol: Loose<Box<str>>,
+    port: Loose<i64>,
+    node_port: Loose<i64>,
+}
+
+impl Field for MetadataFields {
+    const SHAPE: Shape = Shape::Map;
+}
+
+impl Field for OwnerFields {
+    const SHAPE: Shape = Shape::Map;
+}
+
+impl Field for SpecFields {
+    const SHAPE: Shape = Shape::Map;
+}
+
+impl Field for PortFields {
+    const SHAPE: Shape = Shape::Map;
+}
+
+impl SpecFields {
+    fn released(&self) -> ServiceSpec<Box<str>> {
+        let port = |port: &PortFields| ServicePort {
+            node_port: port.node_port.clone(),
+        };
+        ServiceSpec {
+            ports: self
+                .ports
+                .map(|all| all.iter().map(|it| it.map(port)).collect()),
+            ..self.others.clone()
+        }
+    }
+}
+
+impl From<Fields> for FullService {
+    fn from(fields: Fields) -> Self {
+        let wire = Service {
+            metadata: fields.metadata.map(|it| it.others.clone()),
+            spec: fields.spec.map(SpecFields::released),
+            status: fields.status,
+        };
+        let spec = fields.spec.get();
+        let class = spec.and_then(|it| it.load_balancer_class.text());
+        let mut facts = ServiceFacts::read(&wire, class);
+        let ports = spec.map(|it| it.ports.items()).unwrap_or_default();
+        for port in ports.iter().filter_map(Loose::get) {
+            facts.add_port(port);
+        }
+        let owners = fields.metadata.get().map(|it| it.owner_references.items());
+        facts.has_owner = owners.is_some_and(|it| !it.is_empty());
+        let facts = facts.into();
+        Self { wire, facts }
+    }
+}
+
+impl Field for FullService {
+    const SHAPE: Shape = Shape::Map;
+
+    fn malformed(&self, path: &'static str) -> Option<&'static str> {
+        self.wire.malformed(path)
+    }
+}
+
+impl Wire for FullService {
+    type Text = Box<str>;
+    const GROUP: &'static str = Service::<Box<str>>::GROUP;
+    const KIND: &'static str = Service::<Box<str>>::KIND;
+    const PLURAL: &'static str = Service::<Box<str>>::PLURAL;
+
+    fn metadata(&self) -> Option<&Metadata<Box<str>>> {
+        self.wire.metadata()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn one_lasting_port_is_enough_unless_it_has_a_side_job() {
+        let http = json!({"name": "http", "port": 80});
+        for (port, expected) in [
+            (json!({"name": "grpc-xds", "port": 1}), Some("grpc-xds")),
+            (
+                json!({"name": "api", "appProtocol": "kubernetes.io/h2c"}),
+                Some("api"),
+            ),
+            (
+                json!({"name": "db", "appProtocol": "PostgreSQL"}),
+                Some("db"),
+            ),
+            (json!({"port": 9092}), Some("9092")),
+            (json!({"name": "http-alt", "port": 9092}), None),
+            (json!({"name": "metrics", "port": 9092}), None),
+            (json!({"name": "grpc-health", "port": 50051}), None),
+            (json!({"name": "grpc-web", "port": 1}), None),
+            (json!({"name": "news", "port": 9000}), None),
+            (json!({"port": 11211, "protocol": "UDP"}), None),
+            (
+                json!({"name": "gateway", "appProtocol": "kubernetes.io/h2c"}),
+                Some("gateway"),
+            ),
+            (json!({"name": "grpc", "appProtocol": "grpc-web"}), None),
+            (json!({"name": "grpc", "appProtocol": "http"}), None),
+            (
+                json!({"port": 15012, "appProtocol": "https"}),
+                Some("15012"),
+            ),
+            (json!(7), None),
+        ] {
+            let service = json!({"spec": {"ports": [http, port]}});
+            let facts = FullService::deserialize(&service).unwrap().facts;
+            let label = facts.open_ports.first().map(|it| &*it.label);
+            assert_eq!(label, expected, "{port}");
+        }
+    }
+
+    #[test]
+    fn the_facts_change_no_other_field_of_a_service() {
+        for spec in [
+            r#"{"type":"NodePort","clusterIP":null,"externalIPs":["a"],"ports":[{"name":7,"nodePort":30000}]}"#,
+            r#"{"loadBalancerClass":[],"trafficDistribution":{},"ports":[7,null,{"nodePort":"x"}]}"#,
+            r#"{"ports":{}}"#,
+            "7",
+            "null",
+        ] {
+            let json = format!(r#"{{"metadata":{{"name":"web"}},"spec":{spec},"status":{{}}}}"#);
+            let full: FullService = serde_json::from_str(&json).unwrap();
+            assert_eq!(full.wire, serde_json::from_str(&json).unwrap());
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! The settings that a cache is created with.
+
+use crate::cluster::metadata::cpu_annotations::CpuTarget;
+use crate::cluster::records::node::NodeRules;
+
+/// The settings of a [`Cluster`](super::Cluster). Every decision and report has the cluster at hand, and can read them.
+///
+/// New settings go here. Programs build [`StoreRules`] and [`Settings`](crate::settings::Settings) field by field, so a
+/// new field in those would break them.
+#[derive(Debug, Clone, Default)]
+pub struct ClusterOptions {
+    /// How capacity is computed.
+    pub store: StoreRules,
+    /// The default of `zonewise.dev/target-cpu-utilization`.
+    pub cpu_target: CpuTarget,
+    /// Whether the load loop reads a query instead of CPU, or does not run. The safety net then protects nothing.
+    pub lacks_cpu_samples: bool,
+    /// Whether the safety net covers the Services with `PreferSameZone`. The annotation
+    /// `zonewise.dev/safety-net` overrides it.
+    pub safety_net: bool,
+    /// Whether a Service's first hints have a spread of 100 %, if its weights follow its load. Only
+    /// a leader that measures the load narrows that spread.
+    pub safe_start: bool,
+}
+
+impl ClusterOptions {
+    /// All options but `store` have their defaults.
+    pub fn new(store: StoreRules) -> Self {
+        Self {
+            store,
+            ..Self::default()
+        }
+    }
+}
+
+/// Settings for computing capacity.
+#[derive(Debug, Clone, PartialEq)]
+pub struct StoreRules {
+    /// Which nodes count.
+    pub nodes: NodeRules,
+    /// Capacity freezes while more than this fraction of the nodes is NotReady. During a freeze, recently failed nodes
+    /// keep counting.
+    pub freeze_not_ready: f64,
+    /// zonewise's own Namespace, the only one whose annotation can isolate a zone.
+    pub own_namespace: Option<String>,
+}
+
+impl Default for StoreRules {
+    fn default() -> Self {
+        Self {
+            nodes: NodeRules::default(),
+            freeze_not_ready: 0.55,
+            own_namespace: None,
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! The cached state of one Service.
+
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
+
+use super::caller_spread::{self, CallerSpread};
+use super::capacity::MeasuredCapacity;
+use crate::cluster::metadata::annotations::ParseResult;
+use crate::cluster::metadata::callers::Callers;
+use crate::cluster::metadata::cpu_annotations::CpuAnnotations;
+use crate::cluster::metadata::weights::StoredWeights;
+use crate::cluster::records::service::ServiceRecord;
+use crate::cluster::records::service_facts::ServiceFacts;
+use crate::cluster::records::slice::SliceRecord;
+use crate::cluster::records::slices::Slices;
+
+/// A Service and its slices.
+#[derive(Debug, Default, Clone)]
+pub struct ServiceState {
+    /// `None` if only slices of the Service are cached.
+    pub service: Option<Arc<ServiceRecord>>,
+    /// Events refer to the Service by this uid. `None` if the Service does not exist.
+    pub uid: Option<Arc<str>>,
+    /// The slices of all address types.
+    pub slices: Slices,
+    /// The last logged decision for each address type, encoded by `webhook::decision_log`.
+    pub last_logged: Arc<[AtomicU64; 3]>,
+    /// The ready endpoints by location, computed on first use. Needed only if this Service is a caller.
+    pub(crate) spread: OnceLock<CallerSpread>,
+    pub facts: Arc<ServiceFacts>,
+    /// Whether it has node ports, a load balancer or external IPs.
+    pub(crate) is_exposed: bool,
+    /// `None` for the many Services that have none of these annotations.
+    pub cpu: Option<Arc<CpuAnnotations>>,
+}
+
+impl ServiceState {
+    /// The same Service with other slices.
+    #[must_use]
+    pub fn with_slices(&self, slices: Slices) -> Self {
+        Self {
+            service: self.service.clone(),
+            uid: self.uid.clone(),
+            slices,
+            // All versions of the state share this, so that a slice write does not log the same decision again.
+            last_logged: self.last_logged.clone(),
+            // The counts depend on the slices, so they are computed again.
+            spread: OnceLock::new(),
+            facts: self.facts.clone(),
+            is_exposed: self.is_exposed,
+            cpu: self.cpu.clone(),
+        }
+    }
+
+    /// Where the ready endpoints run; `None` if the Service does not exist.
+    pub(crate) fn spread(&self) -> Option<&CallerSpread> {
+        self.service.as_ref()?;
+        let spread = self
+            .spread
+            .get_or_init(|| caller_spread::spread(&self.slices, |_| true));
+        Some(spread)
+    }
+
+    /// The part of [`Self::spread`] that runs on Windows nodes. It depends on the Nodes, so it is not cached.
+    pub(crate) fn spread_on_windows(&self, capacity: &MeasuredCapacity) -> CallerSpread {
+        let windows = &capacity.facts.windows;
+        if windows.is_empty() {
+            return CallerSpread::default();
+        }
+        caller_spread::spread(&self.slices, |node| {
+            node.is_some_and(|node| windows.contains(&node))
+        })
+    }
+
+    /// The cores in a valid `zonewise.dev/cpu-capacity`.
+    pub fn cpu_capacity(&self) -> Option<f64> {
+        self.cpu.as_ref()?.capacity.clone()?.ok()
+    }
+
+    /// The Service's own spread in percent, while it is the one that `zonewise recommend` has set.
+    pub fn starting_spread(&self) -> Option<u8> {
+        let starting = self.facts.starting_spread?;
+        if self.cpu.as_ref()?.spread != Some(Ok(starting)) {
+            return None;
+        }
+        Some(starting)
+    }
+
+    /// The same Service with the annotation that turns the safety net on.
+    pub fn with_safety_net(&self) -> Self {
+        let mut cpu = self.cpu.as_deref().cloned().unwrap_or_default();
+        cpu.safety_net = Some(Ok(true));
+        Self {
+            cpu: Some(Arc::new(cpu)),
+            ..self.clone()
+        }
+    }
+
+    /// The same Service with the statement that its pods have several threads.
+    pub fn with_threads(&self) -> Self {
+        let mut state = self.clone();
+        Arc::make_mut(state.cpu.get_or_insert_default()).has_threads = Some(Ok(true));
+        state
+    }
+
+    /// The same Service with these weights on its slices.
+    pub fn with_weights(&self, weights: &StoredWeights) -> Self {
+        let with_weights = |slice: &Arc<SliceRecord>| {
+            Arc::new(SliceRecord {
+                weights: Some(weights.clone()),
+                ..SliceRecord::clone(slice)
+            })
+        };
+        let slices: Vec<_> = self.slices.iter().map(with_weights).collect();
+        self.with_slices(slices.into())
+    }
+
+    /// The same Service with the annotation that overrules the guesses about its traffic.
+    pub fn following_hints(&self) -> Self {
+        let mut state = self.clone();
+        Arc::make_mut(&mut state.facts).follows_hints = true;
+        state
+    }
+
+    pub(crate) fn callers(&self) -> Option<&ParseResult<Callers>> {
+        self.service.as_ref()?.annotations.callers.as_ref()
+    }
+
+    /// The newest zone weights stored on any of the slices.
+    pub fn stored_weights(&self) -> Option<StoredWeights> {
+        let values = self
+            .slices
+            .iter()
+            .filter_map(|slice| slice.weights.as_ref());
+        values.max().cloned()
+    }
+}

@@ -1,0 +1,14 @@
+//! What pods use: samples of their CPU and bytes, and how full they are. Start at `samples.rs`.
+
+pub mod byte_rates;
+pub mod counter_gaps;
+pub mod full_pod;
+pub mod net_reading;
+pub mod pod_flows;
+pub mod pod_metrics;
+pub mod pod_resources;
+pub mod pod_signs;
+pub mod samples;
+pub mod sampling;
+pub mod threads;
+pub mod utilization;

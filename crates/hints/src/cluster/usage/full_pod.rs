@@ -1,0 +1,60 @@
+//! A pod that stays nearly full although hints don't explain it. It informs reports, and
+//! `load/judge/full_pods.rs` finds it.
+
+use std::sync::Arc;
+
+use crate::words;
+
+/// What reports add if pods are short of CPU only by the guess of one thread. The statement changes
+/// neither the safety net's rule, nor the guessed capacity of a pod without a limit.
+pub const ONE_THREAD: &str = "This assumes that the pods have one thread. If they can use several \
+                              cores, set zonewise.dev/cpu-capacity. Under Overlap, pods with a CPU \
+                              limit need only cpu.zonewise.dev/threads=several.";
+
+/// Whether the `busiest` pod uses so much more than the `mean` that more pods would not relieve it.
+/// Example: beside a full pod, the average pod has more than a third of its capacity left.
+pub fn is_among_idle_pods(busiest: f64, mean: f64) -> bool {
+    busiest > 1.5 * mean
+}
+
+/// A pod that became nearly full while it was ready, and has stayed so for several windows.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FullPod {
+    /// The pod's name.
+    pub name: Arc<str>,
+    /// Whether it is still ready.
+    pub is_ready: bool,
+    /// What it uses, as a fraction of its `capacity`.
+    pub share: f64,
+    /// A noun such as "CPU limit".
+    pub capacity: &'static str,
+    /// Whether that capacity is only the guess that the pod has one thread.
+    pub assumes_one_thread: bool,
+}
+
+impl FullPod {
+    /// The likely causes and the remedy, as a lowercase clause.
+    pub const ADVICE: &str = "either clients keep their connections to the pod, or it is slower \
+                              or has work of its own; hints move no open connection, so in the \
+                              first case, restart the clients";
+
+    /// The fact, its likely causes and the remedy, as sentences.
+    pub fn message(&self) -> String {
+        let state = if self.is_ready {
+            " while others have headroom"
+        } else {
+            ", and is no longer ready"
+        };
+        let advice = if self.assumes_one_thread {
+            format!("{ONE_THREAD} If they have one thread, {}.", Self::ADVICE)
+        } else {
+            words::sentence(Self::ADVICE)
+        };
+        format!(
+            "Pod {} stays at {} of its {}{state}. {advice}",
+            self.name,
+            words::share(Some(self.share)),
+            self.capacity,
+        )
+    }
+}

@@ -1,0 +1,201 @@
+//! How much of their CPU capacity the pods of each Service use.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use super::full_pod::FullPod;
+use super::net_reading::NetReading;
+use super::threads::PinnedPods;
+use crate::cluster::parse::name_hash::NameHash;
+
+/// A container is nearly full at this share of its capacity.
+pub const BUSY: f64 = 0.9;
+
+/// Where a pod's CPU capacity comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    /// `zonewise.dev/cpu-capacity`.
+    Annotation,
+    /// The limit of the pod or of a container.
+    Limit,
+    /// The request. A pod can use more than that.
+    Request,
+    /// A guess: 1.25 requests and at least one core without a limit, or the core of one thread.
+    Assumed,
+    /// The allocatable CPU of the pod's node, which is less than the limit.
+    Node,
+}
+
+impl Basis {
+    /// What a share is a share of, as in "90% of its CPU limit".
+    pub fn noun(self) -> &'static str {
+        match self {
+            Self::Annotation => "CPU capacity",
+            Self::Limit => "CPU limit",
+            Self::Request => "CPU request",
+            Self::Assumed => "assumed CPU capacity",
+            Self::Node => "node's CPU",
+        }
+    }
+
+    /// Whether a container may be able to use more than this capacity.
+    pub fn is_guess(self) -> bool {
+        matches!(self, Self::Request | Self::Assumed)
+    }
+
+    /// The capacity, as a multiple of this figure. A request is no limit: nodes usually have some CPU to spare.
+    pub fn capacity_factor(self) -> f64 {
+        match self {
+            Self::Annotation | Self::Limit | Self::Assumed | Self::Node => 1.0,
+            Self::Request => 1.25,
+        }
+    }
+}
+
+/// Whether pods are short of CPU.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pressure {
+    /// Some pods are busy while others have headroom.
+    Busy,
+    /// No pod has headroom, so hints can't help.
+    Full,
+}
+
+impl Pressure {
+    /// In a few words, for a row.
+    pub fn brief(self) -> &'static str {
+        match self {
+            Self::Busy => "pods are busy",
+            Self::Full => "all pods are nearly full",
+        }
+    }
+}
+
+/// What one reading shows about the pods of a Service. Shares are fractions of the figure that `basis` names, for the container
+/// that limits the pods most.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Utilization {
+    /// The share of the busiest pod.
+    pub busiest: f64,
+    /// The mean share, in the region where it is highest.
+    pub mean: f64,
+    /// The same as a share of the request, or of `zonewise.dev/cpu-capacity`.
+    pub mean_of_request: Option<f64>,
+    /// Where the capacity of the busiest pod comes from.
+    pub basis: Basis,
+    /// Whether that capacity is only the guess that the pod has one thread.
+    pub assumes_one_thread: bool,
+    /// `None` if pods have headroom and none is busy.
+    pub pressure: Option<Pressure>,
+    /// The container behind these shares, if it uses less CPU than the rest of its pod.
+    pub sidecar: Option<NameHash>,
+    /// The seconds that the average sample covers.
+    pub sample_seconds: f64,
+}
+
+impl Utilization {
+    /// The mean as a share of the capacity. `None` if the pods run above a request or a guess, which then says nothing.
+    pub fn mean_fullness(&self) -> Option<f64> {
+        if self.basis.is_guess() && self.mean > 1.0 {
+            return None;
+        }
+        Some(self.mean / self.basis.capacity_factor())
+    }
+}
+
+/// What is known about the CPU of one Service. The default knows nothing.
+#[derive(Debug, Default)]
+pub struct ServiceCpu {
+    pub pods: Option<Utilization>,
+    pub full_pod: Option<FullPod>,
+    pub pinned_pods: Option<PinnedPods>,
+    pub net: Arc<NetReading>,
+}
+
+/// The newest [`Utilization`] of each Service, by `namespace/name`. Whoever measures the load keeps it up to date. It
+/// informs reports and advice, and changes no decision.
+///
+/// The released [`Reporter`](zonewise_report::Reporter) can't take another input, so it reads this from the cluster.
+#[derive(Debug, Default)]
+pub struct Utilizations {
+    pods: ByService<Utilization>,
+    full_pods: ByService<FullPod>,
+    pinned_pods: ByService<PinnedPods>,
+    nets: ByService<Arc<NetReading>>,
+}
+
+type ByService<T> = papaya::HashMap<NameHash, T, foldhash::fast::RandomState>;
+
+impl Utilizations {
+    /// `None` if the Service is not measured, or the capacity of its pods is unknown.
+    pub fn get(&self, service: &str) -> Option<Utilization> {
+        self.pods.pin().get(&NameHash::of(service)).copied()
+    }
+
+    pub fn of_service(&self, service: &str) -> ServiceCpu {
+        ServiceCpu {
+            pods: self.get(service),
+            full_pod: FullPod::of(self, service),
+            pinned_pods: PinnedPods::of(self, service),
+            net: self.net_reading(service),
+        }
+    }
+
+    /// Replaces or forgets what is known about a Service.
+    pub fn set(&self, service: &str, utilization: Option<Utilization>) {
+        replace(&self.pods, service, utilization);
+    }
+
+    pub fn set_full_pod(&self, service: &str, pod: Option<FullPod>) {
+        replace(&self.full_pods, service, pod);
+    }
+
+    pub fn set_pinned_pods(&self, service: &str, pods: Option<PinnedPods>) {
+        replace(&self.pinned_pods, service, pods);
+    }
+
+    /// Empty unless the Service is measured.
+    pub fn net_reading(&self, service: &str) -> Arc<NetReading> {
+        let all = self.nets.pin();
+        all.get(&NameHash::of(service)).cloned().unwrap_or_default()
+    }
+
+    pub fn set_net_reading(&self, service: &str, reading: Option<Arc<NetReading>>) {
+        replace(&self.nets, service, reading);
+    }
+
+    /// Forgets all other Services.
+    pub fn keep_only<'a>(&self, services: impl Iterator<Item = &'a str>) {
+        let kept: HashSet<NameHash> = services.map(NameHash::of).collect();
+        self.pods.pin().retain(|service, _| kept.contains(service));
+        self.full_pods
+            .pin()
+            .retain(|service, _| kept.contains(service));
+        self.pinned_pods
+            .pin()
+            .retain(|service, _| kept.contains(service));
+        self.nets.pin().retain(|service, _| kept.contains(service));
+    }
+}
+
+impl FullPod {
+    /// That of the Service `namespace/name` in the load loop's last reading.
+    pub fn of(all: &Utilizations, service: &str) -> Option<Self> {
+        all.full_pods.pin().get(&NameHash::of(service)).cloned()
+    }
+}
+
+impl PinnedPods {
+    /// Those of the Service `namespace/name` in the load loop's last window.
+    pub fn of(all: &Utilizations, service: &str) -> Option<Self> {
+        all.pinned_pods.pin().get(&NameHash::of(service)).cloned()
+    }
+}
+
+fn replace<T>(all: &ByService<T>, service: &str, value: Option<T>) {
+    let all = all.pin();
+    match value {
+        Some(value) => all.insert(NameHash::of(service), value),
+        None => all.remove(&NameHash::of(service)),
+    };
+}

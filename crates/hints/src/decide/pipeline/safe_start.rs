@@ -1,0 +1,173 @@
+//! The safe start: a Service's first hints have a spread of 100 %, because nothing has shown yet
+//! where its clients are.
+//!
+//! The webhook stores that spread in the same write as the hints, as if the load loop had set it.
+//! The value needs no clock, so all replicas write the same one, and any value of the leader
+//! replaces it. `load/learning/opt_in/start.rs` says when the loop narrows it.
+//!
+//! A Service gets a start if no weights say where its clients are, and:
+//!
+//! - it has no hints, as after an opt-in or a scale from zero;
+//! - its slices store nothing, and Overlap would change which pods it lends; or
+//! - its stored weights name only zones without nodes.
+//!
+//! The weights of removed callers stay, and count as learned.
+
+use jiff::Timestamp;
+
+use super::decision::Decision;
+use super::slice::{decide, decide_all};
+use crate::cluster::metadata::tuning::Tuning;
+use crate::cluster::metadata::weights::StoredWeights;
+use crate::cluster::records::slice::SliceRecord;
+use crate::decide::input::same_zone::{is_hinted_elsewhere, lends};
+use crate::decide::input::siblings::is_ignored;
+use crate::decide::input::snapshot::Snapshot;
+use crate::decide::input::stored::StoredHints;
+use crate::decide::policy::Policy;
+use crate::decide::verdict::Verdict;
+use crate::settings::{Mode, Settings};
+
+/// Like [`decide`], for the webhook. If the write begins a safe start, the `snapshot` gets the
+/// value that the slice must store.
+pub fn decide_write(
+    snapshot: &mut Snapshot<'_>,
+    service: Option<&str>,
+    sent: &SliceRecord,
+    stored: &StoredHints,
+    settings: &Settings,
+) -> Decision {
+    let decision = decide(snapshot, service, sent, stored, settings);
+    if let Some(name) = service
+        && starts(snapshot, name, sent, stored, &decision, settings)
+        && let Some(value) = first_value(snapshot)
+    {
+        *snapshot = snapshot.with_stored(Some(value));
+        return decide(snapshot, service, sent, stored, settings);
+    }
+    decision
+}
+
+/// Whether the Service `name` gets a safe start once its cached slices pass the webhook.
+pub fn would_start(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
+    // These checks spare most Services the plan below.
+    if !snapshot.cluster.options().safe_start || has_started(snapshot, cached(snapshot), settings) {
+        return false;
+    }
+    let mut decided = cached(snapshot).zip(decide_all(snapshot, Some(name), settings));
+    let stored = StoredHints::AsSent;
+    decided.any(|(slice, decision)| starts(snapshot, name, slice, &stored, &decision, settings))
+}
+
+/// Whether the `decision` for `sent` would give the Service new hints, by a mere guess.
+fn starts(
+    snapshot: &Snapshot<'_>,
+    name: &str,
+    sent: &SliceRecord,
+    stored: &StoredHints,
+    decision: &Decision,
+    settings: &Settings,
+) -> bool {
+    // 1. Callers and all weights say where the clients are. The leader ends stored weights once the
+    // pods are gone.
+    let Some(params) = &decision.params else {
+        return false;
+    };
+    let is_guess = params.zone_weights.is_none() && params.callers.is_none();
+    let is_planned = decision.mode == Mode::Active && decision.verdict() == Verdict::Hints;
+    if !snapshot.cluster.options().safe_start || !params.learns() || !is_guess || !is_planned {
+        return false;
+    }
+
+    // 2. The cache can lag behind the stored slice, so the hints of both count.
+    let before = stored.apply_to(sent);
+    if has_started(snapshot, cached(snapshot).chain([&*before]), settings) {
+        return false;
+    }
+
+    // 3. Only pods have samples, and the safety net begins with Kubernetes' hints.
+    let has_pods = sent.endpoints.iter().any(|it| it.pod.is_some());
+    if !has_pods || Policy::of(snapshot, name, settings).net.is_some() {
+        return false;
+    }
+
+    // 4. Hints from Kubernetes, or from annotations that are gone, count as a start only if Overlap
+    // would keep them. The cached pods decide that, so that a lost pod begins no start.
+    let mut slices = cached(snapshot).filter(|it| !is_ignored(it, settings));
+    let has_hints = before.has_zone_hints() || slices.any(SliceRecord::has_zone_hints);
+    if !has_hints || has_foreign_weights(snapshot) {
+        return true;
+    }
+    let involves_lending = cached(snapshot).any(lends) || lends(&decision.apply(sent));
+    involves_lending && plans_other_hints(snapshot, name, settings)
+}
+
+fn cached<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a SliceRecord> {
+    let state = snapshot.service().into_iter();
+    state.flat_map(|state| state.slices.iter().map(|slice| &**slice))
+}
+
+/// Whether the load loop has stored a value, and one of `slices` has hints that must be zonewise's.
+/// Under a `trafficDistribution`, hints that lend no pod may be Kubernetes' own.
+fn has_started<'a>(
+    snapshot: &Snapshot<'_>,
+    slices: impl Iterator<Item = &'a SliceRecord>,
+    settings: &Settings,
+) -> bool {
+    if snapshot.weights.is_none() || has_foreign_weights(snapshot) {
+        return false;
+    }
+    let service = snapshot.service().and_then(|it| it.service.as_deref());
+    let mut slices = slices.filter(|it| !is_ignored(it, settings));
+    if service.is_some_and(|it| it.traffic_distribution.is_some()) {
+        return slices.any(lends);
+    }
+    slices.any(SliceRecord::has_zone_hints)
+}
+
+/// Whether the stored weights name only zones without nodes, as after a restore from another
+/// cluster.
+fn has_foreign_weights(snapshot: &Snapshot<'_>) -> bool {
+    let Some(stored) = &snapshot.weights else {
+        return false;
+    };
+    let zones = &snapshot.capacity().capacity.zones;
+    let has_nodes = |name| zones.iter().any(|it| it.nodes > 0 && &*it.name == name);
+    stored.zones().next().is_some() && !stored.zones().any(|(name, _)| has_nodes(name))
+}
+
+/// Whether the plan for the cached slices changes where a ready endpoint is lent.
+fn plans_other_hints(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
+    for (slice, decision) in cached(snapshot).zip(decide_all(snapshot, Some(name), settings)) {
+        let planned = decision.apply(slice);
+        for (now, then) in slice.endpoints.iter().zip(&planned.endpoints) {
+            let is_lent = is_hinted_elsewhere(now) || is_hinted_elsewhere(then);
+            if now.ready && is_lent && now.hints != then.hints {
+                return true;
+            }
+        }
+    }
+    false
+}
+
+/// The zones' shares of the capacity, with the widest spread. Only learned weights can have a
+/// spread, so the value has their form, and 0.1.8 narrows it like any other.
+fn first_value(snapshot: &Snapshot<'_>) -> Option<StoredWeights> {
+    /// 100 %, in the millionths of a weight.
+    const WHOLE: u128 = 100_000_000;
+    let capacity = snapshot.capacity();
+    let total: u128 = capacity.weights.iter().copied().map(u128::from).sum();
+
+    let mut percentages = Vec::new();
+    for (zone, weight) in capacity.capacity.zones.iter().zip(&capacity.weights[..]) {
+        let percentage = (WHOLE * u128::from(*weight)).checked_div(total)?;
+        if percentage > 0 {
+            percentages.push((&*zone.name, u64::try_from(percentage).ok()?));
+        }
+    }
+    let percentages = percentages.into_iter().collect();
+
+    let previous = snapshot.weights.as_ref();
+    let weights = StoredWeights::learned(previous, Timestamp::UNIX_EPOCH, &percentages)?;
+    Some(weights.with_tuning(Tuning::START))
+}

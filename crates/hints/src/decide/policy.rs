@@ -1,0 +1,25 @@
+//! What a Service asks for: whether it is opted in, how its hints are planned, and whether
+//! decisions are applied. Start at `effective.rs`.
+//!
+//! Precedence: Service annotations, then Namespace annotations, then the settings.
+
+pub mod effective;
+mod eligibility;
+pub mod headroom;
+mod invalid;
+pub mod net;
+pub(crate) mod net_switch;
+mod opt_in;
+mod params;
+mod precedence;
+mod terms;
+mod weights;
+
+pub use self::effective::Policy;
+pub use self::net::{Cover, CoverGap, Net};
+pub use self::net_switch::NetSwitch;
+pub use self::opt_in::{OptInSource, opted_in_heuristic};
+pub use self::params::PlanParams;
+pub use self::precedence::{Owner, configured_threshold};
+pub(super) use self::terms::Terms;
+pub use self::weights::uses_confirmed;

@@ -1,0 +1,287 @@
+//! The effective policy of a Service: applies the rules of this folder in their order.
+
+use super::eligibility::{check_eligible, plan_params};
+use super::headroom::{Headroom, NET_TARGET, cached_ready_pods};
+use super::invalid;
+use super::net::{self, Cover, CoverGap, Net};
+use super::net_switch::NetSwitch;
+use super::opt_in::{OptIn, OptInSource, read_under};
+use super::params::PlanParams;
+use super::precedence::{Owner, invalid_annotation, mode};
+use super::weights::with_current_weights;
+use crate::cluster::metadata::annotations::HEURISTIC;
+use crate::cluster::records::namespace::NamespaceRecord;
+use crate::cluster::records::service::ServiceRecord;
+use crate::decide::input::snapshot::Snapshot;
+use crate::decide::verdict::NoPlan;
+use crate::planner::allocation::Threshold;
+use crate::planner::floor::EVEN;
+use crate::planner::heuristic::Heuristic;
+use crate::planner::reason::Reason;
+use crate::settings::{Mode, Settings, WeightsFrom};
+
+/// The effective policy of a Service.
+#[derive(Debug)]
+pub struct Policy {
+    /// Controls whether decisions are applied. Falls back to the settings if the Namespace annotation is invalid.
+    pub mode: Mode,
+    /// True for `default/kubernetes` and zonewise's own Service. Their slices are never changed.
+    pub is_reserved: bool,
+    /// The setting that opts the Service in; `None` if zonewise never hints the Service. An unknown `zonewise.dev/`
+    /// heuristic counts as an opt-in, because the Service keeps its hints.
+    pub source: Option<OptInSource>,
+    pub(in crate::decide) params: Result<PlanParams, NoPlan>,
+    /// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
+    pub spread: u8,
+    /// Set if the Service is under the safety net, or has a CPU target and weights from its load.
+    pub(crate) headroom: Option<Headroom>,
+    /// Set if the safety net protects the Service.
+    pub net: Option<Net>,
+    /// Set if the safety net covers the Service.
+    pub cover: Option<Cover>,
+    /// Whether the switch of the safety net covers the Service, which then has no opt-in.
+    pub(crate) is_covered_by_switch: bool,
+    /// The invalid annotation that an even load overrides, so that no decision names it.
+    pub overridden: Option<Reason>,
+}
+
+impl Policy {
+    /// Resolves the policy of the Service `name` (`namespace/name`). The records lack the switch of
+    /// the safety net, so this ignores it.
+    pub fn resolve(
+        name: &str,
+        service: &ServiceRecord,
+        namespace: Option<&NamespaceRecord>,
+        settings: &Settings,
+    ) -> Self {
+        Self::resolve_under(NetSwitch::Unset, name, service, namespace, settings)
+    }
+
+    fn resolve_under(
+        switch: NetSwitch,
+        name: &str,
+        service: &ServiceRecord,
+        namespace: Option<&NamespaceRecord>,
+        settings: &Settings,
+    ) -> Self {
+        let opt_in = read_under(switch, service, namespace, settings);
+        let is_reserved = settings.is_reserved(name);
+        let mut source = match &opt_in {
+            Ok(OptIn::Heuristic(source, _)) => Some(*source),
+            Ok(OptIn::SafetyNet) => Some(OptInSource::TrafficDistribution),
+            Ok(_) => None,
+            Err(error) => Some(match error.owner {
+                Owner::Service if error.invalid.key == HEURISTIC => OptInSource::Heuristic,
+                Owner::Service => OptInSource::TopologyMode,
+                Owner::Namespace => OptInSource::Namespace,
+            }),
+        };
+        // A Service that can never have zonewise's hints does not count as opted in.
+        if service.hints_unused.is_some() || is_reserved {
+            source = None;
+        }
+        let is_covered_by_switch = source.is_some() && opt_in == Ok(OptIn::SafetyNet);
+        let mut cover = None;
+        if source.is_some()
+            && opt_in.is_err()
+            && net::covers_without_typos(switch, service, namespace, settings)
+        {
+            cover = Some(Cover::Unprotected(CoverGap::InvalidHeuristic));
+        }
+
+        let params = check_eligible(name, service, namespace)
+            .and_then(|()| plan_params(name, service, namespace, settings, opt_in));
+        let keeps_hints = matches!(&params, Err(no_plan) if !no_plan.strips());
+        let mode = mode(namespace, settings);
+        Self {
+            mode: mode.unwrap_or(settings.mode),
+            is_reserved,
+            source,
+            params: match mode {
+                // An invalid `zonewise.dev/mode` may be a misspelt `Off` or `Observe`, so keep the hints.
+                Err(invalid) if !keeps_hints => {
+                    Err(invalid_annotation(name, Owner::Namespace, invalid))
+                }
+                _ => params,
+            },
+            spread: 0,
+            headroom: None,
+            net: None,
+            cover,
+            is_covered_by_switch,
+            overridden: None,
+        }
+    }
+
+    /// Like [`Self::resolve`], but also applies the safety net, the spread, and what is stored or
+    /// the weights of the callers. It checks that the zones in `zone-weights` exist.
+    /// An unknown Service is treated as one without annotations.
+    pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+        let unknown = ServiceRecord::default();
+        let known = snapshot
+            .service
+            .as_deref()
+            .and_then(|state| state.service.as_deref());
+        let service = known.unwrap_or(&unknown);
+        let policy = NetSwitch::of(snapshot, name)
+            .policy(name, service, snapshot.namespace(), settings)
+            .with_net(snapshot, name, settings)
+            .with_headroom(snapshot, name, settings);
+        let params = policy
+            .params
+            .and_then(|params| with_current_weights(params, snapshot, name, settings));
+        let mut policy = Self { params, ..policy };
+        let spread = snapshot.fixed_spread(name);
+        let invalid = policy.invalid_annotation(snapshot, name, settings);
+        if spread == EVEN || (invalid.is_some() && invalid::forbids_keeping(snapshot, settings)) {
+            policy.overridden = invalid;
+            return policy.evened(snapshot, name, settings);
+        }
+        if let Some(reason) = invalid {
+            policy.params = Err(NoPlan::kept(reason));
+        }
+        policy.with_spread(spread)
+    }
+
+    /// The invalid annotation that keeps an opted-in Service from its plan.
+    fn invalid_annotation(
+        &self,
+        snapshot: &Snapshot<'_>,
+        name: &str,
+        settings: &Settings,
+    ) -> Option<Reason> {
+        match &self.params {
+            // Kept hints would end the protection of the safety net, so it ignores a mistyped value.
+            Ok(_) if self.net.is_some() => None,
+            Ok(params) => {
+                let error = invalid::check_cpu_annotations(params, snapshot, name).err()?;
+                Some(invalid_annotation(name, error.owner, &error.invalid).reason)
+            }
+            // An invalid `zonewise.dev/mode` may be a misspelt `Off`, so nothing overrides it.
+            Err(_) if mode(snapshot.namespace(), settings).is_err() => None,
+            Err(no_plan) => match no_plan.reason {
+                Reason::InvalidAnnotation { .. } => Some(no_plan.reason.clone()),
+                _ => None,
+            },
+        }
+    }
+
+    /// Finds out whether the safety net covers the Service, and whether it can protect it.
+    fn with_net(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+        let Ok(params) = &self.params else {
+            if self.is_covered_by_switch {
+                self.cover = Some(Cover::Unprotected(CoverGap::NoDecision));
+            }
+            return self;
+        };
+        if self.is_covered_by_switch {
+            if let Some(gap) = CoverGap::of(snapshot, settings) {
+                self.cover = Some(Cover::Unprotected(gap));
+                self.source = None;
+                self.params = Err(NoPlan::untouched(Reason::LeftToKubernetes));
+                return self;
+            }
+        } else if self.is_reserved || !net::is_selected_by_target(snapshot, name, params, settings)
+        {
+            return self;
+        }
+        self.cover = Some(Cover::Protected);
+        self.net = Some(Net::of(snapshot, params));
+        self
+    }
+
+    /// Raises the threshold as far as what the load loop has stored allows for the cached pods.
+    fn with_headroom(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+        let Ok(params) = &mut self.params else {
+            return self;
+        };
+        if !params.learns() {
+            return self;
+        }
+        let target = snapshot.cpu_target(name);
+        if target.is_none() && self.net.is_none() {
+            return self;
+        }
+        let headroom = Headroom {
+            configured: params.threshold,
+            is_net: self.net.is_some(),
+            target: target.unwrap_or(NET_TARGET),
+        };
+        self.headroom = Some(headroom);
+
+        let tuning = snapshot.tuning();
+        params.threshold = match tuning.need {
+            Some(need) => headroom.threshold(need, cached_ready_pods(snapshot, settings)),
+            None if self.net == Some(Net::Unmeasured) => Threshold::MAX,
+            None => tuning.raised_threshold().max(params.threshold),
+        };
+        self
+    }
+
+    /// Only Overlap can follow a spread, because the other heuristics give each endpoint one zone.
+    fn with_spread(mut self, spread: u8) -> Self {
+        if let Ok(params) = &self.params
+            && params.heuristic == Heuristic::Overlap
+        {
+            self.spread = spread;
+        }
+        self
+    }
+
+    /// A spread of 100 % is the switch for an incident, so it works for every opted-in Service. Overlap plans in place of
+    /// the other heuristics, and the defaults replace annotations that are invalid.
+    fn evened(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+        if self.params.is_err()
+            && self.overridden.is_some()
+            && let Some(source) = self.source
+        {
+            let params = invalid::default_params(source, snapshot, settings);
+            self.params = with_current_weights(params, snapshot, name, settings);
+        }
+        if let Ok(params) = &mut self.params {
+            // The load loop must not take over a Service that uses Overlap only for now.
+            if !params.learns() {
+                params.weights_from = WeightsFrom::Capacity;
+            }
+            params.heuristic = Heuristic::Overlap;
+        }
+        self.with_spread(EVEN)
+    }
+
+    /// The plan parameters, if the policy allows a plan.
+    pub fn params(self) -> Option<PlanParams> {
+        self.params.ok()
+    }
+
+    /// Why the policy allows no plan, if it does not.
+    pub fn obstacle(self) -> Option<Reason> {
+        Some(self.params.err()?.reason)
+    }
+}
+
+impl NetSwitch {
+    /// Like [`Policy::resolve`], under this switch. A covered Service counts as opted in by its
+    /// `trafficDistribution`, even if it has a [`CoverGap`].
+    pub fn policy(
+        self,
+        name: &str,
+        service: &ServiceRecord,
+        namespace: Option<&NamespaceRecord>,
+        settings: &Settings,
+    ) -> Policy {
+        Policy::resolve_under(self, name, service, namespace, settings)
+    }
+}
+
+impl Cover {
+    /// `None` if the safety net does not cover the Service `namespace/name`.
+    pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
+        Policy::of(snapshot, name, settings).cover
+    }
+}
+
+/// The plan parameters of the Service `name` (`namespace/name`); `None` if it is unknown or its policy allows no plan.
+pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<PlanParams> {
+    snapshot.service()?.service.as_ref()?;
+    Policy::of(snapshot, name, settings).params()
+}

@@ -1,0 +1,112 @@
+//! The threshold of a Service whose pods' headroom is known. A CPU target or the safety net can
+//! raise it. Under the net, and for Overlap without a target, a lack of headroom lowers it.
+//!
+//! The load loop stores the [`Need`], and each plan counts the ready pods. So the
+//! write that removes a pod also lowers the threshold.
+
+use crate::cluster::metadata::need::{Need, RESERVE};
+use crate::cluster::metadata::tuning::MAX_RAISED;
+use crate::cluster::records::slice::SliceRecord;
+use crate::cluster::usage::utilization::BUSY;
+use crate::decide::input::dead_pods::DeadPods;
+use crate::decide::input::siblings::{is_eligible, with_siblings};
+use crate::decide::input::snapshot::Snapshot;
+use crate::planner::allocation::Threshold;
+use crate::settings::Settings;
+
+/// The share of its CPU capacity under which the safety net keeps the fullest container, unless the
+/// Service has a CPU target.
+pub const NET_TARGET: f64 = 0.8;
+
+/// Help plans no pod above this share of its capacity, if an even load allows that. At 90 %, the
+/// pod would be busy, and a spread would replace the plan.
+const FULLEST_PLANNED: f64 = 0.87;
+
+/// Pods differ by this much under an even load, so the safety net begins no help below it.
+pub const EARLIEST: Threshold = Threshold::from_millionths(100_000);
+
+/// A tighter plan would share nearly all pods, for less than their own differences in CPU.
+const TIGHTEST: Threshold = Threshold::from_millionths(50_000);
+
+/// The range within which a need moves the threshold.
+#[derive(Debug, Clone, Copy)]
+pub struct Headroom {
+    pub configured: Threshold,
+    /// Whether the Service is under [the safety net](crate::decide::pipeline::safety_net), which promises no ceiling.
+    pub is_net: bool,
+    /// The share of its CPU that a pod may use: the Service's CPU target, or else the net's target.
+    pub target: f64,
+}
+
+impl Headroom {
+    /// Under the safety net, help begins above this threshold. A pod is then beyond both the target
+    /// and the configured threshold, or it is busy.
+    pub fn threshold(self, need: Need, ready: usize) -> Threshold {
+        if !self.is_net {
+            return need.threshold(ready).min(MAX_RAISED).max(self.configured);
+        }
+        let bearable = self.keeping_under(BUSY, need, ready, EARLIEST);
+        let at_target = Need::of(need.pods() / RESERVE).threshold(ready);
+        at_target.clamp(bearable, Threshold::MAX)
+    }
+
+    /// Once it helps, the safety net also keeps the reserve free.
+    pub fn threshold_of_plan(self, need: Need, ready: usize) -> Threshold {
+        if !self.is_net {
+            return self.threshold(need, ready);
+        }
+        let bearable = self.keeping_under(FULLEST_PLANNED, need, ready, TIGHTEST);
+        need.threshold(ready).clamp(bearable, Threshold::MAX)
+    }
+
+    /// The configured threshold. If that would take a pod beyond this `share` of its capacity, it
+    /// is lowered, but not under `least`.
+    ///
+    /// Example: without its reserve, the `need` is five pods at a target of 80 %. One of five `ready`
+    /// pods then reaches 90 % with 12 % more than the average.
+    fn keeping_under(self, share: f64, need: Need, ready: usize, least: Threshold) -> Threshold {
+        let pods_at_share = need.pods() / RESERVE * self.target / share;
+        let highest = Need::of(pods_at_share).threshold(ready);
+        self.configured.min(highest.max(least))
+    }
+}
+
+/// The threshold of a plan without a CPU target: the `configured` one, unless so many `ready` pods
+/// lack the headroom for it.
+pub fn bearable_threshold(configured: Threshold, need: Need, ready: usize) -> Threshold {
+    let headroom = Headroom {
+        configured,
+        is_net: false,
+        target: NET_TARGET,
+    };
+    headroom.keeping_under(FULLEST_PLANNED, need, ready, TIGHTEST)
+}
+
+/// The pods that can take traffic, in `slices` of one address type.
+pub(super) fn ready_pods(snapshot: &Snapshot<'_>, slices: &[&SliceRecord]) -> usize {
+    let dead_pods = DeadPods::among(snapshot, slices);
+    let mut addresses = Vec::new();
+    let routed = slices.iter().filter(|slice| !slice.ports.is_empty());
+    for endpoint in routed.flat_map(|slice| &slice.endpoints) {
+        let is_dead = dead_pods.as_ref().is_some_and(|it| it.contains(endpoint));
+        if endpoint.ready && !is_dead {
+            addresses.push(endpoint.address);
+        }
+    }
+    // A pod can be in several slices.
+    addresses.sort_unstable();
+    addresses.dedup();
+    addresses.len()
+}
+
+/// Like [`ready_pods`], for the cached slices. The first address type that has endpoints stands for the Service.
+pub fn cached_ready_pods(snapshot: &Snapshot<'_>, settings: &Settings) -> usize {
+    let Some(state) = snapshot.service() else {
+        return 0;
+    };
+    let mut slices = state.slices.iter();
+    match slices.find(|slice| is_eligible(slice, settings) && !slice.endpoints.is_empty()) {
+        Some(first) => ready_pods(snapshot, &with_siblings(state, first, settings)),
+        None => 0,
+    }
+}

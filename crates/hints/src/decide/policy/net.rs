@@ -1,0 +1,220 @@
+//! Which Services are under the safety net. `decide/pipeline/safety_net.rs` has their hints.
+//!
+//! The switch (`net_switch.rs`) *covers* the Services that would otherwise be left to Kubernetes'
+//! `PreferSameZone`. Their owners have not asked for a plan, so a covered Service that the net
+//! can't protect keeps Kubernetes' hints.
+//!
+//! Without the switch, `--traffic-distribution` and a CPU target select the net too. But that flag
+//! is an opt-in, so there a Service that the net can't protect is planned from the nodes.
+
+use super::net_switch::NetSwitch;
+use super::opt_in::{OptIn, OptInSource, by_annotation, read_under};
+use super::params::PlanParams;
+use super::precedence::{Owner, read_threshold};
+use crate::cluster::metadata::annotations::Annotations;
+use crate::cluster::metadata::tuning::Tuning;
+use crate::cluster::records::namespace::NamespaceRecord;
+use crate::cluster::records::service::ServiceRecord;
+use crate::cluster::records::slice::Manager;
+use crate::decide::input::siblings::is_ignored;
+use crate::decide::input::snapshot::Snapshot;
+use crate::planner::heuristic::Heuristic;
+use crate::settings::{Settings, WeightsFrom};
+
+/// Whether the settings let the safety net protect a Service that it covers. The mode, the
+/// webhook's selectors and the samples are not considered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cover {
+    /// The load loop watches the Service, and its zones can borrow pods.
+    Protected,
+    /// The Service gets no help.
+    Unprotected(CoverGap),
+}
+
+/// The setting that keeps the safety net from protecting a Service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+pub enum CoverGap {
+    /// The Service's own `zonewise.dev/zone-weights`.
+    ZoneWeights,
+    /// `zonewise.dev/callers`.
+    Callers,
+    /// `zonewise.dev/weights-from=capacity`, on the Service or its Namespace.
+    WeightsFromCapacity,
+    /// Kubernetes hints only its own slices, so the others have no hints to keep.
+    ForeignSlices,
+    /// The load loop reads a query, or does not run.
+    NoCpuSamples,
+    /// The mode of the Namespace is invalid, or an object is malformed. The stored hints stay.
+    NoDecision,
+    /// The Service or its Namespace opts in to a heuristic that does not exist.
+    InvalidHeuristic,
+}
+
+impl CoverGap {
+    /// For a Service that the switch covers. A slice without a manager is written by hand.
+    pub(super) fn of(snapshot: &Snapshot<'_>, settings: &Settings) -> Option<Self> {
+        Self::find(snapshot, settings, |it| {
+            *it != Manager::EndpointSliceController
+        })
+    }
+
+    fn find(
+        snapshot: &Snapshot<'_>,
+        settings: &Settings,
+        is_foreign: fn(&Manager) -> bool,
+    ) -> Option<Self> {
+        let state = snapshot.service()?;
+        let own = &state.service.as_deref()?.annotations;
+        if matches!(own.zone_weights, Some(Ok(_))) {
+            return Some(Self::ZoneWeights);
+        }
+        if matches!(own.callers, Some(Ok(_))) {
+            return Some(Self::Callers);
+        }
+        let namespace = snapshot.namespace();
+        let inherited = namespace.and_then(|it| it.annotations.weights_from.as_ref());
+        let mut valid = own.weights_from.iter().chain(inherited).flatten();
+        if valid.next() == Some(&WeightsFrom::Capacity) {
+            return Some(Self::WeightsFromCapacity);
+        }
+        let mut slices = state.slices.iter();
+        if slices.any(|slice| is_foreign(&slice.manager) && !is_ignored(slice, settings)) {
+            return Some(Self::ForeignSlices);
+        }
+        if snapshot.cluster.options().lacks_cpu_samples {
+            return Some(Self::NoCpuSamples);
+        }
+        None
+    }
+
+    /// Why the Service is unprotected, as a lowercase clause.
+    pub fn cause(self) -> &'static str {
+        match self {
+            Self::ZoneWeights => "it has zonewise.dev/zone-weights",
+            Self::Callers => "it has zonewise.dev/callers",
+            Self::WeightsFromCapacity => "zonewise.dev/weights-from is capacity",
+            Self::ForeignSlices => "Kubernetes does not write all of its slices",
+            Self::NoCpuSamples => "the load loop does not read the pods' CPU",
+            Self::NoDecision => "zonewise.dev/mode is invalid, or an object is malformed",
+            Self::InvalidHeuristic => "its heuristic or topology-mode is mistyped",
+        }
+    }
+
+    /// What to do, as a lowercase clause that follows the cause.
+    pub fn remedy(self) -> &'static str {
+        match self {
+            Self::ZoneWeights | Self::Callers => "remove that annotation, or opt the Service in",
+            Self::WeightsFromCapacity => "set it to load on the Service",
+            Self::ForeignSlices => "opt the Service in, or exclude it",
+            Self::NoCpuSamples => "run the controller, without a load query",
+            Self::NoDecision => "correct that",
+            Self::InvalidHeuristic => "correct it on the Service or its Namespace",
+        }
+    }
+}
+
+/// The parameters of a Service that the switch covers. A mistyped threshold must not end its
+/// protection, so the default replaces it.
+pub(super) fn params(
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> PlanParams {
+    PlanParams {
+        source: OptInSource::TrafficDistribution,
+        heuristic: Heuristic::Overlap,
+        threshold: read_threshold(service, namespace, settings).unwrap_or(settings.threshold),
+        zone_weights: None,
+        callers: None,
+        names_every_zone: false,
+        weights_from: WeightsFrom::Load,
+    }
+}
+
+/// Whether `--traffic-distribution` and a CPU target select the safety net for the Service.
+/// `params` come from the annotations and the settings alone.
+pub(super) fn is_selected_by_target(
+    snapshot: &Snapshot<'_>,
+    name: &str,
+    params: &PlanParams,
+    settings: &Settings,
+) -> bool {
+    let Some(service) = snapshot.service().and_then(|it| it.service.as_deref()) else {
+        return false;
+    };
+    // Whoever sets one of these asks for a plan.
+    let asks_for_plan = service.annotations.threshold.is_some() || params.zone_weights.is_some();
+    params.source == OptInSource::TrafficDistribution
+        && params.learns()
+        && !asks_for_plan
+        && !is_opted_in_by_namespace(service, snapshot.namespace())
+        && snapshot.cpu_target(name).is_some()
+        && CoverGap::find(snapshot, settings, Manager::is_foreign).is_none()
+}
+
+/// Whether an opt-in that zonewise does not know keeps the switch from covering the Service. It can
+/// be a typo, or belong to another implementation.
+pub fn has_unknown_opt_in(
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> bool {
+    let opt_in = read_under(NetSwitch::On, service, namespace, settings);
+    matches!(opt_in, Err(_) | Ok(OptIn::Other(_)))
+}
+
+/// Whether the `switch` would cover the Service if its mistyped heuristics were removed.
+pub(super) fn covers_without_typos(
+    switch: NetSwitch,
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> bool {
+    let remove_typos = |annotations: &mut Annotations| {
+        annotations.heuristic.take_if(|it| it.is_err());
+        if annotations.unknown_heuristic().is_some() {
+            annotations.topology_mode = None;
+        }
+    };
+    let mut service = service.clone();
+    let mut namespace = namespace.cloned().unwrap_or_default();
+    remove_typos(&mut service.annotations);
+    remove_typos(&mut namespace.annotations);
+    read_under(switch, &service, Some(&namespace), settings) == Ok(OptIn::SafetyNet)
+}
+
+/// Whether the Namespace would opt the Service in without `--traffic-distribution`.
+fn is_opted_in_by_namespace(service: &ServiceRecord, namespace: Option<&NamespaceRecord>) -> bool {
+    let Some(namespace) = namespace else {
+        return false;
+    };
+    let opt_in = by_annotation(&namespace.annotations, Owner::Namespace, service);
+    matches!(opt_in, Ok(Some(OptIn::Heuristic(..))))
+}
+
+/// What the slices of a Service under the safety net store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Net {
+    /// Nothing.
+    Unmeasured,
+    /// The measured demand and the need.
+    Measured,
+    /// What 0.1.4 or another opt-in has left. It is planned as under that opt-in, until the next sample replaces it.
+    Inherited,
+}
+
+impl Net {
+    /// For a protected Service. `params` come from the annotations and the settings alone.
+    pub(super) fn of(snapshot: &Snapshot<'_>, params: &PlanParams) -> Self {
+        let Some(stored) = &snapshot.weights else {
+            return Self::Unmeasured;
+        };
+        if stored.tuning().need.is_some() && params.has_learned(stored) {
+            return Self::Measured;
+        }
+        if stored.tuning() == Tuning::default() && stored.zones().next().is_none() {
+            return Self::Unmeasured;
+        }
+        Self::Inherited
+    }
+}

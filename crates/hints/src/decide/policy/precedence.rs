@@ -1,0 +1,97 @@
+//! Takes a setting from the Service's annotations, else from its Namespace's, else from the
+//! settings. An invalid value is reported on the object that has it.
+
+use crate::cluster::metadata::annotations::{InvalidValue, ParseResult};
+use crate::cluster::records::namespace::NamespaceRecord;
+use crate::cluster::records::service::ServiceRecord;
+use crate::cluster::split;
+use crate::decide::input::snapshot::Snapshot;
+use crate::decide::verdict::NoPlan;
+use crate::planner::allocation::Threshold;
+use crate::planner::reason::Reason;
+use crate::settings::{Mode, Settings};
+
+/// The object that has an annotation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Owner {
+    /// The Service itself.
+    Service,
+    /// The Service's Namespace.
+    Namespace,
+}
+
+/// An invalid annotation and the object that has it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct AnnotationError {
+    pub owner: Owner,
+    pub invalid: InvalidValue,
+}
+
+/// The first annotation that is set, with its owner.
+pub(super) fn first_set<T, const N: usize>(
+    values: [(Owner, Option<&ParseResult<T>>); N],
+) -> Result<Option<(Owner, &T)>, AnnotationError> {
+    let first = values
+        .into_iter()
+        .find_map(|(owner, value)| Some((owner, value?)));
+    match first {
+        None => Ok(None),
+        Some((owner, Ok(value))) => Ok(Some((owner, value))),
+        Some((owner, Err(invalid))) => Err(AnnotationError {
+            owner,
+            invalid: InvalidValue::clone(invalid),
+        }),
+    }
+}
+
+pub(super) fn invalid_annotation(service: &str, owner: Owner, invalid: &InvalidValue) -> NoPlan {
+    let (kind, name) = match owner {
+        Owner::Service => ("Service", service),
+        Owner::Namespace => ("Namespace", split(service).0),
+    };
+    NoPlan::kept(Reason::InvalidAnnotation {
+        kind,
+        name: name.into(),
+        key: invalid.key,
+        value: invalid.value.clone(),
+        problem: invalid.problem.clone(),
+    })
+}
+
+/// The threshold from the annotations or the settings, whatever the load loop has stored.
+pub fn configured_threshold(snapshot: &Snapshot<'_>, settings: &Settings) -> Threshold {
+    let service = snapshot.service().and_then(|it| it.service.as_deref());
+    let read = |service| read_threshold(service, snapshot.namespace(), settings).ok();
+    service.and_then(read).unwrap_or(settings.threshold)
+}
+
+pub(super) fn read_threshold(
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> Result<Threshold, AnnotationError> {
+    let inherited = namespace.and_then(|namespace| namespace.annotations.threshold.as_ref());
+    let annotated = first_set([
+        (Owner::Service, service.annotations.threshold.as_ref()),
+        (Owner::Namespace, inherited),
+    ])?;
+    Ok(annotated.map_or(settings.threshold, |(_, threshold)| *threshold))
+}
+
+/// The mode for a Namespace. Its annotation overrides the global mode, except that a global `Off` always wins.
+///
+/// # Errors
+/// The annotation is invalid.
+pub(super) fn mode<'a>(
+    namespace: Option<&'a NamespaceRecord>,
+    settings: &Settings,
+) -> Result<Mode, &'a InvalidValue> {
+    if settings.mode == Mode::Off {
+        return Ok(Mode::Off);
+    }
+    match namespace.and_then(|namespace| namespace.annotations.mode.as_ref()) {
+        Some(Ok(mode)) => Ok(*mode),
+        Some(Err(invalid)) => Err(invalid),
+        None => Ok(settings.mode),
+    }
+}

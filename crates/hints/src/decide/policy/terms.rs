@@ -1,0 +1,71 @@
+//! What a policy asks of the plan for given slices. The threshold depends on their ready pods.
+
+use std::borrow::Cow;
+
+use super::effective::Policy;
+use super::headroom::{bearable_threshold, ready_pods};
+use super::params::PlanParams;
+use crate::cluster::records::slice::SliceRecord;
+use crate::decide::heuristics::plan_rules::PlanRules;
+use crate::decide::input::snapshot::Snapshot;
+use crate::planner::allocation::Threshold;
+use crate::settings::Settings;
+
+/// A test can give one of two endpoints all traffic.
+const TEST_THRESHOLD: Threshold = Threshold::from_millionths(1_000_000);
+
+/// What a policy asks of the plan for the slices of one address type.
+#[derive(Clone)]
+pub(in crate::decide) struct Terms<'a> {
+    /// Under the safety net, their threshold says when help begins.
+    pub params: Cow<'a, PlanParams>,
+    pub rules: PlanRules,
+    /// The spread that the user has set.
+    pub spread: u8,
+}
+
+impl Policy {
+    /// The terms for the pods in `slices`. A write can have other pods than the cache.
+    pub(in crate::decide) fn for_slices<'a>(
+        &self,
+        params: &'a PlanParams,
+        snapshot: &Snapshot<'_>,
+        slices: &[&SliceRecord],
+        settings: &Settings,
+    ) -> Terms<'a> {
+        let mut rules = params.rules(settings);
+        rules.is_help = self.net.is_some();
+        let mut params = Cow::Borrowed(params);
+        if let Some(need) = snapshot.tuning().need
+            && params.learns()
+        {
+            let ready = ready_pods(snapshot, slices);
+            if let Some(headroom) = self.headroom {
+                params.to_mut().threshold = headroom.threshold(need, ready);
+                rules.threshold = headroom.threshold_of_plan(need, ready);
+            } else {
+                rules.threshold = bearable_threshold(params.threshold, need, ready);
+                rules.is_lowered = rules.threshold < params.threshold;
+            }
+        }
+        // The spread bounds the load under a test. Pods that lack headroom keep their ceiling.
+        rules.is_test = self.is_in_test(snapshot);
+        if rules.is_test && !rules.is_lowered {
+            rules.threshold = rules.threshold.max(TEST_THRESHOLD);
+        }
+        Terms {
+            params,
+            rules,
+            spread: self.spread,
+        }
+    }
+
+    /// Whether the hints are those of the load loop's test. A fixed spread that is as wide ends
+    /// it. The safety net needs none, but can find one stored.
+    pub fn is_in_test(&self, snapshot: &Snapshot<'_>) -> bool {
+        snapshot.tuning().is_test
+            && self.params.as_ref().is_ok_and(PlanParams::learns)
+            && self.spread < snapshot.tuning().spread
+            && self.net.is_none()
+    }
+}

@@ -1,0 +1,151 @@
+//! The changes that can't wait for a window. A spread is only what Kubernetes does without hints, and it ends by itself. So in
+//! doubt, the loop helps first, and takes that back if it was wrong.
+
+use zonewise_hints::cluster::metadata::need::Need;
+use zonewise_hints::cluster::metadata::tuning::Tuning;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
+
+use super::change::{Comparison, WeightsUpdate};
+use super::safe_step::cause_to_undo_test;
+use super::shared::Shared;
+use super::{Reading, spread};
+use crate::judge::response::lag::Response;
+use crate::sample::namespace::CachedService;
+use crate::state::cause::ChangeCause;
+
+impl Shared {
+    /// What can't wait: a wider spread, a higher need, or hints that were lost. `estimate` has
+    /// each zone's share. The mode gives the `need` of the widest spread, and its rule to `raise` one.
+    pub(super) fn react(
+        &mut self,
+        reading: Reading<'_>,
+        estimate: &[f64],
+        need: Option<Need>,
+        raise: fn(&Self, Reading<'_>, &[f64]) -> Option<WeightsUpdate>,
+    ) -> Option<WeightsUpdate> {
+        let service = reading.service;
+        let demand = match self.holds.hold(service) {
+            Some(_) => &service.present,
+            None => estimate,
+        };
+        if reading.busy.cause_of_help.is_some() {
+            self.patience.restart(reading.window);
+            self.response.end_pause(reading.window);
+        }
+        if let Some((tuning, cause)) = self.wider_tuning(reading, need)
+            && tuning != service.tuning()
+            && let Some(update) = Comparison::new(service, demand).lend(tuning, cause)
+        {
+            return Some(update);
+        }
+        // Pods whose samples have just ended may be dead, and a higher need would lend them.
+        if reading.busy.newly_silent_zone(reading.window).is_none()
+            && let Some(update) = raise(self, reading, demand)
+        {
+            return Some(update);
+        }
+        restore_hints(service)
+    }
+
+    /// The spread that the Service needs at once, and why.
+    fn wider_tuning(
+        &self,
+        reading: Reading<'_>,
+        need: Option<Need>,
+    ) -> Option<(Tuning, ChangeCause)> {
+        let service = reading.service;
+        // Without hints, the traffic is spread already. But the hints return with pods that have failed their probes.
+        if service.lacks_hints() && !reading.pods.has_lost_pods() {
+            return None;
+        }
+        let present = service.tuning();
+        let fixed = service.fixed_spread();
+        let widest = |unlent: Option<&str>| Tuning {
+            spread: spread::WIDEST,
+            need,
+            unlent: unlent.map(NameHash::of),
+            ..Tuning::default()
+        };
+
+        // A fixed spread promises a bound for every zone, so all are lent. A mere doubt does not
+        // change the widest spread.
+        let mut idle = None;
+        let mut doubtful = None;
+        if fixed == 0 {
+            idle = self.idle_zone(service);
+            if present != widest(None) {
+                doubtful = doubtful_zone(reading);
+            }
+        }
+        if idle.is_some() && present.spread > 0 {
+            return Some((widest(idle), ChangeCause::IdlePods));
+        }
+        if let Some(cause) = reading.busy.cause_of_help {
+            return Some((widest(idle.or(doubtful)), cause));
+        }
+        if present.unlent.is_some() && doubtful.is_none() && reading.is_new {
+            return Some((widest(None), ChangeCause::LendAgain));
+        }
+
+        if service.is_in_test
+            && let Some(cause) = cause_to_undo_test(reading)
+        {
+            let tuning = Tuning {
+                is_start: present.is_start,
+                need: present.need,
+                ..widest(None)
+            };
+            return Some((tuning, cause));
+        }
+
+        // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.
+        let is_measured = reading.pod_loads.is_some() || reading.busy.utilization.is_some();
+        if fixed > present.spread && is_measured && !self.response.is_paused() {
+            let tuning = Tuning {
+                spread: fixed,
+                is_start: false,
+                is_test: false,
+                ..present
+            };
+            return Some((tuning, ChangeCause::FixedSpread));
+        }
+        None
+    }
+
+    /// The zone whose pods do no work for this Service.
+    fn idle_zone<'a>(&'a self, service: &CachedService<'a>) -> Option<&'a str> {
+        if let Response::Unlent { lag, .. } = &self.response {
+            return Some(&lag.zone);
+        }
+        Some(&self.failing_zone(service)?.zone)
+    }
+}
+
+/// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs
+/// more than its own pods gets less from a spread, so its pods are lent.
+fn doubtful_zone(reading: Reading<'_>) -> Option<&str> {
+    let service = reading.service;
+    let silent = reading.busy.newly_silent_zone(reading.window);
+    for (number, zone) in service.zones().iter().enumerate() {
+        let is_doubtful = silent == Some(number) || service.failing(&zone.name).is_some();
+        let needs_pods = service.has_borrowed(number) || reading.busy.is_busy_in(number);
+        if is_doubtful && !needs_pods {
+            return Some(&zone.name);
+        }
+    }
+    None
+}
+
+/// Other pods or nodes can leave learned weights without a plan. The loop would then see no demand any more.
+fn restore_hints(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    let present = service.learned_shares()?;
+    if !service.lacks_hints() {
+        return None;
+    }
+    let comparison = Comparison::new(service, present);
+    if comparison.with(Some(present))?.has_plan {
+        return None;
+    }
+    let nearest = comparison.nearest_with_plan(present)?;
+    comparison.update_to(Some(&nearest), ChangeCause::NoPlan)
+}

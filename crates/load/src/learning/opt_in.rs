@@ -1,0 +1,175 @@
+//! The load loop under an opt-in, and the order of its rules.
+//!
+//! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks
+//! their result, and can also happen between two windows (`help.rs`). If nothing else changes, the
+//! Service may keep more traffic in its zone again (`tuning`, `need`), if that is safe
+//! (`safe_step.rs`). All but help waits for evidence (`idle`, `effect.rs`).
+
+mod confirm;
+mod idle;
+mod need;
+mod start;
+mod tuning;
+mod weights;
+
+use self::idle::IdleWatch;
+use self::start::StartWatch;
+use self::weights::Streak;
+use super::Reading;
+use super::change::{Review, WeightsUpdate};
+use super::shared::Shared;
+use crate::judge::baseline::Baseline;
+use crate::judge::pod_means::PodMeans;
+use crate::judge::response::effect::{EffectWatch, complete_test};
+use crate::judge::response::step::Step;
+use crate::judge::weakness::WeaknessWatch;
+use crate::sample::namespace::CachedService;
+use crate::state::spread::SpreadWait;
+
+/// What only an opt-in remembers about a Service.
+#[derive(Debug)]
+pub(super) struct OptInMemory {
+    pub streak: Streak,
+    /// Whether learned weights are still stored although they no longer apply, for example because
+    /// the callers changed.
+    is_dropping: bool,
+    means: PodMeans,
+    weakness: WeaknessWatch,
+    pub effect: EffectWatch,
+    idle: IdleWatch,
+    pub start: StartWatch,
+}
+
+impl OptInMemory {
+    pub(super) fn new(service: &CachedService<'_>, window: usize) -> Self {
+        Self {
+            streak: Streak::default(),
+            is_dropping: false,
+            means: PodMeans::default(),
+            weakness: WeaknessWatch::default(),
+            effect: EffectWatch::default(),
+            idle: IdleWatch::new(service, window),
+            start: StartWatch::new(window),
+        }
+    }
+
+    /// The rules of a window, of which the most urgent wins. Also returns what a spread waits for.
+    pub(super) fn window(
+        &mut self,
+        shared: &mut Shared,
+        reading: Reading<'_>,
+    ) -> (Review, Option<SpreadWait>) {
+        let service = reading.service;
+        if shared.has_gap(reading.window) {
+            self.streak.forget_overload();
+        }
+        self.idle.observe(reading);
+        self.effect.follow_steps(service);
+        if self.idle.wait().is_none() {
+            self.means.observe(reading);
+            self.weakness.observe(reading, &self.means);
+            if self.effect.observe(reading, &mut self.means) {
+                // Kept connections follow a step long after it, and that is no fall of a zone.
+                shared.baseline = Baseline::new(reading.window);
+            }
+        }
+        let steady = reading.pod_loads.map(|it| self.means.steady(it));
+        let mut doubted = reading
+            .pod_loads
+            .map(|it| self.weakness.loads_if_slow(it, &self.means));
+        if service.is_in_test
+            && let Some(loads) = &mut doubted
+        {
+            complete_test(service, loads);
+        }
+        let reading = Reading {
+            pod_loads: steady.as_ref(),
+            doubted_loads: doubted.as_ref(),
+            weakest: self.weakness.weakest,
+            ..reading
+        };
+        if let Some(update) = self.start.observe(reading) {
+            self.forget(shared);
+            return (Ok(Some(update)), None);
+        }
+        shared.needs.add(reading, service.tuning().spread > 0);
+        let review = match shared.take_evidence(reading) {
+            Ok(evidence) => self.observe_load(shared, evidence, reading),
+            Err(hold) => self.observe_hold(shared, service, hold),
+        };
+        let mut review = shared.add_hold(review, reading);
+        let mut wait = None;
+        let is_start = service.tuning().is_start;
+        let has_update = matches!(review, Ok(Some(_)));
+        if let Some(urgent) = self.react(shared, reading, &shared.demand.shares())
+            && !(has_update && urgent.cause.is_bookkeeping())
+        {
+            review = Ok(Some(urgent));
+        } else if let Err(hold) = &review {
+            wait = Some(SpreadWait::Hold(hold.clone()));
+        } else if matches!(review, Ok(None)) {
+            match self.narrow(shared, reading) {
+                Ok(Some(step)) => {
+                    if let Some(before) = self.load_before_change(shared, reading) {
+                        self.effect.note_step(before);
+                    }
+                    review = Ok(Some(step));
+                }
+                Ok(None) => review = Ok(need::lower(shared, reading)),
+                // A leader without samples would end the start, unless a need shows it the load.
+                Err(reason @ (SpreadWait::NoRoom | SpreadWait::WeakPod(_)))
+                    if is_start && service.tuning().need.is_none() =>
+                {
+                    review = Ok(need::raise_for_loss(reading, &service.present));
+                    wait = Some(reason);
+                }
+                Err(reason) => wait = Some(reason),
+            }
+        }
+        (review, wait)
+    }
+
+    /// What can't wait. `estimate` has each zone's share.
+    pub(super) fn react(
+        &mut self,
+        shared: &mut Shared,
+        mut reading: Reading<'_>,
+        estimate: &[f64],
+    ) -> Option<WeightsUpdate> {
+        reading.weakest = self.weakness.weakest;
+        // Full pods understate the need, so a spread ends it, and the configured threshold applies.
+        let update = shared.react(reading, estimate, None, need::raise)?;
+        if update.cause.is_help() || update.stored.tuning().spread > reading.service.tuning().spread
+        {
+            self.is_dropping = false;
+        }
+        Some(update)
+    }
+
+    /// What the effect of a change in this window is measured against.
+    fn load_before_change(&self, shared: &Shared, reading: Reading<'_>) -> Option<Step> {
+        let pod_loads = reading.pod_loads?;
+        Some(Step {
+            routing: pod_loads.routing.clone(),
+            loads: self.means.means(pod_loads),
+            demand: shared.demand.shares(),
+        })
+    }
+
+    /// Returns to the starting weights, whatever holds them.
+    pub(super) fn drop_weights(&mut self, shared: &mut Shared) {
+        self.forget(shared);
+        self.is_dropping = true;
+    }
+
+    pub(super) fn forget(&mut self, shared: &mut Shared) {
+        shared.demand.forget();
+        self.effect.before_weights = None;
+        self.streak = Streak::default();
+    }
+
+    /// Why the last samples say nothing about the demand.
+    fn wait_for_evidence(&self) -> Option<SpreadWait> {
+        self.idle.wait().or(self.effect.wait())
+    }
+}

@@ -1,0 +1,132 @@
+//! The leader's part in a safe start, which `decide/pipeline/safe_start.rs` usually stores.
+//!
+//! - A start takes a step with a new sample, once the load has followed the last (`effect.rs`).
+//! - It ends after five windows if no pod has ever had a sample.
+//! - An idle Service that stores nothing gets a start if its hints may be Kubernetes' own.
+//! - A lower fixed spread and the end of `zone-weights` begin one, because no test preceded them.
+//! - Weights end after a whole window without endpoints, so that the next pods get a start.
+//!
+//! No overload has called for this spread. So its steps need no calm windows, and count toward no
+//! relapse.
+//!
+//! A start lasts while the pods are idle, because all traffic may arrive at once. It also lasts
+//! while they all run in one zone, because no sample can then show where the clients are.
+
+use zonewise_hints::cluster::metadata::tuning::Tuning;
+use zonewise_hints::planner::floor::EVEN;
+
+use super::confirm;
+use crate::judge::lasting::WINDOWS;
+use crate::learning::Reading;
+use crate::learning::change::{Comparison, WeightsUpdate};
+use crate::sample::namespace::CachedService;
+use crate::sample::pods::pods;
+use crate::sample::silence::Silence;
+use crate::state::cause::ChangeCause;
+use crate::state::spread::SpreadWait;
+
+/// What the leader has seen of a Service's pods.
+#[derive(Debug)]
+pub(crate) struct StartWatch {
+    /// The window from which on a start gives up waiting for samples. `None` once a pod has had
+    /// one, because a source that has worked will probably work again.
+    gives_up_in: Option<usize>,
+    /// The last window at whose end the Service had an endpoint, ready or not.
+    had_endpoints_in: usize,
+    /// The fixed spread in the last window.
+    fixed_spread: u8,
+    /// Whether the user has removed what made the present hints safe.
+    pub is_due: bool,
+}
+
+impl StartWatch {
+    pub(super) fn new(window: usize) -> Self {
+        Self {
+            gives_up_in: Some(window + WINDOWS),
+            had_endpoints_in: window,
+            fixed_spread: 0,
+            is_due: false,
+        }
+    }
+
+    /// Ends a window. Returns the update that begins a start, or prepares the next one.
+    pub(super) fn observe(&mut self, reading: Reading<'_>) -> Option<WeightsUpdate> {
+        let service = reading.service;
+        let mut pods = pods(&service.snapshot).into_iter();
+        if pods.any(|(pod, _)| service.current_sample(pod).is_some()) {
+            self.gives_up_in = None;
+        } else if service.ready_pods() == 0 && self.gives_up_in.is_some() {
+            self.gives_up_in = Some(reading.window + 1 + WINDOWS);
+        }
+        if service.snapshot.slices().any(|it| !it.endpoints.is_empty()) {
+            self.had_endpoints_in = reading.window;
+        }
+
+        let spread = service.tuning().spread;
+        self.is_due |= service.has_own_spread() && spread <= self.fixed_spread;
+        self.fixed_spread = service.fixed_spread();
+        if spread == EVEN || service.has_given_weights() {
+            self.is_due = false;
+        }
+        let is_start = service.snapshot.cluster.options().safe_start;
+        if self.is_due && self.has_had_samples() {
+            let tuning = Tuning {
+                is_start,
+                ..Tuning::START
+            };
+            return Comparison::new(service, &service.present).lend(tuning, ChangeCause::Untested);
+        }
+
+        if !is_start || service.has_given_weights() {
+            return None;
+        }
+        if reading.window - self.had_endpoints_in > 1 {
+            return end_weights(service);
+        }
+        let is_idle = reading.silence == Some(&Silence::Idle);
+        if is_idle && service.stored.is_none() && gets_hints_from_kubernetes(service) {
+            let comparison = Comparison::new(service, &service.present);
+            return comparison.lend(Tuning::START, ChangeCause::NoTraffic);
+        }
+        None
+    }
+
+    pub(super) fn has_had_samples(&self) -> bool {
+        self.gives_up_in.is_none()
+    }
+
+    /// Why the spread may narrow now.
+    ///
+    /// # Errors
+    /// What the step waits for.
+    pub(super) fn cause_of_step(&self, reading: Reading<'_>) -> Result<ChangeCause, SpreadWait> {
+        if reading.is_new {
+            return Ok(ChangeCause::Start);
+        }
+        if self.gives_up_in.is_some_and(|it| reading.window >= it) {
+            return Ok(ChangeCause::Unmeasured);
+        }
+        if reading.silence == Some(&Silence::NoEndpoints) {
+            return Err(SpreadWait::Traffic);
+        }
+        Err(SpreadWait::Samples(1))
+    }
+}
+
+/// Such a Service has hints even if the webhook has missed its first write.
+fn gets_hints_from_kubernetes(service: &CachedService<'_>) -> bool {
+    let record = service
+        .snapshot
+        .service()
+        .and_then(|it| it.service.as_deref());
+    record.is_some_and(|it| it.traffic_distribution.is_some() || it.annotations.says_auto())
+}
+
+/// The clients of the next pods may be elsewhere.
+fn end_weights(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    let stored = service.stored.as_ref()?;
+    if stored.zones().next().is_none() || stored.is_first_of_start() {
+        return None;
+    }
+    confirm::end(service, ChangeCause::NoPods)
+}

@@ -1,0 +1,66 @@
+//! Measured load: what the pods' load reveals about each zone's demand, and when that changes the zone weights.
+//!
+//! While hints are in force, an endpoint's load is the sum of `demand(zone) / endpoints(zone)` over the zones that it
+//! serves. zonewise solves this for the demand:
+//!
+//! 1. `sample` finds the zones that each pod serves, selects the samples that fit, and fits the
+//!    demand to them.
+//! 2. `judge` compares the pods' CPU with their capacity, counts the pods that the traffic needs,
+//!    and checks that the load follows the hints.
+//! 3. `learning` carries an estimate from window to window, and decides when it becomes weights, a
+//!    spread or a need. `state` names the reasons.
+//!
+//! [`NamespaceLoad`] runs step 1, and a [`Tracker`] adds the others. `driver` says when it does.
+//! Nothing here reads a clock. The rules of the safety net are in `learning/net.rs`.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | demand | the zones' true shares of the traffic, as far as load, bytes or nodes show them |
+//! | peers | pods with the same hints |
+//! | lag | load that has not followed the hints |
+//! | tuning | what the loop stores beside the weights: a *spread*, which is a higher floor, or a *need* of pods, which sets the threshold |
+//! | unlent zone | a zone whose pods a spread does not lend, because they may do no work |
+//! | start | the safe start. The *starting weights* are those that apply without the loop |
+//! | glance | a read of the samples between two windows |
+//! | `Hold` | what in the cluster keeps learned weights as they are |
+//! | `Stance` | the loop's state for a Service |
+//! | `Silence` | why a load was not measured |
+
+mod driver;
+mod judge;
+mod learning;
+mod sample;
+mod state;
+mod tracker;
+
+pub use self::driver::{Driven, Driver, Due, Glance};
+pub use self::judge::fullness::{
+    assess, assumes_one_thread, step_overload, would_be_busy, would_be_nearly_busy,
+    would_be_nearly_busy_from,
+};
+pub use self::judge::hold_clock::NOT_READY_WINDOWS;
+pub use self::judge::lasting::WINDOWS;
+pub use self::judge::net_meter;
+pub use self::judge::overload_limit::{OverloadLimit, fullest, has_headroom};
+pub use self::judge::response::effect::LONG_WAIT_WINDOWS;
+pub use self::judge::size::{PodCpu, PodSize};
+pub use self::learning::FALL_WINDOWS;
+pub use self::learning::change::{Change, TOLERANCE};
+pub use self::learning::spread::{STEPS, TEST_RESERVE, TESTS};
+pub use self::sample::measurement::{
+    Fit, HotPod, MARGIN, Measurement, PodLoads, ZoneLoad, is_overload,
+};
+pub use self::sample::namespace::{CachedService, NamespaceLoad};
+pub use self::sample::outliers;
+pub use self::sample::pods::{PodHistory, is_small_change, pods};
+pub use self::sample::recent_change::Timing;
+pub use self::sample::routing::{Routing, float, has_twin_zones, mean};
+pub use self::sample::sampling::{Moment, windows_per_sample};
+pub use self::sample::shares::{learnable, learned_weights, suggested_weights};
+pub use self::sample::silence::Silence;
+pub use self::state::cause::ChangeCause;
+pub use self::state::failing::{FailingZone, ZoneWatch};
+pub use self::state::hold::Hold;
+pub use self::state::spread::{SpreadState, SpreadWait, no_effect_message};
+pub use self::state::stance::Stance;
+pub use self::tracker::{Observation, Tracker, respect_holds};

@@ -1,0 +1,119 @@
+//! Why a spread stays.
+
+use std::fmt;
+
+use jiff::Timestamp;
+use zonewise_hints::words;
+
+use super::hold::Hold;
+
+/// The spread of a Service, and why it stays.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SpreadState {
+    /// Each zone is served by at least this percentage of its region's pods.
+    pub percent: u8,
+    /// When the Service last had no spread. A new leader knows only the time of the last change.
+    pub since: Timestamp,
+    /// What the next step waits for.
+    pub wait: SpreadWait,
+}
+
+/// Why a spread stays. It displays as a lowercase clause that also says what would end it.
+#[derive(Debug, Clone, PartialEq)]
+pub enum SpreadWait {
+    /// Pods are busy.
+    Busy,
+    /// The next step needs so many more calm windows.
+    Calm(usize),
+    /// The load has not followed the hints.
+    Lag,
+    /// There are no new samples.
+    Unmeasured,
+    /// The next step would make pods busy.
+    NoRoom,
+    /// The pods of a zone do no work.
+    IdlePods,
+    /// The cluster holds the weights.
+    Hold(Hold),
+    /// `zonewise.dev/spread` asks for it.
+    Fixed,
+    /// The next step would be safe if the pods could use more than one core.
+    OneCore,
+    /// No step would keep more traffic in its zone.
+    NoGain,
+    /// The pods are idle.
+    Traffic,
+    /// The next step needs so many more samples.
+    Samples(usize),
+    /// No sample has shown yet that the load has followed the last step.
+    Effect,
+    /// That has lasted for 15 windows with traffic.
+    NoEffect,
+    /// Samples show an effect of the last step, and have given this percentage of the evidence.
+    Evidence(u8),
+    /// The same after 15 windows, for pods whose noise explains the long wait.
+    Noisy(u8),
+    /// The next step would be safe without the pod of this name, which is slow or small.
+    WeakPod(Box<str>),
+}
+
+/// What a command says about a long first step. One sample can't tell its causes apart.
+pub fn no_effect_message() -> String {
+    format!(
+        "The spread stays. If the pods' load is noisy, the loop may just need more time, and `explain --live` says so. Otherwise, {}.",
+        SpreadWait::NoEffect
+    )
+}
+
+impl fmt::Display for SpreadWait {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Busy => f.write_str(
+                "pods are busy; it narrows once they have headroom, which can need new connections or more pods",
+            ),
+            Self::Calm(windows) => {
+                let windows = words::count(*windows, "more calm window");
+                write!(f, "it narrows in steps; the next comes after {windows}")
+            }
+            Self::Lag => f.write_str(
+                "the load has not followed the hints yet; it narrows once the clients have reconnected",
+            ),
+            Self::Unmeasured => f.write_str("there are no usable samples; it narrows once they return"),
+            Self::NoRoom => f.write_str(
+                "the pods lack headroom, so the next step could make some busy; it narrows once the load falls or there are more pods",
+            ),
+            Self::OneCore => f.write_str(
+                "the pods lack headroom if each can use only one core; if they can use several, it narrows once you set cpu.zonewise.dev/threads=several or zonewise.dev/cpu-capacity",
+            ),
+            Self::WeakPod(pod) => write!(
+                f,
+                "pod {pod} uses more of its CPU capacity than others with the same traffic, so the next step could make it busy; it narrows once that pod has more CPU or is replaced, or the load falls"
+            ),
+            Self::NoGain => f.write_str(
+                "no step would keep more traffic in its zone; it narrows once more zones have pods",
+            ),
+            Self::Traffic => f.write_str("the pods are idle; it narrows once they have traffic"),
+            Self::Samples(samples) => {
+                let samples = words::count(*samples, "more sample");
+                write!(f, "it narrows in steps; the next waits for {samples} of pods that have warmed up")
+            }
+            Self::Effect => f.write_str("it narrows once samples show that the load has followed the last step"),
+            Self::Evidence(percent) => write!(
+                f,
+                "it narrows once samples show that the load has followed the last step; they have given {percent}% of that evidence"
+            ),
+            Self::Noisy(percent) => write!(
+                f,
+                "the pods' load is noisy, so the loop needs more time to see whether it follows the hints; samples have given {percent}% of the evidence"
+            ),
+            Self::NoEffect => f.write_str(
+                "no sample has shown that the load follows the hints, probably because clients keep their connections, traffic bypasses the hints, little of the CPU use comes from traffic, or the pods are few or differ in speed; unless traffic bypasses the hints, limit the age of connections, or name the callers in zonewise.dev/callers",
+            ),
+            Self::IdlePods => f.write_str(
+                "the pods of one zone do no work, and serve only that zone; it narrows once they work again",
+            ),
+            Self::Hold(hold) => write!(f, "{hold}; it narrows once that ends"),
+            Self::Fixed => f.write_str("zonewise.dev/spread asks for it; it narrows once you lower that"),
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! What the loop does about a Service, as its users see it.
+
+use std::sync::Arc;
+
+use super::hold::Hold;
+
+/// What the loop does about a Service whose weights follow its load.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub enum Stance {
+    /// The estimate of the demand is within the tolerance.
+    #[default]
+    Content,
+    /// The weights change, or will if the next windows agree.
+    Correcting,
+    /// The last window taught nothing, because the load does not follow the hints.
+    Doubting {
+        /// The zone whose pods have the least load. It may well be healthy.
+        zone: Arc<str>,
+        /// The load of its pods, as a fraction of that of the others.
+        remaining: f64,
+    },
+    /// That lasted, so the starting weights apply. Under a spread, the pods of `zone` serve no other zone instead.
+    Paused {
+        /// The zone whose pods had the least load.
+        zone: Arc<str>,
+        /// Their load, as a fraction of that of the others.
+        remaining: f64,
+        /// The length of the whole pause.
+        windows: usize,
+    },
+    /// A pod is overloaded but has headroom, and other weights could fill a pod.
+    NoSafeWeights,
+}
+
+impl Stance {
+    /// Whether the load follows the hints, as far as the loop knows.
+    pub(crate) fn follows_hints(&self) -> bool {
+        !matches!(self, Self::Doubting { .. } | Self::Paused { .. })
+    }
+
+    /// The zone with the least load while the load does not follow the hints. Use only the fields of the result: one Service
+    /// can't show that a zone fails, so its text is wrong here.
+    pub fn suspicion(&self) -> Option<Hold> {
+        match self {
+            Self::Doubting { zone, remaining }
+            | Self::Paused {
+                zone, remaining, ..
+            } => Some(Hold::ZoneCollapsed {
+                zone: zone.clone(),
+                remaining: *remaining,
+            }),
+            Self::Content | Self::Correcting | Self::NoSafeWeights => None,
+        }
+    }
+}

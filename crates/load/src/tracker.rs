@@ -1,0 +1,367 @@
+//! Follows a Service from window to window, and decides which samples are new.
+//!
+//! Decisions use the stored weights, never this history. A new leader continues from the stored weights.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use jiff::{SignedDuration, Timestamp};
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::utilization::{Pressure, Utilization};
+use zonewise_hints::decide::Snapshot;
+
+use super::judge::busy::BusyWatch;
+use super::judge::lasting::OverloadedPods;
+use super::judge::net_meter::NetMeter;
+use super::judge::overload_limit::OverloadLimit;
+use super::judge::reading::Reading;
+use super::learning::Learner;
+use super::learning::change::Change;
+use super::sample::measurement::{Measurement, PodLoads};
+use super::sample::namespace::{CachedService, NamespaceLoad};
+use super::sample::pods::{PodHistory, pods};
+use super::sample::sampling::is_new;
+use super::sample::silence::Silence;
+use super::state::cause::ChangeCause;
+use super::state::failing::ZoneWatch;
+use super::state::hold::Hold;
+use super::state::spread::SpreadState;
+use super::state::stance::Stance;
+use crate::judge::statement_check::StatementCheck;
+
+/// Until a second window shows the true length.
+const DEFAULT_WINDOW: SignedDuration = SignedDuration::from_mins(1);
+
+/// The leader's history of one Service.
+#[derive(Debug, Default)]
+pub struct Tracker {
+    /// The number of the present window. Every wait stores the window in which it began.
+    window: usize,
+    /// When the last window ended, and how long it was.
+    last_window: Option<(Timestamp, SignedDuration)>,
+    /// The time of the last reading.
+    observed_at: Option<Timestamp>,
+    /// The stored weights in the last reading.
+    weights: Option<StoredWeights>,
+    pods: PodHistory,
+    /// The end of the last sample that counted.
+    counted_until: Option<Timestamp>,
+    has_new_samples: bool,
+    overloaded: OverloadedPods,
+    busy: BusyWatch,
+    meter: NetMeter,
+    statement: StatementCheck,
+    lasting_pressure: Option<Pressure>,
+    /// The busiest pod and its share of its capacity, when the last change was made.
+    last_trigger: Option<(Box<str>, f64)>,
+    /// Only a Service whose weights follow its load has one.
+    learner: Option<Box<Learner>>,
+}
+
+/// The result of one window.
+#[derive(Debug, Clone)]
+pub struct Observation {
+    /// What the samples say.
+    pub measurement: Measurement,
+    /// Why the weights stay. It is set only if they follow the load.
+    pub hold: Option<Hold>,
+    /// New weights.
+    pub change: Option<Change>,
+    /// The Service and its value of `zonewise.dev/weights`, if there is a change.
+    pub writes: Vec<(Arc<str>, StoredWeights)>,
+}
+
+impl Tracker {
+    /// Measures the Service `name` (`namespace/name`) at the end of a window. If the source failed, call this without samples.
+    pub fn observe(
+        &mut self,
+        load: &NamespaceLoad<'_>,
+        name: &Arc<str>,
+        now: Timestamp,
+    ) -> Observation {
+        let service = load.service(name, now);
+        let length = match self.last_window {
+            Some((ended, _)) => now.duration_since(ended),
+            None => DEFAULT_WINDOW,
+        };
+        self.last_window = Some((now, length));
+        self.look(&service);
+
+        let window = self.window;
+        self.window += 1;
+        let shares = self.busy.observe(&service, &self.pods, window);
+        self.lasting_pressure = self.busy.end_window(window);
+        self.check_statement(&service, window);
+
+        let pod_loads = self.pod_loads(&service);
+        if let Ok(pod_loads) = &pod_loads {
+            self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
+            if self.has_new_samples {
+                self.counted_until = Some(pod_loads.span.end);
+            }
+            let limit = OverloadLimit::in_loop(&service, self.busy.utilization);
+            if limit.is_exceeded_by(&pod_loads.fit) {
+                self.overloaded
+                    .observe(pod_loads, limit.threshold, self.has_new_samples);
+            } else {
+                self.overloaded = OverloadedPods::default();
+            }
+        } else {
+            self.has_new_samples = false;
+            self.overloaded.skip();
+        }
+
+        let reading = Reading {
+            service: &service,
+            window,
+            pod_loads: pod_loads.as_ref().ok(),
+            is_new: self.has_new_samples,
+            silence: pod_loads.as_ref().err(),
+            busy: &self.busy,
+            pods: &self.pods,
+            weakest: None,
+            doubted_loads: None,
+        };
+        self.meter.observe(reading, &shares);
+        let mut review = Ok(None);
+        if let Some(config_hash) = service.config_hash() {
+            let new = || Box::new(Learner::new(&service, config_hash, window));
+            let learner = self.learner.get_or_insert_with(new);
+            review = learner.observe(config_hash, reading);
+        } else {
+            self.learner = None;
+        }
+
+        let mut measurement = pod_loads.map(|pod_loads| pod_loads.fit);
+        // The fit would take pods that do no work for spare capacity, and so would advice that relies on it.
+        if let Ok(fit) = &mut measurement
+            && let Some(learner) = &self.learner
+            && (!learner.stance.follows_hints() || learner.awaits_effect())
+        {
+            fit.reveals_demand = false;
+        }
+
+        let mut observation = Observation {
+            measurement,
+            hold: None,
+            change: None,
+            writes: Vec::new(),
+        };
+        match review {
+            Ok(Some(update)) => {
+                self.last_trigger.clone_from(&self.busy.fullest);
+                observation.change = Some(update.change);
+                observation.writes.push((name.clone(), update.stored));
+            }
+            Ok(None) => {}
+            Err(hold) => observation.hold = Some(hold),
+        }
+        observation
+    }
+
+    /// Looks at new samples between two windows, and returns a change that can't wait for the next, with its value.
+    pub fn glance(
+        &mut self,
+        load: &NamespaceLoad<'_>,
+        name: &str,
+        now: Timestamp,
+    ) -> Option<(Change, StoredWeights)> {
+        let service = load.service(name, now);
+        self.look(&service);
+        let shares = self.busy.observe(&service, &self.pods, self.window);
+
+        let pod_loads = self.pod_loads(&service);
+        let reading = Reading {
+            service: &service,
+            window: self.window,
+            pod_loads: pod_loads.as_ref().ok(),
+            is_new: false,
+            silence: pod_loads.as_ref().err(),
+            busy: &self.busy,
+            pods: &self.pods,
+            weakest: None,
+            doubted_loads: None,
+        };
+        self.meter.observe(reading, &shares);
+        let update = self.learner.as_mut()?.glance(reading)?;
+        self.last_trigger.clone_from(&self.busy.fullest);
+        Some((update.change, update.stored))
+    }
+
+    /// Looks at the slices alone, which is cheap. Returns whether they call for a [`Self::glance`] at once: several pods have
+    /// just lost readiness, or new ones have become ready.
+    pub fn watch_pods(&mut self, cluster: &Cluster, name: &str, now: Timestamp) -> bool {
+        let was_watched = self.needs_glances();
+        if !was_watched && !self.pods.has_starting_pods {
+            return false;
+        }
+        if cluster
+            .service(name)
+            .is_none_or(|it| self.pods.has_seen(&it))
+        {
+            return false;
+        }
+        let snapshot = Snapshot::take(cluster, Some(name));
+        let had_lost_pods = self.pods.zone_with_losses(&snapshot).is_some();
+        self.pods.look(&snapshot, now, self.window_length(), None);
+        if !was_watched {
+            return self.needs_glances();
+        }
+        !had_lost_pods && self.pods.zone_with_losses(&snapshot).is_some()
+    }
+
+    /// Whether the Service needs a [`Self::glance`] at each new sample, because its pods could fill up within a window.
+    pub fn needs_glances(&self) -> bool {
+        let Some(learner) = &self.learner else {
+            return false;
+        };
+        // The first samples of young pods can look quiet, because they began before the pods had traffic.
+        learner.has_raised_threshold
+            || self.pods.has_young_pods()
+            || self.busy.is_at_risk(&self.pods, self.window)
+    }
+
+    /// How much of their capacity the pods used in the last reading, if it is known.
+    pub fn utilization(&self) -> Option<Utilization> {
+        self.busy.utilization
+    }
+
+    /// Lets the reports on `cluster` know the last reading.
+    pub(super) fn publish(&self, cluster: &Cluster, name: &str) {
+        let all = cluster.utilizations();
+        all.set(name, self.utilization());
+        all.set_full_pod(name, self.busy.full_pod.clone());
+        all.set_pinned_pods(name, self.statement.pinned_pods.clone());
+        all.set_net_reading(name, self.meter.reading.clone());
+    }
+
+    /// The busiest pod and its share of its capacity, when this tracker returned its last change.
+    pub fn last_trigger(&self) -> Option<(&str, f64)> {
+        let (pod, share) = self.last_trigger.as_ref()?;
+        Some((pod, *share))
+    }
+
+    /// The loop's spread and why it stays, once the last change is stored.
+    pub fn spread(&self) -> Option<SpreadState> {
+        self.learner.as_ref()?.spread.as_deref().cloned()
+    }
+
+    /// Whether the utilization is unknown while pods have just started.
+    pub fn is_warming_up(&self) -> bool {
+        self.busy.is_warming_up(&self.pods)
+    }
+
+    /// Whether pods have been short of CPU for longer than new hints need to work. Only a window changes the answer.
+    pub fn lasting_pressure(&self) -> Option<Pressure> {
+        self.lasting_pressure
+    }
+
+    /// The reason for the last change that this tracker returned.
+    pub fn last_cause(&self) -> Option<ChangeCause> {
+        self.learner.as_ref()?.shared.last_cause
+    }
+
+    /// Whether the last window had samples that did not mostly repeat earlier ones.
+    pub fn has_news(&self) -> bool {
+        self.has_new_samples
+    }
+
+    /// The overload that each of the last [`WINDOWS`](super::WINDOWS) measured windows has reached; `None` unless that is
+    /// more than [`MARGIN`](super::MARGIN) above the threshold. An overload that noise could cause must be that of one pod.
+    pub fn lasting_overload(&self) -> Option<f64> {
+        self.overloaded.lasting()
+    }
+
+    /// What the loop does; `None` unless the weights follow the load.
+    pub fn stance(&self) -> Option<&Stance> {
+        Some(&self.learner.as_ref()?.stance)
+    }
+
+    /// Whether the Service has learned weights, once the change of the last window is stored.
+    pub fn has_learned(&self) -> bool {
+        self.learner.as_ref().is_some_and(|it| it.is_learned)
+    }
+
+    fn pod_loads<'a>(&self, service: &'a CachedService<'_>) -> Result<PodLoads<'a>, Silence> {
+        let mut pod_loads = service.pod_loads(self.pods.steady_since, &self.pods)?;
+        if let Some(pod) = self.busy.pod_with_own_work() {
+            pod_loads.leave_out(pod);
+        }
+        Ok(pod_loads)
+    }
+
+    fn check_statement(&mut self, service: &CachedService<'_>, window: usize) {
+        let mut sampled = Vec::new();
+        if service.states_threads {
+            for (pod, endpoint) in pods(&service.snapshot) {
+                let is_settled = endpoint.ready && !self.pods.is_young(pod);
+                sampled.extend(service.current_sample(pod).map(|it| (it, is_settled)));
+            }
+        }
+        self.statement.observe(service.samples(), &sampled, window);
+    }
+
+    fn window_length(&self) -> SignedDuration {
+        self.last_window
+            .map_or(DEFAULT_WINDOW, |(_, length)| length)
+    }
+
+    /// Takes note of new weights, pods and hints.
+    fn look(&mut self, service: &CachedService<'_>) {
+        let mut replanned_at = None;
+        if service.stored != self.weights {
+            if let Some(learner) = &mut self.learner {
+                learner.notice_weights(service, self.window);
+            }
+            // The stored time has whole seconds, and may come from another clock. But the change happened between the
+            // last reading and this one, so the time is clamped to that range.
+            let stored_at = service.stored.as_ref().and_then(StoredWeights::timestamp);
+            let at_most_now = stored_at.map(|time| time.min(service.now));
+            replanned_at = at_most_now.max(self.observed_at);
+        }
+        let window = self.window_length();
+        let sample_start = |pod| match service.current_sample(pod) {
+            Some(sample) => sample.from,
+            None => service.now,
+        };
+        self.pods.age(window, sample_start);
+        self.pods
+            .look(&service.snapshot, service.now, window, replanned_at);
+        self.weights.clone_from(&service.stored);
+        self.observed_at = Some(service.now);
+    }
+}
+
+impl ZoneWatch {
+    /// Ends a window. `trackers` are those of all Services in the cluster.
+    pub fn observe<'a>(&mut self, trackers: impl Iterator<Item = &'a Tracker>, now: Timestamp) {
+        let reports =
+            trackers.filter_map(|tracker| tracker.learner.as_ref()?.shared.last_report.as_ref());
+        self.update(reports, now);
+    }
+}
+
+/// Withdraws each change that would also apply to a Service with a hold. A [`Tracker`] proposes no such change.
+pub fn respect_holds<'a>(observations: impl Iterator<Item = (&'a Arc<str>, &'a mut Observation)>) {
+    let mut held = HashSet::new();
+    let mut others = Vec::new();
+    for (service, observation) in observations {
+        if observation.hold.is_some() {
+            held.insert(service);
+        } else {
+            others.push(observation);
+        }
+    }
+
+    for observation in others {
+        if observation
+            .writes
+            .iter()
+            .any(|(service, _)| held.contains(service))
+        {
+            observation.change = None;
+            observation.writes.clear();
+        }
+    }
+}

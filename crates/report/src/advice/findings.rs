@@ -1,0 +1,561 @@
+//! Every kind of finding: a fact about a Service that its owner should know. A finding can withhold suggestions, and never
+//! changes a decision. To add a kind, add its entry to [`RULES`].
+//!
+//! Users see a finding as a *caveat*, unless it is a `Note`:
+//!
+//! | caveat | fact | effect on the advice |
+//! |---|---|---|
+//! | `NoZones`, `Excluded`, `InvalidAnnotation`, `IstioMesh`, `KumaMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `PodsOnNotReadyNodes`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
+//! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | no opt-in is advised, and missing hints are not listed as a problem. `--fail-on strip` still fails for them |
+//! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `LoadBalancerNodes`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
+//! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
+//! | `Twin` | a route, a load balancer or a `Local` policy sends to another Service on the same pods | none, but the totals of commands count no gain |
+//! | `Accelerator`, `ResourceClaim` | a device may limit the pods, so their CPU shows no headroom | no advice, or for a claim, the gain is listed last |
+//! | `MostlyWindows` | half of the capacity or more is on Windows nodes, which ignore hints | the same, whatever the bytes |
+//! | `Kafka` | a port suggests a broker, whose clients pick their pods themselves | the same |
+//! | `DataPlane` | nodes ignore all hints, or the data plane could not be read | the same |
+//! | `UnseenOptIn` | the data plane needs a `topology-mode` that the Service lacks | every step sets it, and its dollars are a separate total. A first opt-in that needs `Auto` is listed last |
+//! | `OpenConnections` | a port suggests gRPC, a database or a broker; `cluster/records/open_connections.rs` has the rules | the gain is listed last |
+//! | `BusyGain` | the plan of Overlap would make a pod busy at the measured load | the gain is listed last |
+//! | `OneMorePod` | Overlap gives a Service that is not opted in no hints, but would with one more pod | none |
+//! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
+//! | `Spread`, `OutdatedHints` | the Service is starting, the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
+//! | `NoEffect` | by one sample, a Service with traffic has been at the first step of its spread for 15 windows. The leader says that in the timeline | no advice |
+//! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
+//! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
+//! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | Overlap is advised, even if less stays in zone |
+//! | `TakeoverOverloads` | `--traffic-distribution` would replace Kubernetes' hints with worse ones, by the measured demand | none |
+//! | `StoredLentPod` | only the stored hints lend such a pod | none |
+//! | `LendingRemedy` | under Auto, other pods or another threshold would lend such a pod | none |
+//! | `BusyPods` | a higher threshold or moved pods would make pods busy | these are not advised |
+//! | `TargetWithSlowSamples` | the Service has a CPU target, and its samples come seldom | none |
+//! | `LoopOff` | the installation's load loop is off | none |
+//! | `UnmeasuredThreshold` | no measurement supports a higher threshold | only the JSON suggests that threshold |
+//! | `StickyClients`, `PodsOnUnselectedNodes`, `HighThreshold` | new hints move clients with `sessionAffinity`; clients may run on nodes that do not count; a threshold of 200 % or more may lack its `%` | none |
+//!
+//! `PodTargets` comes from the Service's annotations for AWS and GKE load balancers, or from the load balancer class of EKS
+//! Auto Mode. `RouteBackend` comes from the routes that the user may list; `cluster/facts/signs/routes.rs` has their kinds.
+//! `cluster/usage/pod_signs.rs` has the signs in the pods, and `IstioMesh` also comes from the
+//! Namespace's labels. Pods whose names end in an ordinal count as a StatefulSet's.
+//!
+//! The `Severity` of a new entry decides what it withholds. The entry also needs a function that writes its sentence, a
+//! test, and a row above unless it is a `Note`.
+
+pub(super) mod bypass;
+mod cpu;
+mod data_plane;
+mod nodes;
+mod own_zone;
+pub(crate) mod spread;
+
+use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
+use zonewise_hints::cluster::metadata::annotations::{
+    CALLERS, HEURISTIC, TOPOLOGY_MODE, TopologyMode,
+};
+use zonewise_hints::cluster::records::service::TrafficDistribution;
+use zonewise_hints::cluster::records::service_facts::ServiceFacts;
+use zonewise_hints::cluster::store::Bypass as Sign;
+use zonewise_hints::cluster::usage::pod_signs::PodSign;
+use zonewise_hints::decide::policy::OptInSource;
+use zonewise_hints::planner::allocation::Threshold;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::keep::Quality;
+use zonewise_hints::planner::reason::{Reason, percent};
+use zonewise_hints::settings::WeightsFrom;
+use zonewise_hints::words::{busiest, share};
+use zonewise_load::is_overload;
+
+use super::Advice;
+use super::demand::{is_on_every_node, is_stateful, ready};
+use super::judge::{ChangeVerdict, Source};
+use super::steps::{LOOP_IS_OFF, LOOP_VALUES};
+use super::suggestion::{Kind, Suggestion};
+use crate::facts::notes;
+use crate::trials::command::quoted;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Severity {
+    /// No advice can be trusted.
+    Blocker,
+    /// Hints can't help, so it is no problem to have none.
+    Futile,
+    /// The decided hints can lose traffic, so every row names it.
+    Risk,
+    /// A demand speaks against the weights. It withholds the advice if no suggestion holds under it.
+    Objection,
+    /// The traffic may not follow hints, so the gain is at most the listed one.
+    Bypass,
+    /// It accompanies the advice.
+    Caveat,
+    /// It accompanies one remedy, so the list of all Services omits it.
+    RemedyCaveat,
+    /// Only full records have it.
+    Note,
+}
+
+pub(super) struct Rule {
+    pub code: &'static str,
+    pub severity: Severity,
+    /// The fact in a few words.
+    pub summary: &'static str,
+    /// The fact and the next step as sentences, if the rule applies.
+    pub find: fn(&Advice<'_>) -> Option<String>,
+    /// The suggestions that it withholds.
+    pub withholds: fn(&Suggestion) -> bool,
+}
+
+pub(super) struct Finding {
+    pub rule: &'static Rule,
+    pub sentence: String,
+    /// Whether the Service has no advice because of it.
+    pub withholds_all: bool,
+}
+
+const fn rule(
+    severity: Severity,
+    code: &'static str,
+    summary: &'static str,
+    find: fn(&Advice<'_>) -> Option<String>,
+) -> Rule {
+    Rule {
+        code,
+        severity,
+        summary,
+        find,
+        withholds: match severity {
+            Severity::Blocker | Severity::Futile => |_| true,
+            _ => |_| false,
+        },
+    }
+}
+
+/// The severity of the findings with this `code`.
+pub(super) fn severity(code: &str) -> Option<Severity> {
+    let mut rules = RULES.iter();
+    rules.find(|it| it.code == code).map(|it| it.severity)
+}
+
+pub(crate) const FAILING_ZONE: &str = "FailingZone";
+pub(crate) const NO_EFFECT: &str = "NoEffect";
+pub(crate) const DATA_PLANE: &str = "DataPlane";
+pub(crate) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
+pub(crate) const LENT_POD: &str = "LentPod";
+pub(super) const BOTH_POLICIES_LOCAL: &str = "BothPoliciesLocal";
+pub(super) const ISTIO_MESH: &str = "IstioMesh";
+pub(super) const KUMA_MESH: &str = "KumaMesh";
+pub(super) const ROUTE_BACKEND: &str = "RouteBackend";
+pub(super) const HEADLESS_TWIN: &str = "HeadlessTwin";
+pub(crate) const KAFKA: &str = "Kafka";
+pub(super) const TWIN: &str = "Twin";
+pub(super) const ACCELERATOR: &str = "Accelerator";
+pub(super) const RESOURCE_CLAIM: &str = "ResourceClaim";
+pub(crate) const ONE_MORE_POD: &str = "OneMorePod";
+pub(crate) const OPEN_CONNECTIONS: &str = "OpenConnections";
+pub(crate) const BUSY_GAIN: &str = "BusyGain";
+pub(crate) const METRICS_PORTS: &str = "MetricsPorts";
+pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
+
+pub(crate) const STAY_OPEN: &str = "connections may stay open, and hints can't move them";
+pub(crate) const INVALID_ANNOTATION: &str = "an annotation is invalid";
+
+pub(crate) const NOT_SHOWN: &str = "the load may not follow hints";
+
+const LOSES_TRAFFIC: &str =
+    "Auto can lose external traffic on Calico with eBPF or Cilium before 1.20: use Overlap";
+
+const NEEDS_AUTO: &str = "the data plane uses hints only with topology-mode: Auto";
+
+const CONTROL_PLANE: &str = "pods on left-out nodes: see --excluded-node-labels";
+
+/// In the order of the output. A rule sees only the suggestions that the earlier ones leave.
+#[rustfmt::skip]
+pub(super) static RULES: &[Rule] = {
+    use Severity::{Blocker, Bypass, RemedyCaveat, Caveat, Futile, Note, Objection, Risk};
+    &[
+    rule(Bypass, DATA_PLANE, "the data plane ignores hints", |it| data_plane::ignoring(it, IgnoringNodes::All)),
+    rule(Bypass, DATA_PLANE, "the data plane may ignore hints on some nodes", |it| data_plane::ignoring(it, IgnoringNodes::Some)),
+    rule(Bypass, DATA_PLANE, "the data plane is unknown", |it| data_plane::ignoring(it, IgnoringNodes::Unknown)),
+    rule(Bypass, UNSEEN_OPT_IN, "the data plane uses hints only with the annotation topology-mode", data_plane::needs_annotation),
+    rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::needs_auto),
+    rule(Blocker, "NoZones", "the nodes are not in two zones", nodes::no_zones),
+    rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
+    rule(Blocker, "InvalidAnnotation", INVALID_ANNOTATION, invalid_annotation),
+    rule(Blocker, ISTIO_MESH, "Istio ignores hints", bypass::istio_mesh),
+    rule(Blocker, KUMA_MESH, "Kuma ignores hints", bypass::kuma_mesh),
+    rule(Blocker, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
+    rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
+    rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
+    rule(Blocker, "PodsOnNotReadyNodes", "dead pods are still marked ready", nodes::pods_on_not_ready_nodes),
+    rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
+    rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
+    rule(Blocker, "InvalidAnnotation", INVALID_ANNOTATION, spread::even_by_mistake),
+    rule(Blocker, NO_EFFECT, NOT_SHOWN, cpu::no_effect),
+    rule(Blocker, "Spread", "the Service is starting", cpu::start),
+    rule(Blocker, "Spread", "the slices lack the spread for busy pods", cpu::missing_spread),
+    rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
+    rule(Blocker, "SamePods", "the load can't tell two zones apart", cpu::same_pods),
+    rule(Futile, "OnePod", "hints can't help one pod", one_pod),
+    rule(Futile, "StatefulSetInOneZone", "hints can't help pods in one zone", stateful_set_in_one_zone),
+    Rule {
+        // These pods can move, so the suggestions that add or move pods stay.
+        withholds: |suggestion| suggestion.change.pods.is_none(),
+        ..rule(Futile, "OneZone", "hints alone can't help pods in one zone", one_zone)
+    },
+    rule(Risk, LENT_POD, LOSES_TRAFFIC, own_zone::lent_pod),
+    rule(Risk, "TakeoverOverloads", "by the measured load, the new hints overload a pod", cpu::takeover_overloads),
+    Rule {
+        withholds: |_| true,
+        ..rule(Caveat, "OutdatedHints", "the stored hints are outdated", outdated_hints)
+    },
+    Rule {
+        withholds: |suggestion| suggestion.change.pods.is_some(),
+        ..rule(Caveat, "DaemonSet", "one pod on each node: see PreferSameNode", daemon_set)
+    },
+    rule(Caveat, "StoredLentPod", "a pod behind a node port serves only other zones", own_zone::stored_lent_pod),
+    rule(Caveat, "LendingRemedy", "a remedy would lend a pod behind a node port", own_zone::lending_remedy),
+    rule(Caveat, "InvalidSpread", "zonewise.dev/spread is invalid", spread::invalid),
+    rule(Caveat, "UnusedSpread", "only Overlap follows a spread below 100%", spread::unused),
+    rule(Caveat, "TargetWithSlowSamples", "the samples are too slow for a CPU target", cpu::target_with_slow_samples),
+    rule(Caveat, "HighThreshold", "the threshold is 200% or more", high_threshold),
+    rule(Caveat, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::busy_pods),
+    rule(Objection, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
+    rule(Objection, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_with_demand),
+    rule(Objection, "TaintedNodes", "tainted nodes skew the shares: see --capacity-node-selector", nodes::tainted_nodes),
+    rule(Objection, "LoadBalancerNodes", "a load balancer spreads by nodes, not by their CPU", nodes::load_balancer),
+    rule(Objection, "CordonedZone", "a zone is cordoned", nodes::cordoned_zone),
+    rule(Caveat, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_without_demand),
+    rule(Caveat, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
+    rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::would_need_auto),
+    rule(Bypass, "PodTargets", "the load balancer targets pods", |it| bypass::if_sign(it, &Sign::PodTargets)),
+    rule(Bypass, ROUTE_BACKEND, "a proxy or a load balancer may pick pods itself", bypass::route_backend),
+    rule(Bypass, "KnativeRevision", "Knative picks pods itself", |it| bypass::if_sign(it, &Sign::Knative)),
+    rule(Bypass, "ExternalPolicyLocal", "external traffic stays on its node", |it| bypass::if_sign(it, &Sign::ExternalLocal)),
+    rule(Bypass, "InternalPolicyLocal", "internal traffic stays on its node", |it| bypass::if_sign(it, &Sign::InternalLocal)),
+    rule(Bypass, METRICS_PORTS, "only metrics ports", |it| bypass::if_sign(it, &Sign::MetricsPorts)),
+    rule(Bypass, KAFKA, "may be Kafka, which ignores hints", bypass::kafka),
+    rule(Bypass, HEADLESS_TWIN, "clients of a headless Service ignore hints", bypass::headless_twin),
+    rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
+    rule(Caveat, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),
+    rule(Caveat, RESOURCE_CLAIM, "a claimed device may limit the pods, not their CPU", cpu::resource_claim),
+    rule(Caveat, OPEN_CONNECTIONS, STAY_OPEN, open_connections),
+    rule(Caveat, BUSY_GAIN, "Overlap would make a pod busy", cpu::busy_gain),
+    rule(Caveat, ONE_MORE_POD, "Overlap needs one more pod", one_more_pod),
+    rule(Caveat, "StickyClients", "changed hints move sticky clients", sticky_clients),
+    rule(RemedyCaveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),
+    rule(RemedyCaveat, "LoopOff", LOOP_IS_OFF, loop_off),
+    rule(Note, "PinnedPods", "", cpu::pinned_pods),
+    rule(Note, "FullPod", "", cpu::full_pod),
+    rule(Note, "Utilization", "", cpu::utilization),
+    rule(Note, "SlowSamples", "", cpu::slow_samples),
+    rule(Note, "CpuTarget", "", cpu::target),
+    rule(Note, "LoweredThreshold", "", cpu::lowered_threshold),
+    rule(Note, "InvalidCpuAnnotation", "", cpu::invalid_annotation),
+    rule(Note, "InvalidThreads", "", cpu::invalid_threads),
+    rule(Note, "SpreadWithoutOptIn", "", spread::without_opt_in),
+    rule(Note, "HandedToKubernetes", "", handed_to_kubernetes),
+    rule(Note, "OverriddenHeuristic", "", overridden_heuristic),
+    rule(Note, "InheritedOptIn", "", inherited_opt_in),
+    rule(Note, "Planned", "", only_planned),
+    rule(Note, "UnfitNodes", "", nodes::without_unfit_nodes),
+    rule(Note, "WindowsNodes", "", nodes::windows_nodes),
+    rule(Note, "Unsettled", "", |advice| notes::unsettled(advice.run)),
+    rule(Note, "Excluded", "", excluded),
+    rule(Note, "IgnoredSlices", "", |advice| notes::ignored(&advice.run.before, advice.run.settings)),
+    rule(Note, "HighThreshold", "", high_threshold_without_endpoints),
+    rule(Note, "Cilium", "", |advice| notes::cilium(advice.run)),
+    ]
+};
+
+fn failing_zone(advice: &Advice<'_>) -> Option<String> {
+    let zone = advice.failing_zone.as_ref()?;
+    Some(format!(
+        "The load of the pods in {zone} fell far below that of the others. Either they fail, or their clients have left, and other weights \
+         could send them more traffic. Check those pods. If the whole zone fails, run zonewise isolate {}.",
+        quoted(zone)
+    ))
+}
+
+fn one_pod(advice: &Advice<'_>) -> Option<String> {
+    if advice.ready != 1 || !allows_hints(advice) {
+        return None;
+    }
+    let sentence = "All clients use the only ready pod, whatever the hints say. To keep more traffic in its zone, run the clients there.";
+    Some(sentence.into())
+}
+
+fn stateful_set_in_one_zone(advice: &Advice<'_>) -> Option<String> {
+    if !is_in_one_zone(advice) || !is_stateful(advice.run) {
+        return None;
+    }
+    let sentence = "All ready pods are in one zone, and are numbered as in a StatefulSet, whose volumes can tie it to that zone. To keep \
+                    more traffic in its zone, run the clients there.";
+    Some(sentence.into())
+}
+
+fn one_zone(advice: &Advice<'_>) -> Option<String> {
+    if !is_in_one_zone(advice) || is_stateful(advice.run) {
+        return None;
+    }
+    let sentence =
+        "All ready pods are in one zone, so no hint can keep the traffic of other zones in them.";
+    Some(sentence.into())
+}
+
+/// Applies if the hints of Kubernetes need a ceiling only as they are stored, and not as they are decided.
+fn outdated_hints(advice: &Advice<'_>) -> Option<String> {
+    let decided = advice.proposer.as_ref()?.decided;
+    let stays_overloaded = advice.has_overloaded_region()
+        || is_overload(decided.worst_overload, advice.run.threshold());
+    if !advice.needs_ceiling() || stays_overloaded {
+        return None;
+    }
+    Some("Other changes are not advised until the outdated hints are replaced.".into())
+}
+
+fn daemon_set(advice: &Advice<'_>) -> Option<String> {
+    if !is_daemon_set(advice) {
+        return None;
+    }
+    let sentence = "One pod runs on each node, as in a DaemonSet, so the pods can't move. If clients may use the pod on their own \
+                    node, trafficDistribution: PreferSameNode or internalTrafficPolicy: Local keeps their traffic there.";
+    Some(sentence.into())
+}
+
+fn service_facts<'a>(advice: &'a Advice<'_>) -> Option<&'a ServiceFacts> {
+    let cached = &advice.run.snapshot.service()?.facts;
+    Some(advice.signs.facts.as_ref().unwrap_or(cached))
+}
+
+fn open_connections(advice: &Advice<'_>) -> Option<String> {
+    if !advice.has_advice() {
+        return None;
+    }
+    let facts = service_facts(advice)?;
+    let slices = &advice.run.before;
+    let port = slices.iter().find_map(|slice| facts.open_port(slice))?;
+    // Kafka's clients ignore hints however new their connections are, so no limit on the age helps.
+    if slices.iter().any(|slice| facts.has_kafka_port(slice)) {
+        return Some(format!("Port {port} suggests connections that stay open."));
+    }
+    Some(format!(
+        "Port {port} suggests connections that stay open, as those of gRPC, databases and brokers do. Hints move no open \
+         connections, so they can't relieve an overloaded pod. First let the server close connections after about a minute."
+    ))
+}
+
+/// A remedy would lack the opt-in, so a Service that is not opted in gets this step as a finding.
+fn one_more_pod(advice: &Advice<'_>) -> Option<String> {
+    let has_other_answer = advice.has_advice() || advice.is_blocked() || is_daemon_set(advice);
+    if has_other_answer || !advice.lacks_pods_for_opt_in() {
+        return None;
+    }
+    let found = advice.trusted_proposer()?.opt_in_with_one_more_pod()?;
+    let annotations = advice.run.overlap_in_words()?;
+    Some(format!(
+        "With these pods, no hints keep the ceiling. Add {}, and set {annotations}. Planned result: {}.",
+        found.added_pods(advice.run)?,
+        figures(found.result())
+    ))
+}
+
+fn sticky_clients(advice: &Advice<'_>) -> Option<String> {
+    if !advice.run.record()?.policies.sticky {
+        return None;
+    }
+    let sentence = "sessionAffinity is ClientIP, so a change of hints can move sticky clients to another pod: when you opt in, and whenever \
+                    pods or nodes change. Use hints only if clients can lose their session.";
+    Some(sentence.into())
+}
+
+fn handed_to_kubernetes(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    run.record()?.traffic_distribution?;
+    let is_opted_out = matches!(run.overall.reason, Some(Reason::OptedOut));
+    if !is_opted_out || run.before.iter().all(|slice| slice.manager.is_foreign()) {
+        return None;
+    }
+    let sentence = "Despite the opt-out, Kubernetes hints this Service by its trafficDistribution, without a ceiling. For no \
+                    hints, remove spec.trafficDistribution.";
+    Some(sentence.into())
+}
+
+fn overridden_heuristic(advice: &Advice<'_>) -> Option<String> {
+    let own = &advice.run.record()?.annotations;
+    let Some((key, TopologyMode::Disabled)) = &own.topology_mode else {
+        return None;
+    };
+    own.heuristic.as_ref()?;
+    Some(format!(
+        "{HEURISTIC} has no effect beside {}: Disabled.",
+        key.key()
+    ))
+}
+
+/// Data planes read neither a Namespace nor zonewise's settings.
+fn inherited_opt_in(advice: &Advice<'_>) -> Option<String> {
+    let params = advice.run.overall.params.as_ref()?;
+    let source = match params.source {
+        // Another finding names what this data plane needs.
+        _ if advice.run.is_unseen() => return None,
+        OptInSource::Namespace => "its Namespace",
+        OptInSource::DefaultMode => "the default mode",
+        _ => return None,
+    };
+    let mode = params.heuristic.annotation();
+    match advice.run.record()?.traffic_distribution {
+        None => Some(format!(
+            "Only {source} opts this Service in, so Cilium since 1.18 and kube-proxy 1.30 ignore its hints. For those, annotate \
+             the Service with {TOPOLOGY_MODE}: {mode}."
+        )),
+        // The field must go, because Kubernetes would keep rewriting the hints that the annotation asks for.
+        Some(TrafficDistribution::SameZone) => Some(format!(
+            "Only {source} opts this Service in, so kube-proxy 1.30 ignores its hints. So do Cilium 1.18 and 1.19, unless \
+             trafficDistribution is PreferClose. For those, replace that field with the annotation {TOPOLOGY_MODE}: {mode}."
+        )),
+        // No annotation can replace that field.
+        Some(TrafficDistribution::SameNode) => None,
+    }
+}
+
+fn unmeasured_threshold(advice: &Advice<'_>) -> Option<String> {
+    if advice.is_advised(advice.suggestion(Kind::Threshold)?) {
+        return None;
+    }
+    let sentence = "A higher threshold is not advised without measurements by the leader, or bytes by client zone. Its figures are \
+                    planned, and the true load can be much higher.";
+    Some(sentence.into())
+}
+
+fn only_planned(advice: &Advice<'_>) -> Option<String> {
+    if !advice.measured().is_empty() || !advice.has_advice() {
+        return None;
+    }
+    let sentence = "The figures of this advice are planned: no measurement shows which zones send the traffic.";
+    Some(sentence.into())
+}
+
+/// A Service that is opted in needs no caveat, because its category names the selectors.
+fn excluded_before_opt_in(advice: &Advice<'_>) -> Option<String> {
+    if !advice.run.is_excluded || !advice.run.may_opt_in() {
+        return None;
+    }
+    let sentence = "The webhook's selectors exclude slices of this Service, so opting in would give it no hints. To use hints, \
+                    first change the chart value webhook.namespaceSelector or webhook.objectSelector.";
+    Some(sentence.into())
+}
+
+fn excluded(advice: &Advice<'_>) -> Option<String> {
+    if !advice.run.is_excluded || advice.run.may_opt_in() {
+        return None;
+    }
+    let sentence =
+        "The webhook's selectors exclude slices of this Service, so their hints do not change.";
+    Some(sentence.into())
+}
+
+pub(super) fn is_daemon_set(advice: &Advice<'_>) -> bool {
+    advice.has_sign(PodSign::DaemonSet) || is_on_every_node(advice.run)
+}
+
+/// Warns that Overlap is advised while nothing would correct its weights.
+fn loop_off(advice: &Advice<'_>) -> Option<String> {
+    let settings = advice.run.settings;
+    // Only an installation has an own Service. Without one, the settings do not show whether the loop will run.
+    if settings.own_service.is_none() || settings.weights_from == WeightsFrom::Load {
+        return None;
+    }
+    advice.suggestion(Kind::Overlap)?;
+    Some(format!(
+        "The load loop of this installation is off, so nothing corrects an overload that the weights miss. To turn it on, set \
+         the chart values {LOOP_VALUES}."
+    ))
+}
+
+/// An invalid annotation that would keep the Service from getting hints once it opts in. A Service that is opted in
+/// needs no finding, because this is the reason of its decision.
+fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
+    // If Overlap gives hints, no annotation is in its way.
+    if !advice.run.may_opt_in() || advice.overlap.is_some() {
+        return None;
+    }
+    let trial = &advice.proposer.as_ref()?.trial;
+    let opted_in = trial.with_annotations(|it| it.heuristic = Some(Ok(Heuristic::Overlap)));
+    let reason = opted_in.policy().obstacle()?;
+    if !matches!(reason, Reason::InvalidAnnotation { .. }) {
+        return None;
+    }
+    Some(format!("{} Correct it before you opt in.", reason.cause()))
+}
+
+/// A Service without a ready endpoint has no caveats, so it gets this finding as a note.
+fn high_threshold_without_endpoints(advice: &Advice<'_>) -> Option<String> {
+    if advice.ready > 0 {
+        return None;
+    }
+    high_threshold(advice)
+}
+
+/// Reports a threshold that may be a percentage without its sign.
+fn high_threshold(advice: &Advice<'_>) -> Option<String> {
+    // This is 200%, which an annotation with the value `2` sets.
+    const DOUBTFUL: Threshold = Threshold::from_millionths(2_000_000);
+    let threshold = advice.run.threshold();
+    if advice.run.has_raised_threshold() || threshold < DOUBTFUL {
+        return None;
+    }
+    let number = threshold.as_fraction();
+    Some(format!(
+        "The overload threshold {number} allows {} above the average load. If you mean {number} percent, write {number}%.",
+        percent(threshold)
+    ))
+}
+
+/// Whether the nodes allow hints. If they do not, that is the cause to name, and not the pods.
+fn allows_hints(advice: &Advice<'_>) -> bool {
+    advice.run.snapshot.capacity().capacity.obstacle().is_none()
+}
+
+fn is_in_one_zone(advice: &Advice<'_>) -> bool {
+    if advice.ready <= 1 || !allows_hints(advice) {
+        return false;
+    }
+    let mut zones = ready(advice.run).map(|pod| advice.run.snapshot.zone_of(pod).counted());
+    let first = zones.next().flatten();
+    first.is_some() && zones.all(|zone| zone == first)
+}
+
+/// Explains the first suggestion that the pods' load or the clients' bytes reject.
+fn measured_demand(advice: &Advice<'_>) -> Option<String> {
+    for suggestion in &advice.rejected {
+        let ChangeVerdict::Rejected(source, result) = suggestion.verdict else {
+            continue;
+        };
+        let change = match suggestion.kind {
+            Kind::Overlap => "Overlap",
+            Kind::Threshold => "a higher threshold",
+            _ => "other pods",
+        };
+        // The load of one window is too little for a figure.
+        let fact = match source {
+            Source::Bytes => format!(
+                "The clients' bytes differ from the weights. Under them, {change} would give {}.",
+                figures(result)
+            ),
+            Source::Load => format!(
+                "The pods' load differs from the weights, so the planned result of {change} is uncertain."
+            ),
+            // The demands from the nodes have findings of their own.
+            _ => continue,
+        };
+        return Some(format!(
+            "{fact} To correct the weights, list the calling Services in {CALLERS}."
+        ));
+    }
+    None
+}
+
+fn figures(result: Quality) -> String {
+    let in_zone = share(Some(result.in_zone));
+    let load = busiest(Some(result.worst_overload));
+    format!("in zone {in_zone}, busiest {load}")
+}

@@ -1,0 +1,49 @@
+//! The findings about hints that the data plane ignores.
+
+use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
+
+use crate::advice::Advice;
+
+const RISK_OF_AUTO: &str =
+    "With topology-mode: Auto, hints can overload pods while zonewise is down.";
+
+pub(super) fn ignoring(advice: &Advice<'_>, nodes: IgnoringNodes) -> Option<String> {
+    if advice.run.data_plane.ignoring != nodes {
+        return None;
+    }
+    Some("A change gives its result only on nodes that follow hints. To see what they need, run zonewise check.".into())
+}
+
+pub(super) fn needs_annotation(advice: &Advice<'_>) -> Option<String> {
+    if advice.run.data_plane.requirement == Requirement::Auto {
+        return None;
+    }
+    unseen(advice)
+}
+
+pub(super) fn needs_auto(advice: &Advice<'_>) -> Option<String> {
+    if advice.run.data_plane.requirement != Requirement::Auto {
+        return None;
+    }
+    Some(format!("{} {RISK_OF_AUTO}", unseen(advice)?))
+}
+
+/// Applies if a Service without hints is advised to opt in.
+pub(super) fn would_need_auto(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let is_first = run.may_opt_in() && !run.is_unseen() && advice.has_advice();
+    if !is_first || run.data_plane.requirement != Requirement::Auto {
+        return None;
+    }
+    Some(RISK_OF_AUTO.into())
+}
+
+fn unseen(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    if !run.is_unseen() {
+        return None;
+    }
+    let opt_in = run.opt_in(run.params.as_ref()?.heuristic);
+    let annotations = opt_in.in_words(run.record()?, " to ");
+    Some(format!("Hints have no effect until you set {annotations}."))
+}

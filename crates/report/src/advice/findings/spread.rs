@@ -1,0 +1,93 @@
+//! Findings about `zonewise.dev/spread`.
+
+use zonewise_hints::cluster::metadata::annotations::SPREAD;
+use zonewise_hints::decide::policy::Policy;
+use zonewise_hints::planner::floor::EVEN;
+use zonewise_hints::planner::reason::{Reason, ReasonName};
+
+use super::super::Advice;
+
+/// No other change has an effect meanwhile, so there is no advice.
+pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    if run.fixed_spread() != EVEN || run.snapshot.fixed_spread(run.service) != EVEN {
+        return None;
+    }
+    let mut sentence = format!(
+        "{SPREAD} is 100% on the Service or its Namespace, so Overlap spreads new connections evenly, whatever the heuristic \
+         and the weights. To keep traffic in its zone again, lower or remove it."
+    );
+
+    // The decision does not name an invalid annotation while this spread overrides it.
+    if let Some(reason) = Policy::of(run.snapshot, run.service, run.settings).overridden {
+        sentence = format!("{sentence} {} Correct that first.", reason.cause());
+    }
+    Some(sentence)
+}
+
+pub(super) fn even_by_mistake(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    if run.fixed_spread() != EVEN || run.snapshot.fixed_spread(run.service) == EVEN {
+        return None;
+    }
+    let reason = Policy::of(run.snapshot, run.service, run.settings).overridden?;
+    Some(format!(
+        "{} The stored hints could do harm, so the pods share the load evenly until you correct that.",
+        reason.cause()
+    ))
+}
+
+pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let heuristic = run.overall.params.as_ref()?.heuristic.as_str();
+    let spread = run.snapshot.fixed_spread(run.service);
+    if spread <= run.fixed_spread() {
+        return None;
+    }
+    let annotations = run.overlap_in_words()?;
+    Some(format!(
+        "{SPREAD} is {spread}%, which has no effect with the heuristic {heuristic}. Set {annotations}, or the \
+         spread to 100%."
+    ))
+}
+
+pub(super) fn without_opt_in(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    let spread = run.snapshot.fixed_spread(run.service);
+    let is_opted_out = matches!(run.overall.reason, Some(Reason::OptedOut));
+    if spread == 0 || !(run.may_opt_in() || is_opted_out) {
+        return None;
+    }
+    Some(format!(
+        "{SPREAD} is {spread}%, which has no effect until the Service is opted in."
+    ))
+}
+
+/// The case of [`without_opt_in`] in which an even spread misleads most: the traffic stays in its
+/// zone. Returns that fact and its remedy, if a Service with this `reason` is such a case.
+pub(crate) fn ignored_by_kubernetes(reason: Option<ReasonName>) -> Option<&'static str> {
+    if reason != Some(ReasonName::LeftToKubernetes) {
+        return None;
+    }
+    Some(
+        "Kubernetes sets the Service's hints, and ignores that spread. For an even load, remove \
+         the Service's trafficDistribution.",
+    )
+}
+
+/// An invalid spread that one of 100% overrides. Any other is reported as `InvalidAnnotation`.
+pub(super) fn invalid(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    if run.snapshot.fixed_spread(run.service) != EVEN {
+        return None;
+    }
+    let inherited = run.cluster.inherited_cpu(run.service);
+    let (owner, invalid) = match run.snapshot.cpu().spread {
+        Some(Err(invalid)) => ("Service", invalid),
+        _ => ("Namespace", inherited?.spread.clone()?.err()?),
+    };
+    Some(format!(
+        "{SPREAD} {:?} on the {owner} is invalid: {}. Correct it before you end the spread of 100%.",
+        invalid.value, invalid.problem
+    ))
+}

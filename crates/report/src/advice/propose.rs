@@ -1,0 +1,384 @@
+//! The changes that are worth trying by the weights. Each is tried on a copy of the Service, and comes with its verdict.
+//!
+//! The advice to move pods follows these rules:
+//!
+//! - A placement must keep more traffic in its zone, by `--keep-in-zone` and one more percentage point: 6 by default. It is
+//!   also enough if it ends a planned overload and keeps as much in zone.
+//! - Only the long form shows a placement that empties a zone, or puts most pods in one.
+//! - There is none for Services that call themselves, have different pods behind their ports, or have slices from other
+//!   controllers.
+
+use zonewise_hints::cluster::records::slice::Manager;
+use zonewise_hints::planner::allocation::neediest_zone;
+use zonewise_hints::planner::counts::ROUNDING;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::keep::Quality;
+use zonewise_hints::planner::reason::Reason;
+use zonewise_load::is_overload;
+
+use super::demand::{AssumedDemand, is_stateful};
+use super::judge::{ChangeVerdict, MIN_CHANGE, Results, Source, Table, judge};
+use super::lending::would_lend;
+use super::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
+use super::remedy::{self, Remedy};
+use super::suggestion::{Change, Kind, Pods, Suggestion};
+use crate::trials::dry_run::DryRun;
+use crate::trials::trial::{Settled, Stripping, Trial};
+
+const PERFECT: Quality = Quality {
+    worst_overload: 0.0,
+    in_zone: 1.0,
+};
+
+/// Whether more pods or a higher threshold could give hints to a Service that has none for this `reason`.
+pub(super) fn may_have_remedy(reason: &Reason) -> bool {
+    matches!(
+        reason,
+        Reason::Shortfall(_)
+            | Reason::InRegion { .. }
+            | Reason::RegionOverloaded { .. }
+            | Reason::TooManyZones { .. }
+            | Reason::NoBetterThanNone { zoneless: None }
+            | Reason::NoOverlap { .. }
+            | Reason::OwnZonesOverloaded { .. }
+            | Reason::PortBelowMinimum { .. }
+            | Reason::PortOverloaded { .. }
+    )
+}
+
+/// Tries changes on one Service.
+pub(super) struct Proposer<'a> {
+    pub run: &'a DryRun<'a>,
+    pub trial: Trial<'a>,
+    /// The planned results of the stored and of the decided hints.
+    pub now: Quality,
+    pub decided: Quality,
+    /// The demands that a change must hold under, besides the weights.
+    demands: Vec<AssumedDemand>,
+}
+
+impl<'a> Proposer<'a> {
+    /// `None` if hints can't affect the Service, or during an isolation: the advice would outlast its figures, and could
+    /// send pods into the sick zone.
+    pub fn new(
+        run: &'a DryRun<'a>,
+        now: Quality,
+        decided: Quality,
+        demands: &[AssumedDemand],
+    ) -> Option<Self> {
+        if run.is_excluded || !run.snapshot.capacity().isolation.is_empty() {
+            return None;
+        }
+
+        Some(Self {
+            run,
+            trial: run.trial()?,
+            now,
+            decided,
+            demands: demands.to_vec(),
+        })
+    }
+
+    /// Plans the Service with `change`, and judges the result. `None` if the changed Service has no plan.
+    pub fn try_out(&self, kind: Kind, change: Change) -> Option<Suggestion> {
+        let hints = self.settle(&change.apply(&self.trial))?;
+        let planned = Results {
+            now: self.now,
+            decided: self.decided,
+            changed: hints.quality,
+        };
+
+        let mut others = Vec::new();
+        for demand in &self.demands {
+            others.push((demand.source, demand.results(self.run, &hints.slices)?));
+        }
+
+        let overloads = others
+            .iter()
+            .map(|(_, results)| results.changed.worst_overload);
+        let worst_overload = overloads.fold(planned.changed.worst_overload, f64::max);
+
+        // `judge` would not reject a change that needs a cordoned zone, because a trial can add pods to any zone.
+        let verdict = if self.needs_cordoned_zone(&change) {
+            ChangeVerdict::Rejected(Source::Uncordoned, hints.quality)
+        } else {
+            let threshold = change.threshold.unwrap_or(self.run.threshold());
+            judge(&Table { planned, others }, threshold)
+        };
+        Some(Suggestion {
+            kind,
+            change,
+            hints,
+            planned,
+            worst_overload,
+            verdict,
+        })
+    }
+
+    /// The hints that `trial` ends up with. They are those of Kubernetes if the Service has these and does not opt in.
+    pub fn settle(&self, trial: &Trial<'_>) -> Option<Settled> {
+        if self.run.is_left_to_kubernetes() && trial.params().is_none() {
+            return trial.in_own_zones(&self.run.weights());
+        }
+        trial.settle(Stripping::Allowed)
+    }
+
+    /// Whether `change` puts more pods into a zone in which none can start.
+    pub fn needs_cordoned_zone(&self, change: &Change) -> bool {
+        let adds_to = |zone: usize| match &change.pods {
+            Some(Pods::Add(more)) => more.iter().any(|more| more[zone] > 0),
+            Some(Pods::Move { from, to }) => to[zone] > from[zone],
+            None => false,
+        };
+        let mut cordoned = self.run.snapshot.capacity().facts.cordoned_zones.iter();
+        cordoned.any(|zone| adds_to(usize::from(*zone)))
+    }
+
+    /// Whether the Service wants hints or has no opinion, and only its pods or its heuristic limit them. Overlap tolerates
+    /// endpoints without a zone, and zones without endpoints.
+    pub fn takes_advice(&self) -> bool {
+        let is_curable = |it: &Reason| {
+            may_have_remedy(it)
+                || matches!(
+                    it,
+                    Reason::NoZoneSpecified(_) | Reason::ZoneWithoutEndpoints { .. }
+                )
+        };
+        self.run.may_opt_in() || self.run.overall.reason.as_ref().is_none_or(is_curable)
+    }
+
+    /// Whether the Service has Overlap, and the data plane sees that.
+    pub fn uses_overlap(&self) -> bool {
+        let params = self.run.overall.params.as_ref();
+        params.is_some_and(|it| it.heuristic == Heuristic::Overlap) && !self.run.is_unseen()
+    }
+
+    /// More pods or a higher threshold, for hints or for better ones.
+    pub fn pods_or_threshold(&self) -> impl Iterator<Item = Suggestion> {
+        let found = match &self.run.overall.reason {
+            None => Vec::from_iter(remedy::higher_threshold(&self.trial, self.decided.in_zone)),
+            Some(reason) if may_have_remedy(reason) => {
+                remedy::pods_or_threshold(&self.trial).unwrap_or_default()
+            }
+            Some(_) => Vec::new(),
+        };
+        found.into_iter().filter_map(|remedy| match remedy {
+            Remedy::Endpoints(more) => self.try_out(Kind::Endpoints, Change::more_pods(more)),
+            Remedy::Threshold(it, _) => self.try_out(Kind::Threshold, Change::threshold(it)),
+            // Neither search returns this remedy. `Self::overlap` tries the switch.
+            Remedy::Overlap(_) => None,
+        })
+    }
+
+    /// `change`, with Overlap if the Service lacks it.
+    pub fn with_overlap(&self, change: &Change) -> Option<Suggestion> {
+        let mut change = change.clone();
+        if !self.uses_overlap() {
+            change.opt_in = Some(Heuristic::Overlap);
+        }
+        self.try_out(Kind::Overlap, change)
+    }
+
+    /// The recommended opt-in, if it gives hints. An unseen one keeps its heuristic, unless Overlap does better.
+    pub fn opt_in(&self) -> Option<Suggestion> {
+        let overlap = self.overlap();
+        if self.run.is_unseen()
+            && let Some(params) = &self.run.overall.params
+            && let Some(own) = self.try_out(Kind::Overlap, Change::opt_in(params.heuristic))
+            && own.verdict == ChangeVerdict::Gain
+            && !would_lend(self.run, &own.hints)
+            && overlap
+                .as_ref()
+                .is_none_or(|it| it.result().in_zone - own.result().in_zone < MIN_CHANGE)
+        {
+            return Some(own);
+        }
+        overlap
+    }
+
+    /// The switch to Overlap, if it gives hints.
+    pub fn overlap(&self) -> Option<Suggestion> {
+        if self.uses_overlap() {
+            return None;
+        }
+        let found = self.with_overlap(&Change::default());
+        found.filter(|it| it.hints.has_hints)
+    }
+
+    /// The ready pods in each zone. `None` if such counts do not describe the Service.
+    pub fn pods(&self) -> Option<Vec<u32>> {
+        // The endpoints of other managers need not be pods of this cluster.
+        let is_own =
+            |it: &Manager| matches!(it, Manager::Unknown | Manager::EndpointSliceController);
+        // The pods of a Service that calls itself would take its weights with them.
+        if !self.trial.port_sets().all(|it| is_own(&it.manager)) || self.trial.calls_itself() {
+            return None;
+        }
+
+        let trial = self.trial.joined();
+        let pods = trial.ready_in_zones(trial.port_sets().next()?);
+        // The counts miss pods if one is in no zone with capacity, or if the Service has several port sets.
+        if pods.iter().sum::<u32>() != trial.ready()? {
+            return None;
+        }
+        Some(pods)
+    }
+
+    /// The pods to add so that each zone serves itself under the ceiling, and no region is overloaded.
+    pub fn pods_for_own_zones(&self) -> Option<Suggestion> {
+        let pods = self.pods()?;
+        let weights = self.run.weights();
+        let regions = self.run.snapshot.capacity().regions();
+
+        // First give each region enough pods, and then each zone within its region.
+        let mut grown = pods.clone();
+        if let Some(regions) = regions {
+            grown = more_for_regions(&weights, &pods, regions, self.run.settings.region_overload)?;
+        }
+        let extra = more_for_own_zones(&weights, &grown, regions, self.run.threshold());
+        // If the zones need no more pods, or too many, the pods for the regions are tried alone.
+        let extra = extra.unwrap_or_else(|| vec![0; pods.len()]);
+        let more = (0..pods.len()).map(|zone| grown[zone] + extra[zone] - pods[zone]);
+        let more: Vec<u32> = more.collect();
+        // The overload then comes from a stale hint, and not from the pods.
+        if more.iter().all(|count| *count == 0) {
+            return None;
+        }
+
+        let found = self.try_out(Kind::Endpoints, Change::more_pods(vec![more]))?;
+        if !self.keeps_ceiling(found.result()) {
+            return None;
+        }
+        Some(found)
+    }
+
+    /// The opt-in with another pod in the zone that needs it most, if that is a gain and is worth the pod.
+    pub fn opt_in_with_one_more_pod(&self) -> Option<Suggestion> {
+        let pods = self.pods()?;
+        let mut more = vec![0; pods.len()];
+        *more.get_mut(neediest_zone(&self.run.weights(), &pods))? = 1;
+        let found = self.with_overlap(&Change::more_pods(vec![more]))?;
+        if found.verdict != ChangeVerdict::Gain || !self.is_worth_pods(self.decided, found.result())
+        {
+            return None;
+        }
+        Some(found)
+    }
+
+    /// The hints of Kubernetes have no ceiling, so a trial with them can exceed it.
+    fn keeps_ceiling(&self, result: Quality) -> bool {
+        result.worst_overload <= self.run.threshold().as_fraction() + ROUNDING
+    }
+
+    /// Whether other pods are worth it: they keep more traffic in its zone than `start`, or end its overload at no loss.
+    /// The planner keeps its hints for a rise within `--keep-in-zone`, so other pods might not deliver a smaller one.
+    fn is_worth_pods(&self, start: Quality, result: Quality) -> bool {
+        let rise = result.in_zone - start.in_zone;
+        if is_overload(start.worst_overload, self.run.threshold()) {
+            return rise >= -ROUNDING;
+        }
+        rise >= self.run.settings.keep.in_zone + MIN_CHANGE
+    }
+
+    /// The result that moving pods must improve on.
+    fn before_moves(&self, gain: Option<&Suggestion>) -> Quality {
+        match gain {
+            Some(gain) => gain.result(),
+            None => self.decided,
+        }
+    }
+
+    /// The placements by the weights that are worth it, the best first. Each is tried alone, and with the listed `gain`.
+    /// If only other pods allow an opt-in, each `needs_opt_in` instead.
+    pub fn moves(&self, gain: Option<&Suggestion>, needs_opt_in: bool) -> Vec<Suggestion> {
+        let start = self.before_moves(gain);
+        // If even a perfect result is not worth it, no placement needs a plan.
+        if !self.is_worth_pods(start, PERFECT) {
+            return Vec::new();
+        }
+        let Some(pods) = self.pods() else {
+            return Vec::new();
+        };
+
+        let mut targets = by_weights(&self.run.weights(), &pods);
+        targets.retain(|target| *target != pods);
+        let mut changes = if needs_opt_in {
+            vec![Change::opt_in(Heuristic::Overlap)]
+        } else {
+            vec![Change::default()]
+        };
+        changes.extend(gain.map(|it| it.change.clone()));
+        let mut moves = Vec::new();
+        for change in &changes {
+            for target in &targets {
+                moves.extend(self.moved(change, &pods, target, start));
+            }
+        }
+
+        // Placements that concentrate pods come last. Rounding makes equal shares tie, so that the stable sort prefers
+        // the placement that needs no opt-in.
+        let rank = |it: &Suggestion| {
+            let in_zone = (it.result().in_zone / ROUNDING).round();
+            (it.change.concentrates(), -in_zone)
+        };
+        moves.sort_by(|a, b| rank(a).partial_cmp(&rank(b)).expect("no figure is NaN"));
+        moves
+    }
+
+    /// Tries `change` together with moving the pods. `None` unless the result keeps the ceiling and is worth it.
+    fn moved(
+        &self,
+        change: &Change,
+        from: &[u32],
+        to: &[u32],
+        start: Quality,
+    ) -> Option<Suggestion> {
+        let mut change = change.clone();
+        change.pods = Some(Pods::Move {
+            from: from.to_vec(),
+            to: to.to_vec(),
+        });
+        if self.needs_cordoned_zone(&change) {
+            return None;
+        }
+
+        let found = self.try_out(Kind::Move, change)?;
+        let result = found.result();
+        if !found.hints.has_hints || !self.keeps_ceiling(result) {
+            return None;
+        }
+        // A row shows no placement that concentrates pods, so it shows no objection to one either.
+        if found.change.concentrates() && found.is_rejected() {
+            return None;
+        }
+        if !self.is_worth_pods(start, result) {
+            return None;
+        }
+        Some(found)
+    }
+
+    /// An even spread in place of `moved`, with its worst result, if every result is worth it. The scheduler knows no
+    /// weights.
+    pub fn spread(&self, moved: &Suggestion, gain: Option<&Suggestion>) -> Option<Suggestion> {
+        // Volumes can tie the pods of a StatefulSet to their zones, and no pod can start in a cordoned zone.
+        if is_stateful(self.run) || !self.run.snapshot.capacity().facts.cordoned_zones.is_empty() {
+            return None;
+        }
+        let start = self.before_moves(gain);
+        let pods = self.pods()?;
+        let mut worst = PERFECT;
+        for target in even_spreads(pods.len(), pods.iter().sum())? {
+            let found = self.moved(&moved.change, &pods, &target, start)?;
+            if found.is_rejected() || would_lend(self.run, &found.hints) {
+                return None;
+            }
+            worst.worst_overload = worst.worst_overload.max(found.result().worst_overload);
+            worst.in_zone = worst.in_zone.min(found.result().in_zone);
+        }
+
+        let mut spread = moved.clone();
+        spread.kind = Kind::Spread;
+        spread.planned.changed = worst;
+        Some(spread)
+    }
+}

@@ -1,0 +1,205 @@
+//! Adds up bytes and costs.
+//!
+//! The dollars are the sum of the rows, so they do not depend on which other Services a list has. The rows of a dual-stack
+//! Service each show its whole cost, and count as their mean. Each row has all bytes of shared pods, and the totals have them
+//! once.
+
+use std::collections::HashMap;
+
+use serde::{Deserialize, Serialize};
+use zonewise_hints::planner::counts::ratio;
+
+use super::{complement, credit};
+use crate::input::traffic::{Stages, TrafficReport, cost_keys};
+use crate::records::row::ServiceRow;
+
+/// The sums over the eligible Services with measured bytes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct TrafficTotals {
+    /// The number of these Services.
+    pub services: usize,
+    /// Eligible Services that have an in-zone share, but no bytes. No sum includes them.
+    pub without_bytes: usize,
+    /// Services of which only some pods are measured.
+    pub partial: usize,
+    /// Measured. Each pod counts once.
+    pub bytes_per_second: f64,
+    /// Whether the bytes are those of pods. They are then an upper bound, and the dollars are an estimate.
+    pub upper_bound: bool,
+    /// Dollars for a GB that crosses zones.
+    pub price_per_gb: f64,
+    /// The planned shares, weighted by bytes, of the Services whose traffic follows hints. Unknown if no byte flows.
+    pub in_zone_share: Stages,
+    /// In dollars.
+    #[serde(flatten, with = "cost_keys")]
+    pub monthly_cost: Stages,
+    /// Dollars that the stored hints save.
+    pub monthly_saved: Option<f64>,
+    /// Dollars that the listed gains would take off the cost as decided, except the [doubted](Savings) ones. Unknown until
+    /// every gain is computed. [`Stages::saving`] counts from now.
+    pub monthly_saving: Option<f64>,
+    /// The part of `monthly_saving` that needs moved pods.
+    pub placement_saving: Option<f64>,
+}
+
+/// The savings that [`TrafficTotals`] leaves out, in dollars a month.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Savings {
+    /// What the Services that zonewise hints save against Kubernetes' own hints. `None` if it is unknown.
+    pub monthly_saved_by_zonewise: Option<f64>,
+    /// What the gains of Services whose traffic may bypass hints would save, if it followed them. Shared
+    /// pods count once. `None` without bytes, and until these gains are computed.
+    pub doubted_saving: Option<f64>,
+}
+
+impl Savings {
+    /// Each row comes with the [`kubernetes_in_zone`](super::kubernetes_in_zone) of its Service.
+    pub fn of<'a>(rows: impl Iterator<Item = (&'a ServiceRow, Option<f64>)>) -> Self {
+        let mut rows: Vec<_> = rows
+            .filter(|(row, _)| row.traffic.is_some() && row.can_have_cost())
+            .collect();
+        if rows.is_empty() {
+            return Self::default();
+        }
+        rows.sort_by_key(|(row, _)| (&row.namespace, &row.name));
+
+        let mut saved = 0.0;
+        let mut bypassed_gains = Vec::new();
+        let mut has_pending_gain = false;
+        for rows in rows.chunk_by(|(a, _), (b, _)| a.namespace == b.namespace && a.name == b.name) {
+            // Each row of a dual-stack Service shows its whole cost, so they count as their mean.
+            let part = ratio(1, rows.len() as u64);
+            let mut gain = 0.0;
+            for (row, kubernetes) in rows {
+                if let Some(cost) = row.cost_if_followed() {
+                    match cost.saving() {
+                        Some(saving) if row.would_gain() => gain += part * saving,
+                        Some(_) => {}
+                        None => has_pending_gain = true,
+                    }
+                }
+                saved += part * credit::of(row, *kubernetes).unwrap_or(0.0);
+            }
+            let (first_row, _) = rows[0];
+            if gain > 0.0
+                && let Some(traffic) = first_row.traffic.as_deref()
+            {
+                bypassed_gains.push((traffic, gain));
+            }
+        }
+
+        let owners = owners(bypassed_gains.iter().map(|(traffic, _)| *traffic));
+        let mut doubted = 0.0;
+        for (traffic, gain) in bypassed_gains {
+            // A cost that counts is already the Service's own part. Any other is that of all its pods' bytes.
+            let own_part = match traffic.counted_cost() {
+                Some(_) => 1.0,
+                None => own_bytes(traffic, &owners) / traffic.bytes_per_second,
+            };
+            doubted += gain * own_part;
+        }
+        Self {
+            monthly_saved_by_zonewise: Some(saved),
+            doubted_saving: if has_pending_gain {
+                None
+            } else {
+                Some(doubted)
+            },
+        }
+    }
+}
+
+impl TrafficTotals {
+    /// `services` yields the rows of each Service. `None` if no Service has a cost.
+    pub(crate) fn of<'a>(services: impl Iterator<Item = &'a [&'a ServiceRow]>) -> Option<Self> {
+        let mut priced = Vec::new();
+        let mut without_bytes = 0;
+        for rows in services {
+            let traffic = rows.iter().find_map(|row| row.traffic.as_deref());
+            match (traffic, mean(rows, Stages::crossing)) {
+                (Some(traffic), Some(crossing)) => priced.push((rows, traffic, crossing)),
+                (None, Some(_)) => without_bytes += 1,
+                (_, None) => {}
+            }
+        }
+
+        let cost_of = |row: &ServiceRow| match &row.traffic {
+            Some(traffic) if row.can_have_cost() => Some(traffic.monthly_cost),
+            _ => None,
+        };
+        let costs = priced.iter().filter_map(|(rows, ..)| mean(rows, cost_of));
+        let cost = costs.reduce(sum)?;
+
+        // The planned shares say nothing about traffic that may bypass hints.
+        let mut following = Vec::new();
+        for (rows, traffic, crossing) in &priced {
+            if !rows[0].may_bypass_hints() {
+                following.push((*traffic, *crossing));
+            }
+        }
+
+        let reports = || priced.iter().map(|(_, traffic, _)| *traffic);
+        let all = owners(reports());
+        Some(Self {
+            services: priced.len(),
+            without_bytes,
+            partial: reports().filter(|it| it.is_partial()).count(),
+            bytes_per_second: reports().map(|it| own_bytes(it, &all)).sum(),
+            upper_bound: reports().any(|it| it.upper_bound),
+            price_per_gb: reports().next()?.price_per_gb,
+            in_zone_share: in_zone(&following).unwrap_or_default(),
+            monthly_cost: cost,
+            monthly_saved: cost.without_hints.zip(cost.now).map(|(a, b)| a - b),
+            monthly_saving: cost.saving_from_decision(),
+            placement_saving: cost.placement_saving(),
+        })
+    }
+}
+
+fn sum(a: Stages, b: Stages) -> Stages {
+    a.zip(b, |a, b| a + b)
+}
+
+/// The mean over the address types of one Service.
+fn mean(rows: &[&ServiceRow], figures: fn(&ServiceRow) -> Option<Stages>) -> Option<Stages> {
+    let known = rows.iter().filter_map(|row| figures(row));
+    let part = ratio(1, known.clone().count() as u64);
+    Some(known.reduce(sum)?.map(|figure| figure * part))
+}
+
+/// The in-zone shares of all bytes. Each Service comes with its shares that cross zones. `None` if no byte flows.
+fn in_zone(services: &[(&TrafficReport, Stages)]) -> Option<Stages> {
+    let owners = owners(services.iter().map(|(traffic, _)| *traffic));
+    let mut all_bytes = 0.0;
+    let mut crossing_bytes = Vec::new();
+    for (traffic, crossing) in services {
+        let own = own_bytes(traffic, &owners);
+        all_bytes += own;
+        crossing_bytes.push(crossing.map(|share| share * own));
+    }
+
+    let crossing_bytes = crossing_bytes.into_iter().reduce(sum)?;
+    if all_bytes > 0.0 {
+        Some(crossing_bytes.map(|bytes| complement(bytes / all_bytes)))
+    } else {
+        None
+    }
+}
+
+/// How many of `reports` have each set of shared pods.
+fn owners<'a>(reports: impl Iterator<Item = &'a TrafficReport>) -> HashMap<&'a str, u64> {
+    let mut owners = HashMap::new();
+    for pods in reports.flat_map(|traffic| &traffic.shared_pods) {
+        *owners.entry(&*pods.id).or_default() += 1;
+    }
+    owners
+}
+
+/// A Service's bytes without the parts of the other `owners` of its pods.
+fn own_bytes(traffic: &TrafficReport, owners: &HashMap<&str, u64>) -> f64 {
+    let shared = traffic.shared_pods.iter();
+    let others = shared.map(|pods| pods.bytes_per_second * complement(ratio(1, owners[&*pods.id])));
+    traffic.bytes_per_second - others.sum::<f64>()
+}

@@ -1,0 +1,183 @@
+//! The one input of every report: a cache, and all that is known about it.
+//!
+//! A new fact is a field of [`Survey`], with a value that says "unknown". The type has no default,
+//! so neither the commands' reader nor the server builds until it says what it knows.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::{Cluster, ServiceState};
+use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_hints::cluster::usage::utilization::{ServiceCpu, Utilizations};
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::Policy;
+use zonewise_hints::settings::Settings;
+use zonewise_load::Silence;
+
+use super::history::History;
+use super::observer::{HoldReport, NetInstallation, ReplicaFacts, ServiceLoad};
+use super::one_sample::OneSample;
+use super::recommended::RecommendedActions;
+use super::source::SourceObjects;
+use super::traffic::TrafficTable;
+
+/// All facts that a report needs. Services are named as `namespace/name`.
+#[derive(Clone, Copy)]
+pub struct Survey<'a> {
+    /// The cache.
+    pub cluster: &'a Cluster,
+    /// The settings for decisions.
+    pub settings: &'a Settings,
+    /// The objects that `cluster` was loaded from; `None` if they were not kept.
+    pub source: Option<&'a SourceObjects<'a>>,
+    /// Whether the webhook's selectors exclude a slice of a Service.
+    pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
+    /// Which hints the nodes follow.
+    pub data_plane: DataPlane,
+    /// Who reports.
+    pub observer: Observer<'a>,
+    /// The load and the CPU of the pods.
+    pub loads: Loads<'a>,
+    /// The measured bytes; `None` if they are unknown.
+    pub traffic: Option<&'a TrafficTable>,
+    /// One sample of each pod; `None` unless a command has read them.
+    pub sampling: Option<&'a Sampling>,
+    /// The week's peaks; `None` without Prometheus.
+    pub history: Option<&'a History>,
+    /// What advice must know beyond the cache.
+    pub platform: Platform,
+    /// What `recommend` says; `None` unless a command has asked it.
+    pub recommended: Option<&'a RecommendedActions>,
+}
+
+/// What only a command knows about a cluster. The default knows nothing.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Platform {
+    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
+    pub field: Option<&'static str>,
+    /// Whether the data plane refuses connections from a zone that no hint names.
+    pub refuses_unnamed_zones: bool,
+    /// Which open connections the data plane breaks when hints change.
+    pub broken_connections: BrokenConnections,
+    /// Whether the objects come from files, which changes the remedy for missing data.
+    pub is_from_files: bool,
+    /// The installation's `--load-window`.
+    pub load_window: Option<Duration>,
+}
+
+/// The open TCP connections that a data plane breaks if their pod stops serving their zone.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum BrokenConnections {
+    /// None is known to break.
+    #[default]
+    None,
+    /// Those that come through a node port.
+    AtNodePorts,
+    /// Any of them. A data plane that can't be read counts as such.
+    All,
+}
+
+/// Who reports, and what it knows of the zonewise that would have to act.
+#[derive(Clone, Copy)]
+pub enum Observer<'a> {
+    /// It sees the installation from outside.
+    Command(NetInstallation),
+    /// It knows its own state for each Service, and why its weights stay. A [`ServiceLoad`] has only
+    /// some of those reasons.
+    Replica(
+        &'a dyn Fn(&str) -> ReplicaFacts,
+        &'a dyn Fn(&str) -> Option<HoldReport>,
+    ),
+}
+
+/// What is known about the load of the pods.
+#[derive(Clone, Copy)]
+pub enum Loads<'a> {
+    /// No samples were read.
+    Unknown,
+    /// A command has read samples once.
+    Sampled(&'a OneSample),
+    /// The load of each Service and the CPU of its pods, which the load loop keeps up to date.
+    Followed(&'a dyn Fn(&str) -> Option<ServiceLoad>, &'a Utilizations),
+}
+
+impl Survey<'_> {
+    /// Whether the Service `namespace/name` is opted in, even by an invalid annotation.
+    pub fn is_opted_in(&self, service: &str) -> bool {
+        let snapshot = Snapshot::take(self.cluster, Some(service));
+        if snapshot.service().is_none_or(|it| it.service.is_none()) {
+            return false;
+        }
+        let policy = Policy::of(&snapshot, service, self.settings);
+        policy.source.is_some()
+    }
+
+    /// Answers "what if" the Service had this `change`. `None` if the Service is unknown.
+    pub(crate) fn assuming<T>(
+        &self,
+        name: &Arc<str>,
+        change: impl FnOnce(&ServiceState) -> ServiceState,
+        ask: impl FnOnce(&Survey<'_>) -> T,
+    ) -> Option<T> {
+        let changed = Arc::new(change(&*self.cluster.service(name)?));
+        let cluster = &self.cluster.assuming([(name.clone(), changed)]);
+        Some(ask(&Survey { cluster, ..*self }))
+    }
+}
+
+impl Loads<'_> {
+    pub(crate) fn load(self, service: &str) -> Option<ServiceLoad> {
+        match self {
+            Self::Unknown => None,
+            Self::Sampled(sample) => sample.loads.get(service).cloned(),
+            Self::Followed(load, _) => load(service),
+        }
+    }
+
+    /// Whether there are samples that do not describe the present pods and hints.
+    pub(crate) fn are_outdated(self, service: &str) -> bool {
+        let load = self.load(service);
+        load.is_some_and(|it| !matches!(it.measurement, Ok(_) | Err(Silence::Idle)))
+    }
+
+    pub(crate) fn cpu(self, service: &str) -> ServiceCpu {
+        match self {
+            Self::Unknown => ServiceCpu::default(),
+            Self::Sampled(sample) => sample.cpu.of_service(service),
+            Self::Followed(_, cpu) => cpu.of_service(service),
+        }
+    }
+}
+
+impl Observer<'_> {
+    pub(crate) fn facts(self, service: &str) -> ReplicaFacts {
+        match self {
+            Self::Command(installation) => ReplicaFacts {
+                sample_problem: None,
+                borrowing_since: None,
+                installation,
+            },
+            Self::Replica(facts, _) => facts(service),
+        }
+    }
+
+    pub(crate) fn hold(self, service: &str) -> Option<HoldReport> {
+        match self {
+            Self::Command(_) => None,
+            Self::Replica(_, hold) => hold(service),
+        }
+    }
+}
+
+/// How much a [`Reporter`](crate::Reporter) computes. Each level includes the earlier ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Depth {
+    /// The decision and its effect on traffic. Costs one decision per slice if the hints are up to date.
+    Decisions,
+    /// Remedies, the gain from Overlap, and placement. Computing them plans a Service many times.
+    Remedies,
+    /// The results at other thresholds. Only full records have them.
+    TradeOffs,
+}

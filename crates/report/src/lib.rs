@@ -1,0 +1,104 @@
+//! The report that `explain`, `demo` and the status API show: the decision for each Service, and its reason.
+//!
+//! A [`Reporter`] reads the cache. For each Service and address type, it builds a small [`ServiceRow`] or a full
+//! [`ServiceReport`]. The JSON keys are stable: keys may be added, but not renamed.
+//!
+//! Each part uses only those above it:
+//!
+//! | part | job |
+//! |---|---|
+//! | `input` | the `Survey`, which has all facts, and the filter |
+//! | `trials` | trials of a decision, and the traffic that results |
+//! | `facts` | the facts of one Service, and of the nodes |
+//! | `safety_net` | the state under the safety net |
+//! | `outages` | what happens if zonewise or a zone is down |
+//! | `advice` | caveats, gains and remedies |
+//! | `records` | the rows and full records of one Service |
+//! | `cost` | dollars |
+//! | `lists` | the order and the totals of many Services |
+//! | `preview` | what the safety net would do |
+//! | `recommend` | one action for each Service |
+//! | `released` | the adapters for released programs |
+
+mod advice;
+mod cost;
+mod facts;
+mod input;
+mod lists;
+mod outages;
+mod preview;
+mod recommend;
+mod records;
+mod released;
+mod safety_net;
+mod trials;
+
+pub use self::advice::LOOP_VALUES;
+pub use self::advice::output::{
+    AnnotationValues, DemandReport, DemandZone, DoubtReport, EndpointsBehind, Gain, LoadRemedy,
+    PatchStep, Placement, PlacementStep, RemedyReport, TradeOffReport, ZonePods,
+};
+pub use self::cost::{Savings, TrafficTotals, kubernetes_in_zone};
+pub use self::facts::capacity::{
+    CapacityReport, IgnoredNodeReport, InsufficientNodeReport, ZoneCapacityReport,
+};
+pub use self::facts::isolation::IsolatedZoneReport;
+pub use self::facts::measured::{MeasuredDetails, MeasuredReport, MeasuredZone, Shares};
+pub use self::facts::slices::{EndpointReport, SliceReport};
+pub use self::facts::slow_samples::SlowSamples;
+pub use self::facts::weights;
+pub use self::input::filter::Filter;
+pub use self::input::history::{History, NoHistory};
+pub use self::input::observer::{
+    Health, HoldReport, NetInstallation, ReplicaFacts, SampleProblem, ServiceLoad,
+};
+pub use self::input::one_sample::{OneSample, ServiceLoads, measure_once};
+pub use self::input::recommended::{Recommended, RecommendedActions};
+pub use self::input::source::{SourceObjects, slice_name};
+pub use self::input::survey::{BrokenConnections, Depth, Loads, Observer, Platform, Survey};
+pub use self::input::traffic::{
+    PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable, is_much_more,
+    served_bytes,
+};
+pub use self::lists::bypassed::{bypass_caveat, command_totals};
+pub use self::lists::document::{Report, SCHEMA_VERSION};
+pub use self::lists::list::{MeasuredTotals, Sort, Totals};
+pub use self::lists::net_totals::{NetCounts, NetReports};
+pub use self::outages::dependence::{Borrower, Dependence};
+pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
+pub use self::preview::{
+    Candidate, InZoneGain, LossForecast, NetPreview, NoForecast, Risk, WithoutForecast,
+    may_be_candidate, traffic_distribution,
+};
+pub use self::recommend::{
+    Action, ChangeCommands, Recommendation, ServiceAction, ServiceSettings, StepTotals, Steps,
+    Weighing, WhyNoAction,
+};
+pub use self::records::category::Category;
+pub use self::records::exposure::{Exposure, Obstacle, Reservation};
+pub use self::records::facts::{ObjectFault, RowFacts};
+pub use self::records::filled_pods::FilledPods;
+pub use self::records::full_record::{
+    FullRecord, net_of_record, omits_threshold, recommended_of_record, weights_sentences,
+};
+pub use self::records::full_row::{
+    FullRow, has_busy_gain, has_device, has_uncertain_gain, has_unseen_opt_in,
+    ignored_hints_caveat, is_about_data_plane, lends_a_pod, rewrites_when_decided, uneven_services,
+};
+pub use self::records::patch::ServicePatch;
+pub use self::records::row::{RowDetails, ServiceRow};
+pub use self::records::service::ServiceReport;
+pub use self::records::spread::{SafeSpread, SpreadReport};
+pub use self::released::reporter::Reporter;
+pub use self::safety_net::borrowing::Borrowing;
+pub use self::safety_net::rescues::{RescueChange, Rescues, Sighting};
+pub use self::safety_net::stop::{DistributionCommands, has_required_pods};
+pub use self::safety_net::{NetReport, NetState};
+pub use self::trials::endpoint_loads::EndpointLoad;
+pub use self::trials::figures::{PortsReport, QualityReport, ZoneReport};
+pub use self::trials::regions::{RegionReport, RegionalReport};
+pub use self::trials::routing::{PortGroupReport, RoutingReport, ZoneFlow};
+pub use self::trials::summary::port_list;
+pub use self::trials::{summary, trial};
+
+// The parts of the records, and what only zonewise's own programs need.

@@ -1,0 +1,127 @@
+//! The report on all selected Services.
+
+use serde::{Deserialize, Serialize};
+use zonewise_files::Problem;
+use zonewise_hints::planner::reason::ReasonName;
+
+use super::bypassed;
+use super::list::{Sort, Totals};
+use crate::facts::capacity::CapacityReport;
+use crate::facts::notes;
+use crate::input::filter::Filter;
+use crate::input::survey::{Depth, Survey};
+use crate::records::full_record::FullRecord;
+use crate::records::full_row::FullRow;
+use crate::records::patch::ServicePatch;
+use crate::records::row::ServiceRow;
+use crate::records::service::ServiceReport;
+
+/// The version of the JSON schema.
+pub const SCHEMA_VERSION: u32 = 1;
+
+/// The zone capacity and the decision for each Service. `S` is [`ServiceReport`] or [`ServiceRow`].
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report<S = ServiceReport> {
+    /// [`SCHEMA_VERSION`].
+    pub schema_version: u32,
+    /// The zones' shares.
+    pub capacity: CapacityReport,
+    /// The number of opted-in Services, before filtering.
+    pub opted_in_services: usize,
+    /// The totals after filtering.
+    pub totals: Totals,
+    /// One entry for each Service and address type.
+    pub services: Vec<S>,
+}
+
+impl<S> Report<S> {
+    /// The same report with other entries.
+    pub fn map<T>(self, change: impl FnOnce(Vec<S>) -> Vec<T>) -> Report<T> {
+        Report {
+            schema_version: self.schema_version,
+            capacity: self.capacity,
+            opted_in_services: self.opted_in_services,
+            totals: self.totals,
+            services: change(self.services),
+        }
+    }
+}
+
+impl From<Report<FullRecord>> for Report {
+    fn from(report: Report<FullRecord>) -> Self {
+        report.map(|all| all.into_iter().map(|it| it.record).collect())
+    }
+}
+
+impl Survey<'_> {
+    /// The rows of all matching Services.
+    pub fn list(&self, filter: &Filter, sort: Sort, depth: Depth) -> Report<FullRow> {
+        self.report(filter, sort, |it| self.rows(it, depth), |full| &full.row)
+    }
+
+    /// The full records of all matching Services. They have their slices only if `keeps_stored`.
+    pub fn full_record_list(
+        &self,
+        filter: &Filter,
+        sort: Sort,
+        depth: Depth,
+        keeps_stored: bool,
+    ) -> Report<FullRecord> {
+        let build = |service: &str| {
+            let mut records = self.full_records(service, depth, false);
+            if !keeps_stored {
+                for record in &mut records {
+                    record.stored = Vec::new();
+                }
+            }
+            records
+        };
+        self.report(filter, sort, build, |record| &record.row)
+    }
+
+    /// The patches of all matching Services.
+    pub fn patch_list(&self, filter: &Filter, sort: Sort) -> Report<ServicePatch> {
+        self.report(filter, sort, |it| self.patches(it), |patch| &patch.row)
+    }
+
+    /// Builds the entries of the matching Services with `build`, and adds the capacity and the totals. `row` gives an entry's
+    /// row.
+    fn report<S>(
+        &self,
+        filter: &Filter,
+        sort: Sort,
+        build: impl Fn(&str) -> Vec<S>,
+        row: fn(&S) -> &ServiceRow,
+    ) -> Report<S> {
+        let names = self.cluster.service_names();
+        // The empty name stands for the slices without a Service.
+        let all = names.iter().map(|name| &**name).chain([""]);
+        let selected = all.filter(|name| filter.selects(self.cluster, name));
+        let entries = selected.flat_map(build);
+        let mut services: Vec<S> = entries
+            .filter(|service| filter.keeps(row(service)))
+            .collect();
+        services.sort_by(|a, b| sort.compare_with(self.traffic, row(a), row(b)));
+
+        let mut capacity = CapacityReport::of(self.cluster);
+        if let Some(source) = self.source {
+            capacity
+                .notes
+                .extend(notes::empty_labels(&source.objects.nodes));
+            // The capacity is then unusable only because of the files.
+            if source.gaps.no_nodes {
+                capacity.reason = Some(ReasonName::IncompleteInput.as_str().into());
+                capacity.message = Some(Problem::NoNodes.sentence(""));
+            }
+        }
+
+        Report {
+            schema_version: SCHEMA_VERSION,
+            capacity,
+            opted_in_services: names.iter().filter(|name| self.is_opted_in(name)).count(),
+            totals: bypassed::command_totals(services.iter().map(row)),
+            services,
+        }
+    }
+}

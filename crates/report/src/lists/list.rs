@@ -1,0 +1,273 @@
+//! Sort orders and totals for lists of Services.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use strum::{EnumString, IntoStaticStr, VariantNames};
+use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::words::in_percent;
+
+use crate::cost::TrafficTotals;
+use crate::input::filter::Filter;
+use crate::input::traffic::TrafficTable;
+use crate::records::category::Category;
+use crate::records::full_row::has_uncertain_gain;
+use crate::records::row::ServiceRow;
+use crate::trials::figures::QualityReport;
+
+impl Filter {
+    /// Checks the conditions that need a decision.
+    pub fn keeps(&self, row: &ServiceRow) -> bool {
+        (!self.problems || row.problem) && (!self.gains || row.would_gain())
+    }
+}
+
+/// The order of a list. Unknown figures come last, and names break ties.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, EnumString, IntoStaticStr, VariantNames,
+)]
+#[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
+pub enum Sort {
+    /// By harm: measured overloads, the highest first, then other problems, then the rest by [`Category`].
+    #[default]
+    Problems,
+    /// By namespace, name and address type.
+    Name,
+    /// Lowest current in-zone share first.
+    InZone,
+    /// Highest current load first.
+    Busiest,
+    /// The most ready endpoints come first.
+    Endpoints,
+    /// The highest gain comes first: by the dollars of its first step, then by bytes saved, and then by score. Services
+    /// without bytes follow those with bytes.
+    /// Gains whose traffic may bypass hints, or whose connections stay open, follow the other gains. Services without a gain
+    /// come last.
+    Gain,
+    /// Highest measured load first.
+    Overload,
+}
+
+impl Sort {
+    /// Like [`Self::compare`]. A gain ranks by the upper estimate of its `bytes` if the usual one
+    /// could hide the Service.
+    pub fn compare_with(
+        self,
+        bytes: Option<&TrafficTable>,
+        a: &ServiceRow,
+        b: &ServiceRow,
+    ) -> Ordering {
+        let (Self::Gain, Some(bytes)) = (self, bytes) else {
+            return self.compare(a, b);
+        };
+        let [upper_a, upper_b] = [a, b].map(|row| {
+            bytes.bytes(&row.key())?.upper_for_rank()?;
+            bytes.at_upper_estimate(row)
+        });
+        self.compare(upper_a.as_ref().unwrap_or(a), upper_b.as_ref().unwrap_or(b))
+    }
+
+    /// A total order.
+    pub fn compare(self, a: &ServiceRow, b: &ServiceRow) -> Ordering {
+        let ascending = |figure: fn(&ServiceRow) -> Option<f64>| {
+            // Adding zero turns -0 into 0. `in_percent` rounds off the tiny errors of figures that were read from JSON.
+            let key = |row| figure(row).map_or(f64::INFINITY, in_percent) + 0.0;
+            key(a).total_cmp(&key(b))
+        };
+        // Negating a figure sorts it in descending order, with the unknown ones still last.
+        let order = match self {
+            Self::Problems => {
+                // A Service that hints can't help comes after those that have them.
+                let rank = |row: &ServiceRow| {
+                    (
+                        !row.problem,
+                        !row.problem && row.category == Category::Stripped,
+                        row.category,
+                    )
+                };
+                let by_overload = ascending(|row| match row.measured_overload() {
+                    Some(overload) if row.is_overloaded() => Some(-overload),
+                    _ => None,
+                });
+                by_overload.then(rank(a).cmp(&rank(b)))
+            }
+            Self::Name => Ordering::Equal,
+            Self::InZone => ascending(|row| row.now.in_zone_share),
+            Self::Busiest => ascending(|row| Some(-row.now.worst_overload?)),
+            Self::Endpoints => b.ready_endpoints.cmp(&a.ready_endpoints),
+            Self::Gain => {
+                let rank = |row: &ServiceRow| {
+                    (
+                        !row.would_gain(),
+                        row.would_gain() && has_uncertain_gain(row),
+                    )
+                };
+                (rank(a).cmp(&rank(b)))
+                    .then_with(|| ascending(|row| Some(-row.first_saving()?)))
+                    .then_with(|| ascending(|row| Some(-row.saved_bytes()?.round())))
+                    .then_with(|| ascending(|row| Some(-row.score()?)))
+            }
+            // Under the safety net, a pod far above the average may have headroom, and an average one may not.
+            Self::Overload => (b.is_overloaded().cmp(&a.is_overloaded()))
+                .then_with(|| ascending(|row| Some(-row.measured_overload()?))),
+        };
+        order.then_with(|| {
+            (&a.namespace, &a.name, &a.address_type).cmp(&(&b.namespace, &b.name, &b.address_type))
+        })
+    }
+}
+
+/// The sums of a list. In-zone shares are averages, weighted by ready endpoints. Overloads are maxima.
+/// Services that are not eligible count in neither.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Totals {
+    /// The number of Services. All counts treat a dual-stack Service as one.
+    pub services: usize,
+    /// The number of Services in each non-empty category. A dual-stack Service counts in its more urgent one.
+    pub categories: BTreeMap<Category, usize>,
+    /// How many of the `Hinted` and `Stripped` Services are only [previews](ServiceRow::is_preview).
+    #[serde(default)]
+    pub previews: BTreeMap<Category, usize>,
+    /// Services with a problem.
+    pub problems: usize,
+    /// Services that have drifted.
+    pub drifted: usize,
+    /// Services that are not opted in, and whose advice a caveat withholds.
+    #[serde(default)]
+    pub withheld: usize,
+    /// Services that would gain from Overlap or from moving pods.
+    #[serde(default)]
+    pub gains: usize,
+    /// Services that would gain from moving pods.
+    #[serde(default)]
+    pub misplaced: usize,
+    /// If no Service had hints.
+    #[serde(default)]
+    pub without_hints: QualityReport,
+    /// With the stored hints.
+    pub now: QualityReport,
+    /// With the decided hints.
+    pub after: QualityReport,
+    /// With Overlap wherever it is advised. Unknown until every gain is computed.
+    pub with_overlap: QualityReport,
+    /// With Overlap and moved pods wherever they are advised: `after` plus every listed gain.
+    #[serde(default)]
+    pub possible: QualityReport,
+    /// `None` if no Service has a measured load.
+    #[serde(default)]
+    pub measured: Option<MeasuredTotals>,
+    /// `None` if no eligible Service has measured bytes.
+    #[serde(default)]
+    pub traffic: Option<TrafficTotals>,
+}
+
+/// The sums over the Services with a measured load.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MeasuredTotals {
+    /// The number of these Services.
+    pub services: usize,
+    /// How many of them are overloaded.
+    pub overloaded: usize,
+    /// The highest load above the mean.
+    pub worst_overload: f64,
+    /// Whether the samples were read once.
+    pub one_sample: bool,
+}
+
+impl Totals {
+    /// Adds up the rows, in any order.
+    pub fn of<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Self {
+        let mut named: Vec<_> = rows.clone().filter(|row| !row.name.is_empty()).collect();
+        named.sort_by_key(|row| (&row.namespace, &row.name));
+        let services = named.chunk_by(|a, b| (&a.namespace, &a.name) == (&b.namespace, &b.name));
+
+        // All figures cover the same rows, so that they are comparable.
+        let known = rows.filter(|row| {
+            row.category != Category::Ineligible
+                && row.now != QualityReport::default()
+                && row.after != QualityReport::default()
+        });
+        let sum = |quality: fn(&ServiceRow) -> Option<QualityReport>| {
+            combined(known.clone(), quality).unwrap_or_default()
+        };
+        let mut totals = Self {
+            without_hints: sum(|row| Some(row.without_hints)),
+            now: sum(|row| Some(row.now)),
+            after: sum(|row| Some(row.after)),
+            with_overlap: sum(ServiceRow::with_overlap),
+            possible: sum(ServiceRow::possible),
+            traffic: TrafficTotals::of(services.clone()),
+            ..Self::default()
+        };
+        for rows in services {
+            totals.count_service(rows);
+        }
+        totals
+    }
+
+    /// `rows` are those of one Service, one for each address type.
+    fn count_service(&mut self, rows: &[&ServiceRow]) {
+        let categories = rows.iter().map(|row| row.category);
+        let category = categories.fold(rows[0].category, Category::min);
+        *self.categories.entry(category).or_default() += 1;
+        if rows
+            .iter()
+            .any(|row| row.category == category && row.is_preview())
+        {
+            *self.previews.entry(category).or_default() += 1;
+        }
+
+        let one_if_any =
+            |test: fn(&ServiceRow) -> bool| usize::from(rows.iter().any(|row| test(row)));
+        self.services += 1;
+        self.gains += one_if_any(ServiceRow::would_gain);
+        self.misplaced += one_if_any(|row| row.placement.is_some());
+        self.problems += one_if_any(|row| row.problem);
+        self.withheld += one_if_any(|row| row.doubt_against_opt_in().is_some());
+        self.drifted += one_if_any(|row| row.drifted);
+
+        // All rows of a Service have the same measured load.
+        if let Some(report) = &rows[0].measured
+            && let Some(overload) = report.worst_overload
+        {
+            let measured = self.measured.get_or_insert_default();
+            measured.services += 1;
+            measured.overloaded += usize::from(report.overloaded);
+            measured.worst_overload = measured.worst_overload.max(overload);
+            measured.one_sample |= report.one_sample;
+        }
+    }
+}
+
+/// The worst known overload of the rows, and their in-zone share weighted by ready endpoints. `None` if a row lacks the figure.
+fn combined<'a>(
+    rows: impl Iterator<Item = &'a ServiceRow>,
+    quality: impl Fn(&ServiceRow) -> Option<QualityReport>,
+) -> Option<QualityReport> {
+    let mut endpoints = 0.0;
+    let mut in_zone = 0.0;
+    let mut worst: Option<f64> = None;
+    for row in rows {
+        let quality = quality(row)?;
+        if quality.worst_overload > worst {
+            worst = quality.worst_overload;
+        }
+        // A Service whose endpoints have no known zone has an overload, but no in-zone share.
+        if row.has_in_zone_shares() {
+            let weight = ratio(row.ready_endpoints as u64, 1);
+            endpoints += weight;
+            in_zone += weight * quality.in_zone_share?;
+        }
+    }
+    if endpoints == 0.0 {
+        return None;
+    }
+    Some(QualityReport {
+        worst_overload: worst,
+        in_zone_share: Some(in_zone / endpoints),
+    })
+}

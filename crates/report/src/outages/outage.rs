@@ -1,0 +1,349 @@
+//! What happens to a Service if zonewise is down, stopped or removed. The API server then stores slices as their
+//! controller writes them, so the Service gets its [`Fallback`].
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use zonewise_hints::cluster::facts::data_plane::Requirement;
+use zonewise_hints::cluster::facts::opt_in_change::set_mode;
+use zonewise_hints::cluster::metadata::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
+use zonewise_hints::cluster::records::namespace::NamespaceRecord;
+use zonewise_hints::cluster::records::service::ServiceRecord;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::usage::net_reading::Scale;
+use zonewise_hints::cluster::usage::utilization::BUSY;
+use zonewise_hints::decide::Verdict;
+use zonewise_hints::decide::input::fallback::Fallback;
+use zonewise_hints::decide::input::same_zone::lends;
+use zonewise_hints::decide::input::traffic::{by_port, quality};
+use zonewise_hints::decide::pipeline::safety_net::is_split_by_isolation;
+use zonewise_hints::decide::policy::{OptInSource, Policy, opted_in_heuristic};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::settings::Settings;
+use zonewise_hints::words::{Keyword, busiest, looks_even};
+use zonewise_load::{MARGIN, fullest, is_overload, would_be_nearly_busy};
+
+use crate::safety_net::pods::Pods;
+use crate::trials::dry_run::DryRun;
+use crate::trials::{command, regions};
+
+/// The routing of a Service while zonewise is down.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct OutageReport {
+    /// `Unaffected`, `OtherManager`, `KubernetesAuto`, `SameZone`, `SameNode` or `NoHints`.
+    pub fallback: Keyword,
+    /// For `KubernetesAuto` and `SameZone`, the busiest endpoint's load above the average, under the worst known demand.
+    /// `None` if the load would only look even because no demand is known.
+    pub worst_overload: Option<f64>,
+    /// The same as a sentence.
+    pub message: String,
+}
+
+/// Who decides the hints of a Service while zonewise is down.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Successor {
+    Unaffected,
+    OtherManager,
+    Kubernetes(Fallback),
+    NoHints,
+}
+
+impl Successor {
+    /// `None` if the Service does not exist.
+    fn of(run: &DryRun<'_>) -> Option<Self> {
+        let service = run.record()?;
+        // A Service whose hints are kept may be opted in, although its decision has no parameters.
+        if run.overall.params.is_none() && run.overall.verdict() != Verdict::Kept {
+            return Some(Self::Unaffected);
+        }
+        if !run.before.is_empty() && run.before.iter().all(|slice| slice.manager.is_foreign()) {
+            return Some(Self::OtherManager);
+        }
+        Some(Fallback::of(service).map_or(Self::NoHints, Self::Kubernetes))
+    }
+}
+
+/// What `check` and `strip` need to know about the fallback of an opted-in Service.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "independent keys")]
+pub struct ServiceFallback {
+    /// `namespace/name`.
+    pub service: String,
+    /// The highest [`OutageReport::worst_overload`] of its address types.
+    pub worst_overload: Option<f64>,
+    /// Whether that counts as an overload.
+    pub overloads: bool,
+    /// Whether Kubernetes would write hints whose load is unknown.
+    pub is_unknown: bool,
+    /// The rewrites that `topology-mode: Auto` would avoid. 0 if Kubernetes' Auto could overload a pod.
+    pub avoidable_rewrites: u32,
+    /// Whether only its `trafficDistribution` opts the Service in. The fallback is then the routing that its owner chose.
+    #[serde(default)]
+    pub is_own_choice: bool,
+    /// For such a Service, whether the fallback would make a pod busy. `None` unless the demand and the pods' CPU are known.
+    pub makes_pods_busy: Option<bool>,
+    /// For such a Service, whether a zone borrows pods, or should by the stored measurement.
+    #[serde(default)]
+    pub borrows: bool,
+}
+
+impl ServiceFallback {
+    /// Whether the Service borrows pods, and is not known to have headroom without them.
+    pub fn relies_on_borrowing(&self) -> bool {
+        self.borrows && self.makes_pods_busy != Some(false)
+    }
+
+    /// `measured` has the zones' weights by each measurement. `is_outdated` if the samples do not
+    /// describe the present pods and hints.
+    pub(crate) fn of(run: &DryRun<'_>, measured: &[Vec<u64>], is_outdated: bool) -> Self {
+        let report = OutageReport::of(run, measured);
+        let worst_overload = report.as_ref().and_then(|it| it.worst_overload);
+        let has_hints = matches!(Successor::of(run), Some(Successor::Kubernetes(_)));
+        let mut avoidable_rewrites = run.cluster.rewrites(run.service).avoidable();
+        if avoidable_rewrites > 0
+            && let Some(Load::Busiest(load)) = Load::of(Fallback::Auto, run, measured)
+            && (is_overload(load, run.threshold()) || is_guess(run, measured))
+        {
+            avoidable_rewrites = 0;
+        }
+        let is_own_choice = is_own_choice(run);
+        let mut makes_pods_busy = None;
+        if is_own_choice && worst_overload.is_some() {
+            makes_pods_busy = own_zones_make_pods_busy(run, measured);
+        }
+        // Samples from before the loss of a pod understate what the others need.
+        if is_outdated && makes_pods_busy == Some(false) {
+            makes_pods_busy = None;
+        }
+        Self {
+            is_own_choice,
+            borrows: is_own_choice && borrows(run),
+            makes_pods_busy,
+            service: run.service.to_owned(),
+            worst_overload,
+            overloads: worst_overload.is_some_and(|load| is_overload(load, run.threshold())),
+            is_unknown: has_hints && worst_overload.is_none() && run.is_proxied(),
+            avoidable_rewrites,
+        }
+    }
+
+    /// Combines two address types of one Service.
+    pub(crate) fn or_worse(mut self, other: &Self) -> Self {
+        if other.worst_overload > self.worst_overload {
+            self.worst_overload = other.worst_overload;
+        }
+        self.borrows |= other.borrows;
+        self.overloads |= other.overloads;
+        self.is_unknown |= other.is_unknown;
+        self.makes_pods_busy = self.makes_pods_busy.max(other.makes_pods_busy);
+        self.avoidable_rewrites = self.avoidable_rewrites.min(other.avoidable_rewrites);
+        self
+    }
+}
+
+impl OutageReport {
+    /// `None` if the Service does not exist. `measured` has the zones' weights by each measurement.
+    pub(crate) fn of(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<Self> {
+        use Successor::{Kubernetes, NoHints, OtherManager, Unaffected};
+        let successor = Successor::of(run)?;
+        let (keyword, effect) = match successor {
+            Unaffected => ("Unaffected", "nothing changes"),
+            OtherManager => ("OtherManager", "hints stay until their slice is rewritten"),
+            Kubernetes(Fallback::Auto) => ("KubernetesAuto", "Kubernetes' Auto, without a ceiling"),
+            Kubernetes(Fallback::SameZone) => ("SameZone", "own-zone hints, without a ceiling"),
+            Kubernetes(Fallback::SameNode) => ("SameNode", "own-node hints, without a ceiling"),
+            NoHints => ("NoHints", "Kubernetes removes the hints at its next sync"),
+        };
+        let mut report = Self {
+            fallback: keyword.into(),
+            worst_overload: None,
+            message: format!("If zonewise is down: {effect}."),
+        };
+        // The traffic of single nodes is unknown, so node hints have no figure.
+        if let Kubernetes(fallback @ (Fallback::Auto | Fallback::SameZone)) = successor
+            && run.is_proxied()
+            && run.gap.is_none()
+            && !run.has_ignored_hints()
+        {
+            report.add_load(fallback, run, measured);
+        }
+        Some(report)
+    }
+
+    /// For a Service under the safety net. The JSON keeps the figure.
+    pub(crate) fn omit_relative_load(&mut self, run: &DryRun<'_>) {
+        if Successor::of(run) == Some(Successor::Kubernetes(Fallback::SameZone)) {
+            self.message =
+                "If zonewise is down: own-zone hints, so no zone can borrow pods.".into();
+        }
+    }
+
+    fn add_load(&mut self, fallback: Fallback, run: &DryRun<'_>, measured: &[Vec<u64>]) {
+        let sentence = match Load::of(fallback, run, measured) {
+            None => return,
+            Some(Load::WithoutHints) => {
+                self.worst_overload = Some(0.0);
+                "For the present endpoints, it sets no hints.".to_owned()
+            }
+            Some(Load::Busiest(load)) if is_guess(run, measured) && looks_even(load) => {
+                "The load then depends on where the clients run, which is not known.".to_owned()
+            }
+            Some(Load::Busiest(load)) => {
+                self.worst_overload = Some(load);
+                let mut sentence = format!("Result: busiest {}.", busiest(Some(load)));
+                let needs_auto = run.data_plane.requirement == Requirement::Auto;
+                if is_overload(load, run.threshold()) && !is_own_choice(run) && !needs_auto {
+                    sentence += " To get no hints instead, opt in with topology-mode: zonewise.dev/Overlap alone.";
+                }
+                sentence
+            }
+        };
+        self.message = format!("{} {sentence}", self.message);
+    }
+}
+
+fn borrows(run: &DryRun<'_>) -> bool {
+    let is_measured = run.before.iter().any(|slice| slice.weights.is_some());
+    // A webhook that can't be reached leaves the decided hints out, and is a likely cause of a stop.
+    let should_borrow = is_measured && run.after.iter().any(|it| lends(it));
+    !run.has_ignored_hints() && (should_borrow || run.before.iter().any(|it| lends(it)))
+}
+
+fn is_own_choice(run: &DryRun<'_>) -> bool {
+    Policy::of(run.snapshot, run.service, run.settings).source
+        == Some(OptInSource::TrafficDistribution)
+}
+
+/// A measurement replaces the weights here, because those may only be a guess by the nodes.
+fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<bool> {
+    let pods = run.cpu.pods?;
+    if is_guess(run, measured) || pods.mean_fullness().is_none() {
+        return None;
+    }
+    // The mean leaves out isolated pods, so it can't show that all pods have headroom.
+    let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+    let mut otherwise = Some(false);
+    if is_split_by_isolation(run.snapshot, &slices) {
+        otherwise = (fullest(pods)? > BUSY).then_some(true);
+    }
+    let weights = [run.weights()];
+    let demands = if measured.is_empty() {
+        &weights[..]
+    } else {
+        measured
+    };
+    match Load::under(Fallback::SameZone, run, demands)? {
+        Load::Busiest(load) if would_be_nearly_busy(&pods, load) => Some(true),
+        Load::Busiest(load) if load > MARGIN && is_busy_without_help(run) => Some(true),
+        _ => otherwise,
+    }
+}
+
+/// The safety net's own measurement also sees a pod that one thread limits.
+fn is_busy_without_help(run: &DryRun<'_>) -> bool {
+    let newest = run.cpu.net.newest.as_ref();
+    let Some(demand) = newest.filter(|it| it.scale != Scale::Target) else {
+        return false;
+    };
+    let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+    let zones = &run.snapshot.capacity().capacity.zones;
+    by_port(run.snapshot, &slices, &run.weights())
+        .iter()
+        .any(|port| {
+            let loads = Pods::new(port, zones).measured_without_help(demand);
+            loads.iter().any(|load| *load > BUSY - MARGIN)
+        })
+}
+
+/// Whether nothing but the nodes' CPU suggests the demand. Weights that the load has confirmed are more than that.
+fn is_guess(run: &DryRun<'_>, measured: &[Vec<u64>]) -> bool {
+    measured.is_empty()
+        && run
+            .params
+            .as_ref()
+            .is_none_or(|it| it.zone_weights.is_none())
+}
+
+/// The load of a Service's endpoints under a fallback.
+enum Load {
+    WithoutHints,
+    /// The busiest endpoint above the average, under the worst demand.
+    Busiest(f64),
+}
+
+impl Load {
+    /// By the weights or by a measurement, whichever is worse.
+    fn of(fallback: Fallback, run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<Self> {
+        Self::under(fallback, run, &[measured, &[run.weights()]].concat())
+    }
+
+    /// `None` if no endpoint gets traffic.
+    fn under(fallback: Fallback, run: &DryRun<'_>, demands: &[Vec<u64>]) -> Option<Self> {
+        let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+        let mut worst = 0.0_f64;
+        for weights in demands {
+            let Some(ports) = fallback.traffic(run.snapshot, &slices, weights) else {
+                return Some(Self::WithoutHints);
+            };
+            worst = worst.max(quality(&ports)?.worst_overload);
+            // Each region has its own average, so the pods of an overloaded region can look even.
+            if let Some(region) = regions::overloaded(run, weights, &ports) {
+                worst = worst.max(region.average().unwrap_or_default() - 1.0);
+            }
+        }
+        Some(Self::Busiest(worst))
+    }
+}
+
+/// The command after which Kubernetes writes no hints for the Service `namespace/name`; `None` if it writes none already.
+/// The Service keeps its opt-in and its heuristic.
+///
+/// It is a single write, because Kubernetes would act on a `trafficDistribution` as soon as `Auto` is gone.
+pub fn fallback_removal(
+    name: &str,
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> Option<String> {
+    let fallback = Fallback::of(service)?;
+    let heuristic_of = |service: &ServiceRecord| opted_in_heuristic(service, namespace, settings);
+    let heuristic = heuristic_of(service);
+    let mut changed = service.clone();
+    let mut annotations = BTreeMap::new();
+    let mut patch = json!({});
+
+    if changed.traffic_distribution.take().is_some() {
+        patch["spec"] = json!({"trafficDistribution": null});
+    }
+    // Cilium follows hints only while the annotation has a value or the field is set, and Kubernetes ignores zonewise's values.
+    let key = match changed.annotations.topology_mode {
+        Some((key, _)) if fallback == Fallback::Auto => Some(key),
+        None if heuristic.is_some() => Some(AnnotationKey::TopologyMode),
+        _ => None,
+    };
+    if let Some(key) = key {
+        // zonewise's Auto has no value of its own there. `zonewise.dev/heuristic` selects it below.
+        let own = heuristic.map(|it| {
+            if it == Heuristic::Auto {
+                Heuristic::Overlap
+            } else {
+                it
+            }
+        });
+        annotations.extend(set_mode(key, own.map(Heuristic::annotation)));
+        changed.annotations.topology_mode = own.map(|it| (key, TopologyMode::Heuristic(it)));
+    }
+    if let Some(heuristic) = heuristic
+        && heuristic_of(&changed) != Some(heuristic)
+    {
+        annotations.insert(HEURISTIC, Some(heuristic.as_str().to_owned()));
+    }
+
+    if !annotations.is_empty() {
+        patch["metadata"] = json!({"annotations": annotations});
+    }
+    Some(command::patch(name, &patch))
+}

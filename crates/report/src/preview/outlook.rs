@@ -1,0 +1,114 @@
+//! What the rows of a covered Service tell the preview: whether hints can help it at all.
+
+use std::borrow::Cow;
+
+use serde::Serialize;
+use zonewise_hints::cluster::store::ServiceState;
+
+use crate::advice::findings::STAY_OPEN;
+use crate::advice::judge::MIN_CHANGE;
+use crate::advice::output::DoubtReport;
+use crate::input::observer::NetInstallation;
+use crate::input::survey::{Depth, Loads, Observer, Survey};
+use crate::records::full_row::FullRow;
+use crate::safety_net::Effect;
+
+/// What hints can do for a covered Service, whatever its load is.
+#[derive(Debug)]
+pub(crate) struct Outlook {
+    /// By the settings and the data plane.
+    pub protection: Protection,
+    /// Why hints may not move its traffic, as lowercase clauses.
+    pub traffic_caveats: Vec<Cow<'static, str>>,
+    /// Against no hints. `None` without a gain, or if no advice can be trusted.
+    pub gain: Option<InZoneGain>,
+}
+
+/// The share of the traffic that stays in its zone, if the zones send in proportion to their nodes.
+#[derive(Debug, Clone, Copy, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct InZoneGain {
+    /// Without hints.
+    pub in_zone_now: f64,
+    /// With `PreferSameZone`.
+    pub in_zone_after: f64,
+}
+
+/// Whether the hints of the safety net would reach a Service's clients.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Protection {
+    /// They would.
+    Possible,
+    /// Only those of Kubernetes do. The text has the cause and the remedy.
+    Prevented(String),
+    /// The data plane ignores all of the Service's hints.
+    IgnoredHints,
+}
+
+/// For the Service `namespace/name`, which the safety net covers.
+pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
+    // The outlook is that of a zonewise that runs, at any load.
+    let running = Survey {
+        observer: Observer::Command(NetInstallation::default()),
+        loads: Loads::Unknown,
+        ..*survey
+    };
+    let rows = running.rows(service, Depth::Remedies);
+
+    let mut traffic_caveats = Vec::new();
+    for caveat in rows.iter().flat_map(|row| &row.doubts) {
+        if caveat.limits_help() && !traffic_caveats.contains(&caveat.summary) {
+            traffic_caveats.push(caveat.summary.clone());
+        }
+    }
+    // A row has the first of these only beside advice, and words the second for an opt-in.
+    let state = survey.cluster.service(service).unwrap_or_default();
+    if stays_open(&state) {
+        traffic_caveats.push(STAY_OPEN.into());
+    }
+    if state.service.as_ref().is_some_and(|it| it.policies.sticky) {
+        traffic_caveats.push("session affinity keeps clients on their pod".into());
+    }
+
+    Outlook {
+        protection: protection(&rows),
+        traffic_caveats,
+        gain: rows.iter().find_map(gain),
+    }
+}
+
+/// Whether a port of the Service suggests connections that stay open.
+pub(crate) fn stays_open(state: &ServiceState) -> bool {
+    let mut slices = state.slices.iter();
+    slices.any(|it| state.facts.open_port(it).is_some())
+}
+
+/// Whether it has such ports, and all of them say gRPC.
+pub(crate) fn keeps_only_grpc(state: &ServiceState) -> bool {
+    let mut slices = state.slices.iter();
+    stays_open(state) && slices.all(|it| state.facts.keeps_only_grpc_open(it))
+}
+
+fn gain(row: &FullRow) -> Option<InZoneGain> {
+    let in_zone_now = row.without_hints.in_zone_share?;
+    let in_zone_after = row.after.in_zone_share?;
+    if in_zone_after - in_zone_now < MIN_CHANGE || row.doubts.iter().any(DoubtReport::is_blocker) {
+        return None;
+    }
+    Some(InZoneGain {
+        in_zone_now,
+        in_zone_after,
+    })
+}
+
+fn protection(rows: &[FullRow]) -> Protection {
+    for net in rows.iter().filter_map(|row| row.facts.safety_net.as_ref()) {
+        match net.effect {
+            // Whoever observes wants to know what mode Active would do.
+            None | Some(Effect::OnlyObserved) => {}
+            Some(Effect::IgnoredHints) => return Protection::IgnoredHints,
+            Some(Effect::NoHelp) => return Protection::Prevented(net.message_with_remedy()),
+        }
+    }
+    Protection::Possible
+}

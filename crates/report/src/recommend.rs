@@ -1,0 +1,312 @@
+//! The way from a cluster as it is to the saving: one action for each Service, and the totals.
+//!
+//! This module adds no analysis. It chooses among the preview's candidates, the gains of the rows,
+//! the lowest safe spread and the limit on rewrites.
+//!
+//! | file | job |
+//! |---|---|
+//! | `choice.rs` | the rules that choose the action for one Service |
+//! | `choice/opt_in.rs` | those among them that give Overlap |
+//! | `verdict.rs` | their result |
+//! | `guess.rs` | what a name overrules |
+//! | `overlap.rs` | the plan under Overlap, and its safe start or starting spread |
+//! | `change.rs` | the field and the annotations of an action, and its undo |
+//! | `threads.rs` | what the statement of several threads would add |
+//! | `weights.rs` | each Service's share |
+//! | `totals.rs` | the traffic in zone and the cost of all |
+
+mod change;
+mod choice;
+mod guess;
+mod overlap;
+mod threads;
+mod totals;
+mod verdict;
+mod weights;
+
+use std::sync::Arc;
+
+use serde::Serialize;
+use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
+use zonewise_hints::cluster::facts::rewrite_limit::{MAX_REWRITES, fits_rewrite_limit};
+use zonewise_hints::cluster::metadata::annotations::FOLLOWS_HINTS;
+use zonewise_hints::cluster::split;
+use zonewise_hints::words::Keyword;
+
+pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
+use self::choice::choose;
+use self::threads::threads_gain;
+pub use self::totals::StepTotals;
+pub use self::verdict::{Action, Steps, ThreadsGain, WhyNoAction};
+use self::verdict::{ActionVerdict, Choice};
+pub use self::weights::Weighing;
+use self::weights::Weights;
+use super::advice::findings::KAFKA;
+use super::input::filter::Filter;
+use super::input::recommended::{Recommended, RecommendedActions};
+use super::input::survey::Survey;
+use super::lists::bypassed::bypass_caveat;
+use super::preview::PeakLoad;
+
+/// A caveat names a Service that the totals leave out if its pods use this part of all CPU.
+const LARGE: f64 = 0.05;
+
+/// What to do with the selected Services.
+#[derive(Debug, Serialize)]
+pub struct Recommendation {
+    /// For all of them.
+    pub totals: StepTotals,
+    /// The largest first.
+    pub services: Vec<ServiceAction>,
+}
+
+/// What to do with one Service.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct ServiceAction {
+    /// The Service's namespace.
+    pub namespace: Arc<str>,
+    /// The Service's name.
+    pub name: Arc<str>,
+    /// What to change now.
+    pub action: Action,
+    /// Why, in a few words.
+    pub reason: Keyword,
+    /// Why, as sentences with figures.
+    pub message: String,
+    /// Its part of the totals, from 0 to 1.
+    pub share: f64,
+    /// The part of its traffic that stays in zone. `None` if hints don't apply to it.
+    pub in_zone: Option<Steps>,
+    /// The dollars a month for its traffic that crosses zones. `None` without bytes.
+    pub monthly_cost: Option<Steps>,
+    /// What the statement of several threads would add, if that is much.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub threads_gain: Option<ThreadsGain>,
+    /// What the action sets and removes.
+    pub change: ServiceChange,
+    /// The guesses and the owner that its name has overruled, each in a few words.
+    pub overruled: Vec<Keyword>,
+    /// Why it has no action, if the report needs that.
+    #[serde(skip)]
+    pub why_no_action: Option<WhyNoAction>,
+    /// Whether a guess that its pods have one thread has held it back.
+    #[serde(skip)]
+    pub assumes_one_thread: bool,
+    /// Whether only the webhook's safe start keeps its first hints from filling a pod.
+    #[serde(skip)]
+    pub needs_safe_start: bool,
+    /// What could lead to a gain although no action does, in a few words.
+    #[serde(skip)]
+    pub remedy: Option<&'static str>,
+    /// Whether only a guess or an owner keeps it from an action.
+    #[serde(skip)]
+    pub can_be_overruled: bool,
+    /// Whether the gain of its action is unknown, because its pods have just changed.
+    #[serde(skip)]
+    pub lacks_forecast: bool,
+    /// Why its traffic counts as without hints, in a few words.
+    #[serde(skip)]
+    pub bypass: Option<Keyword>,
+    /// Whether the totals lack much traffic, because hints don't apply to it.
+    #[serde(skip)]
+    pub is_large_and_left_out: bool,
+    /// Whether its bytes may be far above their estimate.
+    #[serde(skip)]
+    pub has_upper_estimate: bool,
+    /// The load that the safety of the action rests on, if there is one.
+    #[serde(skip)]
+    load: Option<PeakLoad>,
+}
+
+impl ServiceAction {
+    /// `namespace/name`.
+    pub fn key(&self) -> String {
+        format!("{}/{}", self.namespace, self.name)
+    }
+
+    /// The part of all traffic that would no longer cross zones in the end.
+    pub fn gain(&self) -> f64 {
+        let gain = self.in_zone.map_or(0.0, |it| it.end - it.now);
+        self.share * gain
+    }
+
+    /// Whether the action rests on a guess of the pods' CPU capacity.
+    pub fn assumes_capacity(&self) -> bool {
+        self.load.is_some_and(|it| it.is_capacity_assumed)
+    }
+
+    /// Whether the action rests on one sample, and not on the week's peak.
+    pub fn lacks_history(&self) -> bool {
+        self.load.is_some_and(|it| !it.has_history)
+    }
+
+    /// Whether the action takes unready pods for idle, because they have no sample.
+    pub fn lacks_unready_sample(&self) -> bool {
+        self.load.is_some_and(|it| it.lacks_unready_sample)
+    }
+
+    /// Whether the action assumes that a recent change of the pods was small.
+    pub fn assumes_small_change(&self) -> bool {
+        self.load.is_some_and(|it| it.assumes_small_change)
+    }
+}
+
+impl Recommendation {
+    /// The Services that have an action.
+    pub fn changed(&self) -> impl Iterator<Item = &ServiceAction> {
+        self.services.iter().filter(|it| it.action != Action::None)
+    }
+
+    /// The `namespace/name` of the Services that pass the `test`, the largest first.
+    pub fn names(&self, test: fn(&ServiceAction) -> bool) -> Vec<String> {
+        let services = self.services.iter().filter(|it| test(it));
+        services.map(ServiceAction::key).collect()
+    }
+
+    /// Whether any Service has an action.
+    pub fn has_changes(&self) -> bool {
+        self.changed().next().is_some()
+    }
+
+    /// For the Services of the `filter`. Its names overrule guesses and owners.
+    pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
+        Self::choose_all(survey, filter, !filter.names.is_empty())
+    }
+
+    /// Like [`Self::new`], but the names only select.
+    pub fn overruling_nothing(survey: &Survey<'_>, filter: &Filter) -> Self {
+        Self::choose_all(survey, filter, false)
+    }
+
+    /// The actions of [`Self::overruling_nothing`], for other reports.
+    pub fn for_reports(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
+        let mut all = RecommendedActions::new();
+        for service in Self::overruling_nothing(survey, filter).services {
+            let key = service.key();
+            let recommended = Recommended {
+                action: service.action.to_string().into(),
+                reason: service.reason,
+                message: service.message,
+                in_zone_share: service.in_zone.map(|it| it.end),
+                is_warning: service.why_no_action == Some(WhyNoAction::UnsafeSettings),
+            };
+            all.insert(key, recommended);
+        }
+        all
+    }
+
+    fn choose_all(survey: &Survey<'_>, filter: &Filter, may_overrule: bool) -> Self {
+        let mut survey = *survey;
+        // An unknown data plane is a caveat of the whole report, and stops no action.
+        if survey.data_plane.ignoring == IgnoringNodes::Unknown {
+            survey.data_plane.ignoring = IgnoringNodes::None;
+        }
+
+        // 1. Choose for each Service by itself.
+        let mut choices = Vec::new();
+        for name in filter.services(survey.cluster) {
+            choices.extend(choose(&survey, &name, may_overrule));
+        }
+
+        // 2. Put the largest first, because those get the rewrites that the limit allows.
+        let weights = Weights::of(&survey, &choices);
+        weights.rank(&survey, &mut choices);
+        if choices.iter().any(|it| it.verdict.added_rewrites > 0) {
+            limit_rewrites(&mut choices, survey.rewrites_when_decided().into());
+        }
+
+        // 3. Find out what only the guess of one thread withholds.
+        for choice in &mut choices {
+            choice.threads_gain = threads_gain(&survey, choice, may_overrule);
+        }
+
+        Self {
+            totals: StepTotals::of(&survey, &weights, &choices),
+            services: choices
+                .into_iter()
+                .map(|it| it.finish(&survey, &weights))
+                .collect(),
+        }
+    }
+}
+
+impl Choice {
+    fn finish(self, survey: &Survey<'_>, weights: &Weights) -> ServiceAction {
+        let (namespace, name) = split(&self.service);
+        let bypass = bypass_caveat(&self.row);
+        let is_of_owner = self.verdict.why_no_action == Some(WhyNoAction::OtherOwner);
+        let mut message = self.verdict.message.clone();
+        if !self.verdict.overruled.is_empty() {
+            let overruled = self.verdict.overruled.join("; ");
+            message = format!("{message} Caveat: {overruled}. Its name has overruled that.");
+        }
+        let mut remedy = self.verdict.remedy;
+        if let Some(bypass) = bypass {
+            let is_in_row = bypass.summary == self.verdict.reason
+                || self.verdict.action != Action::None
+                || self.verdict.why_no_action == Some(WhyNoAction::Done);
+            if bypass.kind == KAFKA && is_in_row {
+                remedy = Some("fetching from a replica in the same zone (client.rack)");
+            }
+            if bypass.summary != self.verdict.reason {
+                let summary = &bypass.summary;
+                message = format!("{message} The totals count no gain: {summary}.");
+            }
+            // A name would not change the action, so it would write no annotation.
+            if bypass.is_guess() && self.if_overruled.is_none() {
+                message =
+                    format!("{message} If clients use its cluster IP, set {FOLLOWS_HINTS}=true.");
+            }
+        }
+        ServiceAction {
+            bypass: bypass.map(|it| it.summary.clone()),
+            can_be_overruled: self.if_overruled.is_some() || is_of_owner,
+            lacks_forecast: self.verdict.lacks_forecast,
+            overruled: self.verdict.overruled.clone(),
+            remedy,
+            is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
+            has_upper_estimate: self.upper_bytes(survey).is_some(),
+            namespace: namespace.into(),
+            name: name.into(),
+            share: weights.share(&self),
+            in_zone: self.in_zone(),
+            monthly_cost: self.monthly_cost(survey),
+            threads_gain: self.threads_gain,
+            action: self.verdict.action,
+            reason: self.verdict.reason,
+            message,
+            change: self.verdict.change,
+            why_no_action: self.verdict.why_no_action,
+            assumes_one_thread: self.verdict.assumes_one_thread,
+            needs_safe_start: self.verdict.needs_safe_start,
+            load: self.verdict.load,
+        }
+    }
+}
+
+/// Withdraws the first action that would exceed the limit, and all later ones that add rewrites.
+fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
+    let mut is_full = false;
+    for choice in choices {
+        let added = choice.verdict.added_rewrites;
+        if added <= 0 {
+            continue;
+        }
+        is_full |= !fits_rewrite_limit(total, added);
+        if is_full {
+            let message = format!(
+                "Overlap would keep more in zone. But with it and the larger Services, Kubernetes \
+                 would rewrite over {MAX_REWRITES} slices after a restart, which delays all Services."
+            );
+            choice.verdict = ActionVerdict {
+                assumes_one_thread: choice.verdict.assumes_one_thread,
+                overruled: choice.verdict.overruled.clone(),
+                ..ActionVerdict::held_back(WhyNoAction::RewriteLimit, "limit on rewrites", message)
+            };
+        } else {
+            total += added;
+        }
+    }
+}

@@ -1,0 +1,762 @@
+//! Chooses the action for one Service. The first rule that applies wins:
+//!
+//! 1. An exclusion, an opt-out or an accelerator allows no action. An opted-in Service also gets
+//!    none if its first hints could fill a pod, because zonewise writes those once it is installed.
+//! 2. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
+//!    stored that spread, and if a sample shows no nearly full pod. The loop then narrows it.
+//! 3. A Service under the safety net gets `Overlap` if it borrows, and Overlap does clearly better.
+//! 4. A Service with `PreferSameZone` alone gets `SafetyNet`.
+//! 5. A candidate gets `PreferSameZone`.
+//! 6. Any other Service that would gain gets `Overlap`. Unless the webhook gives it a safe start,
+//!    it also gets a spread under which no pod fills.
+//!
+//! With over eight zones in a region, only rule 5 gives an action. No action takes a Service back,
+//! so whoever follows the actions twice has nothing left to do.
+
+mod opt_in;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use zonewise_hints::cluster::metadata::annotations::{SPREAD, TopologyMode};
+use zonewise_hints::cluster::records::service::ServiceRecord;
+use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::cluster::usage::full_pod::ONE_THREAD;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::pipeline::safe_start::would_start;
+use zonewise_hints::decide::policy::headroom::NET_TARGET;
+use zonewise_hints::decide::policy::{NetSwitch, PlanParams, Policy};
+use zonewise_hints::planner::floor::EVEN;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::planner::zone_set::ZoneSet;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words::{count, sentence, share};
+use zonewise_load::{Silence, float, no_effect_message};
+
+use super::change::{ServiceChange, other_owner};
+use super::guess::guesses;
+use super::overlap::{OverlapPlan, OverlapTrial};
+use super::verdict::{Action, ActionVerdict, Choice, MORE_CPU, WhyNoAction};
+use crate::advice::findings::spread::ignored_by_kubernetes;
+use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
+use crate::advice::output::DoubtReport;
+use crate::input::observer::Health;
+use crate::input::survey::{Depth, Observer, Survey};
+use crate::preview::outlook::{Protection, keeps_only_grpc, outlook, stays_open};
+use crate::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
+use crate::records::category::Category;
+use crate::records::full_row::{FullRow, has_unseen_opt_in};
+use crate::safety_net::{NetReport, NetState};
+
+/// So much more in zone is worth leaving the safety net, or a statement about the pods' threads.
+pub(super) const CLEARLY_MORE: f64 = 0.1;
+
+const OPTED_OUT: &str = "opted out";
+const FEW_PODS: &str = "too few pods";
+const IGNORED: &str = "hints are ignored";
+const NO_DATA: &str = "not enough data";
+const NO_SAFE_STEP: &str = "no step is safe";
+const UNPROTECTED: &str = "the net can't protect it";
+const BORROWS: &str = "it borrows pods";
+
+/// `None` if only slices of the Service `namespace/name` exist.
+pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, may_overrule: bool) -> Option<Choice> {
+    let state = survey.cluster.service(name)?;
+    let mut choice = judge(survey, name)?;
+    let guesses = guesses(&choice.row, &state);
+    if choice.verdict.action == Action::None && !guesses.is_empty() {
+        let overruled = survey.assuming(name, ServiceState::following_hints, |it| judge(it, name));
+        choice = choice.or_overruled(overruled.flatten()?, &guesses, may_overrule);
+    }
+    if let Some(owner) = other_owner(name, &state) {
+        choice = choice.respecting(owner, may_overrule);
+    }
+    Some(choice)
+}
+
+fn judge(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
+    let snapshot = Snapshot::take(survey.cluster, Some(name));
+    let state = snapshot.service()?;
+    let rows = survey.rows(name, Depth::Remedies).into_iter();
+    let row = rows.rev().max_by_key(|row| row.ready_endpoints)?;
+    let service = Subject {
+        survey,
+        name,
+        snapshot: &snapshot,
+        state,
+        record: state.service.as_deref()?,
+        row: &row,
+        trial: OverlapTrial {
+            survey,
+            service: name,
+        },
+    };
+    Some(Choice {
+        service: name.clone(),
+        verdict: service.verdict(),
+        row,
+        if_overruled: None,
+        left_out: 0.0,
+        threads_gain: None,
+    })
+}
+
+fn fine(message: impl Into<String>) -> ActionVerdict {
+    ActionVerdict::held_back(WhyNoAction::Done, "fine as it is", message)
+}
+
+/// One Service, with all that is known about it.
+struct Subject<'a> {
+    survey: &'a Survey<'a>,
+    name: &'a Arc<str>,
+    snapshot: &'a Snapshot<'a>,
+    state: &'a ServiceState,
+    record: &'a ServiceRecord,
+    row: &'a FullRow,
+    trial: OverlapTrial<'a>,
+}
+
+impl Subject<'_> {
+    fn verdict(&self) -> ActionVerdict {
+        if self.row.reason_name() == Some(ReasonName::IncompleteInput) {
+            return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, sentence(&self.row.why));
+        }
+        if !self.snapshot.capacity().isolation.is_empty() {
+            let message = "The load during an isolation says nothing about the usual one.";
+            return ActionVerdict::none("a zone is isolated", message);
+        }
+        if self.row.mode != Mode::Active {
+            let message = format!("Its Namespace has the mode {}.", self.row.mode.as_str());
+            return ActionVerdict::none(OPTED_OUT, message);
+        }
+        // This comes first, because an exclusion from the safety net does not end an opt-in.
+        if let Some(verdict) = self.unsafe_first_hints() {
+            return verdict;
+        }
+        if let Some(verdict) = self.exclusion() {
+            return verdict;
+        }
+        if let Some(caveat) = self.row.doubts.iter().find(|it| it.is_about_device()) {
+            return ActionVerdict::none("CPU may not be its limit", self.in_full(caveat));
+        }
+        if self.uses_overlap() && self.row.facts.pressure.is_some() {
+            return self.with_full_pod("A pod is nearly full.");
+        }
+        if self.uses_overlap()
+            && let Some(spread) = self.state.starting_spread()
+        {
+            return self.second_step(spread);
+        }
+        if let Some(net) = &self.row.facts.safety_net {
+            return self.under_net(net);
+        }
+        if self.row.reason_name() == Some(ReasonName::LeftToKubernetes) {
+            return self.add_net();
+        }
+        if self.uses_overlap() && !has_unseen_opt_in(self.row) {
+            return self.under_overlap();
+        }
+        let mut preview = NetPreview::default();
+        preview.try_candidate(self.survey, self.name);
+        if let Some(verdict) = preview.candidates.first().and_then(|it| self.candidate(it)) {
+            return verdict;
+        }
+        let verdict = self.gain();
+        if !verdict.assumes_one_thread
+            && !preview.no_headroom_in_one_core.is_empty()
+            && let Ok(load) = self.measure()
+        {
+            return verdict.noting_guess(&load);
+        }
+        verdict
+    }
+
+    /// The verdict on a Service with hints, whose `facts` say that a pod is nearly full.
+    fn with_full_pod(&self, facts: &str) -> ActionVerdict {
+        let pods = self.survey.loads.cpu(self.name).pods;
+        let (busiest, mean) = pods.map_or((1.0, 1.0), |it| (it.busiest, it.mean));
+        let mut verdict = ActionVerdict::short_of_cpu(facts, busiest, mean);
+        if pods.is_some_and(|it| it.assumes_one_thread) {
+            verdict.message = format!("{} {ONE_THREAD}", verdict.message);
+        }
+        verdict
+    }
+
+    /// False if zonewise is known to write no hints. The slices keep what it has stored before.
+    fn may_be_running(&self) -> bool {
+        let Observer::Command(installation) = self.survey.observer else {
+            return true;
+        };
+        matches!(
+            installation.health,
+            Health::Assumed | Health::Running | Health::Unknown
+        ) && installation.mode.is_none_or(|it| it == Mode::Active)
+    }
+
+    /// The verdict in a region with more zones than a hint can name. Zones can't share pods there,
+    /// so neither the load loop nor a spread changes much.
+    fn too_many_zones(&self) -> Option<ActionVerdict> {
+        let capacity = self.survey.cluster.capacity();
+        let mut by_region: BTreeMap<Option<u16>, usize> = BTreeMap::new();
+        for (zone, weight) in capacity.weights.iter().enumerate() {
+            if *weight > 0 {
+                let region = capacity.regions().map(|it| it.by_zone[zone]);
+                *by_region.entry(region).or_default() += 1;
+            }
+        }
+        let zones = by_region.into_values().max()?;
+        if zones <= ZoneSet::MAX {
+            return None;
+        }
+        let message = format!(
+            "A region has {zones} zones, and a hint can name only eight. So only Services with \
+             enough headroom for PreferSameZone get an action."
+        );
+        Some(ActionVerdict::none("over eight zones", message))
+    }
+
+    fn uses_overlap(&self) -> bool {
+        let heuristic = self.row.heuristic.as_deref();
+        heuristic == Some(Heuristic::Overlap.as_str()) && self.row.facts.safety_net.is_none()
+    }
+
+    fn measure(&self) -> Result<PeakLoad, NoForecast> {
+        PeakLoad::measure(self.survey, self.name)
+    }
+
+    /// The sentences behind a `caveat` of the row.
+    fn in_full(&self, caveat: &DoubtReport) -> String {
+        let finding = self.survey.finding(self.name, caveat);
+        finding.unwrap_or_else(|| sentence(&caveat.summary))
+    }
+
+    /// Adds the row's problem and its remedies to the `sentences`.
+    fn with_why(&self, sentences: &str) -> String {
+        if self.row.why.is_empty() {
+            return sentences.to_owned();
+        }
+        format!("{sentences} In short: {}.", self.row.why)
+    }
+
+    fn lacks_data(&self, why: &NoForecast) -> ActionVerdict {
+        let cause = why.cause(self.survey.platform.is_from_files);
+        let message = format!("Its headroom is unknown, because {cause}.");
+        let remedy = match why {
+            NoForecast::Load(Silence::MissingSamples { .. }) => Some("the pods' metrics"),
+            NoForecast::Load(Silence::RecentChange | Silence::Rollout) => Some("a later sample"),
+            NoForecast::Resources => Some("the pods' limits"),
+            _ => None,
+        };
+        ActionVerdict {
+            remedy,
+            ..ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, message)
+        }
+    }
+
+    fn second_step(&self, spread: u8) -> ActionVerdict {
+        if let Some(verdict) = self.too_many_zones() {
+            return verdict;
+        }
+        let params = Policy::of(self.snapshot, self.name, self.survey.settings).params();
+        let Some(params) = params.filter(PlanParams::learns) else {
+            let message = format!(
+                "Its weights do not follow the load, so only the spread of {spread}% keeps its \
+                 pods from filling. The chart's defaults turn the load loop on."
+            );
+            return ActionVerdict::none("the load loop is off", message);
+        };
+
+        let stored = self.state.stored_weights();
+        let stored = stored.filter(|it| params.has_learned(it));
+        let is_taken_over = stored.is_some_and(|it| it.tuning().spread >= spread);
+        let mut verdict = if is_taken_over && self.may_be_running() {
+            // Only a sample shows that no pod is nearly full. Pods need no limit for this step.
+            if let Err(unknown @ NoForecast::Load(_)) = self.measure() {
+                return self.lacks_data(&unknown);
+            }
+            let message = format!(
+                "The load loop has taken over the starting spread of {spread}%. Once that is \
+                 removed, the loop narrows the spread in steps, and stops before pods get busy."
+            );
+            let change = ServiceChange::remove_spread();
+            ActionVerdict::act(Action::RemoveSpread, change, "the second step", message)
+        } else {
+            let message = format!(
+                "The starting spread of {spread}% stays until the load loop runs, and \
+                 has measured the Service. If that takes over five minutes, run zonewise check."
+            );
+            ActionVerdict::held_back(WhyNoAction::Waits, "waits for the load loop", message)
+        };
+        verdict.end = self.in_zone_once_narrowed(spread, 0);
+        verdict
+    }
+
+    /// The traffic in zone once the load loop has narrowed the `present` spread toward the `fixed`
+    /// one. `None` if no step is known to be safe.
+    fn in_zone_once_narrowed(&self, present: u8, fixed: u8) -> Option<f64> {
+        let plan = self.trial.plan(present)?;
+        self.trial
+            .in_zone_after(&plan, fixed, self.mean_for_loop()?)
+    }
+
+    /// Whether the pods' load is known, and a lower one would allow a step from the `present` spread.
+    fn would_narrow_if_idle(&self, present: u8) -> bool {
+        let Some(plan) = self.trial.plan(present) else {
+            return false;
+        };
+        let if_idle = self.trial.in_zone_after(&plan, self.own_spread(), 0.0);
+        if_idle.is_some() && self.mean_for_loop().is_some()
+    }
+
+    /// The average pod's share of the capacity that the load loop gives it.
+    fn mean_for_loop(&self) -> Option<f64> {
+        let mean = self.survey.loads.cpu(self.name).pods?.mean_fullness()?;
+        match self.measure() {
+            Ok(load) if load.assumes_one_thread => Some(mean.max(load.mean)),
+            _ => Some(mean),
+        }
+    }
+
+    /// Adds to the `verdict` how far the load loop would narrow the hints of an `even` load.
+    /// Returns false if no step is safe.
+    fn forecast_steps(
+        &self,
+        verdict: &mut ActionVerdict,
+        even: &OverlapPlan,
+        load: &PeakLoad,
+    ) -> bool {
+        // For pods without a limit, the loop guesses a smaller capacity than the safety net does.
+        let weakest = load.counted.max(self.mean_for_loop().unwrap_or(0.0));
+        let in_zone = self.trial.in_zone_after(even, self.own_spread(), weakest);
+        // The loop needs no further action, so the first step leads all the way.
+        verdict.first_step = in_zone.or(Some(even.quality.in_zone));
+        verdict.end = verdict.first_step;
+        if in_zone.is_none() {
+            verdict.message = format!(
+                "{} With a pod at {}, no step away from an even load is safe. So expect \
+                 no gain until the load falls, or you add pods or CPU.",
+                verdict.message,
+                share(Some(weakest))
+            );
+        }
+        in_zone.is_some()
+    }
+
+    /// The spread that the Service has by its own annotation, or 0.
+    fn own_spread(&self) -> u8 {
+        self.snapshot.cpu().valid_spread()
+    }
+
+    /// The verdict on a Service that has a heuristic, and that no action would help.
+    fn as_it_is(&self) -> ActionVerdict {
+        let is_only_uneven = self.row.facts.uneven && !self.row.facts.has_hint_problem;
+        if self.row.changes || self.row.category == Category::Excluded {
+            let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
+            ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
+        } else if self.row.category == Category::Hinted && !self.row.problem {
+            fine("Its slices have the planned hints.")
+        } else if self.row.category == Category::Hinted && is_only_uneven {
+            fine("Its load is uneven, but every pod has headroom.")
+        } else if self.row.category == Category::Hinted {
+            let message = self.with_why("It has hints, but they do not solve its problem.");
+            ActionVerdict::none("its hints do not suffice", message)
+        } else if self.row.reason_name() == Some(ReasonName::InvalidAnnotation) {
+            let message = "zonewise plans no hints until an annotation is corrected.";
+            ActionVerdict::none(INVALID_ANNOTATION, self.with_why(message))
+        } else {
+            ActionVerdict::none("no hints are safe", self.with_why("It gets no hints."))
+        }
+    }
+
+    /// The verdict on a Service that its owner, or Kubernetes, keeps away from zonewise.
+    fn exclusion(&self) -> Option<ActionVerdict> {
+        let opted_out = |message| Some(ActionVerdict::none(OPTED_OUT, message));
+        match self.row.reason_name() {
+            Some(ReasonName::OptedOut) => return opted_out("Its topology-mode is Disabled."),
+            Some(ReasonName::OtherHeuristic) => {
+                return opted_out("Its topology-mode belongs to another implementation.");
+            }
+            Some(ReasonName::PreferSameNode) => {
+                return Some(fine("It has PreferSameNode."));
+            }
+            _ => {}
+        }
+        if self.record.hints_unused.is_some() {
+            let message = format!("kube-proxy uses no hints for it: {}.", self.row.why);
+            return Some(ActionVerdict::none(IGNORED, message));
+        }
+        if self.row.category == Category::Ineligible {
+            return Some(ActionVerdict::none("not eligible", sentence(&self.row.why)));
+        }
+        if self.snapshot.fixed_spread(self.name) == EVEN {
+            let message = format!("{SPREAD} asks for an even load, on it or on its Namespace.");
+            if let Some(ignored) = ignored_by_kubernetes(self.row.reason_name()) {
+                let message = format!("{message} {ignored}");
+                return Some(ActionVerdict::none("its spread has no effect", message));
+            }
+            return Some(ActionVerdict::none("its spread is 100%", message));
+        }
+        // Such a Service has no action left, so its state says more than an exclusion would.
+        if self.uses_overlap() && self.state.starting_spread().is_none() {
+            return None;
+        }
+
+        let inherited = self.snapshot.namespace();
+        let inherited = inherited.and_then(|it| it.annotations.topology_mode.as_ref());
+        if matches!(inherited, Some((_, TopologyMode::Disabled))) {
+            return opted_out("The topology-mode of its Namespace is Disabled.");
+        }
+        if NetSwitch::of(self.snapshot, self.name) == NetSwitch::Excluded {
+            return opted_out("zonewise.dev/safety-net excludes it or its Namespace.");
+        }
+        if self.state.facts.has_distribution && self.record.traffic_distribution.is_none() {
+            return opted_out("Its trafficDistribution belongs to another implementation.");
+        }
+        None
+    }
+
+    fn under_net(&self, net: &NetReport) -> ActionVerdict {
+        if net.state == NetState::Unprotected {
+            let message = net.message_with_remedy();
+            return ActionVerdict::held_back(WhyNoAction::Unprotected, UNPROTECTED, message);
+        }
+        let silence = self
+            .row
+            .measured
+            .as_ref()
+            .and_then(|it| it.reason.as_deref());
+        let passing = [Silence::RecentChange, Silence::Rollout];
+        if passing.iter().any(|it| silence == Some(it.as_str())) {
+            let wait = "Its pods or hints have just changed. Take another sample in two minutes.";
+            let Some(borrowing) = &net.borrowing else {
+                return ActionVerdict::held_back(WhyNoAction::Waits, "waits for samples", wait);
+            };
+            let message = format!("{} {wait}", borrowing.message);
+            return ActionVerdict::held_back(WhyNoAction::Waits, BORROWS, message);
+        }
+        let stays = |message: String| {
+            if self.row.is_overloaded() {
+                return self.with_full_pod(&format!("{message} A pod is nearly full."));
+            }
+            fine(message)
+        };
+        // A Service with a fixed spread borrows because its owner has asked for that.
+        if net.borrowing.is_none() || self.snapshot.fixed_spread(self.name) > 0 {
+            return stays(format!("The safety net covers it. {}", net.message));
+        }
+
+        let now = self.row.now.in_zone_share.unwrap_or(1.0);
+        let plan = self.trial.plan(0);
+        // Without the load loop, Overlap would forget where the clients are.
+        let plan = plan.filter(|it| it.learns && it.quality.in_zone - now >= CLEARLY_MORE);
+        let Some(plan) = plan else {
+            let message = format!("{} Overlap would not keep much more in zone.", net.message);
+            return stays(message);
+        };
+        if let Some(verdict) = self.caveat() {
+            return verdict;
+        }
+        self.start_overlap(&plan, BORROWS)
+    }
+
+    fn add_net(&self) -> ActionVerdict {
+        if let Some(verdict) = self.too_many_zones() {
+            return verdict;
+        }
+        let ask = |survey: &Survey<'_>| outlook(survey, self.name);
+        let outlook = self
+            .survey
+            .assuming(self.name, ServiceState::with_safety_net, ask);
+        let mut message = String::from(
+            "It has PreferSameZone, so a lost pod or a peak can fill the pods of one zone. The \
+             safety net lets that zone borrow pods.",
+        );
+        if let Some(outlook) = outlook {
+            match outlook.protection {
+                Protection::Possible => {}
+                Protection::Prevented(why) => {
+                    return ActionVerdict::held_back(WhyNoAction::Unprotected, UNPROTECTED, why);
+                }
+                Protection::IgnoredHints => {
+                    return ActionVerdict::none(
+                        IGNORED,
+                        "The data plane or a mesh ignores its hints.",
+                    );
+                }
+            }
+            if !outlook.traffic_caveats.is_empty() {
+                message = format!("{message} Caveat: {}.", outlook.traffic_caveats.join("; "));
+            }
+        }
+        let change = ServiceChange::same_zone(None, true);
+        ActionVerdict::act(Action::SafetyNet, change, "it lacks the net", message)
+    }
+
+    fn under_overlap(&self) -> ActionVerdict {
+        // The wait has no end, so the totals expect no further gain.
+        if self.row.caveat(NO_EFFECT).is_some() {
+            return ActionVerdict::none(NOT_SHOWN, no_effect_message());
+        }
+        let tuning = self.snapshot.tuning();
+        let spread = tuning.spread;
+        let mut verdict = self.as_it_is();
+        if spread > self.snapshot.fixed_spread(self.name) && !self.row.changes {
+            let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
+                           the pods keep their headroom.";
+            let mut why = WhyNoAction::Waits;
+            if tuning.is_start {
+                why = WhyNoAction::Starts;
+            }
+            verdict = ActionVerdict::held_back(why, "the loop narrows its spread", message);
+            verdict.end = self.in_zone_once_narrowed(spread, self.own_spread());
+            if spread < EVEN && verdict.end.is_none() && self.would_narrow_if_idle(spread) {
+                let message = format!(
+                    "It has Overlap, with a spread of {spread}%. At the present load, a narrower \
+                     one could fill a pod. So expect no more gain until the load falls, or you \
+                     add pods or CPU."
+                );
+                let verdict = ActionVerdict {
+                    remedy: Some(MORE_CPU),
+                    ..ActionVerdict::none(NO_SAFE_STEP, message)
+                };
+                return match self.measure() {
+                    Ok(load) if load.assumes_one_thread => verdict.noting_guess(&load),
+                    _ => verdict,
+                };
+            }
+        }
+
+        // An even load does not show where the clients are, so the loop may find no safe step.
+        let starts = would_start(self.snapshot, self.name, self.survey.settings);
+        verdict.needs_safe_start = starts;
+        if (starts || spread == EVEN)
+            && let Ok(load) = self.measure()
+            && let Some(even) = self.trial.plan(EVEN)
+            && !self.forecast_steps(&mut verdict, &even, &load)
+        {
+            verdict.reason = NO_SAFE_STEP.into();
+            verdict.remedy = Some(MORE_CPU);
+            verdict.why_no_action = None;
+            return verdict.noting_guess(&load);
+        }
+        verdict
+    }
+
+    /// The verdict on a Service that its owner has opted in before zonewise runs, if its first
+    /// hints could fill a pod.
+    fn unsafe_first_hints(&self) -> Option<ActionVerdict> {
+        let has_hints = self.state.slices.iter().any(|it| it.has_zone_hints());
+        if has_hints || !self.row.changes || self.state.stored_weights().is_some() {
+            return None;
+        }
+        // The net starts from Kubernetes' own hints, and hints without effect fill no pod.
+        if self.row.facts.safety_net.is_some() || has_unseen_opt_in(self.row) {
+            return None;
+        }
+        let load = self.measure().ok()?;
+        if self.uses_overlap() && self.trial.safe_start(Some(&load)).is_some() {
+            return None;
+        }
+        let fullest = load.mean * self.trial.decided_crowding();
+        if fullest < FULL {
+            return None;
+        }
+        let remedy = if self.uses_overlap() {
+            let safe = self.trial.least_safe_spread(&load);
+            format!("set {SPREAD}={}%", safe.map_or(EVEN, |(spread, _)| spread))
+        } else {
+            // The other heuristics follow only a spread of 100 %.
+            format!(
+                "set {SPREAD}={EVEN}%. Or, to get a safe action, remove the topology-mode or the \
+                 heuristic that opts it in"
+            )
+        };
+        let message = format!(
+            "It is opted in, but has no hints yet. Its first hints could take a pod to {}. Before \
+             zonewise writes them, {remedy}.",
+            share(Some(fullest)),
+        );
+        let verdict = ActionVerdict {
+            // The totals must not count a gain that is unsafe.
+            first_step: self.row.now.in_zone_share,
+            ..ActionVerdict::held_back(WhyNoAction::UnsafeSettings, "set a spread first", message)
+        };
+        Some(verdict.noting_guess(&load))
+    }
+
+    fn candidate(&self, candidate: &Candidate) -> Option<ActionVerdict> {
+        // Under the safety net, no later step would remove a spread that an undo has left behind.
+        if self.state.starting_spread().is_some() {
+            return None;
+        }
+        let field = self.survey.platform.field?;
+        let load = self.measure().ok()?;
+        let in_one_zone = self.in_one_zone(&load);
+        let mut message = format!("{in_one_zone} So it has headroom wherever its clients are.");
+        if stays_open(self.state) {
+            message = format!(
+                "Its gRPC connections stay open, but even all of them would take one pod only to \
+                 {}. So it has headroom wherever its clients are.",
+                share(Some(self.in_one_pod(&load)))
+            );
+        }
+        // On a Service that is left out by default, the annotation tells a later file to keep the
+        // field.
+        let adds_net = NetSwitch::of(self.snapshot, self.name) != NetSwitch::On
+            || other_owner(self.name, self.state).is_some();
+        let change = ServiceChange::same_zone(Some(field), adds_net);
+        Some(ActionVerdict {
+            load: Some(load),
+            first_step: Some(candidate.gain.in_zone_after),
+            ..ActionVerdict::act(Action::PreferSameZone, change, "it has headroom", message)
+        })
+    }
+
+    fn gain(&self) -> ActionVerdict {
+        if self.row.ready_endpoints < 2 {
+            let pods = count(self.row.ready_endpoints, "ready pod");
+            return ActionVerdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
+        }
+        if let Some(obstacle) = self.snapshot.capacity().capacity.obstacle() {
+            return ActionVerdict::none("the nodes allow no plan", obstacle.message());
+        }
+        if let Some(verdict) = self.caveat() {
+            return verdict;
+        }
+        if self.row.overlap_command().is_some()
+            && let Some(plan) = self.trial.plan(self.own_spread())
+        {
+            return self.start_overlap(&plan, "it would gain");
+        }
+
+        let mut message = "Overlap would keep no more in zone.".to_owned();
+        let futile = self.row.doubts.iter().find(|it| it.is_futile());
+        let about_pods = futile.or(self.row.one_more_pod());
+        if let Some(caveat) = about_pods {
+            message = format!("{message} {}", self.in_full(caveat));
+        } else if let Some(placement) = &self.row.placement {
+            message = format!("{message} {}", sentence(&placement.summary));
+        }
+        let lacks_pods = about_pods.is_some() || self.row.placement.is_some();
+        if lacks_pods && self.row.category != Category::Hinted {
+            ActionVerdict::none("too few pods in a zone", message)
+        } else if self.row.category == Category::NotOptedIn {
+            ActionVerdict::none("no gain", message)
+        } else {
+            self.as_it_is()
+        }
+    }
+
+    /// The verdict on a Service whose traffic new hints may not move, or whose plan is unsure.
+    fn caveat(&self) -> Option<ActionVerdict> {
+        if let Some(verdict) = self.too_many_zones() {
+            return Some(verdict);
+        }
+        for caveat in &self.row.doubts {
+            // The opt-in is what makes the data plane see the hints that the owner has asked for.
+            if caveat.kind == UNSEEN_OPT_IN && has_unseen_opt_in(self.row) {
+                continue;
+            }
+            if caveat.is_about_ignored_hints() {
+                let message = format!("{} {}", sentence(&caveat.summary), self.in_full(caveat));
+                return Some(ActionVerdict::none(IGNORED, message));
+            }
+            if caveat.withholds_advice || caveat.is_about_bypass() {
+                let reason = caveat.summary.clone();
+                return Some(ActionVerdict::none(reason, self.in_full(caveat)));
+            }
+        }
+        if self.survey.may_refuse_clients(self.name) {
+            let message = "The data plane can refuse the clients in a zone without pods, once \
+                           the Service has hints.";
+            return Some(ActionVerdict::none("a zone has no pod", message));
+        }
+        if stays_open(self.state) {
+            return Some(self.open_connections());
+        }
+        if self.record.policies.sticky {
+            let message = "New hints would move clients that rely on keeping their pod.";
+            return Some(ActionVerdict::none("session affinity", message));
+        }
+        None
+    }
+
+    fn open_connections(&self) -> ActionVerdict {
+        let mut message = String::from(
+            "A port suggests connections that stay open, as with gRPC or a database. Hints can't \
+             move those away from a full pod, so first limit their age to about a minute, as in \
+             docs/connections.md.",
+        );
+        if let Some(obstacle) = self.obstacle_to_grpc() {
+            message = format!("{message} {obstacle}");
+        }
+        ActionVerdict {
+            remedy: Some("a limit on their age"),
+            ..ActionVerdict::none("open connections", message)
+        }
+    }
+
+    /// Why the exception for a small gRPC Service does not apply, as a sentence.
+    fn obstacle_to_grpc(&self) -> Option<String> {
+        if self.survey.breaks_connections(self.state) {
+            let risk = "The data plane may also break open connections when hints change. \
+                        zonewise also assumes this if it may not list DaemonSets.";
+            return Some(risk.into());
+        }
+        if !keeps_only_grpc(self.state) {
+            return None;
+        }
+        let state = match self.measure() {
+            // Another rule is in the way.
+            Ok(load) if self.in_one_pod(&load) < NET_TARGET => return None,
+            Ok(load) => format!("It would be at {}", share(Some(self.in_one_pod(&load)))),
+            Err(why) => {
+                let cause = why.cause(self.survey.platform.is_from_files);
+                format!("That is unknown, because {cause}")
+            }
+        };
+        let target = share(Some(NET_TARGET));
+        Some(format!(
+            "For gRPC, it can be enough that one pod would stay under {target} with all of the \
+             traffic. {state}."
+        ))
+    }
+
+    /// How full the smallest pod would be with all of the traffic.
+    fn in_one_pod(&self, load: &PeakLoad) -> f64 {
+        load.mean * float(self.row.ready_endpoints)
+    }
+
+    /// The sentence that says how full `PreferSameZone` could make a pod.
+    fn in_one_zone(&self, load: &PeakLoad) -> String {
+        let subject = if load.has_history {
+            "At the week's peak, all"
+        } else {
+            "All"
+        };
+        let capacity = if load.assumes_one_thread {
+            "one core"
+        } else if load.is_of_limit {
+            "a pod's limit"
+        } else {
+            "a pod's CPU capacity"
+        };
+        let crowding = self.survey.crowding(self.name);
+        let needed = share(crowding.map(|it| it * load.counted));
+
+        let mut conditions = Vec::new();
+        if load.counted > load.mean {
+            conditions.push("every pod is as slow as the busiest one");
+        }
+        if load.unready > 0.0 {
+            conditions.push("the ready pods take over the CPU of the unready ones");
+        }
+        let mut text =
+            format!("{subject} its traffic in one zone would need {needed} of {capacity}");
+        if !conditions.is_empty() {
+            text = format!("{text}, if {}", conditions.join(" and "));
+        }
+        text + "."
+    }
+}

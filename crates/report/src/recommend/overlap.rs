@@ -1,0 +1,214 @@
+//! What Overlap would give a Service, and what makes its first hints safe.
+//!
+//! Without hints, the load does not show where the clients are. So the first hints must hold if all
+//! of them are in the zone that the fewest pods serve. The webhook's safe start (`decide/pipeline/safe_start.rs`)
+//! sees to that. A Service that does not get it needs a starting spread.
+//!
+//! Example: 2/2/2 pods are at 45 %. Overlap would give each zone two pods, which all clients would
+//! take to 135 %. A spread of 66 % gives each zone four, which stay at 68 %.
+//!
+//! The forecast follows the steps of the load loop. The first must be safe wherever the clients
+//! are, and each later one under the planned load and its noise. With several regions, the pods of
+//! the smallest must be able to carry all traffic, because even the first hints keep traffic in its
+//! region.
+
+use std::sync::Arc;
+
+use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::decide::input::traffic::{PortTraffic, by_port};
+use zonewise_hints::decide::pipeline::safe_start::would_start;
+use zonewise_hints::planner::counts::ROUNDING;
+use zonewise_hints::planner::floor::EVEN;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::keep::Quality;
+use zonewise_load::{
+    MARGIN, STEPS, TEST_RESERVE, TESTS, step_overload, would_be_busy, would_be_nearly_busy_from,
+};
+
+use crate::input::survey::Survey;
+use crate::preview::{FULL, PeakLoad};
+use crate::records::spread::{least_spread, with_fixed_spread};
+use crate::trials::dry_run::DryRun;
+use crate::trials::trial::Stripping;
+
+/// The hints of Overlap under one fixed spread.
+#[derive(Clone)]
+pub(super) struct OverlapPlan {
+    /// In percent.
+    pub spread: u8,
+    /// Under the Service's weights.
+    pub quality: Quality,
+    /// A pod's load as a multiple of the average, if all clients are in the worst zone.
+    pub crowding: f64,
+    /// The ready endpoints.
+    pods: u64,
+    /// How many more slices Kubernetes would rewrite than with the decided hints.
+    pub added_rewrites: i64,
+    /// Whether the load loop would follow the clients.
+    pub learns: bool,
+    /// Whether the webhook would give the opted-in Service these hints as a safe start.
+    starts: bool,
+    /// The annotations that select Overlap.
+    pub opt_in: Vec<AnnotationChange>,
+}
+
+impl OverlapPlan {
+    /// Whether no move of the clients can make a pod busy.
+    pub(super) fn is_safe(&self, load: &PeakLoad) -> bool {
+        is_safe(load, self.crowding)
+    }
+
+    /// Whether the load loop would take the step to this plan from the `present` one, if the
+    /// weakest pod uses this share of its capacity with the average traffic.
+    fn is_safe_step_from(&self, present: &Self, weakest: f64) -> bool {
+        let growth = self.crowding / present.crowding;
+        let overload = if present.spread == EVEN {
+            // An even load does not show where the clients are, so all may be in one zone.
+            growth - 1.0 + TEST_RESERVE
+        } else {
+            // The load shows them only up to its noise, which counts more with fewer pods.
+            let planned = self.quality.worst_overload;
+            step_overload(planned, planned + MARGIN * growth)
+        };
+        let gains = self.quality.in_zone > present.quality.in_zone + ROUNDING;
+        gains && !would_be_busy(weakest, overload)
+    }
+
+    /// `None` if the address type gets no hints.
+    fn of(run: &DryRun<'_>, spread: u8) -> Option<Self> {
+        let snapshot = with_fixed_spread(run, spread)?;
+        let trial = run.trial()?.in_snapshot(&snapshot);
+        let trial = trial.with_heuristic(Heuristic::Overlap);
+        let params = trial.params()?;
+        let settled = trial.settle(Stripping::Fails)?;
+        let slices: Vec<&SliceRecord> = settled.slices.iter().map(Arc::as_ref).collect();
+        let ports = by_port(&snapshot, &slices, &trial.weights(&params));
+
+        let count = run.rewrite_counter();
+        let rewrites = |service, slices| i64::try_from(count(service, slices)).unwrap_or(i64::MAX);
+        let service = run.record()?;
+        let opt_in = run.opt_in(Heuristic::Overlap);
+        let mut opted_in = service.clone();
+        opt_in.apply(&mut opted_in);
+        let first_write = run.snapshot.with_service(opted_in.clone());
+        Some(Self {
+            spread,
+            quality: settled.quality,
+            crowding: crowding(&ports),
+            pods: ports.iter().map(|it| it.endpoints.len() as u64).max()?,
+            added_rewrites: rewrites(&opted_in, &settled.slices) - rewrites(service, &run.after),
+            learns: params.learns(),
+            starts: spread == EVEN && would_start(&first_write, run.service, run.settings),
+            opt_in: opt_in.values(service),
+        })
+    }
+
+    /// The worse figures of two address types, which share their annotations.
+    fn with_other_type(mut self, other: &Self) -> Self {
+        self.quality.in_zone = self.quality.in_zone.min(other.quality.in_zone);
+        self.quality.worst_overload = other
+            .quality
+            .worst_overload
+            .max(self.quality.worst_overload);
+        self.crowding = self.crowding.max(other.crowding);
+        self.starts &= other.starts;
+        self.added_rewrites += other.added_rewrites;
+        self
+    }
+}
+
+fn crowding(ports: &[PortTraffic]) -> f64 {
+    ports.iter().map(PortTraffic::crowding).fold(1.0, f64::max)
+}
+
+/// Whether a load of `crowding` times the average leaves headroom, and fills not even the busiest
+/// pod.
+fn is_safe(load: &PeakLoad, crowding: f64) -> bool {
+    !load.is_busy()
+        && !would_be_nearly_busy_from(load.mean, crowding - 1.0)
+        && load.busiest * crowding < FULL
+}
+
+/// Plans one Service with Overlap.
+pub(super) struct OverlapTrial<'a> {
+    pub survey: &'a Survey<'a>,
+    pub service: &'a str,
+}
+
+impl OverlapTrial<'_> {
+    /// The plan under a `spread` in percent, once the load loop adds none of its own.
+    pub(super) fn plan(&self, spread: u8) -> Option<OverlapPlan> {
+        let plan = |run: &DryRun<'_>| OverlapPlan::of(run, spread);
+        let plans = self.survey.by_address_type(self.service, plan);
+        let plans = plans.into_iter().flatten();
+        plans.reduce(|all, next| all.with_other_type(&next))
+    }
+
+    /// The hints of the webhook's safe start. `None` if the Service would get none, or if they
+    /// could fill a pod. Without a `load`, only an even one is known to be safe.
+    pub(super) fn safe_start(&self, load: Option<&PeakLoad>) -> Option<OverlapPlan> {
+        // Even these hints keep traffic in its region, and all clients may be in the smallest one.
+        let plan = self.plan(EVEN)?;
+        if plan.starts && (plan.crowding <= 1.0 || load.is_some_and(|it| plan.is_safe(it))) {
+            return Some(plan);
+        }
+        None
+    }
+
+    /// The traffic in zone once the load loop has narrowed the plan `from` toward the `fixed`
+    /// spread, as far as its steps are safe for the `weakest` pod, which uses that share of its
+    /// capacity with the average traffic. `None` if it takes no step.
+    pub(super) fn in_zone_after(&self, from: &OverlapPlan, fixed: u8, weakest: f64) -> Option<f64> {
+        if !from.learns {
+            return None;
+        }
+        let mut present = from.clone();
+        if from.spread == EVEN {
+            let tests = TESTS.into_iter().filter(|it| *it > fixed).chain([fixed]);
+            let mut plans = tests.filter_map(|it| self.plan(it));
+            present = plans.find(|it| it.is_safe_step_from(from, weakest))?;
+        }
+        // The plan of a step can be less even than that of a later one, so all are tried.
+        for spread in STEPS.map(|it| it.max(fixed)) {
+            if spread < present.spread
+                && let Some(step) = self.plan(spread)
+                && step.is_safe_step_from(&present, weakest)
+            {
+                present = step;
+            }
+        }
+        if present.spread == from.spread {
+            return None;
+        }
+        Some(present.quality.in_zone)
+    }
+
+    /// Like [`OverlapPlan::crowding`], for the hints that zonewise decides without any change.
+    pub(super) fn decided_crowding(&self) -> f64 {
+        let all = self.survey.by_address_type(self.service, |run| {
+            let slices: Vec<&SliceRecord> = run.after.iter().map(Arc::as_ref).collect();
+            crowding(&by_port(run.snapshot, &slices, &run.weights()))
+        });
+        all.into_iter().fold(1.0, f64::max)
+    }
+
+    /// The lowest safe spread, and its plan. `None` if only an even load would be safe.
+    pub(super) fn least_safe_spread(&self, load: &PeakLoad) -> Option<(u8, OverlapPlan)> {
+        let mut pods = self.plan(0)?.pods;
+        let mut of_region = 1.0;
+        // A spread counts the pods of a region, and all clients may be in the smallest one. No
+        // rounding suits all regions.
+        if self.survey.cluster.capacity().regions().is_some() {
+            of_region = self.plan(EVEN)?.crowding;
+            pods = 100;
+        }
+        let spread = least_spread(pods, |crowding| is_safe(load, of_region * crowding));
+        if spread == EVEN {
+            return None;
+        }
+        // Ports can have different pods, so only the plan itself shows that the spread is enough.
+        let plan = self.plan(spread).filter(|it| it.is_safe(load))?;
+        Some((spread, plan))
+    }
+}

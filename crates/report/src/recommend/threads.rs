@@ -1,0 +1,44 @@
+//! What `cpu.zonewise.dev/threads=several` would add to the saving. Only the owner of a Service
+//! knows whether that statement is true, so no action makes it.
+
+use zonewise_hints::cluster::store::ServiceState;
+
+use super::choice::{CLEARLY_MORE, choose};
+use super::verdict::{Choice, ThreadsGain, WhyNoAction};
+use crate::input::survey::Survey;
+use crate::preview::PeakLoad;
+
+/// `None` unless the Service of the `choice` would keep clearly more in zone.
+pub(super) fn threads_gain(
+    survey: &Survey<'_>,
+    choice: &Choice,
+    may_overrule: bool,
+) -> Option<ThreadsGain> {
+    let name = &choice.service;
+    let in_zone = choice.in_zone()?.end;
+    // These two conditions only spare a second choice.
+    if 1.0 - in_zone < CLEARLY_MORE || !PeakLoad::measure(survey, name).ok()?.assumes_one_thread {
+        return None;
+    }
+    // The Service has overruled the statement of its Namespace, so its owner knows better.
+    let inherited = survey.cluster.inherited_cpu(name);
+    if inherited.is_some_and(|it| it.has_threads == Some(Ok(true))) {
+        return None;
+    }
+
+    let choose = |survey: &Survey<'_>| choose(survey, name, may_overrule);
+    let stated = survey.assuming(name, ServiceState::with_threads, choose)??;
+    let is_over_limit = choice.verdict.why_no_action == Some(WhyNoAction::RewriteLimit);
+    if is_over_limit && stated.verdict.added_rewrites > 0 {
+        return None;
+    }
+    let gain = stated.in_zone()?.end - in_zone;
+    if gain < CLEARLY_MORE {
+        return None;
+    }
+    let costs = choice.monthly_cost(survey).zip(stated.monthly_cost(survey));
+    Some(ThreadsGain {
+        in_zone: gain,
+        monthly_saving: costs.map(|(guessed, stated)| guessed.end - stated.end),
+    })
+}

@@ -1,0 +1,255 @@
+//! The result of the choice for one Service.
+
+use std::sync::Arc;
+
+use serde::Serialize;
+use strum::Display;
+use zonewise_hints::cluster::usage::full_pod::{FullPod, is_among_idle_pods};
+use zonewise_hints::words::Keyword;
+
+use super::change::ServiceChange;
+use crate::input::survey::Survey;
+use crate::input::traffic::Price;
+use crate::lists::bypassed::bypass_caveat;
+use crate::preview::PeakLoad;
+use crate::records::full_row::{FullRow, ignored_hints_caveat};
+
+pub(super) const MORE_CPU: &str = "more pods or CPU";
+
+/// What to change on a Service.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Display)]
+pub enum Action {
+    /// Set `trafficDistribution`, and turn the safety net on.
+    PreferSameZone,
+    /// Opt in, with a starting spread if the Service gets no safe start.
+    Overlap,
+    /// Remove the starting spread.
+    RemoveSpread,
+    /// Turn the safety net on.
+    SafetyNet,
+    /// Change nothing.
+    #[default]
+    None,
+}
+
+/// Why a Service has no action, where a report must say more than its reason.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WhyNoAction {
+    /// It has the hints that it should have.
+    Done,
+    /// It is in its safe start.
+    Starts,
+    /// Its settings are complete, and zonewise has yet to act.
+    Waits,
+    /// It has `PreferSameZone`, and the safety net can't protect it.
+    Unprotected,
+    /// It has no hints yet, and those that its own settings ask for could fill a pod.
+    UnsafeSettings,
+    /// Its owner would revert the action that it would get.
+    OtherOwner,
+    /// The headroom of its pods is unknown.
+    NoData,
+    /// Larger Services have used up the limit on rewrites.
+    RewriteLimit,
+}
+
+/// An action, with its reason and its result.
+#[derive(Default)]
+pub(super) struct ActionVerdict {
+    pub action: Action,
+    pub reason: Keyword,
+    pub message: String,
+    pub remedy: Option<&'static str>,
+    pub change: ServiceChange,
+    pub added_rewrites: i64,
+    pub why_no_action: Option<WhyNoAction>,
+    pub load: Option<PeakLoad>,
+    pub assumes_one_thread: bool,
+    pub needs_safe_start: bool,
+    pub overruled: Vec<Keyword>,
+    pub lacks_forecast: bool,
+    /// The traffic in zone after the first step and in the end. `None` stands for the decided
+    /// hints.
+    pub first_step: Option<f64>,
+    pub end: Option<f64>,
+}
+
+impl ActionVerdict {
+    pub(super) fn none(reason: impl Into<Keyword>, message: impl Into<String>) -> Self {
+        Self {
+            reason: reason.into(),
+            message: message.into(),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn held_back(
+        why_no_action: WhyNoAction,
+        reason: &'static str,
+        message: impl Into<String>,
+    ) -> Self {
+        Self {
+            why_no_action: Some(why_no_action),
+            ..Self::none(reason, message)
+        }
+    }
+
+    /// Adds the remedy to the `facts` about a Service whose `busiest` pod lacks headroom.
+    pub(super) fn short_of_cpu(facts: &str, busiest: f64, mean: f64) -> Self {
+        if !is_among_idle_pods(busiest, mean) {
+            let message = format!("{facts} If that lasts, add pods or CPU.");
+            return Self {
+                remedy: Some(MORE_CPU),
+                ..Self::none("too busy", message)
+            };
+        }
+        let message = format!(
+            "{facts} Other pods have headroom. Unless hints cause that, {}.",
+            FullPod::ADVICE
+        );
+        Self::none("a hot pod", message)
+    }
+
+    pub(super) fn act(
+        action: Action,
+        change: ServiceChange,
+        reason: &'static str,
+        message: String,
+    ) -> Self {
+        Self {
+            action,
+            change,
+            ..Self::none(reason, message)
+        }
+    }
+
+    /// Says so if the `load` that has held the Service back rests on a guess of its capacity.
+    pub(super) fn noting_guess(mut self, load: &PeakLoad) -> Self {
+        self.assumes_one_thread = load.assumes_one_thread;
+        if load.assumes_one_thread {
+            self.message.push_str(
+                " This assumes that the pods have one thread. If they can use several cores, set \
+                 cpu.zonewise.dev/threads=several or zonewise.dev/cpu-capacity.",
+            );
+        } else if load.is_capacity_assumed {
+            self.message.push_str(
+                " The pods have no CPU limit, so their capacity is a guess. If they can use more, \
+                 set zonewise.dev/cpu-capacity.",
+            );
+        }
+        self
+    }
+}
+
+/// The verdict on one Service.
+pub(super) struct Choice {
+    pub service: Arc<str>,
+    /// That of the address type with the most ready endpoints.
+    pub row: FullRow,
+    pub verdict: ActionVerdict,
+    /// The traffic in zone with the action that only a guess has ruled out.
+    pub if_overruled: Option<Steps>,
+    /// The part of all CPU that its pods use, as far as they count in no share.
+    pub left_out: f64,
+    pub threads_gain: Option<ThreadsGain>,
+}
+
+impl Choice {
+    /// `None` if the Service has no share in zone, for example because it is headless.
+    pub(super) fn in_zone(&self) -> Option<Steps> {
+        let planned = self.planned()?;
+        if bypass_caveat(&self.row).is_none() {
+            return Some(planned);
+        }
+        let unhinted = self.row.without_hints.in_zone_share?;
+        Some(Steps {
+            now: unhinted,
+            first_step: unhinted,
+            end: unhinted,
+        })
+    }
+
+    /// The dollars a month for the part of its `bytes` a second that crosses zones.
+    pub(super) fn cost_of(&self, bytes: f64, price: Price) -> Option<Steps> {
+        let all = price.monthly(bytes);
+        let mut cost = Steps::default();
+        cost.add(self.in_zone()?, |it| all * (1.0 - it).max(0.0));
+        Some(cost)
+    }
+
+    /// The same for the estimate of its bytes. `None` if no byte counts, as for a gateway.
+    pub(super) fn monthly_cost(&self, survey: &Survey<'_>) -> Option<Steps> {
+        let bytes = survey.traffic?.bytes(&self.service)?;
+        if bytes.served <= 0.0 {
+            return None;
+        }
+        self.cost_of(bytes.served, Price(bytes.report.price_per_gb))
+    }
+
+    /// The other end, for traffic that may bypass hints.
+    pub(super) fn in_zone_if_followed(&self) -> Option<Steps> {
+        match self.if_overruled {
+            Some(steps) if bypass_caveat(&self.row).is_some() => Some(steps),
+            _ => self.planned(),
+        }
+    }
+
+    fn planned(&self) -> Option<Steps> {
+        if !self.row.can_have_cost() {
+            return None;
+        }
+        let mut now = self.row.now.in_zone_share?;
+        let mut decided = self.row.after.in_zone_share?;
+        if ignored_hints_caveat(&self.row).is_some() {
+            now = self.row.without_hints.in_zone_share?;
+            decided = now;
+        }
+        let first_step = self.verdict.first_step.unwrap_or(decided);
+        Some(Steps {
+            now,
+            first_step,
+            end: self.verdict.end.unwrap_or(first_step),
+        })
+    }
+}
+
+/// One figure for each step on the way.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Steps {
+    /// With the stored hints.
+    pub now: f64,
+    /// Once zonewise runs, and the actions are applied.
+    pub first_step: f64,
+    /// Once any starting spreads are gone too.
+    pub end: f64,
+}
+
+impl Steps {
+    /// Adds a `figure` of each step of the `other`.
+    pub fn add(&mut self, other: Self, figure: impl Fn(f64) -> f64) {
+        self.now += figure(other.now);
+        self.first_step += figure(other.first_step);
+        self.end += figure(other.end);
+    }
+}
+
+/// What the statement of several threads would add to the figures in the end.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ThreadsGain {
+    /// The part of the traffic that would also stay in zone.
+    pub in_zone: f64,
+    /// The dollars a month that this would save. `None` without bytes.
+    pub monthly_saving: Option<f64>,
+}
+
+impl ThreadsGain {
+    /// Adds the `gain` of a Service that has this `share` of all traffic.
+    pub(super) fn add(&mut self, gain: Self, share: f64) {
+        self.in_zone += share * gain.in_zone;
+        if let Some(saving) = gain.monthly_saving {
+            *self.monthly_saving.get_or_insert_default() += saving;
+        }
+    }
+}

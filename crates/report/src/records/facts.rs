@@ -1,0 +1,170 @@
+//! The facts of a row that the released `ServiceRow` has no field for. Its text is derived from them, and never read back.
+//!
+//! A new fact is a field of [`RowFacts`]. It then reaches the status API's list, and `explain` with or without `--live`.
+
+use serde::{Deserialize, Serialize};
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_load::has_headroom;
+
+use super::category::Category;
+use crate::advice::Advice;
+use crate::facts::measured::MeasuredReport;
+use crate::input::recommended::Recommended;
+use crate::safety_net::NetReport;
+use crate::trials::dry_run::DryRun;
+use crate::trials::gaps;
+
+/// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct RowFacts {
+    /// `None` if the objects are sound, or if the row's reason names what is wrong.
+    #[serde(rename = "flaw", skip_serializing_if = "Option::is_none")]
+    pub fault: Option<ObjectFault>,
+    /// `None` if no hint changes and Overlap is not tried.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub added_rewrites: Option<AddedRewrites>,
+    /// `None` unless the safety net covers the Service.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub safety_net: Option<Box<NetReport>>,
+    /// Whether the measured load is above the threshold, but every pod is known to have headroom.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub uneven: bool,
+    /// `None` unless the advice defers to `recommend`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recommended: Option<Box<Recommended>>,
+    /// For readers of the JSON.
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    pub labels: Labels,
+    /// Whether the pods were short of CPU when the row was built.
+    #[serde(skip)]
+    pub(crate) pressure: Option<Pressure>,
+    /// Whether the decided hints are a problem at any load.
+    #[serde(skip)]
+    pub(crate) has_hint_problem: bool,
+}
+
+impl RowFacts {
+    pub(crate) fn of(
+        run: &DryRun<'_>,
+        advice: &Advice<'_>,
+        net: Option<NetReport>,
+        measured: Option<&MeasuredReport>,
+        category: Category,
+    ) -> Self {
+        // In these categories, the row's reason would not name a fault in the objects.
+        let hides_faults = matches!(
+            category,
+            Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
+        );
+        let is_above_threshold = measured.is_some_and(|it| it.overloaded);
+        Self {
+            fault: if hides_faults {
+                ObjectFault::of(run)
+            } else {
+                None
+            },
+            added_rewrites: AddedRewrites::of(run, advice),
+            safety_net: net.map(Box::new),
+            uneven: is_above_threshold && run.cpu.pods.is_some_and(has_headroom),
+            recommended: advice.recommended.cloned().map(Box::new),
+            labels: Labels::default(),
+            pressure: run.cpu.pods.and_then(|it| it.pressure),
+            has_hint_problem: has_hint_problem(run, advice, category),
+        }
+    }
+}
+
+fn has_hint_problem(run: &DryRun<'_>, advice: &Advice<'_>, category: Category) -> bool {
+    let is_harmless = category == Category::Stripped && advice.is_futile();
+    // The categories are ordered by urgency, so these are `Stripped`, `Kept` and `Excluded`.
+    let lacks_hints = category < Category::Hinted && !is_harmless;
+    let drops_traffic = run.data_plane.drops_lent_pods && advice.lends_a_pod();
+    let fails_on_data_plane = category == Category::Hinted && (run.is_unseen() || drops_traffic);
+    fails_on_data_plane || !run.is_settled || lacks_hints || advice.needs_ceiling()
+}
+
+/// The results of a row's rules, so that the page need not repeat them.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Labels {
+    pub(crate) preview: bool,
+    pub(crate) lacks_ceiling: bool,
+    pub(crate) loses_by_decision: bool,
+}
+
+impl Labels {
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde's signature")]
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// How many more slices of a row Kubernetes' controller would rewrite under other hints. A count is negative for fewer.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct AddedRewrites {
+    /// From the stored to the decided hints.
+    pub by_decision: i16,
+    /// From the decided hints to those of Overlap.
+    pub by_overlap: i16,
+}
+
+impl AddedRewrites {
+    fn of(run: &DryRun<'_>, advice: &Advice<'_>) -> Option<Self> {
+        let service = run.record()?;
+        let with_overlap = advice.slices_with_overlap();
+        if with_overlap.is_none() && run.before == run.after {
+            return None;
+        }
+
+        let counter = run.rewrite_counter();
+        let count = |service, slices| i16::try_from(counter(service, slices)).unwrap_or(i16::MAX);
+        let decided = count(service, &run.after);
+        let mut added = Self {
+            by_decision: decided - count(service, &run.before),
+            by_overlap: 0,
+        };
+        if let Some((heuristic, slices)) = with_overlap {
+            let mut opted_in = service.clone();
+            run.opt_in(heuristic).apply(&mut opted_in);
+            added.by_overlap = count(&opted_in, slices) - decided;
+        }
+        Some(added)
+    }
+}
+
+/// A fault in the objects of a Service that leaves it without figures or advice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ObjectFault {
+    /// The files have an object of the Service that zonewise does not read.
+    SkippedObject,
+    /// Endpoints are ready, but their slices have no port number.
+    NoPortNumber,
+    /// An object can't be read. It also stands for a fault that only a newer replica knows.
+    #[serde(other)]
+    MalformedObject,
+}
+
+impl ObjectFault {
+    fn of(run: &DryRun<'_>) -> Option<Self> {
+        if run.has_skipped_object {
+            Some(Self::SkippedObject)
+        } else if run.before.iter().any(|it| it.malformed_field.is_some()) {
+            Some(Self::MalformedObject)
+        } else if run.lacks_ports() {
+            Some(Self::NoPortNumber)
+        } else {
+            None
+        }
+    }
+
+    /// The fault in a few words.
+    pub fn brief(self) -> &'static str {
+        match self {
+            Self::SkippedObject => gaps::SKIPPED,
+            Self::NoPortNumber => "no port number in its EndpointSlices",
+            Self::MalformedObject => "malformed object",
+        }
+    }
+}

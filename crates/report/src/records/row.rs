@@ -1,0 +1,491 @@
+//! One line of the list of Services.
+
+use std::hash::{Hash, Hasher};
+use std::ops::Deref;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_hints::decide::{Decision, Verdict};
+use zonewise_hints::planner::reason::{Reason, ReasonName};
+use zonewise_hints::settings::Mode;
+use zonewise_hints::words::{Keyword, count};
+
+use super::category::Category;
+use super::facts::{ObjectFault, RowFacts};
+use crate::advice::Advice;
+use crate::advice::findings::FAILING_ZONE;
+use crate::advice::judge::MIN_CHANGE;
+use crate::advice::output::{DoubtReport, Gain, Placement};
+use crate::facts::measured::MeasuredReport;
+use crate::input::recommended::Recommended;
+use crate::input::survey::Depth;
+use crate::input::traffic::TrafficReport;
+use crate::trials::dry_run::DryRun;
+use crate::trials::figures::{QualityReport, ServiceFigures};
+use crate::trials::gaps;
+
+/// The decision for a Service's endpoints of one address type, and its effect.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ServiceRow {
+    /// The Service's namespace; empty for slices without a Service.
+    pub namespace: Arc<str>,
+    /// The Service's name; empty for slices without a Service.
+    pub name: Box<str>,
+    /// The other fields. A row dereferences to them.
+    #[serde(flatten)]
+    pub details: Arc<RowDetails>,
+    /// `None` if nothing measures the Service. It is apart from `details`, because no two Services have the same load.
+    #[serde(default)]
+    pub measured: Option<Arc<MeasuredReport>>,
+    /// `None` if the Service has no measured bytes.
+    #[serde(default)]
+    pub traffic: Option<Arc<TrafficReport>>,
+}
+
+impl Deref for ServiceRow {
+    type Target = RowDetails;
+
+    fn deref(&self) -> &RowDetails {
+        &self.details
+    }
+}
+
+/// The part of a row that Services can share. Most Services are small, so many have equal figures.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RowDetails {
+    /// `IPv4`, `IPv6` or `FQDN`.
+    pub address_type: Keyword,
+    /// The source of the opt-in, such as `topology-mode`.
+    pub opt_in: Option<Keyword>,
+    /// `Auto`, `Overlap` or `PreferZone`.
+    pub heuristic: Option<Keyword>,
+    /// The heuristic, or else `PreferSameZone`, `PreferSameNode` or `Disabled`.
+    pub requested: Option<Keyword>,
+    /// Only `Active` applies the decision.
+    pub mode: Mode,
+    /// The decision once the slices stop changing.
+    pub decision: Verdict,
+    /// The reason for any decision other than `Hints`.
+    pub reason: Option<Keyword>,
+    /// How the totals count this row.
+    pub category: Category,
+    /// The number of ready endpoints. Duplicates count once.
+    pub ready_endpoints: usize,
+    /// If the Service had no hints.
+    #[serde(default)]
+    pub without_hints: QualityReport,
+    /// With the stored hints. Includes ignored slices, because kube-proxy reads them.
+    pub now: QualityReport,
+    /// With the decided hints, even if mode `Observe` does not write them.
+    pub after: QualityReport,
+    /// Whether the decided hints differ from the stored hints.
+    pub changes: bool,
+    /// Whether the controller needs to write a slice. Always false unless the mode is `Active`.
+    pub drifted: bool,
+    /// Whether the Service has drifted, its hints do not settle, it is overloaded, or its category is `Kept` or `Excluded`.
+    /// `Stripped` is a problem too, unless hints can't help: with one pod, or with all pods in one zone. Without a measured
+    /// load, so is a planned overload under the hints of Kubernetes.
+    pub problem: bool,
+    /// The reason or the remedies in a few words; may be empty.
+    pub why: String,
+    /// `None` until it is computed.
+    pub gain: Option<Gain>,
+    /// `None` unless moving pods would gain. It is computed with the gain.
+    #[serde(default)]
+    pub placement: Option<Box<Placement>>,
+    /// The facts that speak against the figures. They are computed with the gain.
+    #[serde(default)]
+    pub doubts: Box<[DoubtReport]>,
+}
+
+// No figure is NaN.
+impl Eq for RowDetails {}
+
+impl RowDetails {
+    /// Whether the Service is opted in, and its decided hints keep less traffic in zone than its stored ones. Installing or
+    /// activating zonewise then raises its cost.
+    pub fn loses_by_decision(&self) -> bool {
+        let Some((now, after)) = self.now.in_zone_share.zip(self.after.in_zone_share) else {
+            return false;
+        };
+        self.opt_in.is_some() && self.changes && now - after >= MIN_CHANGE
+    }
+
+    /// Whether the hints of Kubernetes overload a pod or a region, as measured or as planned.
+    pub fn lacks_ceiling(&self) -> bool {
+        self.problem && !self.drifted && self.category == Category::LeftToKubernetes
+    }
+}
+
+impl Hash for RowDetails {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        // Hashing only some fields is valid, because equal rows still get equal hashes.
+        let command = self.gain.as_ref().map(|gain| &gain.command);
+        (
+            self.ready_endpoints,
+            self.now,
+            self.after,
+            &self.why,
+            command,
+        )
+            .hash(state);
+    }
+}
+
+impl ServiceRow {
+    /// Builds the row from the decision, the figures of the stored and of the decided hints, the facts and the advice.
+    pub(crate) fn new(
+        run: &DryRun<'_>,
+        (now, after): (&ServiceFigures, &ServiceFigures),
+        facts: &RowFacts,
+        advice: &Advice<'_>,
+        measured: Option<MeasuredReport>,
+        depth: Depth,
+    ) -> Self {
+        let Decision {
+            reason,
+            params,
+            mode,
+            ..
+        } = &run.overall;
+        let heuristic = params.as_ref().map(|params| params.heuristic.as_str());
+        let requested = match reason {
+            Some(Reason::LeftToKubernetes) => Some("PreferSameZone"),
+            Some(Reason::PreferSameNode) => Some("PreferSameNode"),
+            Some(Reason::OptedOut) => Some("Disabled"),
+            _ => heuristic,
+        };
+
+        let category = Category::of(run, after.ready);
+        let drifted = run.needs_write && *mode == Mode::Active;
+        let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
+        let problem = drifted || facts.has_hint_problem || is_overloaded;
+        let gain = if depth >= Depth::Remedies {
+            Some(advice.gain())
+        } else {
+            None
+        };
+
+        let (now_effect, after_effect) = match advice.takeover() {
+            Some((own, planned)) => (now.report(Some(own)), after.report(Some(planned))),
+            None => (now.effect(run), after.effect(run)),
+        };
+        let mut details = RowDetails {
+            address_type: run.address_type.as_str().into(),
+            opt_in: params.as_ref().map(|params| params.source.as_str().into()),
+            heuristic: heuristic.map(Into::into),
+            requested: requested.map(Into::into),
+            mode: *mode,
+            decision: run.overall.verdict(),
+            reason: reason.as_ref().map(|reason| reason.as_str().into()),
+            category,
+            ready_endpoints: after.ready,
+            without_hints: now.report_without_hints(),
+            now: now_effect,
+            after: after_effect,
+            changes: run.before != run.after,
+            drifted,
+            problem,
+            why: String::new(),
+            gain,
+            placement: advice.placement().map(Box::new),
+            doubts: advice.caveats(),
+        };
+        details.why = why(
+            run,
+            &details,
+            facts,
+            advice,
+            is_overloaded,
+            after.dead_pods(),
+        );
+
+        // The decision and its figures would rest on what the files lack.
+        if let Some(gap) = run.gap {
+            details.decision = Verdict::Kept;
+            details.reason = Some(ReasonName::IncompleteInput.as_str().into());
+            details.why = gaps::brief(gap).into();
+            details.without_hints = QualityReport::default();
+            details.now = QualityReport::default();
+            details.after = QualityReport::default();
+        }
+        Self {
+            measured: measured.map(Arc::new),
+            ..Self::of(run.service, details)
+        }
+    }
+
+    /// The only row of a Service whose decision panicked.
+    pub fn panicked(service: &str, mode: Mode) -> Self {
+        let details = RowDetails {
+            address_type: "IPv4".into(),
+            opt_in: None,
+            heuristic: None,
+            requested: None,
+            mode,
+            decision: Verdict::Kept,
+            reason: Some(ReasonName::Panic.as_str().into()),
+            category: Category::Kept,
+            ready_endpoints: 0,
+            without_hints: QualityReport::default(),
+            now: QualityReport::default(),
+            after: QualityReport::default(),
+            changes: false,
+            drifted: false,
+            problem: true,
+            why: "deciding panicked".to_owned(),
+            // An empty gain counts as computed, so the indexer does not queue the Service again.
+            gain: Some(Gain::default()),
+            placement: None,
+            doubts: Box::default(),
+        };
+        Self::of(service, details)
+    }
+
+    fn of(service: &str, details: RowDetails) -> Self {
+        let (namespace, name) = split(service);
+        Self {
+            namespace: namespace.into(),
+            name: name.into(),
+            details: Arc::new(details),
+            measured: None,
+            traffic: None,
+        }
+    }
+
+    /// `namespace/name`.
+    pub fn key(&self) -> String {
+        format!("{}/{}", self.namespace, self.name)
+    }
+
+    /// The busiest measured load above the mean, if it is known.
+    pub fn measured_overload(&self) -> Option<f64> {
+        self.measured.as_ref()?.worst_overload
+    }
+
+    /// Whether the measured load exceeds the ceiling by more than the margin.
+    pub fn is_overloaded(&self) -> bool {
+        self.measured.as_ref().is_some_and(|it| it.overloaded)
+    }
+
+    /// The reason, unless there is none or this version does not know it.
+    pub fn reason_name(&self) -> Option<ReasonName> {
+        self.reason.as_ref()?.parse().ok()
+    }
+
+    /// The command that opts the Service in, if it would gain from that.
+    pub fn opt_in_command(&self) -> Option<&str> {
+        if self.opt_in.is_some() {
+            return None;
+        }
+        self.overlap_command()
+    }
+
+    /// The command that selects Overlap, if the Service would gain from that. It may be opted in already.
+    pub fn overlap_command(&self) -> Option<&str> {
+        self.gain.as_ref()?.command.as_deref()
+    }
+
+    /// Whether the Service's traffic may bypass kube-proxy, so that its gain is at most the listed one. Bytes that are
+    /// measured for the Service itself lift this caveat.
+    pub fn may_bypass_hints(&self) -> bool {
+        self.doubts.iter().any(DoubtReport::is_about_bypass)
+    }
+
+    /// Whether `next` gives the advice the same inputs as the row's own measurement. The rest of the
+    /// row then stays as it is. The caller checks that `next` comes with no failing zone.
+    pub(crate) fn has_same_inputs(&self, next: Option<&MeasuredReport>) -> bool {
+        let unmeasured = MeasuredReport::default();
+        let old = self.measured.as_deref().unwrap_or(&unmeasured);
+        let new = next.unwrap_or(&unmeasured);
+
+        // In these states, advice reads figures that a row does not keep, such as the overload of each zone.
+        let had_failing_zone = self.caveat(FAILING_ZONE).is_some();
+        if old.overloaded || new.overloaded || had_failing_zone {
+            return false;
+        }
+        // Under the hints of Kubernetes, a measured load replaces the planned one as the sign of a problem.
+        if self.category == Category::LeftToKubernetes
+            && old.worst_overload.is_some() != new.worst_overload.is_some()
+        {
+            return false;
+        }
+        // Advice trusts a demand less if it comes from one sample.
+        if old.weights.is_some() && old.one_sample != new.one_sample {
+            return false;
+        }
+        old.weights == new.weights
+    }
+
+    /// The caveat with this `code`, if the row has it.
+    pub(crate) fn caveat(&self, code: &str) -> Option<&DoubtReport> {
+        self.doubts.iter().find(|it| it.kind == code)
+    }
+
+    /// Whether the in-zone share is known both with the stored and with the decided hints.
+    pub(crate) fn has_in_zone_shares(&self) -> bool {
+        self.now.in_zone_share.is_some() && self.after.in_zone_share.is_some()
+    }
+
+    /// Whether the row has a share of traffic across zones that a price can apply to.
+    pub(crate) fn can_have_cost(&self) -> bool {
+        self.category != Category::Ineligible && self.has_in_zone_shares()
+    }
+
+    /// Whether the Service would gain from Overlap or from moving pods.
+    pub fn would_gain(&self) -> bool {
+        self.overlap_command().is_some() || self.placement.is_some()
+    }
+
+    /// The result of [`Self::overlap_command`], or else of the decision. `None` until the gain is computed.
+    pub fn with_overlap(&self) -> Option<QualityReport> {
+        let gain = self.gain.as_ref()?;
+        match gain.command {
+            Some(_) => Some(gain.overlap),
+            None => Some(self.after),
+        }
+    }
+
+    /// The result of the first step of the gain: its command, or else moving pods. `None` without a gain.
+    pub fn first_gain(&self) -> Option<QualityReport> {
+        if self.overlap_command().is_some() {
+            return self.with_overlap();
+        }
+        Some(self.placement.as_ref()?.result)
+    }
+
+    /// The result with every gain. `None` until the gain is computed.
+    pub fn possible(&self) -> Option<QualityReport> {
+        match &self.placement {
+            Some(placement) => Some(placement.result),
+            None => self.with_overlap(),
+        }
+    }
+
+    /// The sum of the scores of Overlap and of moving pods. `None` until the gain is computed.
+    pub fn score(&self) -> Option<f64> {
+        let by_overlap = self.gain.as_ref()?.score;
+        let by_placement = self.placement.as_ref().map_or(0.0, |it| it.score);
+        Some(by_overlap + by_placement)
+    }
+
+    /// Whether the category says what zonewise would do, because the mode keeps it from writing.
+    pub fn is_preview(&self) -> bool {
+        self.mode != Mode::Active && matches!(self.category, Category::Hinted | Category::Stripped)
+    }
+
+    /// The caveat that keeps advice from recommending an opt-in.
+    pub fn doubt_against_opt_in(&self) -> Option<&DoubtReport> {
+        if self.opt_in.is_some() || self.opt_in_command().is_some() {
+            return None;
+        }
+        self.doubts.iter().find(|caveat| caveat.withholds_advice)
+    }
+}
+
+/// The state, the problem and the advice, each in a few words.
+fn why(
+    run: &DryRun<'_>,
+    row: &RowDetails,
+    facts: &RowFacts,
+    advice: &Advice<'_>,
+    is_overloaded: bool,
+    dead_pods: usize,
+) -> String {
+    let net = facts.safety_net.as_ref().map(|net| net.brief());
+    let mut parts = Vec::from_iter(net.as_deref());
+    if !run.is_settled {
+        parts.push("hints do not settle");
+    } else if run.needs_write {
+        parts.push(match run.overall.mode {
+            Mode::Active => "drifted",
+            Mode::Observe | Mode::Off => "mode Observe",
+        });
+    }
+
+    let recommended = facts.recommended.as_deref();
+    let brief = advice.brief(row.category == Category::Stripped);
+    let action = recommended.map(Recommended::brief);
+    let reason = run.overall.reason.as_ref().map(brief_reason);
+    match row.category {
+        Category::LeftToKubernetes if net.is_some() => {}
+        Category::Idle if facts.fault.is_some() => {}
+        Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
+            parts.push(row.category.label());
+        }
+        // The finding or the advice below takes the place of the reason.
+        Category::Stripped if advice.is_futile() => {}
+        _ if brief.is_some() => {}
+        Category::NotOptedIn if action.is_some() => {}
+        _ => parts.extend(reason.as_deref()),
+    }
+
+    parts.extend(facts.fault.map(ObjectFault::brief));
+    let dead = count(dead_pods, "dead pod");
+    if dead_pods > 0 {
+        parts.push(&dead);
+    }
+
+    if row.loses_by_decision() {
+        parts.push("less stays in zone");
+    }
+    parts.extend(facts.pressure.map(Pressure::brief));
+    if facts.uneven {
+        parts.push("uneven");
+    } else if is_overloaded {
+        parts.push("overloaded");
+    } else if advice.has_overloaded_region() {
+        parts.push("a region is overloaded");
+    } else if advice.needs_ceiling() {
+        parts.push("planned overload");
+    }
+
+    let finding = advice.brief_finding();
+    if recommended.is_none_or(|it| Some(&*it.reason) != finding) {
+        parts.extend(finding);
+    }
+    parts.extend(brief.as_deref());
+    parts.extend(action.as_deref());
+    if parts.is_empty() && run.has_raised_threshold() {
+        parts.push("threshold raised for spare CPU");
+    } else if parts.is_empty()
+        && run
+            .learned_weights()
+            .is_some_and(|it| !it.tuning().is_start)
+    {
+        parts.push("weights learned from load");
+    }
+    parts.join("; ")
+}
+
+/// The reason in a few words. A rare reason keeps its name.
+fn brief_reason(reason: &Reason) -> String {
+    let words = match reason {
+        Reason::InRegion { reason, .. } => return brief_reason(reason),
+        Reason::InvalidAnnotation { key, .. } => return format!("invalid annotation {key}"),
+        Reason::InsufficientNodeInfo { .. } | Reason::NodesReadyInOneZoneOnly { .. } => {
+            "nodes allow no hints"
+        }
+        Reason::Shortfall(_) | Reason::NoOverlap { .. } | Reason::PortBelowMinimum { .. } => {
+            "too few endpoints"
+        }
+        Reason::NoZoneSpecified(_) | Reason::NoBetterThanNone { zoneless: Some(_) } => {
+            "endpoints lack a zone"
+        }
+        Reason::NoBetterThanNone { .. } => "hints would not help",
+        Reason::ZoneNotNamed { .. } => "can't name every zone",
+        Reason::NotOptedIn => "not opted in",
+        Reason::OptedOut => "opted out",
+        Reason::OtherHeuristic { .. } => "unknown topology-mode",
+        Reason::InternalTrafficPolicyLocal => "traffic stays on its node",
+        Reason::Headless => "no cluster IP",
+        Reason::ReservedService => "system Service, always left alone",
+        Reason::ModeOff => "mode Off",
+        Reason::UnreadableObject { .. } => ObjectFault::MalformedObject.brief(),
+        _ => reason.as_str(),
+    };
+    words.to_owned()
+}

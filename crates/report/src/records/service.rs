@@ -1,0 +1,342 @@
+//! The full record of a Service.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::reason::Reason;
+use zonewise_load::Fit;
+
+use super::category::Category;
+use super::facts::{Labels, RowFacts};
+use super::full_row::FullRow;
+use super::patch::{ServicePatch, own_opt_in};
+use super::row::ServiceRow;
+use crate::advice::output::{
+    DemandReport, LoadRemedy, PlacementStep, RemedyReport, TradeOffReport,
+};
+use crate::advice::{Advice, Measurements};
+use crate::facts::measured::MeasuredDetails;
+use crate::facts::slices::SliceReport;
+use crate::facts::weights::WeightsReport;
+use crate::facts::{node_notes, notes, unfit_nodes};
+use crate::input::survey::Depth;
+use crate::input::traffic::TrafficTable;
+use crate::outages::outage::OutageReport;
+use crate::safety_net::{Evidence, NetReport};
+use crate::trials::dry_run::DryRun;
+use crate::trials::figures::{PortsReport, ServiceFigures, ZoneReport};
+use crate::trials::regions::RegionalReport;
+use crate::trials::routing::{PortGroupReport, port_groups};
+use crate::trials::{gaps, summary};
+
+/// A Service's endpoints of one address type.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ServiceReport {
+    /// The fields that a list shows.
+    #[serde(flatten)]
+    pub row: ServiceRow,
+    /// The overload threshold, as a fraction.
+    pub threshold: f64,
+    /// Where the zones' shares come from.
+    pub weights: WeightsReport,
+    /// The reason, or a summary of the hints, as text.
+    pub message: String,
+    /// A shorter `message`. It omits loads and advice, because other fields have them.
+    pub cause: String,
+    /// Whether ports have different endpoints, for example because one slice lacks a port. Like kube-proxy, the report
+    /// then treats each port separately.
+    pub ports_differ: bool,
+    /// The busiest endpoint's load above the average after the decision, on the worst port.
+    pub worst_overload: Option<f64>,
+    /// The fraction of traffic that stays in its zone after the decision, on the worst port.
+    pub in_zone_share: Option<f64>,
+    /// The lowest threshold at which Auto has a plan; `None` if ports differ or the cluster has several regions.
+    pub least_threshold: Option<f64>,
+    /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it. A
+    /// higher threshold is not advised if the row has a [caveat about it](crate::DoubtReport::is_about_threshold).
+    pub remedies: Vec<RemedyReport>,
+    /// Steps that follow from a measurement. If the weights do not explain a measured overload, the Service has no other
+    /// remedies and no trade-offs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub load_remedies: Vec<LoadRemedy>,
+    /// The zones that the measured bytes come from; absent unless they are known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub demand: Option<DemandReport>,
+    /// The ways to move pods. If that costs availability or is no gain, the row has no `placement`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub placement_steps: Vec<PlacementStep>,
+    /// The best in-zone share at each threshold, lowest threshold first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub trade_offs: Vec<TradeOffReport>,
+    /// What happens to the hints if zonewise is down; `None` if the Service does not exist.
+    #[serde(default)]
+    pub if_down: Option<OutageReport>,
+    /// The caveats and other findings, as sentences.
+    pub notes: Vec<String>,
+    /// The figures by region; absent if the cluster is one region, or if ports differ.
+    #[serde(flatten)]
+    pub regional: Option<RegionalReport>,
+    /// The zones with capacity; empty if ports differ.
+    pub zones: Vec<ZoneReport>,
+    /// One entry for each group of ports with the same endpoints; empty unless ports differ.
+    pub ports: Vec<PortsReport>,
+    /// The traffic before and after the decision, for each group of ports with the same endpoints.
+    pub port_groups: Vec<PortGroupReport>,
+    /// Sorted by name, which is also the decision order.
+    pub slices: Vec<SliceReport>,
+    /// The index of each slice in [`Objects::slices`](zonewise_files::Objects::slices). Empty without source objects, and after
+    /// `Input::load`, which keeps the slices out of that list. [`Self::stored`] still has the slices then.
+    #[serde(skip)]
+    pub input_indexes: Vec<usize>,
+    /// The slices as they would be stored; empty without the source objects.
+    #[serde(skip)]
+    pub stored: Vec<Value>,
+}
+
+const NO_PORT: &str = "Endpoints are ready, but their EndpointSlices have no port number, so kube-proxy sends them no traffic. Check \
+                       that the Service's targetPort names a port of its pods, or set ports[].port in slices that you write.";
+
+const UNPLANNED: &str = "zonewise does not plan these hints, so they have no ceiling. The zones' loads hold only if each zone \
+                         sends traffic in proportion to its capacity.";
+
+impl ServiceReport {
+    /// For a Service under the safety net whose CPU capacity is known. Beside a share of that, a
+    /// load above the average would read as a full pod.
+    pub(crate) fn omit_relative_loads(&mut self, run: &DryRun<'_>) {
+        self.notes.retain(|note| note != UNPLANNED);
+        if let Some(if_down) = &mut self.if_down {
+            if_down.omit_relative_load(run);
+        }
+    }
+}
+
+/// What a row and a full record share.
+pub(crate) struct ServiceAnalysis<'a> {
+    pub row: ServiceRow,
+    pub facts: RowFacts,
+    now: ServiceFigures,
+    after: ServiceFigures,
+    pub advice: Advice<'a>,
+    fit: Option<Fit>,
+    depth: Depth,
+}
+
+impl<'a> ServiceAnalysis<'a> {
+    pub fn new(
+        run: &'a DryRun<'a>,
+        measurements: Measurements<'a>,
+        evidence: Evidence,
+        traffic: Option<&TrafficTable>,
+        depth: Depth,
+    ) -> Self {
+        let now = ServiceFigures::now(run);
+        let after = ServiceFigures::after(run);
+        let mut advice = Advice::new(run, (&now, &after), &measurements, depth);
+        let (measured, fit) = match measurements.load {
+            Some(load) => (Some(load.report), load.fit),
+            None => (None, None),
+        };
+        let category = Category::of(run, after.ready);
+        if let Some(recommended) = measurements.recommended {
+            advice.defer_to(recommended, category == Category::Stripped);
+        }
+        let net = NetReport::of(run, now.ready, evidence, || advice.mesh());
+        let mut facts = RowFacts::of(run, &advice, net, measured.as_ref(), category);
+        let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
+        facts.labels = Labels {
+            preview: row.is_preview(),
+            lacks_ceiling: row.lacks_ceiling(),
+            loses_by_decision: row.loses_by_decision(),
+        };
+        Self {
+            row: row.with_traffic(traffic),
+            facts,
+            now,
+            after,
+            advice,
+            fit,
+            depth,
+        }
+    }
+
+    pub fn into_row(self) -> FullRow {
+        FullRow {
+            row: self.row,
+            facts: self.facts,
+        }
+    }
+
+    /// The row, with the annotations that give its gain or answer its problem.
+    pub fn into_patch(mut self, run: &DryRun<'_>) -> ServicePatch {
+        // Only the steps answer a measured overload, and a row does not have them.
+        if self.row.is_overloaded() {
+            self.advice.complete(false);
+        }
+        let has_problem = self.row.problem || self.row.loses_by_decision();
+        let own = run.record().map(|it| own_opt_in(&it.annotations));
+        ServicePatch {
+            own_opt_in: own.unwrap_or_default(),
+            step: self.advice.patch_step(has_problem),
+            row: self.row,
+            facts: self.facts,
+        }
+    }
+
+    pub fn measured_weights(&self) -> Vec<Vec<u64>> {
+        self.advice.measured_weights(self.fit.as_ref())
+    }
+
+    /// `lasts` if the leader has seen the overload last.
+    pub fn into_report(mut self, run: &DryRun<'_>, lasts: bool) -> ServiceReport {
+        self.advice.complete(lasts);
+        if let Some(measured) = &mut self.row.measured
+            && let Some(fit) = &self.fit
+        {
+            let is_doubtful = measured.overloaded && !lasts;
+            let details = MeasuredDetails::new(fit, &self.now, is_doubtful);
+            Arc::make_mut(measured).details = Some(details.into());
+        }
+
+        let after = &self.after;
+        // If all ports have the same endpoints, their figures are those of the Service.
+        let (regional, zones, ports) = match <[_; 1]>::try_from(after.ports()) {
+            Ok([all]) => (all.regional, all.zones, Vec::new()),
+            Err(ports) => (None, Vec::new(), ports),
+        };
+        let (message, cause) = match (run.gap, &run.overall.reason) {
+            (Some(gap), _) => (gaps::message(gap, run), gaps::message(gap, run)),
+            _ if self.row.category == Category::Idle && run.lacks_ports() => {
+                (NO_PORT.to_owned(), NO_PORT.to_owned())
+            }
+            (None, None) => {
+                let summarize = |ending| {
+                    summary::summarize(&after.ports, &after.weights, &after.capacity, ending)
+                };
+                match summary::as_kubernetes(&run.overall, run.after.iter().map(Arc::as_ref)) {
+                    Some(sentence) => (sentence.clone(), sentence),
+                    None => (summarize(summary::loads), summarize(|_| String::new())),
+                }
+            }
+            (None, Some(reason)) => self.describe(run, reason),
+        };
+
+        let advice = &self.advice;
+        let demand = if self.row.can_have_cost() {
+            advice.demand()
+        } else {
+            None
+        };
+        let trade_offs = if self.depth == Depth::TradeOffs {
+            advice.trade_offs()
+        } else {
+            Vec::new()
+        };
+        let mut notes = advice.notes();
+        notes.extend(notes::dead_pods(run, after));
+        if after.hides_load() && !run.has_ignored_hints() {
+            notes.push(UNPLANNED.to_owned());
+        }
+        let slices = run
+            .after
+            .iter()
+            .map(|slice| SliceReport::cached(slice, &after.capacity));
+        ServiceReport {
+            threshold: run.threshold().as_fraction(),
+            weights: WeightsReport::new(run),
+            message,
+            cause,
+            ports_differ: after.ports.len() > 1,
+            worst_overload: self.row.after.worst_overload,
+            in_zone_share: self.row.after.in_zone_share,
+            least_threshold: after.least_threshold(),
+            load_remedies: advice.load_remedies(),
+            demand,
+            placement_steps: advice.placement_steps(),
+            remedies: advice.remedies(),
+            trade_offs,
+            if_down: OutageReport::of(run, &self.measured_weights()),
+            notes,
+            row: self.row,
+            regional,
+            zones,
+            ports,
+            port_groups: port_groups(&self.now, after),
+            slices: slices.collect(),
+            input_indexes: Vec::new(),
+            stored: Vec::new(),
+        }
+    }
+
+    /// Returns the message and the cause.
+    ///
+    /// The message of some reasons advises Overlap or more pods. It keeps that advice only if a trial bears it out. The
+    /// cause has the advice too, unless a remedy of the record repeats it.
+    fn describe(&self, run: &DryRun<'_>, reason: &Reason) -> (String, String) {
+        let mut message = reason.message();
+        let mut cause = reason.cause();
+        // A reason does not know the data plane, which may need other annotations than those in its message.
+        let opt_in = run.opt_in(Heuristic::Overlap);
+        let is_usual = run
+            .record()
+            .is_none_or(|it| opt_in.values(it) == OptInChange::OVERLAP.values(it));
+        match reason {
+            Reason::InsufficientNodeInfo { .. } => {
+                let capacity = &self.after.capacity;
+                message = node_notes::too_few_zones(run.cluster, capacity)
+                    .or_else(|| unfit_nodes::message(capacity))
+                    .unwrap_or(message);
+                cause.clone_from(&message);
+            }
+            Reason::Shortfall(_) => {
+                if self.advice.remedies().is_empty() {
+                    message.clone_from(&cause);
+                }
+            }
+            Reason::OwnZonesOverloaded { .. }
+            | Reason::ZoneWithoutEndpoints { .. }
+            | Reason::NotOptedIn
+            | Reason::LeftToKubernetes => {
+                if !self.advice.offers_overlap() || !is_usual {
+                    message.clone_from(&cause);
+                }
+            }
+            // These Services get no remedies, because their owners chose otherwise.
+            Reason::PreferSameNode | Reason::OptedOut => {
+                if self.advice.is_blocked() || !overlap_gives_hints(run) {
+                    message.clone_from(&cause);
+                } else if *reason == Reason::OptedOut
+                    && let Some(service) = run.record()
+                {
+                    // The reason does not know the Service's other settings, which decide the key.
+                    let annotations = opt_in.in_words(service, ": ");
+                    message = format!("{cause} To use hints, remove it");
+                    if service.annotations.heuristic != Some(Ok(Heuristic::Overlap)) || !is_usual {
+                        message = format!("{message} and annotate the Service with {annotations}");
+                    }
+                    message.push('.');
+                } else if !is_usual {
+                    message.clone_from(&cause);
+                }
+                cause.clone_from(&message);
+            }
+            _ => cause.clone_from(&message),
+        }
+
+        match self.advice.about_region() {
+            Some(region) => (format!("{region} {message}"), format!("{region} {cause}")),
+            None => (message, cause),
+        }
+    }
+}
+
+/// This does not ask the advice, which tries Overlap only from [`Depth::Remedies`] on, and not during an isolation.
+fn overlap_gives_hints(run: &DryRun<'_>) -> bool {
+    let Some(trial) = run.trial() else {
+        return false;
+    };
+    trial.with_heuristic(Heuristic::Overlap).quality().is_some()
+}

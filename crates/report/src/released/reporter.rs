@@ -1,0 +1,174 @@
+//! The released way to build reports. It only adapts a [`Survey`].
+
+use zonewise_files::{Objects, Warning};
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::settings::Settings;
+
+use crate::input::filter::Filter;
+use crate::input::observer::{NetInstallation, ServiceLoad};
+use crate::input::source::SourceObjects;
+use crate::input::survey::{Depth, Loads, Observer, Platform, Survey};
+use crate::input::traffic::TrafficTable;
+use crate::lists::document::Report;
+use crate::lists::list::Sort;
+use crate::outages::outage::ServiceFallback;
+use crate::records::exposure::{Exposure, Reservation};
+use crate::records::full_record::FullRecord;
+use crate::records::patch::ServicePatch;
+use crate::records::row::ServiceRow;
+use crate::records::service::ServiceReport;
+
+/// Builds reports from the cache.
+#[derive(Clone, Copy)]
+pub struct Reporter<'a> {
+    /// The cache.
+    pub cluster: &'a Cluster,
+    /// The settings for decisions.
+    pub settings: &'a Settings,
+    /// How much to compute.
+    pub depth: Depth,
+    /// The objects that `cluster` was loaded from. They add details such as patches and notes.
+    pub source: Option<&'a SourceObjects<'a>>,
+    /// Whether the webhook's selectors exclude a slice of the Service `namespace/name`. Such a slice does not change.
+    pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
+    /// The measured load of the Service `namespace/name`; `None` if nothing measures it.
+    pub loads: &'a dyn Fn(&str) -> Option<ServiceLoad>,
+    /// The measured bytes. They rank and price Services, and change no decision.
+    pub traffic: Option<&'a TrafficTable>,
+}
+
+impl Report {
+    /// Builds a report with remedies but no trade-offs, sorted by name. `cluster` must be loaded from `objects`.
+    pub fn new(cluster: &Cluster, settings: &Settings, objects: &Objects, filter: &Filter) -> Self {
+        let reporter = Reporter {
+            source: Some(&SourceObjects::new(objects)),
+            ..Reporter::new(cluster, settings, Depth::Remedies)
+        };
+        reporter.full(filter, Sort::Name)
+    }
+}
+
+/// A reporter assumes that zonewise runs, and that the data plane follows every hint.
+impl<'a> From<Reporter<'a>> for Survey<'a> {
+    fn from(reporter: Reporter<'a>) -> Self {
+        Self {
+            cluster: reporter.cluster,
+            settings: reporter.settings,
+            source: reporter.source,
+            excludes: reporter.excludes,
+            data_plane: DataPlane::default(),
+            observer: Observer::Command(NetInstallation::default()),
+            loads: Loads::Followed(reporter.loads, reporter.cluster.utilizations()),
+            traffic: reporter.traffic,
+            sampling: None,
+            history: None,
+            platform: Platform::default(),
+            recommended: None,
+        }
+    }
+}
+
+impl<'a> Reporter<'a> {
+    /// A reporter that has no source objects and no measurements, and excludes no slice.
+    pub fn new(cluster: &'a Cluster, settings: &'a Settings, depth: Depth) -> Self {
+        Self {
+            cluster,
+            settings,
+            depth,
+            source: None,
+            excludes: &|_, _| false,
+            loads: &|_| None,
+            traffic: None,
+        }
+    }
+
+    /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
+    pub fn rows(&self, service: &str) -> Vec<ServiceRow> {
+        let rows = Survey::from(*self).rows(service, self.depth);
+        rows.into_iter().map(|full| full.row).collect()
+    }
+
+    /// Like [`Self::rows`], with full records. Their advice assumes that a measured overload may not last.
+    pub fn records(&self, service: &str) -> Vec<ServiceReport> {
+        self.build_records(service, false)
+    }
+
+    /// Like [`Self::records`], for a Service whose measured overload has lasted. They may advise fixed weights or more pods.
+    pub fn records_of_lasting_overload(&self, service: &str) -> Vec<ServiceReport> {
+        self.build_records(service, true)
+    }
+
+    fn build_records(&self, service: &str, lasts: bool) -> Vec<ServiceReport> {
+        let records = self.full_records(service, lasts).into_iter();
+        records.map(|full| full.record).collect()
+    }
+
+    /// Like [`Self::records`], with all keys of the JSON. `lasts` if the measured overload has lasted.
+    pub fn full_records(&self, service: &str, lasts: bool) -> Vec<FullRecord> {
+        Survey::from(*self).full_records(service, self.depth, lasts)
+    }
+
+    /// Like [`Self::rows`], with the annotations for a patch.
+    pub fn patches(&self, service: &str) -> Vec<ServicePatch> {
+        Survey::from(*self).patches(service)
+    }
+
+    /// What Kubernetes would do without zonewise. `None` unless zonewise writes the hints.
+    pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
+        Survey::from(*self).fallback(service)
+    }
+
+    /// The rows of all matching Services.
+    pub fn list(&self, filter: &Filter, sort: Sort) -> Report<ServiceRow> {
+        let list = Survey::from(*self).list(filter, sort, self.depth);
+        list.map(|all| all.into_iter().map(|full| full.row).collect())
+    }
+
+    /// The full records of all matching Services.
+    pub fn full(&self, filter: &Filter, sort: Sort) -> Report {
+        self.full_record_list(filter, sort, true).into()
+    }
+
+    /// Like [`Self::full`], without [`ServiceReport::stored`], which takes most of the memory of a record.
+    pub fn full_without_stored(&self, filter: &Filter, sort: Sort) -> Report {
+        self.full_record_list(filter, sort, false).into()
+    }
+
+    /// Like [`Self::full`] or [`Self::full_without_stored`], with all keys of the JSON.
+    pub fn full_record_list(
+        &self,
+        filter: &Filter,
+        sort: Sort,
+        keeps_stored: bool,
+    ) -> Report<FullRecord> {
+        Survey::from(*self).full_record_list(filter, sort, self.depth, keeps_stored)
+    }
+
+    /// The patches of all matching Services.
+    pub fn patch_list(&self, filter: &Filter, sort: Sort) -> Report<ServicePatch> {
+        Survey::from(*self).patch_list(filter, sort)
+    }
+
+    /// Whether the Service `namespace/name` is opted in, even by an invalid annotation.
+    pub fn is_opted_in(&self, service: &str) -> bool {
+        Survey::from(*self).is_opted_in(service)
+    }
+
+    /// One entry for each address type whose decided hints reserve endpoints for `zone`.
+    pub fn reservations(&self, service: &str, zone: &str) -> Vec<Reservation> {
+        Survey::from(*self).reservations(service, zone)
+    }
+
+    /// One entry for each address type that has ready endpoints in `zone`, or whose slices change.
+    /// To preview an isolation, let the store assume it first.
+    pub fn exposures(&self, service: &str, zone: &str) -> Vec<Exposure> {
+        Survey::from(*self).exposures(service, zone)
+    }
+
+    /// Whether a decision says the same as `warning`, so that a report makes it needless.
+    pub fn repeats(&self, warning: &Warning) -> bool {
+        Survey::from(*self).repeats(warning)
+    }
+}
