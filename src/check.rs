@@ -38,7 +38,7 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{Kind, WebhookConfiguration};
 use zonewise_hints::cluster::store::ClusterOptions;
 use zonewise_hints::settings::Settings;
-use zonewise_report::NetInstallation;
+use zonewise_load::NetInstallation;
 
 use self::api_groups::ApiGroups;
 use self::cluster::ClusterState;

@@ -15,11 +15,11 @@
 //! 1. Declare it in `commands/serve.rs` or `flags/controller.rs`. If it affects decisions, use `flags/decisions.rs`, which
 //!    `serve`, `explain`, `check` and `isolate` share. Parsers are in `flags/values.rs`. A flag appears in `-h` only if
 //!    `help.rs` lists it.
-//! 2. If the core needs it, add a field to `ClusterOptions` in the core's `cluster/store/options.rs`, because `Settings`
-//!    and `StoreRules` can't grow. Give the field the flag's default. Set it in `cluster_options` of `DecisionArgs`, or of
-//!    `PlanArgs` if `simulate` takes the flag.
-//! 3. Read it with `cluster.options()`; in `decide/`, that is `snapshot.cluster.options()`. A heuristic gets it through
-//!    `PlanRules`. Test the decision in `crates/core/tests/core/decisions/`.
+//! 2. If a decision needs it, add a field with the flag's default to `Settings` in `zonewise-hints`.
+//!    Set it in `settings` of `DecisionArgs`, or of `PlanArgs` if `simulate` takes the flag. What
+//!    the cache needs goes into `StoreRules`.
+//! 3. A heuristic gets it through `PlanRules`. Test the decision in
+//!    `crates/core/tests/core/decisions/`.
 //! 4. If it becomes a value of the chart, add it to `values.yaml`, to `values.schema.json` with `null` allowed, and to
 //!    `files/formats.yaml` if it is a string. Pass it in `zonewise.args`, or for a decision in `zonewise.decisionArgs`.
 //!    Unless the value has the flag's name, add both to `files/reserved-flags.yaml`. Name it in `arguments.rs` and
@@ -101,10 +101,7 @@ pub fn command() -> clap::Command {
 /// Parses the arguments and runs the subcommand.
 pub fn main() -> ExitCode {
     let parser = help::as_asked(command(), std::env::args_os().skip(1));
-    let matches = plugin::as_invoked(parser)
-        .try_get_matches()
-        .or_else(|error| commands::parse_with_variables(command(), error))
-        .unwrap_or_else(|error| error.exit());
+    let matches = plugin::as_invoked(parser).get_matches();
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     given::remember(&matches);
 
@@ -139,23 +136,6 @@ mod tests {
     #[test]
     fn the_clap_definition_is_valid() {
         command().debug_assert();
-    }
-
-    #[test]
-    fn a_former_flag_sets_the_same_field_as_its_successor() {
-        let parse = |line: &str| format!("{:?}", Cli::parse_from(line.split(' ')));
-        for (name, former, flag, value) in [
-            ("serve", "drift-gather", "drift-debounce", "20s"),
-            ("serve", "drift-quiet", "drift-quiet-period", "20s"),
-            ("serve", "drift-pace", "drift-qps", "7"),
-            ("serve", "full-look-interval", "resync-period", "20s"),
-            ("strip", "pace", "qps", "7"),
-        ] {
-            let [former, current] =
-                [former, flag].map(|flag| parse(&format!("zonewise {name} --{flag} {value}")));
-            assert_eq!(former, current);
-            assert_ne!(former, parse(&format!("zonewise {name}")));
-        }
     }
 
     #[test]

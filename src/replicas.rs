@@ -29,7 +29,7 @@ use zonewise_client::api::{ApiError, call_within, for_each};
 use zonewise_client::docs::doc_url;
 use zonewise_client::status_api::DEFAULT_ADDRESS;
 use zonewise_client::status_api::summary::ReplicaIdentity;
-use zonewise_hints::words;
+use zonewise_hints::{VERSION, words};
 
 pub(crate) const DEFAULT_SELECTOR: &str = "app.kubernetes.io/name=zonewise";
 /// The chart sets this label whatever its name is. An alias or `nameOverride` changes the one above.
@@ -91,6 +91,19 @@ pub(crate) enum ReplicaError {
         path: String,
         source: serde_json::Error,
     },
+}
+
+/// The problem and the advice, if the `replica` in this `pod` has another version than the command.
+pub(crate) fn other_version(
+    pod: &str,
+    replica: &ReplicaIdentity,
+) -> Option<(String, &'static str)> {
+    if replica.version == VERSION {
+        return None;
+    }
+    let version = words::for_log(&replica.version);
+    let problem = format!("pod {pod} runs zonewise {version}, and this command is {VERSION}");
+    Some((problem, "use the same version for both"))
 }
 
 /// Where the pods of zonewise are.
@@ -232,7 +245,7 @@ impl ReplicaPod {
         })
     }
 
-    async fn identity(&self) -> Result<ReplicaIdentity, ReplicaError> {
+    pub(crate) async fn identity(&self) -> Result<ReplicaIdentity, ReplicaError> {
         #[derive(Deserialize)]
         struct Identified {
             replica: ReplicaIdentity,

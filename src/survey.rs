@@ -20,9 +20,10 @@ use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::{Cluster, Resource, Writer};
 use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
 use zonewise_hints::settings::Settings;
+use zonewise_load::NetInstallation;
 use zonewise_report::{
-    Filter, Loads, NetInstallation, Observer, OneSample, Platform, RecommendedActions,
-    ServiceFallback, SourceObjects, Survey, TrafficTable,
+    Filter, Loads, Observer, OneSample, Platform, RecommendedActions, ServiceFallback,
+    SourceObjects, Survey, TrafficTable,
 };
 
 use self::metrics::Purpose;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use hyper::StatusCode;
 use kube::Client;
 use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::{self, Listed};
@@ -15,8 +14,8 @@ use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_report::{
-    CapacityReport, Category, Depth, Filter, FullRow, NetReports, ServiceFallback, ServiceRow,
-    Survey, lends_a_pod, rewrites_when_decided,
+    CapacityReport, Category, Depth, Filter, NetReports, ServiceFallback, ServiceRow, Survey,
+    rewrites_when_decided,
 };
 
 use super::data_plane::Detection;
@@ -34,9 +33,9 @@ pub(super) struct ClusterState {
     pub capacity: CapacityReport,
     /// The rows of one Service are adjacent.
     rows: Vec<ServiceRow>,
-    rewrites: Option<Rewrites>,
+    rewrites: Rewrites,
     /// `None` if the replica is too old to report them.
-    fallbacks: Option<Vec<ServiceFallback>>,
+    fallbacks: Vec<ServiceFallback>,
     /// Only a replica knows this.
     pub load: Option<Finding>,
     net: Option<Finding>,
@@ -68,9 +67,6 @@ impl ClusterState {
         for (problem, advice) in replica.warnings() {
             finding = finding.and(warning(problem, advice));
         }
-        if let Some(advice) = load::switch_advice(&replica.summary.settings) {
-            finding = finding.noting(advice);
-        }
 
         let mut kubelets = BTreeSet::new();
         let add = |node: &Listed| kubelets.extend(kubelet(node));
@@ -81,30 +77,17 @@ impl ClusterState {
         let detection = Detection::of_cluster(client, async || kubelets.first().copied()).await;
         replica.data_plane = detection.data_plane();
         let all = Filter::default();
-        let fallbacks = replica.services::<ServiceFallback>(&all, Detail::Fallbacks);
-        let mut fallbacks = match fallbacks.await {
-            Ok(fallbacks) => Some(fallbacks),
-            Err(ReplicaError::Status { status, .. }) if status == StatusCode::BAD_REQUEST => None,
-            Err(error) => return Err(error),
-        };
+        let mut fallbacks: Vec<ServiceFallback> = replica.services(&all, Detail::Fallbacks).await?;
         // The replica repeats a Service for each of its address types.
-        if let Some(fallbacks) = &mut fallbacks {
-            fallbacks.dedup_by(|a, b| a.service == b.service);
-        }
+        fallbacks.dedup_by(|a, b| a.service == b.service);
 
-        let rows: Vec<FullRow> = replica.services(&all, Detail::Rows).await?;
+        let rows: Vec<ServiceRow> = replica.services(&all, Detail::Rows).await?;
         let covered = NetReports::of(&rows);
-        // A replica of 0.1.7 tells of a borrowing only in its rows. Ignored hints have no figure.
-        for fallback in fallbacks.iter_mut().flatten() {
-            if let Some(net) = covered.get(&fallback.service) {
-                fallback.borrows |= net.borrowing.is_some() && fallback.worst_overload.is_some();
-            }
-        }
         let state = Self {
             net: net_state::of_replica(&replica, &rows).await?,
             covered,
             fallbacks,
-            rows: rows.into_iter().map(|full| full.row).collect(),
+            rows,
             capacity: replica.summary.capacity,
             rewrites: replica.summary.rewrites,
             load: load::of_replica(
@@ -177,12 +160,12 @@ impl ClusterState {
                 invalid_isolation: CapacityReport::of(cluster).invalid_isolation,
                 ..CapacityReport::new(&cluster.capacity())
             },
-            rewrites: Some(rewrites),
-            fallbacks: Some(fallbacks),
+            rewrites,
+            fallbacks,
             load: None,
             net: net_state::check(&covered, cluster.options().safety_net),
             covered,
-            rows: rows.into_iter().map(|full| full.row).collect(),
+            rows,
             mode: survey.settings.mode,
             ignored_slice_managers: survey.settings.ignored_slice_managers.clone(),
             nodes: Ok(()),
@@ -211,7 +194,7 @@ impl ClusterState {
     }
 
     pub(super) fn lending(&self) -> Vec<String> {
-        self.names(lends_a_pod)
+        self.names(ServiceRow::lends_a_pod)
     }
 
     /// `None` if the safety net is off.
@@ -466,11 +449,9 @@ impl ClusterState {
         if let Some(unreadable) = self.unreadable() {
             return [unreadable.clone(), unreadable];
         }
-        let fallbacks = self.fallbacks.as_deref();
-        let slices = self.rewrites.map(|rewrites| rewrites.slices);
         [
-            super::rewrites::check(slices, fallbacks.unwrap_or_default()),
-            super::fallback::check(fallbacks),
+            super::rewrites::check(self.rewrites.slices, &self.fallbacks),
+            super::fallback::check(&self.fallbacks),
         ]
     }
 

@@ -5,11 +5,7 @@ use zonewise_report::ServiceFallback;
 
 use super::report::{Finding, Status, count_and_list, ok, warning};
 
-/// `fallbacks` is `None` if the replica does not report them.
-pub(super) fn check(fallbacks: Option<&[ServiceFallback]>) -> Finding {
-    let Some(fallbacks) = fallbacks else {
-        return ok("not checked: the replica is too old to predict it");
-    };
+pub(super) fn check(fallbacks: &[ServiceFallback]) -> Finding {
     let (chosen, others): (Vec<_>, Vec<_>) = fallbacks.iter().partition(|it| it.is_own_choice);
     if chosen.is_empty() {
         return overloads(&others);
@@ -127,11 +123,11 @@ mod tests {
             (Some(true), Status::Warning),
         ] {
             let own = || uneven("shop/own", true, is_busy);
-            let alone = check(Some(&[own()]));
+            let alone = check(&[own()]);
             assert_eq!(alone.status, status);
             assert!(!alone.advice.unwrap_or_default().contains("remove"));
 
-            let both = check(Some(&[own(), uneven("shop/auto", false, None)]));
+            let both = check(&[own(), uneven("shop/auto", false, None)]);
             assert_eq!(both.status, Status::Warning);
             assert_eq!(both.services, ["shop/auto"]);
         }

@@ -9,11 +9,9 @@ use zonewise_client::samples::source::Cause;
 use zonewise_client::status_api::load::{
     BusyService, Held, LoadState, LoadSummary, Overloaded, StayingSpread,
 };
-use zonewise_client::status_api::summary::SettingsReport;
 use zonewise_hints::cluster::metadata::annotations::{CPU_CAPACITY, SPREAD, THREADS, WEIGHTS_FROM};
-use zonewise_hints::cluster::usage::full_pod::FullPod;
 use zonewise_hints::words;
-use zonewise_load::{NOT_READY_WINDOWS, WINDOWS, windows_per_sample};
+use zonewise_load::{FullPod, NOT_READY_WINDOWS, WINDOWS, windows_per_sample};
 use zonewise_report::LOOP_VALUES;
 
 use super::report::{Finding, ok, warning};
@@ -38,19 +36,6 @@ pub(super) fn of_replica(
         format!("run metrics-server and the controller, with the chart values {LOOP_VALUES}"),
     );
     Some(unused_target.noting(&finding.message))
-}
-
-/// Recommends the switch to an installation that selects the safety net by two other settings.
-pub(super) fn switch_advice(settings: &SettingsReport) -> Option<&'static str> {
-    settings.target_cpu_utilization?;
-    if settings.traffic_distribution.as_deref() != Some("Overlap") {
-        return None;
-    }
-    Some(concat!(
-        "for a safety net that never plans from the nodes, replace the chart values trafficDistribution and \
-         targetCpuUtilization with safetyNet.enabled: ",
-        doc_link!("upgrading.md#from-015")
-    ))
 }
 
 fn of_loop(load: Option<&LoadSummary>, opted_in: usize) -> Option<Finding> {
@@ -528,22 +513,6 @@ mod tests {
         assert_eq!(finding.status, Status::Warning);
         assert!(finding.message.contains("shop/web"), "{}", finding.message);
         assert!(finding.advice.unwrap().contains(SPREAD));
-    }
-
-    #[test]
-    fn only_the_two_settings_of_the_safety_net_get_the_advice_to_use_its_switch() {
-        for (distribution, target, is_advised) in [
-            (Some("Overlap"), Some(0.8), true),
-            (Some("Overlap"), None, false),
-            (Some("Auto"), Some(0.8), false),
-            (None, Some(0.8), false),
-        ] {
-            let settings = json!({"trafficDistribution": distribution, "targetCpuUtilization": target,
-                "overloadThreshold": 0.2, "regionOverload": 1, "keepOverload": 0.1, "keepInZone": 0.05,
-                "ignoredSliceManagers": [], "callersAcrossNamespaces": true});
-            let advice = switch_advice(&serde_json::from_value(settings).unwrap());
-            assert_eq!(advice.is_some(), is_advised, "{distribution:?} {target:?}");
-        }
     }
 
     #[test]

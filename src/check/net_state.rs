@@ -2,7 +2,7 @@
 
 use zonewise_client::status_api::list::Detail;
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
-use zonewise_report::{Filter, FullRow, NetReports, NetState};
+use zonewise_report::{Filter, NetReports, NetState, ServiceRow};
 
 use super::report::{Finding, ok, warning};
 use crate::replicas::ReplicaError;
@@ -38,7 +38,7 @@ pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {
 /// The states that a replica reports under the guessed data plane. `rows` are its indexed ones.
 pub(super) async fn of_replica(
     replica: &LiveReplica,
-    rows: &[FullRow],
+    rows: &[ServiceRow],
 ) -> Result<Option<Finding>, ReplicaError> {
     if replica.summary.safety_net.is_none() {
         return Ok(None);
@@ -46,6 +46,6 @@ pub(super) async fn of_replica(
     if replica.data_plane == DataPlane::default() {
         return Ok(check(&NetReports::of(rows), true));
     }
-    let rows: Vec<FullRow> = replica.services(&Filter::default(), Detail::Gains).await?;
+    let rows: Vec<ServiceRow> = replica.services(&Filter::default(), Detail::Gains).await?;
     Ok(check(&NetReports::of(&rows), true))
 }

@@ -7,11 +7,7 @@ use zonewise_report::ServiceFallback;
 
 use super::report::{Finding, count_and_list, ok, warning};
 
-/// `slices` is `None` if the replica does not count them.
-pub(super) fn check(slices: Option<u32>, fallbacks: &[ServiceFallback]) -> Finding {
-    let Some(slices) = slices else {
-        return ok("not checked: the replica is too old to count them");
-    };
+pub(super) fn check(slices: u32, fallbacks: &[ServiceFallback]) -> Finding {
     let count = words::count(slices as usize, "slice");
     let message =
         format!("Kubernetes' EndpointSlice controller would rewrite {count} after a restart");
@@ -64,12 +60,11 @@ mod tests {
             (500, 299, Status::Warning, [true, true]),
         ] {
             let fallbacks = [fallback("shop/uneven", 0), fallback("shop/web", avoidable)];
-            let finding = check(Some(slices), &fallbacks);
+            let finding = check(slices, &fallbacks);
             let advice = finding.advice.unwrap_or_default();
             let named = [HEURISTIC, "--kube-api-qps"].map(|it| advice.contains(it));
             assert_eq!((finding.status, named), (status, remedies), "{slices}");
             assert_eq!(finding.services == ["shop/web"], remedies[0]);
         }
-        assert_eq!(check(None, &[]).status, Status::Ok);
     }
 }

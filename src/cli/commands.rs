@@ -16,7 +16,6 @@ mod version;
 
 use clap::{ArgMatches, Subcommand};
 
-pub(super) use self::certs::parse_with_variables;
 use super::support::Failure;
 
 #[derive(Debug, Subcommand)]
@@ -49,7 +48,7 @@ impl Command {
             Self::Dashboard(args) => dashboard::run(&args),
             Self::Check(args) => check::run(&args, matches),
             Self::Isolate(args) => isolate::run(&args),
-            Self::Strip(args) => strip::run(&args, matches),
+            Self::Strip(args) => strip::run(&args),
             Self::Cleanup(args) => strip::cleanup::run(&args),
             Self::Simulate(args) => simulate::run(&args),
             Self::Certs(command) => certs::run(&command),

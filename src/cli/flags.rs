@@ -11,6 +11,5 @@ pub(super) mod prometheus;
 pub(super) mod repeat;
 pub(super) mod replicas;
 pub(super) mod selection;
-pub(super) mod traffic_distribution;
 pub(super) mod values;
 pub(super) mod variables;

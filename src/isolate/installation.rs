@@ -7,9 +7,10 @@ use futures::future::join_all;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::{Api, Client};
 use serde::Deserialize;
-
-use crate::replicas::{Installation, ReplicaPod};
 use zonewise_client::api::{ApiError, call};
+use zonewise_client::status_api::summary::ReplicaIdentity;
+
+use crate::replicas::{Installation, ReplicaPod, other_version};
 
 /// A replica in the failing zone may never answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -40,8 +41,8 @@ pub(crate) async fn check_running(
     }
 }
 
-/// Fails if a replica says that it can't isolate. A replica that does not answer is no obstacle. If none
-/// answers, returns why.
+/// Fails if a replica says that it can't isolate. A replica that does not answer is no obstacle.
+/// Returns a warning if none answers, or if one has another version.
 pub(crate) async fn check_replicas(
     client: &Client,
     installation: &Installation,
@@ -49,37 +50,35 @@ pub(crate) async fn check_replicas(
     #[derive(Deserialize)]
     #[serde(rename_all = "camelCase")]
     struct Summary {
-        can_isolate: Option<bool>,
+        replica: ReplicaIdentity,
+        can_isolate: bool,
     }
-    let check = async |pod: ReplicaPod| {
-        let answer =
-            tokio::time::timeout(ANSWER_TIMEOUT, pod.json::<Summary>("/api/v1/summary")).await;
-        let name = &pod.name;
-        let Ok(Ok(summary)) = answer else {
-            return Ok(false);
-        };
-        match summary.can_isolate {
-            Some(true) => Ok(true),
-            Some(false) => bail!(
-                "pod {name} does not know its own Namespace, so it ignores an isolation; pass --own-service to \
-                 zonewise serve, as the chart does"
-            ),
-            None => bail!(
-                "pod {name} runs a release that can't isolate a zone ({}); upgrade zonewise first",
-                pod.image
-            ),
-        }
+    let unchecked =
+        |why: &str| format!("not checked whether the replicas can isolate a zone: {why}");
+    let ask = async |pod: ReplicaPod| {
+        let summary = pod.json::<Summary>("/api/v1/summary");
+        let summary = tokio::time::timeout(ANSWER_TIMEOUT, summary)
+            .await
+            .ok()?
+            .ok()?;
+        Some((pod.name, summary))
     };
     let pods = match installation.ready(client).await {
         Ok(pods) => pods,
-        Err(error) => return Ok(Some(error.to_string())),
+        Err(error) => return Ok(Some(unchecked(&error.to_string()))),
     };
-    let mut has_answer = false;
-    for answered in join_all(pods.into_iter().map(check)).await {
-        has_answer |= answered?;
+    let answers = join_all(pods.into_iter().map(ask)).await;
+    let answers: Vec<_> = answers.into_iter().flatten().collect();
+    if answers.is_empty() {
+        return Ok(Some(unchecked("none answers")));
     }
-    if has_answer {
-        return Ok(None);
+    if let Some((name, _)) = answers.iter().find(|(_, summary)| !summary.can_isolate) {
+        bail!(
+            "pod {name} does not know its own Namespace, so it ignores an isolation; pass \
+             --own-service to zonewise serve, as the chart does"
+        );
     }
-    Ok(Some("none answers".to_owned()))
+    let mut versions = answers.iter();
+    let other = versions.find_map(|(name, summary)| other_version(name, &summary.replica));
+    Ok(other.map(|(problem, advice)| format!("{problem}; {advice}")))
 }

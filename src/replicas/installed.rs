@@ -239,12 +239,6 @@ impl Installed {
         }
     }
 
-    /// The version of its chart, if the Deployment was read.
-    pub(crate) fn version(&self) -> Option<&str> {
-        let labels = self.deployment.as_ref()?.metadata.labels.as_ref()?;
-        labels.get("app.kubernetes.io/version").map(String::as_str)
-    }
-
     fn new(kind: &str, metadata: &ObjectMeta, spec: Option<&PodSpec>) -> Self {
         let recorded = if let Some(annotations) = &metadata.annotations
             && let Some(json) = annotations.get(SELECTORS)

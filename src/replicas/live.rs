@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use hyper::StatusCode;
 use kube::Client;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
@@ -14,7 +15,7 @@ use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::words;
 use zonewise_report::Filter;
 
-use super::{Installation, ReplicaError, ReplicaPod};
+use super::{Installation, ReplicaError, ReplicaPod, other_version};
 
 /// How long to wait for a new replica to evaluate every Service. Its pod is Ready a few seconds before that.
 const MAX_SYNC_WAIT: Duration = Duration::from_secs(30);
@@ -22,9 +23,9 @@ const MAX_SYNC_WAIT: Duration = Duration::from_secs(30);
 pub(crate) struct LiveReplica {
     pub pod: ReplicaPod,
     pub summary: ReplicaSummary,
-    /// Whether [`Self::services`] reads only the Services that needed help. The released [`Filter`] can't take this.
+    /// Whether [`Self::services`] reads only the Services that needed help.
     pub only_needed_help: bool,
-    /// What [`Self::services`] tells the replica, if that takes it.
+    /// What [`Self::services`] tells the replica.
     pub data_plane: DataPlane,
 }
 
@@ -66,7 +67,6 @@ impl LiveReplica {
             encode(&filter.names.join(",")),
             encode(selector),
         );
-        // An older replica refuses the parameter, whatever its value.
         if self.only_needed_help {
             path.push_str("&neededHelp=true");
         }
@@ -85,10 +85,9 @@ impl LiveReplica {
         Ok(services)
     }
 
-    /// Empty for an older replica, which would refuse these parameters, and for the indexed rows.
+    /// Empty for the indexed rows, which assume the default.
     fn data_plane_query(&self, detail: Detail) -> String {
-        let is_taken = self.summary.takes_data_plane && detail != Detail::Rows;
-        if !is_taken || self.data_plane == DataPlane::default() {
+        if detail == Detail::Rows || self.data_plane == DataPlane::default() {
             return String::new();
         }
         let DataPlane {
@@ -101,7 +100,7 @@ impl LiveReplica {
         )
     }
 
-    /// `None` if the replica does not measure the Service `namespace/name`, or is too old to have timelines.
+    /// `None` if the replica does not measure the Service `namespace/name`.
     pub(crate) async fn timeline(
         &self,
         service: &str,
@@ -123,17 +122,11 @@ impl LiveReplica {
     pub(crate) fn warnings(&self) -> Vec<(String, &'static str)> {
         let pod = &self.pod.name;
         let failing = &self.summary.failing_services;
-        let mut warnings = Vec::new();
+        let mut warnings = Vec::from_iter(other_version(pod, &self.summary.replica));
         if !self.summary.selectors_known {
             warnings.push((
                 format!("pod {pod} has not read the webhook's selectors, so it assumes that they exclude no Service"),
                 "check that its --webhook-configuration exists, and that it may get it",
-            ));
-        }
-        if !self.summary.takes_data_plane && self.data_plane != DataPlane::default() {
-            warnings.push((
-                format!("pod {pod} is too old to consider this data plane, so its figures and commands assume that all hints are followed"),
-                "remove --live, or upgrade zonewise",
             ));
         }
         if !failing.is_empty() {
@@ -149,11 +142,8 @@ impl LiveReplica {
     }
 }
 
-/// Percent-encodes the value of a query parameter.
-fn encode(text: &str) -> String {
-    let encoded = text.bytes().map(|byte| match byte {
-        b'a'..=b'z' | b'0'..=b'9' | b'-' | b'/' => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    });
-    encoded.collect()
+/// Percent-encodes a query parameter, or the `namespace/name` in a path.
+fn encode(text: &str) -> PercentEncode<'_> {
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'/');
+    utf8_percent_encode(text, ESCAPED)
 }

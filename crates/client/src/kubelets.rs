@@ -16,7 +16,6 @@ use kube::Client;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::byte_rates::PodFlows;
-use zonewise_hints::cluster::usage::counter_gaps::CounterGaps;
 use zonewise_hints::words::{for_log, short_list};
 use zonewise_report::ServingPods;
 
@@ -60,7 +59,7 @@ impl Kubelets<'_> {
             let message = "the kubelets have no counters for any ready pod of a Service";
             return Err(SourceError::new(Cause::Failed, message, "use Prometheus"));
         }
-        CounterGaps::of_mut(&mut flows).lacks_a_direction = zeros.are_found();
+        flows.gaps.lacks_a_direction = zeros.are_found();
 
         let mut warnings = Vec::from_iter(zeros.warning());
         if let Some((_, error)) = silent.first() {

@@ -1,6 +1,5 @@
 //! Sends a probe: a dry run that shows whether the API server calls the webhook.
 
-use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use http_body_util::BodyExt as _;
@@ -16,9 +15,7 @@ use crate::api::{ApiError, call_within};
 
 /// A new value for the probe's label.
 pub fn nonce() -> String {
-    // Each RandomState has its own keys, which is random enough.
-    let random = RandomState::new().hash_one(0);
-    format!("{random:016x}")
+    format!("{:016x}", fastrand::u64(..))
 }
 
 /// Sends the dry run of a slice whose label has the `nonce`. Returns `None` if it succeeds without

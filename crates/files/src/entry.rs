@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value};
 use serde_saphyr::Spanned;
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
-use zonewise_hints::cluster::facts::signs::routes::route_kinds;
+use zonewise_hints::cluster::facts::signs::routes::ROUTES;
 use zonewise_hints::cluster::parse::loose::{Field, Loose, Shape};
 use zonewise_hints::cluster::store::{Resource, ServiceUpdate};
 
@@ -261,7 +261,7 @@ impl<T: FromObject> Entry<T> {
             };
         }
 
-        for (route_kind, group, _) in route_kinds() {
+        for (route_kind, group, _) in ROUTES {
             let is_in_group = api_version.is_none_or(|version| group_of(version) == group);
             if is_in_group && route_kind.eq_ignore_ascii_case(kind) {
                 let mut backends = ProxiedServices::default();
@@ -420,7 +420,7 @@ fn meant_for_advice(kind: &str, api_version: Option<&str>) -> Option<(&'static s
     let is_near = |(known, group): &(&str, &str)| {
         resembles(kind, known) && (!written_group.contains('.') || resembles(written_group, group))
     };
-    let routes = route_kinds().map(|(kind, group, _)| (kind, group));
+    let routes = ROUTES.into_iter().map(|(kind, group, _)| (kind, group));
     let all = routes.chain([(metrics::KIND, "metrics.k8s.io")]);
     // The kinds of routes resemble each other too.
     all.filter(is_near)

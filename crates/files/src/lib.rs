@@ -32,10 +32,8 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::parse::wire::{EndpointSlice, Namespace};
+use zonewise_hints::cluster::parse::wire::{EndpointSlice, Namespace, Node};
 use zonewise_hints::cluster::records::node;
-use zonewise_hints::cluster::records::provider::HostedNode;
-use zonewise_hints::cluster::records::service_facts::FullService;
 use zonewise_hints::cluster::store::{Resource, ServiceUpdate, SliceUpdate, StoreRules, Writer};
 use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
 
@@ -110,13 +108,13 @@ impl Objects {
     pub fn apply(&self, writer: &mut Writer, now: Timestamp) {
         writer.replace_all(now, |writer| {
             for node in &self.nodes {
-                writer.apply_hosted_node(&typed(node), now);
+                writer.apply_node(&typed(node), now);
             }
             for namespace in &self.namespaces {
                 writer.apply_namespace(namespace);
             }
             for service in &self.services {
-                typed::<FullService>(service).apply_to(writer);
+                writer.apply_service(&typed(service));
             }
             for slice in &self.slices {
                 writer.apply_slice(&typed(slice));
@@ -132,7 +130,7 @@ pub struct LeanObjects(Reading<LeanObject>);
 /// Every object takes as much memory as the largest variant, so the large parts are boxed.
 #[derive(Debug)]
 enum LeanObject {
-    Node(Box<HostedNode>),
+    Node(Box<Node<Box<str>>>),
     Namespace(Box<Namespace<Box<str>>>),
     Service(ServiceUpdate),
     Slice(SliceUpdate, Option<Box<SteadySlice>>),
@@ -207,10 +205,7 @@ impl LeanObject {
         match resource {
             Resource::Nodes => Self::Node(node::trimmed(typed(object)).into()),
             Resource::Namespaces => Self::Namespace(typed(object)),
-            Resource::Services => {
-                let service: FullService = typed(object);
-                Self::Service(ServiceUpdate::read(&service.wire, service.facts))
-            }
+            Resource::Services => Self::Service(ServiceUpdate::read(&typed(object))),
             Resource::EndpointSlices => {
                 let steady = SteadySlice::read(object).map(Box::new);
                 Self::Slice(SliceUpdate::read(&typed(object)), steady)
@@ -220,7 +215,7 @@ impl LeanObject {
 
     fn store(self, writer: &mut Writer, now: Timestamp) {
         match self {
-            Self::Node(node) => writer.apply_hosted_node(&node, now),
+            Self::Node(node) => writer.apply_node(&node, now),
             Self::Namespace(namespace) => writer.apply_namespace(&namespace),
             Self::Service(service) => writer.store_service(service),
             Self::Slice(slice, _) => writer.store_slice(slice),

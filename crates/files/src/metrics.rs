@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::Deserialize as _;
 use serde_json::Value;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::parse::wire::{NamedPodMetrics, Wire};
+use zonewise_hints::cluster::parse::wire::{PodMetrics, Wire};
 use zonewise_hints::cluster::usage::pod_metrics::{PodSample, Usages};
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::cluster::usage::samples::Samples;
@@ -16,7 +16,7 @@ use super::error::excerpt;
 use super::pods::{self, PodCpu};
 use super::warning::{Problem, Warning};
 
-type Item = NamedPodMetrics<Box<str>>;
+type Item = PodMetrics<Box<str>>;
 
 pub(super) const KIND: &str = Item::KIND;
 

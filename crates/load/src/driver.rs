@@ -7,7 +7,7 @@
 //! 2. asks [`Driver::due`] after each [`Driver::tick`]; and
 //! 3. if a glance is due, reads the samples again, and passes them to [`Driver::glance`].
 //!
-//! Each reading also reaches the reports, through the cluster.
+//! After each reading, [`Tracker::publish`] passes it on to the reports.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -110,7 +110,6 @@ impl Driver {
         let mut needs_glance = false;
         for service in services {
             observations.push(service.tracker.observe(load, service.name, now));
-            service.tracker.publish(load.cluster, service.name);
             needs_glance |= service.needs_glances();
         }
         self.schedule(needs_glance, load.samples, window, now);
@@ -130,7 +129,6 @@ impl Driver {
         for (index, service) in services.into_iter().enumerate() {
             if service.needs_glances() {
                 let change = service.tracker.glance(load, service.name, now);
-                service.tracker.publish(load.cluster, service.name);
                 glances.push(Glance { index, change });
                 needs_glance |= service.needs_glances();
             }

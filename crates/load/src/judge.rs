@@ -15,6 +15,7 @@ mod pod_shares;
 pub(super) mod reading;
 pub(super) mod response;
 pub(crate) mod size;
+pub(crate) mod slow_samples;
 pub(super) mod statement_check;
 mod threads;
 pub(super) mod weakness;

@@ -22,13 +22,15 @@
 //! | unlent zone | a zone whose pods a spread does not lend, because they may do no work |
 //! | start | the safe start. The *starting weights* are those that apply without the loop |
 //! | glance | a read of the samples between two windows |
-//! | `Hold` | what in the cluster keeps learned weights as they are |
+//! | `Hold` | why learned weights stay as they are |
 //! | `Stance` | the loop's state for a Service |
 //! | `Silence` | why a load was not measured |
 
 mod driver;
 mod judge;
 mod learning;
+mod published;
+mod rescues;
 mod sample;
 mod state;
 mod tracker;
@@ -44,9 +46,14 @@ pub use self::judge::net_meter;
 pub use self::judge::overload_limit::{OverloadLimit, fullest, has_headroom};
 pub use self::judge::response::effect::LONG_WAIT_WINDOWS;
 pub use self::judge::size::{PodCpu, PodSize};
+pub use self::judge::slow_samples::SlowSamples;
 pub use self::learning::FALL_WINDOWS;
 pub use self::learning::change::{Change, TOLERANCE};
 pub use self::learning::spread::{STEPS, TEST_RESERVE, TESTS};
+pub use self::published::{ServiceCpu, ServiceLoad, Utilizations};
+pub use self::rescues::borrowing::Borrowing;
+pub use self::rescues::pods::Pods;
+pub use self::rescues::{RescueChange, Rescues, Sighting};
 pub use self::sample::measurement::{
     Fit, HotPod, MARGIN, Measurement, PodLoads, ZoneLoad, is_overload,
 };
@@ -60,7 +67,10 @@ pub use self::sample::shares::{learnable, learned_weights, suggested_weights};
 pub use self::sample::silence::Silence;
 pub use self::state::cause::ChangeCause;
 pub use self::state::failing::{FailingZone, ZoneWatch};
-pub use self::state::hold::Hold;
+pub use self::state::full_pod::{FullPod, ONE_THREAD, is_among_idle_pods};
+pub use self::state::hold::{Hold, HoldReport};
+pub use self::state::net_reading::Scale;
+pub use self::state::replica::{Health, NetInstallation, ReplicaFacts, SampleProblem};
 pub use self::state::spread::{SpreadState, SpreadWait, no_effect_message};
 pub use self::state::stance::Stance;
-pub use self::tracker::{Observation, Tracker, respect_holds};
+pub use self::tracker::{Observation, Tracker};

@@ -2,12 +2,12 @@
 //!
 //! Decisions use the stored weights, never this history. A new leader continues from the stored weights.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::usage::threads::PinnedPods;
 use zonewise_hints::cluster::usage::utilization::{Pressure, Utilization};
 use zonewise_hints::decide::Snapshot;
 
@@ -29,6 +29,8 @@ use super::state::hold::Hold;
 use super::state::spread::SpreadState;
 use super::state::stance::Stance;
 use crate::judge::statement_check::StatementCheck;
+use crate::published::Utilizations;
+use crate::state::full_pod::FullPod;
 
 /// Until a second window shows the true length.
 const DEFAULT_WINDOW: SignedDuration = SignedDuration::from_mins(1);
@@ -227,9 +229,18 @@ impl Tracker {
         self.busy.utilization
     }
 
-    /// Lets the reports on `cluster` know the last reading.
-    pub(super) fn publish(&self, cluster: &Cluster, name: &str) {
-        let all = cluster.utilizations();
+    /// The pod that stays nearly full although hints don't explain it.
+    pub fn full_pod(&self) -> Option<&FullPod> {
+        self.busy.full_pod.as_ref()
+    }
+
+    /// The pods that speak against the statement of several threads.
+    pub fn pinned_pods(&self) -> Option<&PinnedPods> {
+        self.statement.pinned_pods.as_ref()
+    }
+
+    /// Lets the reports know the last reading.
+    pub fn publish(&self, all: &Utilizations, name: &str) {
         all.set(name, self.utilization());
         all.set_full_pod(name, self.busy.full_pod.clone());
         all.set_pinned_pods(name, self.statement.pinned_pods.clone());
@@ -262,11 +273,6 @@ impl Tracker {
         self.learner.as_ref()?.shared.last_cause
     }
 
-    /// Whether the last window had samples that did not mostly repeat earlier ones.
-    pub fn has_news(&self) -> bool {
-        self.has_new_samples
-    }
-
     /// The overload that each of the last [`WINDOWS`](super::WINDOWS) measured windows has reached; `None` unless that is
     /// more than [`MARGIN`](super::MARGIN) above the threshold. An overload that noise could cause must be that of one pod.
     pub fn lasting_overload(&self) -> Option<f64> {
@@ -295,7 +301,7 @@ impl Tracker {
         let mut sampled = Vec::new();
         if service.states_threads {
             for (pod, endpoint) in pods(&service.snapshot) {
-                let is_settled = endpoint.ready && !self.pods.is_young(pod);
+                let is_settled = endpoint.is_ready() && !self.pods.is_young(pod);
                 sampled.extend(service.current_sample(pod).map(|it| (it, is_settled)));
             }
         }
@@ -339,29 +345,5 @@ impl ZoneWatch {
         let reports =
             trackers.filter_map(|tracker| tracker.learner.as_ref()?.shared.last_report.as_ref());
         self.update(reports, now);
-    }
-}
-
-/// Withdraws each change that would also apply to a Service with a hold. A [`Tracker`] proposes no such change.
-pub fn respect_holds<'a>(observations: impl Iterator<Item = (&'a Arc<str>, &'a mut Observation)>) {
-    let mut held = HashSet::new();
-    let mut others = Vec::new();
-    for (service, observation) in observations {
-        if observation.hold.is_some() {
-            held.insert(service);
-        } else {
-            others.push(observation);
-        }
-    }
-
-    for observation in others {
-        if observation
-            .writes
-            .iter()
-            .any(|(service, _)| held.contains(service))
-        {
-            observation.change = None;
-            observation.writes.clear();
-        }
     }
 }

@@ -8,7 +8,7 @@
 //! 4. A figure is planned or measured, and is compared only with its like. A suggestion is planned; a step is measured.
 //!
 //! `Advice::new` collects the known `demand`s, and `propose` tries changes, which the `judge` accepts or rejects. The
-//! `findings` then name facts and withhold suggestions. `steps` answer measurements. `output` fills the released structs.
+//! `findings` then name facts and withhold suggestions. `steps` answer measurements. `output` fills the structs of the JSON.
 //!
 //! | part | files | meaning |
 //! |---|---|---|
@@ -362,7 +362,7 @@ impl<'a> Advice<'a> {
         // An opt-in adds a ceiling, so it is useful if it costs no locality.
         // Under an even spread, it changes nothing.
         if self.run.may_opt_in() {
-            let is_even = self.run.snapshot.fixed_spread(self.run.service) == EVEN;
+            let is_even = self.run.snapshot.fixed_spread() == EVEN;
             return !is_even && !overlap.planned.loses_locality();
         }
         // The Service is opted in, so any hints are better than none.
@@ -371,7 +371,8 @@ impl<'a> Advice<'a> {
 
     /// Applies the wanted rules in their order, and drops the suggestions that they withhold.
     fn add_findings(&mut self, is_wanted: impl Fn(Severity) -> bool) {
-        for rule in RULES.iter().filter(|it| is_wanted(it.severity)) {
+        let rules = RULES.iter().enumerate();
+        for (index, rule) in rules.filter(|(_, rule)| is_wanted(rule.severity)) {
             let Some(sentence) = (rule.find)(self) else {
                 continue;
             };
@@ -383,6 +384,7 @@ impl<'a> Advice<'a> {
                 self.suggestions.retain(|it| it.kind != Kind::Threshold);
             }
             self.findings.push(Finding {
+                id: findings::RuleId(index),
                 rule,
                 sentence,
                 withholds_all,
@@ -616,7 +618,7 @@ impl<'a> Advice<'a> {
     /// The sentences of the finding behind a `caveat`.
     pub fn sentences_of(&self, caveat: &DoubtReport) -> Option<&str> {
         let mut findings = self.findings.iter();
-        let finding = findings.find(|it| it.rule.summary == caveat.summary)?;
+        let finding = findings.find(|it| Some(it.id) == caveat.rule)?;
         Some(&finding.sentence)
     }
 

@@ -52,7 +52,7 @@ impl Stages {
         }
     }
 
-    /// The saving of all gains, counted from the decided hints. Only released JSON keys use it; others count from now.
+    /// The saving of all gains, counted from the decided hints. Only `monthlySaving` uses it; others count from now.
     fn saving_from_decision(self) -> Option<f64> {
         Some(self.after? - self.possible?)
     }
@@ -92,6 +92,7 @@ impl ServiceBytes {
         let monthly_cost = crossing.map(|share| all * share);
         TrafficReport {
             monthly_cost,
+            monthly_saving_from_now: monthly_cost.saving(),
             monthly_saving: monthly_cost.saving_from_decision().unwrap_or(0.0),
             placement_saving: monthly_cost.placement_saving().unwrap_or(0.0),
             ..self.report.clone()

@@ -6,6 +6,5 @@ pub(super) mod measured;
 pub(super) mod node_notes;
 pub(super) mod notes;
 pub(super) mod slices;
-pub(crate) mod slow_samples;
 pub(super) mod unfit_nodes;
 pub mod weights;

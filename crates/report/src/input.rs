@@ -3,7 +3,6 @@
 pub(super) mod filter;
 pub(crate) mod history;
 pub(super) mod known_gaps;
-pub(crate) mod observer;
 pub(crate) mod one_sample;
 pub(crate) mod recommended;
 pub(super) mod signs;

@@ -18,7 +18,7 @@
 //! | `lists` | the order and the totals of many Services |
 //! | `preview` | what the safety net would do |
 //! | `recommend` | one action for each Service |
-//! | `released` | the adapters for released programs |
+//! | `reporter` | the library's entry point |
 
 mod advice;
 mod cost;
@@ -29,7 +29,7 @@ mod outages;
 mod preview;
 mod recommend;
 mod records;
-mod released;
+mod reporter;
 mod safety_net;
 mod trials;
 
@@ -45,15 +45,11 @@ pub use self::facts::capacity::{
 pub use self::facts::isolation::IsolatedZoneReport;
 pub use self::facts::measured::{MeasuredDetails, MeasuredReport, MeasuredZone, Shares};
 pub use self::facts::slices::{EndpointReport, SliceReport};
-pub use self::facts::slow_samples::SlowSamples;
 pub use self::facts::weights;
 pub use self::input::filter::Filter;
 pub use self::input::history::{History, NoHistory};
-pub use self::input::observer::{
-    Health, HoldReport, NetInstallation, ReplicaFacts, SampleProblem, ServiceLoad,
-};
 pub use self::input::one_sample::{OneSample, ServiceLoads, measure_once};
-pub use self::input::recommended::{Recommended, RecommendedActions};
+pub use self::input::recommended::{Action, Recommended, RecommendedActions};
 pub use self::input::source::{SourceObjects, slice_name};
 pub use self::input::survey::{BrokenConnections, Depth, Loads, Observer, Platform, Survey};
 pub use self::input::traffic::{
@@ -62,7 +58,7 @@ pub use self::input::traffic::{
 };
 pub use self::lists::bypassed::{bypass_caveat, command_totals};
 pub use self::lists::document::{Report, SCHEMA_VERSION};
-pub use self::lists::list::{MeasuredTotals, Sort, Totals};
+pub use self::lists::list::{MeasuredTotals, Sort, Totals, uneven_services};
 pub use self::lists::net_totals::{NetCounts, NetReports};
 pub use self::outages::dependence::{Borrower, Dependence};
 pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
@@ -71,27 +67,19 @@ pub use self::preview::{
     may_be_candidate, traffic_distribution,
 };
 pub use self::recommend::{
-    Action, ChangeCommands, Recommendation, ServiceAction, ServiceSettings, StepTotals, Steps,
-    Weighing, WhyNoAction,
+    ChangeCommands, Recommendation, ServiceAction, ServiceSettings, StepTotals, Steps, Weighing,
+    WhyNoAction,
 };
+pub use self::records::build::rewrites_when_decided;
 pub use self::records::category::Category;
 pub use self::records::exposure::{Exposure, Obstacle, Reservation};
-pub use self::records::facts::{ObjectFault, RowFacts};
+pub use self::records::facts::ObjectFault;
 pub use self::records::filled_pods::FilledPods;
-pub use self::records::full_record::{
-    FullRecord, net_of_record, omits_threshold, recommended_of_record, weights_sentences,
-};
-pub use self::records::full_row::{
-    FullRow, has_busy_gain, has_device, has_uncertain_gain, has_unseen_opt_in,
-    ignored_hints_caveat, is_about_data_plane, lends_a_pod, rewrites_when_decided, uneven_services,
-};
 pub use self::records::patch::ServicePatch;
 pub use self::records::row::{RowDetails, ServiceRow};
 pub use self::records::service::ServiceReport;
 pub use self::records::spread::{SafeSpread, SpreadReport};
-pub use self::released::reporter::Reporter;
-pub use self::safety_net::borrowing::Borrowing;
-pub use self::safety_net::rescues::{RescueChange, Rescues, Sighting};
+pub use self::reporter::Reporter;
 pub use self::safety_net::stop::{DistributionCommands, has_required_pods};
 pub use self::safety_net::{NetReport, NetState};
 pub use self::trials::endpoint_loads::EndpointLoad;

@@ -37,13 +37,13 @@ pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
 use self::choice::choose;
 use self::threads::threads_gain;
 pub use self::totals::StepTotals;
-pub use self::verdict::{Action, Steps, ThreadsGain, WhyNoAction};
 use self::verdict::{ActionVerdict, Choice};
+pub use self::verdict::{Steps, ThreadsGain, WhyNoAction};
 pub use self::weights::Weighing;
 use self::weights::Weights;
 use super::advice::findings::KAFKA;
 use super::input::filter::Filter;
-use super::input::recommended::{Recommended, RecommendedActions};
+use super::input::recommended::{Action, Recommended, RecommendedActions};
 use super::input::survey::Survey;
 use super::lists::bypassed::bypass_caveat;
 use super::preview::PeakLoad;
@@ -186,7 +186,7 @@ impl Recommendation {
         for service in Self::overruling_nothing(survey, filter).services {
             let key = service.key();
             let recommended = Recommended {
-                action: service.action.to_string().into(),
+                action: service.action,
                 reason: service.reason,
                 message: service.message,
                 in_zone_share: service.in_zone.map(|it| it.end),
@@ -244,13 +244,14 @@ impl Choice {
         }
         let mut remedy = self.verdict.remedy;
         if let Some(bypass) = bypass {
-            let is_in_row = bypass.summary == self.verdict.reason
+            let is_reason = self.verdict.caveat == bypass.rule;
+            let is_in_row = is_reason
                 || self.verdict.action != Action::None
                 || self.verdict.why_no_action == Some(WhyNoAction::Done);
             if bypass.kind == KAFKA && is_in_row {
                 remedy = Some("fetching from a replica in the same zone (client.rack)");
             }
-            if bypass.summary != self.verdict.reason {
+            if !is_reason {
                 let summary = &bypass.summary;
                 message = format!("{message} The totals count no gain: {summary}.");
             }

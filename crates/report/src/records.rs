@@ -2,11 +2,10 @@
 
 pub(super) mod build;
 pub(super) mod category;
+mod caveats;
 pub(super) mod exposure;
 pub(crate) mod facts;
 pub(crate) mod filled_pods;
-pub(crate) mod full_record;
-pub(crate) mod full_row;
 pub(super) mod patch;
 pub(super) mod remeasure;
 pub(super) mod row;

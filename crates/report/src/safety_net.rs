@@ -15,11 +15,8 @@
 //! a change of the pods reports `Unknown`, and only later `Unprotected`. For files and in the
 //! preview, the state says what would happen once zonewise runs.
 
-pub(crate) mod borrowing;
 mod obstacle;
 mod placement;
-pub(super) mod pods;
-pub(crate) mod rescues;
 pub(crate) mod stop;
 
 use std::borrow::Cow;
@@ -28,17 +25,16 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
-use zonewise_hints::cluster::usage::utilization::ServiceCpu;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Cover, Net};
 use zonewise_hints::settings::Settings;
 use zonewise_hints::words::{Keyword, share};
-use zonewise_load::{Silence, fullest};
+use zonewise_load::{
+    Borrowing, Health, ReplicaFacts, SampleProblem, ServiceCpu, ServiceLoad, Silence, fullest,
+};
 
-use self::borrowing::Borrowing;
 pub(super) use self::obstacle::Effect;
 use self::obstacle::NetObstacle;
-use super::input::observer::{Health, ReplicaFacts, SampleProblem, ServiceLoad};
 use super::input::survey::Observer;
 use super::trials::dry_run::DryRun;
 
@@ -182,7 +178,7 @@ impl Evidence {
         settings: &Settings,
         cpu: &ServiceCpu,
     ) -> Option<Box<Borrowing>> {
-        let mut borrowing = Borrowing::measured(snapshot, service, settings, &cpu.net)?;
+        let mut borrowing = Borrowing::of(snapshot, service, settings, &cpu.net)?;
         if borrowing.rescue {
             borrowing.since = self.facts.borrowing_since.map(|time| format!("{time:.0}"));
         }
@@ -297,7 +293,7 @@ impl NetReport {
 }
 
 fn watching(run: &DryRun<'_>) -> Cow<'static, str> {
-    match run.snapshot.cpu_target(run.service) {
+    match run.snapshot.cpu_target() {
         None => "Kubernetes' hints stay until the pods of a zone run short of CPU.".into(),
         Some(target) => format!(
             "Kubernetes' hints stay until the pods of a zone exceed the CPU target of {}.",

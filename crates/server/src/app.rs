@@ -22,7 +22,6 @@ use self::servers::ServerConfig;
 use self::source::{Source, Upkeep};
 use self::status::StatusConfig;
 use self::tasks::Tasks;
-use crate::log;
 use crate::server::app::App;
 use crate::server::drain;
 use crate::server::request::BodyLimits;
@@ -81,7 +80,7 @@ pub fn build(config: Config) -> Result<Running, StartError> {
         config
             .servers
             .start(&app, certificate, registry, &drain, &mut tasks)?;
-    log::info!(version = VERSION, %webhook, %metrics, status = status_address.map(tracing::field::display), mode = ?app.settings.mode, "serving");
+    tracing::info!(version = VERSION, %webhook, %metrics, status = status_address.map(tracing::field::display), mode = ?app.settings.mode, "serving");
     Ok(Running {
         addresses: Addresses {
             webhook,

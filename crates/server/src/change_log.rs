@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::log;
-
 /// The current problem of each failing subject, such as a Secret.
 #[derive(Debug, Default)]
 pub(crate) struct ChangeLog(BTreeMap<String, String>);
@@ -16,9 +14,9 @@ impl ChangeLog {
             return;
         }
         if let Some(problem) = problem {
-            log::warn!("{subject} {problem}");
+            tracing::warn!("{subject} {problem}");
         } else {
-            log::info!("{subject} recovered");
+            tracing::info!("{subject} recovered");
         }
     }
 

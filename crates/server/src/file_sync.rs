@@ -13,7 +13,6 @@ use zonewise_report::measure_once;
 
 use crate::change_log::ChangeLog;
 use crate::file_watch::FileWatch;
-use crate::log;
 use crate::status::StatusState;
 
 /// Files whose objects are in the store.
@@ -85,7 +84,7 @@ impl FileSync {
                 Ok(back) => (last, writer) = back,
                 // Only the end of the process cancels the task.
                 Err(error) if error.is_cancelled() => return,
-                Err(error) => return log::error!(%error, "reading the files failed"),
+                Err(error) => return tracing::error!(%error, "reading the files failed"),
             }
 
             tokio::select! {
@@ -98,8 +97,8 @@ impl FileSync {
 
 /// Gives the status API the load that the files' samples show.
 pub fn measure(status: &StatusState, sampling: Option<&Sampling>) {
-    let loads = measure_once(&status.cluster, &status.settings, sampling);
     let store = &status.controller.loads;
+    let loads = measure_once(&status.cluster, &status.settings, sampling, &store.cpu);
     store.retain(|service| loads.contains_key(service));
     for (service, load) in loads {
         store.set(&service, load);
@@ -133,12 +132,12 @@ impl LastRead {
                 let sampling = objects.take_sampling();
                 objects.apply(writer, Timestamp::now());
                 measure(&self.status, sampling.as_ref());
-                log::info!("files reloaded");
+                tracing::info!("files reloaded");
                 self.log.is_new("files", None);
             }
             Err(error) => {
                 if self.log.is_new("files", Some(&error.to_string())) {
-                    log::warn!(%error, "the files can't be read; keeping the previous state");
+                    tracing::warn!(%error, "the files can't be read; keeping the previous state");
                 }
                 // An I/O error can clear without a change to the files. Keep the old stamps to force a retry.
                 if let FileError::Read { source, .. } = &error

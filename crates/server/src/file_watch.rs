@@ -9,8 +9,6 @@ use tokio::sync::mpsc;
 use tokio::task::JoinError;
 use tower::BoxError;
 
-use crate::log;
-
 /// Some volumes send no notifications, so files are also polled.
 const POLL: Duration = Duration::from_secs(5);
 
@@ -65,7 +63,7 @@ impl FileWatch {
                 None => false,
             };
             if !is_watched {
-                log::warn!(folder = %folder.display(), "can't be watched; polling every 5 s instead");
+                tracing::warn!(folder = %folder.display(), "can't be watched; polling every 5 s instead");
             }
         }
         Self {

@@ -17,7 +17,6 @@ pub mod controller;
 mod current_certificate;
 pub mod file_sync;
 mod file_watch;
-mod log;
 pub mod page;
 mod server;
 pub mod status;

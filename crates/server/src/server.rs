@@ -34,7 +34,6 @@ use self::clients::{ClientAuth, ClientCa};
 use self::connection::Timeouts;
 use self::drain::{Drain, Phase};
 use self::pool::{Peer, Pool};
-use crate::log;
 use crate::telemetry::Metrics;
 
 #[derive(Debug, Clone, Copy)]
@@ -121,7 +120,7 @@ impl Server {
                 Err(error) => {
                     if !is_failing {
                         is_failing = true;
-                        log::warn!(server = self.name, %error, "can't accept connections, retrying");
+                        tracing::warn!(server = self.name, %error, "can't accept connections, retrying");
                     }
                     // The likely cause is a lack of file descriptors, so an immediate retry would spin.
                     tokio::time::sleep(Duration::from_millis(100)).await;
@@ -200,7 +199,7 @@ impl Server {
                 }
                 Ok(Err(error)) => {
                     metrics.handshake_errors.inc();
-                    log::debug!(%error, "TLS handshake failed");
+                    tracing::debug!(%error, "TLS handshake failed");
                 }
                 Err(_) => on_timeout("handshake-time"),
             }
@@ -239,9 +238,5 @@ impl Drop for OpenConnection {
 
 /// Varies `duration` by up to 10% either way, so that connections opened together do not close together.
 fn jitter(duration: Duration) -> Duration {
-    use std::hash::BuildHasher as _;
-    // Each RandomState has its own keys, which is random enough.
-    let random = std::hash::RandomState::new().hash_one(0);
-    let per_mille = u32::try_from(random % 201).unwrap_or(100);
-    duration.saturating_mul(900 + per_mille) / 1000
+    duration.saturating_mul(fastrand::u32(900..=1100)) / 1000
 }

@@ -7,7 +7,7 @@
 //!    `controller/certificates/metrics.rs`. Omit `_total` from the names of counters; `/metrics` adds it.
 //! 2. Run `make reference`. It lists the metrics that a real replica shows in `tests/process/docs/reference/metrics.rs`.
 //! 3. An alert goes into `charts/zonewise/files/alerts.yaml` and `tests/chart/rules_test.yaml`. It needs a section in
-//!    `docs/troubleshooting.md`, and a line in `docs/alerts.md`. A panel goes into `charts/zonewise/files/dashboard.json`.
+//!    `docs/troubleshooting.md`. A panel goes into `charts/zonewise/files/dashboard.json`.
 
 mod filter;
 
@@ -28,8 +28,6 @@ use tracing_subscriber::fmt::FormatFields;
 use tracing_subscriber::fmt::format::{self, Writer};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
-
-use crate::log;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum LogFormat {
@@ -69,7 +67,9 @@ pub fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLogLevel> 
         LogFormat::Json => registry.with(layer.json().flatten_event(true)).init(),
     }
     for word in filter.ignored {
-        log::warn!("--log-level: {word} is ignored, because it names a span or a field's value");
+        tracing::warn!(
+            "--log-level: {word} is ignored, because it names a span or a field's value"
+        );
     }
     std::panic::set_hook(Box::new(|panic| {
         let location = panic
@@ -77,8 +77,7 @@ pub fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLogLevel> 
             .map(ToString::to_string)
             .unwrap_or_default();
         let backtrace = std::backtrace::Backtrace::capture();
-        // `place` is the former name of `location`.
-        log::error!(location, place = location, %backtrace, "panic: {}", panic.payload_as_str().unwrap_or("(no message)"));
+        tracing::error!(location, %backtrace, "panic: {}", panic.payload_as_str().unwrap_or("(no message)"));
     }));
     Ok(())
 }

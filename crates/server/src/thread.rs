@@ -4,8 +4,6 @@ use std::io;
 
 use tokio::sync::oneshot;
 
-use crate::log;
-
 /// Runs `work` on a new thread and waits for it. `spawn_blocking` would delay the runtime's shutdown.
 pub(crate) async fn on_thread(name: &str, work: impl FnOnce() -> io::Result<()> + Send + 'static) {
     let (sender, ended) = oneshot::channel();
@@ -17,7 +15,7 @@ pub(crate) async fn on_thread(name: &str, work: impl FnOnce() -> io::Result<()> 
         Err(error) => Err(error),
     };
     if let Err(error) = result {
-        log::error!(name, %error, "a thread failed");
+        tracing::error!(name, %error, "a thread failed");
     }
 }
 

@@ -31,10 +31,8 @@ use zonewise_client::api::{
     ApiError, Backoff, GONE, MAX_SILENCE, PAGE_TIMEOUT, Pager, WireObject, call_within,
 };
 use zonewise_hints::cluster::parse::wire::Wire;
-use zonewise_hints::cluster::records::service_facts::FullService;
 use zonewise_hints::cluster::store::{Cluster, Resource, Writer};
 
-use crate::log;
 use crate::telemetry::Labels;
 
 /// The default `timeoutSeconds` of a watch, and the most that fits in [`MAX_SILENCE`].
@@ -188,7 +186,7 @@ where
 
         self.send(move |writer, now| {
             writer.finish(resource, now);
-            log::info!(resource = resource.as_str(), "list synced");
+            tracing::info!(resource = resource.as_str(), "list synced");
         })
         .await;
         match page.list.metadata.resource_version {
@@ -261,7 +259,7 @@ where
         let errors = &self.watches.metrics.errors;
         errors.get_or_create(&[("resource", resource)]).inc();
         let error = format!("can't {call}: {error}");
-        log::warn!(
+        tracing::warn!(
             resource,
             error,
             "watch failed; retrying, and using the cached state meanwhile"
@@ -312,7 +310,7 @@ pub(crate) async fn run(
         timeout_seconds,
     };
     tokio::select! {
-        () = watches.reflect(Resource::Nodes, Writer::apply_hosted_node, Writer::remove_node) => {}
+        () = watches.reflect(Resource::Nodes, Writer::apply_node, Writer::remove_node) => {}
         () = watches.reflect(
             Resource::Namespaces,
             |writer, namespace, _| writer.apply_namespace(namespace),
@@ -320,7 +318,7 @@ pub(crate) async fn run(
         ) => {}
         () = watches.reflect(
             Resource::Services,
-            |writer, service: &FullService, _| service.apply_to(writer),
+            |writer, service, _| writer.apply_service(service),
             Writer::remove_service,
         ) => {}
         () = watches.reflect(

@@ -106,7 +106,7 @@ impl<'a> TestService<'a> {
         }
     }
 
-    /// The connections prove nothing if the slice has changed, as it does under a replica of an older release.
+    /// The connections prove nothing if the slice has changed.
     pub(super) async fn confirm_unchanged(&self, sent: &EndpointSlice) -> Result<(), Finding> {
         let own = ListParams::default().labels(&format!("{SERVICE_NAME_LABEL}={}", self.pod.name));
         let stored = call(self.slices.list(&own)).await;

@@ -5,12 +5,10 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use clap::error::ErrorKind;
+use zonewise_client::certs;
 
 use crate::cli::flags::values;
-use crate::cli::flags::variables::with_variable;
 use crate::cli::support::Failure;
-use zonewise_client::certs;
 
 /// Generate certificates
 #[derive(Debug, clap::Subcommand)]
@@ -39,21 +37,6 @@ pub(in crate::cli) struct GenerateArgs {
     /// Lifetime of both certificates
     #[arg(long, default_value = "8760h", value_parser = values::duration, value_name = "DURATION")]
     lifetime: Duration,
-}
-
-/// Parses the arguments again, with variables, if a required flag is missing and `ZONEWISE_DNS` is set. An earlier release
-/// read each flag of `certs generate` from a variable, and scripts may rely on that.
-pub(in crate::cli) fn parse_with_variables(
-    command: clap::Command,
-    error: clap::Error,
-) -> Result<clap::ArgMatches, clap::Error> {
-    let has_names = std::env::var_os("ZONEWISE_DNS").is_some();
-    if !has_names || error.kind() != ErrorKind::MissingRequiredArgument {
-        return Err(error);
-    }
-    let with_variables = |generate: clap::Command| generate.mut_args(with_variable);
-    let command = command.mut_subcommand("certs", |certs| certs.mut_subcommands(with_variables));
-    command.try_get_matches()
 }
 
 pub(super) fn run(command: &CertsCommand) -> Result<(), Failure> {

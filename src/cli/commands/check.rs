@@ -7,7 +7,7 @@ use kube::Client;
 use zonewise_client::docs::doc_link;
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::words;
-use zonewise_report::Health;
+use zonewise_load::Health;
 
 use crate::check::connections::TestPod;
 use crate::check::report::{
@@ -55,7 +55,7 @@ pub(in crate::cli) struct CheckArgs {
     wait: Option<Duration>,
     /// Namespace of zonewise, used for the dry run, the Lease and the replicas; without it, the command searches for the
     /// installation, and sends the dry run to the namespace of the service account or kubeconfig context
-    #[arg(short, long, alias = "zonewise-namespace", value_name = "NAMESPACE")]
+    #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
     /// Name of the MutatingWebhookConfiguration; defaults to the one with a webhook named *.zonewise.dev
     #[arg(long, value_name = "NAME")]

@@ -10,14 +10,14 @@ use axum::http::{Response, StatusCode, Uri, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use serde::Deserialize;
-
-use crate::cli::flags::connect::ClusterArgs;
-use crate::cli::flags::replicas::ReplicaArgs;
-use crate::cli::support::{Failure, Signals};
-use crate::replicas::{Installation, ReplicaError, ReplicaPod};
 use zonewise_client::status_api::summary::ReplicaIdentity;
 use zonewise_server::status::response::HttpError;
 use zonewise_server::{page, status};
+
+use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::support::{Failure, Signals, warn};
+use crate::replicas::{Installation, ReplicaError, ReplicaPod, other_version};
 
 /// Open the status page of an installation in the browser
 ///
@@ -31,7 +31,7 @@ use zonewise_server::{page, status};
 Exit status:
   0  stopped by Ctrl-C
   2  no replica answers, the port is in use, or the arguments are wrong")]
-#[command(mut_arg("zonewise_namespace", |arg| arg.short('n').alias("namespace")))]
+#[command(mut_arg("zonewise_namespace", |arg| arg.short('n')))]
 pub(in crate::cli) struct DashboardArgs {
     /// Only print the address; do not open the browser
     #[arg(long)]
@@ -59,7 +59,10 @@ async fn serve(args: &DashboardArgs) -> Result<(), Failure> {
         pod: ArcSwapOption::empty(),
     };
     // If no replica answers, the command fails here, before it opens a browser.
-    upstream.select_pod().await?;
+    let pod = upstream.select_pod().await?;
+    if let Some((problem, advice)) = other_version(&pod.name, &pod.identity().await?) {
+        warn(&format!("{problem}; {advice}"));
+    }
 
     let router = page::routes().route("/api/v1/{*path}", get(forward));
     let router = status::guard::protect(router.with_state(Arc::new(upstream)));

@@ -25,7 +25,7 @@ use zonewise_hints::decide::repair::rounds::Rounds;
 use zonewise_hints::settings::{Mode, Settings};
 use zonewise_hints::words;
 use zonewise_report::{
-    Depth, Filter, FullRow, NetReports, Recommendation, Report, Savings, Sort, SourceObjects,
+    Depth, Filter, NetReports, Recommendation, Report, Savings, ServiceRow, Sort, SourceObjects,
     slice_name, uneven_services,
 };
 use zonewise_server::file_sync;
@@ -160,7 +160,7 @@ fn settings(mode: Mode) -> Arc<Settings> {
 }
 
 /// Also prints the warnings about the input that the report does not repeat.
-fn report(input: &Input, cluster: &Arc<Cluster>, settings: &Settings) -> Report<FullRow> {
+fn report(input: &Input, cluster: &Arc<Cluster>, settings: &Settings) -> Report<ServiceRow> {
     let mut surveyor = Surveyor::new(cluster.clone(), settings.clone(), DataPlane::default());
     surveyor.measure_files(input.sampling.as_ref());
     if input.sampling.is_some() {
@@ -245,8 +245,8 @@ async fn settle<'a>(
     Ok(all)
 }
 
-fn show_services(out: &mut impl Write, report: &Report<FullRow>) -> io::Result<()> {
-    let rows = report.services.iter().map(|full| full.row.clone());
+fn show_services(out: &mut impl Write, report: &Report<ServiceRow>) -> io::Result<()> {
+    let rows = report.services.iter().cloned();
     let rows: Vec<_> = rows.collect();
     let width = render::width();
     render::rows(out, &rows, &NetReports::of(&report.services), width)?;

@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use zonewise_client::api::PAGE_TIMEOUT;
 use zonewise_files::Retention;
+use zonewise_load::NetInstallation;
 use zonewise_report::{Depth, Filter, ServiceRow, Survey};
 
 use self::fail_on::{Basis, FailOn};
@@ -125,12 +126,8 @@ pub(in crate::cli) struct ExplainArgs {
 
 /// Which flags the user has set, as opposed to their defaults.
 #[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 struct GivenFlags {
     safety_net: bool,
-    /// `--traffic-distribution` or `--target-cpu-utilization`.
-    target: bool,
-    weights_from: bool,
     /// Any flag that changes a decision. `recommend` has none of these.
     decisions: bool,
 }
@@ -215,8 +212,6 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     args.services.selection.add_names(names);
     args.given = GivenFlags {
         safety_net: is_given("safety_net"),
-        target: is_given("traffic_distribution") || is_given("target_cpu_utilization"),
-        weights_from: is_given("weights_from"),
         decisions: DecisionArgs::is_any_given(),
     };
     // The preview has no answer without metrics, so it waits as long as for any other list.
@@ -249,9 +244,10 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
 
 async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
     let mut view = View::read(&args.request()).await?;
-    let is_preview = args.asks_for_preview(&view);
+    let is_preview = args.asks_for_preview();
     if is_preview {
-        args.assume_running(&mut view);
+        // A preview assumes that zonewise runs.
+        view.surveyor.installation = NetInstallation::default();
     }
 
     // 1. Select the Services.
@@ -302,14 +298,14 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
     }
     let mut preview = None;
     if is_preview {
-        preview = Some(args.preview(&mut view, &filter));
+        preview = Some(ExplainArgs::preview(&mut view, &filter));
     }
     view.surveyor.measure(&Filter::default());
     let source = view.source();
     let survey = view.surveyor.survey(Some(&source));
     let selected = filter.services(survey.cluster).into_iter();
     let rows = selected.flat_map(|name| survey.rows(&name, Depth::Decisions));
-    args.announce_data_plane(&view.detection, rows.map(|full| full.row));
+    args.announce_data_plane(&view.detection, rows);
     let if_empty = services::empty_message(&filter, &known, input.as_ref());
     let basis = Basis {
         input,
@@ -361,7 +357,7 @@ fn answer(
         return Ok(());
     }
     let report = survey.list(filter, args.sort(), Depth::Remedies);
-    let rows = report.services.iter().map(|full| &full.row);
+    let rows = report.services.iter();
     basis.add_rows(rows.clone(), &report.totals);
     fail_on::check(&args.fail_on, rows, &basis)
 }

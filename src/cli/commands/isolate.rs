@@ -212,10 +212,8 @@ async fn check_installation(
         ..args.replicas.installation()
     };
     installation::check_running(client, &installation, &installed.lease_name).await?;
-    if let Some(why) = installation::check_replicas(client, &installation).await? {
-        warn(&format!(
-            "not checked whether the replicas can isolate a zone: {why}"
-        ));
+    if let Some(warning) = installation::check_replicas(client, &installation).await? {
+        warn(&warning);
     }
     Ok(())
 }

@@ -201,7 +201,7 @@ impl LimitArgs {
             .saturating_mul(2)
             .saturating_add(RESERVED);
         if limit < needed {
-            tracing::warn!(target: "zonewise::cli::serve",
+            tracing::warn!(
                 limit,
                 needed,
                 "--max-connections {} on two servers needs more open files than the hard limit (ulimit -Hn) allows: \
@@ -308,13 +308,13 @@ impl ServeArgs {
             return Ok(None);
         };
         if sources.load_query.is_some() && !self.has_leader() {
-            tracing::warn!(target: "zonewise::cli::serve",
+            tracing::warn!(
                 "--load-query has no effect, because only the controller's leader measures; run against a cluster with \
                  --controller true"
             );
         }
         for warning in &sources.warnings {
-            tracing::warn!(target: "zonewise::cli::serve", "{warning}");
+            tracing::warn!("{warning}");
         }
         Ok(Some(sources))
     }
@@ -326,7 +326,7 @@ impl ServeArgs {
         options.lacks_cpu_samples = has_query || !self.controller.is_enabled();
         // The loop needs no samples to end a start, so any leader is enough.
         if options.safe_start && !self.has_leader() {
-            tracing::warn!(target: "zonewise::cli::serve",
+            tracing::warn!(
                 "--safe-start has no effect, because only the controller's leader narrows a spread; \
                  run against a cluster with --controller true"
             );

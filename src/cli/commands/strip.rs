@@ -1,7 +1,6 @@
 //! `zonewise strip`.
 
 pub(super) mod cleanup;
-mod guard;
 mod handover;
 mod leftovers;
 mod run;
@@ -95,7 +94,7 @@ pub(in crate::cli) struct StripArgs {
     #[arg(short, long)]
     yes: bool,
     /// Slices per second; each write reaches kube-proxy on every node
-    #[arg(long, alias = "pace", env = "ZONEWISE_PACE", hide_env = true, default_value = "50", value_parser = values::qps, value_name = "NUMBER")]
+    #[arg(long, default_value = "50", value_parser = values::qps, value_name = "NUMBER")]
     qps: f64,
     #[command(flatten)]
     cluster: ClusterArgs,
@@ -105,8 +104,7 @@ pub(in crate::cli) struct StripArgs {
     opt_in: OptInArgs,
 }
 
-pub(super) fn run(args: &StripArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
-    guard::check_variables(args, matches)?;
+pub(super) fn run(args: &StripArgs) -> Result<(), Failure> {
     if !args.dry_run && !args.yes {
         interaction::require_terminal("what would be stripped")?;
     }

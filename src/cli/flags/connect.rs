@@ -3,13 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::given::{is_given, is_running};
-use super::values;
-use crate::cli::support::{Failure, warn};
 use zonewise_client::api::{self, ApiError};
 pub(in crate::cli) use zonewise_client::connect::ApiConnection;
 use zonewise_client::connect::{Selection, advice_for};
 use zonewise_client::docs::doc_link;
+
+use super::given::{is_given, is_running};
+use super::values;
+use crate::cli::support::{Failure, warn};
 
 /// The flags of `serve`. Its own `--request-timeout` concerns the webhook's requests.
 #[derive(clap::Args)]
@@ -52,7 +53,7 @@ impl TargetArgs {
     pub(in crate::cli) async fn connect(&self) -> Result<ApiConnection, Failure> {
         let connection = self.open(Duration::ZERO).await?;
         if let Some(doubt) = &connection.doubt {
-            tracing::warn!(target: "zonewise::cli::connect", problem = doubt, "using the pod's service account");
+            tracing::warn!(problem = doubt, "using the pod's service account");
         }
         Ok(connection)
     }

@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
-use super::connect::ApiConnection;
-use super::prometheus::Sources;
-use super::values;
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::SampleSource;
 use zonewise_client::webhook_configuration::{ConfigurationName, Kind};
 use zonewise_server::config::{
     ControllerConfig, Delays, DriftSettings, LoadSettings, OwnerDeployment,
 };
+
+use super::connect::ApiConnection;
+use super::prometheus::Sources;
+use super::values;
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Controller")]
@@ -29,13 +30,13 @@ pub(in crate::cli) struct ControllerArgs {
     #[arg(long, value_name = "NAME")]
     replica_name: Option<String>,
     /// How long to wait for more changes to nodes and Services before resubmitting slices; at most 10m
-    #[arg(long, alias = "drift-gather", default_value = "1s", value_parser = values::delay, value_name = "DURATION")]
+    #[arg(long, default_value = "1s", value_parser = values::delay, value_name = "DURATION")]
     drift_debounce: Duration,
     /// Resubmit a Service's slices only after no other client has written them for this long; waits at most 30s
-    #[arg(long, alias = "drift-quiet", default_value = "3s", value_parser = values::delay, value_name = "DURATION")]
+    #[arg(long, default_value = "3s", value_parser = values::delay, value_name = "DURATION")]
     drift_quiet_period: Duration,
     /// Slices resubmitted per second; by default 10,000 divided by the number of nodes, but at least 1 and at most 10
-    #[arg(long, alias = "drift-pace", value_parser = values::qps, value_name = "NUMBER")]
+    #[arg(long, value_parser = values::qps, value_name = "NUMBER")]
     drift_qps: Option<f64>,
     #[command(flatten)]
     settling: SettlingArgs,
@@ -47,7 +48,7 @@ pub(in crate::cli) struct ControllerArgs {
     #[arg(long, default_value = "1m", value_parser = values::load_window, value_name = "DURATION")]
     load_window: Duration,
     /// How often to evaluate all Services, even if nothing changed; from 10s to 24h
-    #[arg(long, alias = "full-look-interval", default_value = "10m", value_parser = values::resync_period, value_name = "DURATION")]
+    #[arg(long, default_value = "10m", value_parser = values::resync_period, value_name = "DURATION")]
     resync_period: Duration,
     /// The MutatingWebhookConfiguration that calls zonewise. Only slices that match its rules and selectors are
     /// resubmitted. When it changes, failed slices are retried. Each replica checks that the CA bundle trusts its
@@ -138,7 +139,7 @@ impl ControllerArgs {
         if connection.is_of_pod
             && let Some(warning) = self.namespace_warning(&connection.namespace)
         {
-            tracing::warn!(target: "zonewise::cli::controller", "{warning}");
+            tracing::warn!("{warning}");
         }
         let namespace = self.lease_namespace.as_ref();
         let namespace = namespace.unwrap_or(&connection.namespace).clone();

@@ -14,7 +14,6 @@ use zonewise_hints::planner::regions::{REGION_LABEL, RegionLimit};
 use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
 
 use super::given::is_given;
-use super::traffic_distribution::TrafficDistribution;
 use super::values;
 use crate::strip::opt_ins::OptInFlags;
 
@@ -75,8 +74,10 @@ pub(in crate::cli) struct OptInArgs {
     /// zonewise.dev/safety-net overrides this flag, and both override --traffic-distribution
     #[arg(long, default_value_t = false, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set, value_name = "BOOL")]
     safety_net: bool,
-    #[command(flatten)]
-    traffic_distribution: TrafficDistribution,
+    /// zonewise's heuristic for Services that only set trafficDistribution to PreferSameZone or
+    /// PreferClose: Auto, Overlap or PreferZone. None leaves them to Kubernetes
+    #[arg(long, default_value = "None", value_parser = values::optional_heuristic, value_name = "HEURISTIC")]
+    traffic_distribution: values::OptionalHeuristic,
     /// zonewise's heuristic for Services that have not opted in and have no trafficDistribution: None, Auto, Overlap or PreferZone
     #[arg(long, default_value = "None", value_parser = values::optional_heuristic, value_name = "HEURISTIC")]
     default_mode: values::OptionalHeuristic,
@@ -144,7 +145,7 @@ impl OptInArgs {
 
     fn apply_to(&self, settings: Settings) -> Settings {
         Settings {
-            traffic_distribution: self.traffic_distribution.0,
+            traffic_distribution: self.traffic_distribution,
             default_mode: self.default_mode,
             ignored_slice_managers: without_empty(&self.ignored_slice_managers),
             own_service: self.own_service.clone(),

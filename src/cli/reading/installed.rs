@@ -8,11 +8,11 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::cluster::store::ClusterOptions;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
-use zonewise_report::{Health, NetInstallation};
+use zonewise_load::{Health, NetInstallation};
 
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::given::is_given;
-use crate::cli::flags::{traffic_distribution, values};
+use crate::cli::flags::values;
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
 
 /// The result of a command's search for the installation.
@@ -82,12 +82,10 @@ impl<A: Args> Discovery<A> {
         };
 
         let mut flags = installed.flags.clone();
-        traffic_distribution::translate_former(&mut flags);
-        // This leaves out hidden flags, such as the former ones whose values were translated above.
         let wanted = A::augment_args(Command::new("wanted"));
         let is_wanted = |name: &str| {
             let mut args = wanted.get_arguments();
-            args.any(|arg| arg.get_long() == Some(name) && !arg.is_hide_set())
+            args.any(|arg| arg.get_long() == Some(name))
         };
         flags.retain(|name, _| name != "mode" && is_wanted(name));
 

@@ -6,11 +6,10 @@ use std::collections::HashSet;
 use serde::Deserialize as _;
 use serde_json::Value;
 use zonewise_hints::cluster::metadata::annotations::{
-    Annotations, InvalidValue, OWN_PREFIX, THREADS, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
-    TopologyMode, misplaced_on_namespace, misplaced_on_own_namespace, misplaced_on_service,
-    on_namespaces, on_services,
+    Annotations, InvalidValue, ON_NAMESPACES, ON_SERVICES, OWN_PREFIX, THREADS,
+    TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode, misplaced_on_namespace,
+    misplaced_on_own_namespace, misplaced_on_service,
 };
-use zonewise_hints::cluster::metadata::cpu_annotations::CpuAnnotations;
 use zonewise_hints::cluster::metadata::isolation::Isolation;
 use zonewise_hints::cluster::parse::loose::{Field as _, Pairs};
 use zonewise_hints::cluster::parse::wire::{Metadata, Namespace, Service, Wire as _};
@@ -41,11 +40,10 @@ pub(in crate::cli) fn find<'a>(
         let name = service.full_name();
         if filter.selects(cluster, &name) {
             let annotations = Annotations::read(service.metadata());
-            let cpu = CpuAnnotations::read(service.metadata());
             all.extend(mistakes(
                 &name,
                 service.metadata(),
-                annotations.errors().chain(cpu.errors()),
+                annotations.errors(),
                 misplaced_on_service,
             ));
         }
@@ -65,7 +63,6 @@ pub(in crate::cli) fn find<'a>(
         }
         let annotations = Annotations::read(metadata);
         let errors = annotations.errors_on_namespace();
-        let errors = errors.chain(CpuAnnotations::read(metadata).errors_on_namespace());
         let object = format!("Namespace {name}");
         let found = if name == own_namespace {
             // Only zonewise's own Namespace holds isolations.
@@ -156,7 +153,7 @@ pub(in crate::cli) fn is_about_topology(key: &str) -> bool {
 /// The known key that differs from `key` in a few letters at most, as `zonewise.io/heuristic` does.
 fn meant_key(key: &str) -> Option<&'static str> {
     let known = [TOPOLOGY_MODE, TOPOLOGY_AWARE_HINTS, THREADS].into_iter();
-    let mut known = known.chain(on_services()).chain(on_namespaces());
+    let mut known = known.chain(ON_SERVICES).chain(ON_NAMESPACES);
     known.find(|known| is_close(known, key))
 }
 

@@ -21,9 +21,8 @@ use zonewise_files::{Input, Objects, Retention};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Writer;
-use zonewise_report::{
-    Category, Depth, Filter, NetInstallation, Price, Recommendation, Recommended, SourceObjects,
-};
+use zonewise_load::NetInstallation;
+use zonewise_report::{Category, Depth, Filter, Price, Recommendation, Recommended, SourceObjects};
 
 use self::bytes::ByteStatus;
 use self::input::InputReport;
@@ -99,8 +98,6 @@ pub(in crate::cli) struct InstalledFlags {
     pub has_net: bool,
     /// Whether the chart has given it no permission to read the pods' metrics.
     pub lacks_metrics_role: bool,
-    /// Whether it is 0.1.9, whose safe start does not wait until the load has followed the hints.
-    pub has_early_safe_start: bool,
 }
 
 impl View {
@@ -202,7 +199,6 @@ impl View {
                 lacks_metrics_role: installed.flag("measure-load") == Some("false")
                     && installed.flag("weights-from") != Some("load")
                     && !has_net,
-                has_early_safe_start: installed.version() == Some("0.1.9"),
             }
         });
         Ok(Self {

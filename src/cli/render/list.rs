@@ -5,9 +5,7 @@ use std::io::{self, Write};
 
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::words;
-use zonewise_report::{
-    Category, NetReports, Report, Savings, ServiceRow, bypass_caveat, is_about_data_plane,
-};
+use zonewise_report::{Category, NetReports, Report, Savings, ServiceRow, bypass_caveat};
 
 use super::measured::is_idle;
 use super::table::Overflow;
@@ -58,7 +56,7 @@ pub(in crate::cli) fn list(
 /// Says once that the data plane ignores hints. A table that is saved to a file lacks the warning on standard error.
 fn ignored_hints(out: &mut impl Write, rows: &[ServiceRow]) -> io::Result<()> {
     let mut caveats = rows.iter().flat_map(|row| &row.doubts);
-    let Some(caveat) = caveats.find(|caveat| is_about_data_plane(caveat)) else {
+    let Some(caveat) = caveats.find(|caveat| caveat.is_about_data_plane()) else {
         return Ok(());
     };
     wrapped(
@@ -401,7 +399,7 @@ pub(in crate::cli) fn gain_notes(row: &ServiceRow) -> impl Iterator<Item = Strin
     let caveats = row
         .doubts
         .iter()
-        .filter(|caveat| !caveat.is_about_threshold() && !is_about_data_plane(caveat));
+        .filter(|caveat| !caveat.is_about_threshold() && !caveat.is_about_data_plane());
     let caveats = caveats.map(|caveat| caveat.summary.to_string());
     lost_by_decision(row).into_iter().chain(caveats)
 }
@@ -430,8 +428,8 @@ mod tests {
     use zonewise_hints::cluster::store::StoreRules;
     use zonewise_hints::cluster::usage::byte_rates::ByteRates;
     use zonewise_hints::settings::Settings;
-    use zonewise_load::Silence;
-    use zonewise_report::{Depth, Price, Reporter, ServiceLoad, TrafficTable};
+    use zonewise_load::{ServiceLoad, Silence};
+    use zonewise_report::{Depth, Price, Reporter, TrafficTable};
 
     use super::*;
     use crate::cli::render::length;

@@ -4,12 +4,12 @@ use std::io::{self, Write};
 
 use zonewise_hints::words::{busiest, in_percent, share};
 use zonewise_load::Silence;
-use zonewise_report::{FullRecord, LoadRemedy, MeasuredDetails, ServiceRow};
+use zonewise_report::{LoadRemedy, MeasuredDetails, ServiceReport, ServiceRow};
 
 use super::safety_net::is_relative;
 use super::{BOLD, Column, DIM, Indent, PLAIN, RED, Table, YELLOW, command, paragraph, width};
 
-pub(in crate::cli) fn measured(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+pub(in crate::cli) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let indent = Indent::BLOCK;
     if let Some(measured) = &service.row.measured {
         if let Some(details) = &measured.details {
@@ -36,7 +36,7 @@ pub(in crate::cli) fn measured(out: &mut impl Write, service: &FullRecord) -> io
         }
     }
     if service.row.is_overloaded() && service.load_remedies.len() > 1 {
-        let text = if service.uneven {
+        let text = if service.row.uneven {
             "To even the load, choose one:"
         } else {
             "Against the overload, choose one:"
@@ -58,7 +58,7 @@ pub(super) fn is_idle(row: &ServiceRow) -> bool {
 /// Prints one remedy for a measured load, with its result and its commands.
 pub(super) fn step(out: &mut impl Write, remedy: &LoadRemedy) -> io::Result<()> {
     // A conditional result holds only if the measured load is the demand of the zones, so only the JSON has it.
-    let text = if remedy.is_conditional() || remedy.result.in_zone_share.is_none() {
+    let text = if remedy.conditional || remedy.result.in_zone_share.is_none() {
         remedy.message.clone()
     } else {
         let in_zone = share(remedy.result.in_zone_share);
@@ -87,7 +87,7 @@ pub(super) fn source(is_one_sample: bool) -> &'static str {
 /// Prints the measured load of the busiest pod, if there is one. `scope` says which pods it is compared with.
 pub(in crate::cli) fn headline(
     out: &mut impl Write,
-    service: &FullRecord,
+    service: &ServiceReport,
     scope: &str,
 ) -> io::Result<()> {
     let Some(measured) = &service.row.measured else {
@@ -104,7 +104,7 @@ pub(in crate::cli) fn headline(
     }
     let threshold = in_percent(service.threshold);
     let text = format!("{text}, above the threshold of {threshold}%.");
-    if service.uneven {
+    if service.row.uneven {
         let text = format!("{text} The load is uneven, but every pod has headroom.");
         return paragraph(out, YELLOW, Indent::BLOCK, &text);
     }

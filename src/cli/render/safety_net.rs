@@ -3,14 +3,18 @@
 use std::io::{self, Write};
 
 use zonewise_hints::words::{busiest, share};
-use zonewise_report::{FullRecord, NetReport, NetReports, NetState, ServiceRow, net_of_record};
+use zonewise_report::{NetReport, NetReports, NetState, ServiceReport, ServiceRow};
 
 use super::{BOLD, Indent, PLAIN, RED, YELLOW, lines, list_width, paragraph};
 
 /// Whether the long form compares loads with the average pod. Beside a share of the pods' CPU
 /// capacity, 117% of the average would read as a full pod.
-pub(in crate::cli) fn is_relative(service: &FullRecord) -> bool {
-    net_of_record(service).is_none_or(|net| net.fullest.is_none())
+pub(in crate::cli) fn is_relative(service: &ServiceReport) -> bool {
+    service
+        .row
+        .safety_net
+        .as_deref()
+        .is_none_or(|net| net.fullest.is_none())
 }
 
 /// Prints the state and the fullest pod. They take the place of the threshold, which the net does

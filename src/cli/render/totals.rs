@@ -174,6 +174,7 @@ mod tests {
                 price_per_gb: 0.02,
                 in_zone_share: always(1.0),
                 monthly_cost: always(0.0),
+                monthly_saving_from_now: Some(0.0),
                 monthly_saved: Some(0.0),
                 monthly_saving: Some(0.001),
                 placement_saving: Some(0.0),

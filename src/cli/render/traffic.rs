@@ -6,8 +6,8 @@ use std::io::{self, Write};
 use zonewise_hints::words;
 use zonewise_hints::words::{busiest, byte_rate, dollars, in_percent, share};
 use zonewise_report::{
-    DemandReport, FullRecord, QualityReport, Savings, ServiceReport, ServiceRow, Stages,
-    TrafficReport, TrafficTotals, bypass_caveat,
+    DemandReport, QualityReport, Savings, ServiceReport, ServiceRow, Stages, TrafficReport,
+    TrafficTotals, bypass_caveat,
 };
 
 use super::measured::step;
@@ -20,7 +20,7 @@ use super::{
 /// Names the Services that have no bytes, although others have some.
 pub(in crate::cli) fn without_bytes(
     out: &mut impl Write,
-    services: &[FullRecord],
+    services: &[ServiceReport],
 ) -> io::Result<()> {
     let rows = services.iter().map(|record| &record.row);
     // The row of slices without a Service has no name.

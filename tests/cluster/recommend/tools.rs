@@ -368,7 +368,7 @@ pub async fn the_dump_of_the_manual_adds_the_routes_that_the_cluster_has() {
         .collect();
     let command = lines.join("\n").replace("cluster.json", "dump.json");
     let (filter, _) = lines[1].split_once(" kinds.txt").unwrap();
-    for (_, group, plural) in zonewise_hints::cluster::facts::signs::routes::route_kinds() {
+    for (_, group, plural) in zonewise_hints::cluster::facts::signs::routes::ROUTES {
         let found = terminal.run(&format!("echo {plural}.{group} | {filter}"));
         // The first command of the dump has the Ingresses.
         assert_eq!(found.is_ok(), plural != "ingresses", "{plural}.{group}");

@@ -1,6 +1,6 @@
 //! Traffic that may bypass hints, pods that CPU does not limit, and what a name overrules.
 
-use zonewise_hints::cluster::facts::signs::routes::route_kinds;
+use zonewise_hints::cluster::facts::signs::routes::ROUTES;
 use zonewise_test_support::documented;
 use zonewise_test_support::dumps::list;
 
@@ -345,7 +345,7 @@ fn an_unready_pod_without_a_sample_is_a_caveat() {
 fn the_role_of_the_manual_lists_every_kind_of_route() {
     let role = documented::role("ClusterRole", &["The preview"]);
     let has = |list: &Value, item: &str| list.as_array().unwrap().contains(&json!(item));
-    for (_, group, plural) in route_kinds() {
+    for (_, group, plural) in ROUTES {
         let mut rules = role["rules"].as_array().unwrap().iter();
         let is_listed =
             rules.any(|it| has(&it["apiGroups"], group) && has(&it["resources"], plural));

@@ -46,7 +46,6 @@ impl Pager {
             match call_within(request_timeout_or(PAGE_TIMEOUT), api.list(&self.parameters)).await {
                 Err(ApiError::Status(GONE, _)) if !is_first => {
                     tracing::info!(
-                        target: "zonewise::api::list",
                         path = api.resource_url(),
                         "the continue token has expired; listing again"
                     );

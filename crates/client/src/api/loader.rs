@@ -11,7 +11,6 @@ use kube::{Api, Client};
 use serde::de::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 use zonewise_hints::cluster::parse::wire::Namespace;
-use zonewise_hints::cluster::records::service_facts::FullService;
 use zonewise_hints::cluster::store::{Resource, Writer};
 
 use super::{ApiError, WireObject, for_each};
@@ -29,9 +28,9 @@ pub async fn load(
     writer.begin(resource);
     let listed = list(client, resource, namespace, |object| {
         match resource {
-            Resource::Nodes => writer.apply_hosted_node(&object.read(), now),
+            Resource::Nodes => writer.apply_node(&object.read(), now),
             Resource::Namespaces => writer.apply_namespace(&object.read()),
-            Resource::Services => object.read::<FullService>().apply_to(writer),
+            Resource::Services => writer.apply_service(&object.read()),
             Resource::EndpointSlices => writer.apply_slice(&object.read()),
         }
         each(object);

@@ -11,8 +11,6 @@ use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::byte_rates::{Flow, PodFlows};
-use zonewise_hints::cluster::usage::counter_gaps::CounterGaps;
-use zonewise_hints::cluster::usage::pod_flows::add_to_rest;
 use zonewise_hints::words::{for_log, short_list};
 use zonewise_report::ServingPods;
 
@@ -109,7 +107,7 @@ pub(super) fn flows(
 
     let warnings = tally.warnings(cluster);
     let mut flows = tally.flows;
-    let gaps = CounterGaps::of_mut(&mut flows);
+    let gaps = &mut flows.gaps;
     gaps.without_counters = service_pods::without_counters(&services, |namespace, pod| {
         with_counters.contains(&(namespace, pod))
     });
@@ -232,8 +230,8 @@ impl<'a> Tally<'a> {
     fn add_workload(&mut self, namespace: &'a str, workload: Workload<'a>, pods: &[&PodRate<'_>]) {
         let rates = by_peers(pods.iter().map(|it| Rate::of(it)).collect());
         for rate in rates.into_iter().flatten() {
-            add_to_rest(&mut self.flows, rate.flow);
-            add_to_rest(&mut self.uncorrected, rate.uncorrected);
+            self.flows.add_to_rest(rate.flow);
+            self.uncorrected.add_to_rest(rate.uncorrected);
             self.add_correction(namespace, workload.name(), None, rate);
             // The estimate sets readers aside, so their downloads add nothing to it.
             if !rate.flow.only_reads()

@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::usage::byte_rates::{Flow, PodFlows};
-use zonewise_hints::cluster::usage::pod_flows::add_to_rest;
 use zonewise_report::ServingPods;
 
 use crate::workload::Workload;
@@ -99,7 +98,7 @@ impl<'a> Workloads<'a> {
                 return;
             }
             if let Some(recent) = recent {
-                add_to_rest(&mut rest, recent);
+                rest.add_to_rest(recent);
             }
             if !workload.has_equal_pods() {
                 members.others.insert(pod);
@@ -168,14 +167,14 @@ impl<'a> Workloads<'a> {
                 continue;
             }
             match self.serving.get_mut(&(namespace, Workload::of(pod))) {
-                Some(members) if members.others.contains(pod) => add_to_rest(&mut rest, rate),
+                Some(members) if members.others.contains(pod) => rest.add_to_rest(rate),
                 // This workload gets its rates from the query for its own window.
                 Some(members) if members.window != window => {}
                 Some(members) => match members.serving.get_mut(pod) {
                     Some(own) => own.average = Some(rate),
                     None => members.inherited += rate,
                 },
-                None => add_to_rest(&mut rest, rate),
+                None => rest.add_to_rest(rate),
             }
         }
         let larger = |a: Flow, b: Flow| Flow::new(a.received.max(b.received), a.sent.max(b.sent));

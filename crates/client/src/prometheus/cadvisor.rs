@@ -23,7 +23,6 @@ use jiff::Timestamp;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::byte_rates::{Flow, PodFlows};
-use zonewise_hints::cluster::usage::counter_gaps::CounterGaps;
 use zonewise_hints::words::short_list;
 use zonewise_report::ServingPods;
 
@@ -101,7 +100,7 @@ pub(super) async fn read(
             .get(namespace)
             .is_some_and(|it| it.contains_key(&pod))
     });
-    CounterGaps::of_mut(&mut flows).without_counters = without_counters;
+    flows.gaps.without_counters = without_counters;
     if each(&recent).any(|it| is_one_way(it.value)) {
         let nodes = reader
             .by_pod(&counters::nodes(), time, &mut warnings, set_node)
@@ -148,7 +147,7 @@ fn mend_zero_counters(
             *flow = zeros.mend(node_of(namespace, *pod), *flow);
         }
     }
-    CounterGaps::of_mut(flows).lacks_a_direction = zeros.are_found();
+    flows.gaps.lacks_a_direction = zeros.are_found();
     zeros.warning()
 }
 

@@ -12,7 +12,7 @@ use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams, Resour
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::Instant;
-use zonewise_hints::cluster::parse::wire::{NamedPodMetrics, Wire as _};
+use zonewise_hints::cluster::parse::wire::{PodMetrics, Wire as _};
 use zonewise_hints::cluster::usage::pod_metrics::{PodSample, Usages};
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::cluster::usage::samples::Samples;
@@ -38,7 +38,7 @@ const V1_BETA_1: &str = "v1beta1";
 /// How long the older version is asked first once it had to answer. This saves a failed request for each namespace.
 const FALLBACK_LASTS: Duration = Duration::from_mins(10);
 
-type Item = NamedPodMetrics<Box<str>>;
+type Item = PodMetrics<Box<str>>;
 
 pub struct MetricsApi {
     client: Client,

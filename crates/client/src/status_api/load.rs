@@ -5,7 +5,7 @@ use std::sync::Arc;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::{Deserialize, Serialize};
 use zonewise_hints::words::Keyword;
-use zonewise_report::HoldReport;
+use zonewise_load::HoldReport;
 
 use crate::samples::source::SourceError;
 
@@ -22,36 +22,27 @@ pub struct LoadSummary {
     /// How many of them had a result in their last window.
     pub measured: usize,
     /// How many Services have learned weights.
-    #[serde(default)]
     pub learned: usize,
-    #[serde(default)]
     pub failing_zones: Vec<FailingZone>,
     /// The lasting overloads, the worst first.
     pub overloaded: Vec<Overloaded>,
     /// The holds and pauses. Those of a failing zone come first.
     pub holds: Vec<Held>,
     /// The longest time that the usual sample of a namespace covers.
-    #[serde(default)]
     pub sample_seconds: Option<f64>,
     /// How many Services follow their load by samples that come seldom, and have no fixed spread.
-    #[serde(default)]
     pub with_slow_samples: usize,
     /// Those of them that have a CPU target.
-    #[serde(default)]
     pub slow_cpu_targets: Vec<Arc<str>>,
     /// For how many of the measured Services the CPU capacity of the pods is unknown.
-    #[serde(default)]
     pub without_capacity: usize,
     /// Why the requests and limits of some pods can't be read.
-    #[serde(default)]
     pub capacity_problem: Option<SourceError>,
     /// The Services whose pods have been short of CPU for three windows, the fullest first.
-    #[serde(default)]
     pub busy: Vec<BusyService>,
     /// The Services whose spread has long waited for the load to follow.
-    #[serde(default)]
     pub staying_spreads: Vec<StayingSpread>,
-    /// `None` if the replica has no timelines, as on a follower, or is too old to count.
+    /// `None` if the replica has no timelines, as on a follower.
     pub needed_help: Option<NeededHelp>,
 }
 
@@ -122,9 +113,7 @@ pub struct Overloaded {
     /// In the last window.
     pub overload: f64,
     /// Whether every pod is known to have headroom.
-    #[serde(default)]
     pub uneven: bool,
-    #[serde(default)]
     pub follows_load: bool,
     /// Why weights that follow the load stay. Without it, they are changing.
     pub hold: Option<HoldReport>,

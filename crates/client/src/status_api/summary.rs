@@ -20,10 +20,8 @@ pub struct ReplicaSummary {
     pub leader: Option<Arc<String>>,
     pub controller: bool,
     /// Whether the replica knows the Namespace whose annotation isolates a zone.
-    #[serde(default)]
     pub can_isolate: bool,
-    /// Whether `services` takes the parameters that describe a data plane.
-    #[serde(default)]
+    /// Always true: `services` takes the parameters that describe a data plane.
     pub takes_data_plane: bool,
     pub synced: bool,
     pub mode: Mode,
@@ -32,22 +30,19 @@ pub struct ReplicaSummary {
     pub capacity: CapacityReport,
     pub opted_in_services: usize,
     /// How many of them have a CPU target.
-    #[serde(default)]
     pub services_with_cpu_target: usize,
     /// Absent if the safety net is off, and no annotation turns it on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub safety_net: Option<NetCounts>,
     pub totals: Totals,
     /// Those of the overloaded Services in `totals` whose pods all have headroom.
-    #[serde(default)]
     pub uneven_services: usize,
     pub pending_gains: usize,
     pub failing_services: Vec<Arc<str>>,
     /// Absent unless a zone is isolated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unprotected: Option<Unprotected>,
-    /// `None` in the answer of an older replica.
-    pub rewrites: Option<Rewrites>,
+    pub rewrites: Rewrites,
     /// `None` if the replica can't measure.
     pub load: Option<LoadSummary>,
     /// `None` without a source of bytes.

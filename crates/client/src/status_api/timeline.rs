@@ -15,8 +15,7 @@ pub struct TimelineReport {
     pub step_seconds: u32,
     /// The oldest first. A step without a reading has no point.
     pub points: Vec<TimelinePoint>,
-    /// False for 0.1.3, whose `mean_cpu` averages the windows of a step.
-    #[serde(default)]
+    /// Always true: a point's `mean_cpu` comes from the sample of its peak.
     pub same_sample: bool,
     /// When the Service last [needed help](super::load::NeededHelp).
     pub needed_help: Option<Time>,
@@ -67,6 +66,5 @@ pub struct PresentSpread {
     /// Why the spread stays and what would end it, as a lowercase clause. `None` until the next reading after a change.
     pub why: Option<String>,
     /// Whether the spread belongs to the Service's safe start.
-    #[serde(default)]
     pub starting: bool,
 }

@@ -20,7 +20,9 @@ use zonewise_files::Objects;
 use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::settings::Settings;
 use zonewise_hints::words::{busiest, share};
-use zonewise_report::{Depth, Filter, QualityReport, Report, Reporter, ServiceReport, Sort};
+use zonewise_report::{
+    Depth, Filter, QualityReport, Report, Reporter, ServiceReport, ServiceRow, Sort,
+};
 
 const MODE: &str = "service.kubernetes.io/topology-mode";
 const KEY: &str = "zonewise.dev/heuristic";
@@ -94,4 +96,16 @@ fn assert_names(text: &str, facts: &[&str]) {
     for fact in facts {
         assert!(text.contains(fact), "{fact} in {text}");
     }
+}
+
+/// The annotations that the command of the row's gain sets, in its order. It removes those without
+/// a value.
+fn gain_annotations(row: &ServiceRow) -> Vec<(String, Option<String>)> {
+    let words = row.overlap_command().unwrap_or_default().split(' ');
+    let changes = words.skip_while(|word| !word.starts_with("svc/")).skip(1);
+    let change = |word: &str| match word.split_once('=') {
+        Some((key, value)) => (key.to_owned(), Some(value.to_owned())),
+        None => (word.trim_end_matches('-').to_owned(), None),
+    };
+    changes.map(change).collect()
 }

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use zonewise_files::{FileError, FolderRules, Input};
 use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::settings::Settings;
+use zonewise_load::Utilizations;
 use zonewise_report::{Depth, Filter, Reporter, Sort, SourceObjects, measure_once};
 
 use crate::dumps::{Folder, documents, objects};
@@ -37,10 +38,12 @@ pub fn read_file(bytes: impl AsRef<[u8]>) -> Input {
 pub fn report(input: &Input) -> Value {
     let writer = input.objects.load(StoreRules::default(), crate::now());
     let (cluster, settings) = (writer.cluster(), Settings::default());
-    let loads = measure_once(&cluster, &settings, input.sampling.as_ref());
+    let cpu = Utilizations::default();
+    let loads = measure_once(&cluster, &settings, input.sampling.as_ref(), &cpu);
     let reporter = Reporter {
         source: Some(&SourceObjects::of_files(input)),
         loads: &|service| loads.get(service).cloned(),
+        cpu: &cpu,
         ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
     };
     json!(reporter.full(&Filter::default(), Sort::Name))

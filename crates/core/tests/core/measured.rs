@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use zonewise_files::{Input, Objects};
 use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::settings::{Settings, WeightsFrom};
+use zonewise_load::Utilizations;
 use zonewise_report::{
     Depth, Filter, Report, Reporter, ServiceReport, Sort, SourceObjects, measure_once,
 };
@@ -85,10 +86,12 @@ fn with_reporter<T>(
             ..Settings::default()
         },
     );
-    let loads = measure_once(&cluster, &settings, input.sampling.as_ref());
+    let cpu = Utilizations::default();
+    let loads = measure_once(&cluster, &settings, input.sampling.as_ref(), &cpu);
     build(Reporter {
         source: Some(&SourceObjects::of_files(&input)),
         loads: &|service| loads.get(service).cloned(),
+        cpu: &cpu,
         ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
     })
 }

@@ -26,15 +26,12 @@ pub use self::service_state::ServiceState;
 pub use self::update::{ServiceUpdate, SliceUpdate};
 pub use self::writer::Writer;
 use super::metadata::annotations::InvalidValue;
-use super::metadata::cpu_annotations::CpuAnnotations;
 use super::parse::name_hash::NameHash;
 use super::parse::selector::{HashedLabels, Selector};
 use super::records::namespace::NamespaceRecord;
 use super::records::provider::Provider;
 use super::records::rewrites::{KubernetesCapacity, Rewrites, ServiceRewrites};
 use super::records::slice::Address;
-use super::split;
-use super::usage::utilization::Utilizations;
 use crate::planner::capacity::{CapacityNode, Cpu};
 use crate::planner::counts::ratio;
 
@@ -104,8 +101,6 @@ struct Tables {
     /// Only Namespaces with a non-empty record.
     namespaces: FastMap<Box<str>, Arc<NamespaceRecord>>,
     namespace_labels: FastMap<NameHash, HashedLabels>,
-    /// Only Namespaces that have any of these annotations.
-    namespace_cpu: FastMap<Box<str>, Arc<CpuAnnotations>>,
     zoned_nodes: FastMap<NameHash, ZonedNode>,
     /// Sorted.
     node_addresses: ArcSwap<Vec<Address>>,
@@ -113,7 +108,6 @@ struct Tables {
     synced: [AtomicBool; Resource::ALL.len()],
     unreadable: [AtomicU64; Resource::ALL.len()],
     changes: Changes,
-    utilizations: Utilizations,
 }
 
 /// What an endpoint needs to know of its node.
@@ -227,20 +221,6 @@ impl Cluster {
     /// The settings of a Namespace, if it has any.
     pub fn namespace(&self, name: &str) -> Option<Arc<NamespaceRecord>> {
         self.tables.namespaces.pin().get(name).cloned()
-    }
-
-    /// The annotations that the Service `namespace/name` inherits from its Namespace.
-    pub fn inherited_cpu(&self, service: &str) -> Option<Arc<CpuAnnotations>> {
-        self.tables
-            .namespace_cpu
-            .pin()
-            .get(split(service).0)
-            .cloned()
-    }
-
-    /// How much of their CPU capacity the pods of each measured Service use.
-    pub fn utilizations(&self) -> &Utilizations {
-        &self.tables.utilizations
     }
 
     /// The labels of a Namespace, if it exists.

@@ -2,9 +2,6 @@
 
 pub mod byte_rates;
 pub mod counter_gaps;
-pub mod full_pod;
-pub mod net_reading;
-pub mod pod_flows;
 pub mod pod_metrics;
 pub mod pod_resources;
 pub mod pod_signs;

@@ -4,10 +4,7 @@
 //!
 //! # Add a heuristic
 //!
-//! This has to wait for 0.2, because it adds a variant to `Heuristic`.
-//!
-//! 1. In `planner/heuristic.rs`, add the variant, and extend `ALL`, `annotation` and `counts_endpoints`. Add the variant to
-//!    `tests/core/released.rs` too.
+//! 1. In `planner/heuristic.rs`, add the variant, and extend `ALL`, `annotation` and `counts_endpoints`.
 //! 2. Write the plan in `planner/NAME.rs`. Declare it in `planner.rs`, and add it to the table of rules in
 //!    `crates/core/README.md`.
 //! 3. Implement `Strategy` in `decide/heuristics/NAME.rs`, and select it here. Ports, regions, duplicates and slices need

@@ -26,3 +26,9 @@ pub fn ratio(part: u64, total: u64) -> f64 {
 pub fn gcd<T: Copy + Default + PartialEq + std::ops::Rem<Output = T>>(a: T, b: T) -> T {
     if b == T::default() { a } else { gcd(b, a % b) }
 }
+
+/// Each weight as a share of their sum.
+pub fn fractions(weights: &[u64]) -> Vec<f64> {
+    let total = weights.iter().sum();
+    weights.iter().map(|weight| ratio(*weight, total)).collect()
+}

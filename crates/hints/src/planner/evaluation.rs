@@ -305,11 +305,6 @@ impl<'a> Evaluation<'a> {
         loads.fold(f64::NEG_INFINITY, f64::max)
     }
 
-    /// The worst overload among the endpoints that `zone` uses; `None` without endpoints.
-    pub fn overload_of(&self, zone: u16) -> Option<f64> {
-        self.overloads()[usize::from(zone)]
-    }
-
     /// [`Self::overload_of`] for each zone.
     pub(super) fn overloads(&self) -> Vec<Option<f64>> {
         let mut overloads: Vec<Option<f64>> = vec![None; self.zones.len()];

@@ -113,24 +113,6 @@ pub fn plan(
     plan_with(weights, threshold, keep, Limits::default(), endpoints)
 }
 
-/// Like [`plan`], but the hints name every zone with a weight above zero. A zone that no hint names would use endpoints
-/// of other regions.
-///
-/// # Errors
-/// [`PlanError`] if no plan raises the in-zone share.
-pub fn plan_region(
-    weights: &[u64],
-    threshold: Threshold,
-    keep: KeepRules,
-    endpoints: &[OverlapEndpoint],
-) -> Result<Plan, PlanError> {
-    let limits = Limits {
-        names_every_zone: true,
-        ..Limits::default()
-    };
-    plan_with(weights, threshold, keep, limits, endpoints)
-}
-
 /// What a plan must do besides meeting the ceiling.
 #[derive(Default)]
 pub(crate) struct Limits {

@@ -50,7 +50,14 @@ pub fn parse_cpu(text: &str) -> Result<Millicores, QuantityError> {
 /// # Errors
 /// If `ParseQuantity` rejects the text.
 pub fn parse_cores(text: &str) -> Result<f64, QuantityError> {
-    parse(text, 9).map(|nanocores| ratio(nanocores, 1_000_000_000))
+    parse_nanocores(text).map(|nanocores| ratio(nanocores, NANOCORES))
+}
+
+/// The nanocores in one core.
+pub(crate) const NANOCORES: u64 = 1_000_000_000;
+
+pub(crate) fn parse_nanocores(text: &str) -> Result<u64, QuantityError> {
+    parse(text, 9)
 }
 
 /// Parses a quantity into units with this many decimal `places`.

@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::usage::full_pod::FullPod;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Basis, Pressure, Utilization};
 use zonewise_hints::planner::counts::ROUNDING;
 
@@ -25,6 +24,7 @@ use crate::sample::namespace::CachedService;
 use crate::sample::pods::{PodHistory, pods};
 use crate::sample::sampling::is_new;
 use crate::state::cause::ChangeCause;
+use crate::state::full_pod::FullPod;
 
 /// Above this mean share, a move of the clients can fill pods.
 const WATCHED: f64 = 0.4;
@@ -334,7 +334,7 @@ fn silent_zone(service: &CachedService<'_>, history: &PodHistory) -> Option<u16>
     for (pod, endpoint) in pods(&service.snapshot) {
         let has_sample = service.current_sample(pod).is_some();
         if let Some(zone) = service.snapshot.zone_of(endpoint).counted()
-            && endpoint.ready
+            && endpoint.is_ready()
             && (has_sample || !history.is_young(pod))
         {
             *is_sampled.entry(zone).or_insert(false) |= has_sample;

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::usage::full_pod::FullPod;
 
 use super::fullness::{Assessment, NEARLY_BUSY};
 use super::size::{PodCpu, PodSize};
 use crate::sample::namespace::CachedService;
 use crate::sample::pods::{PodHistory, pods};
+use crate::state::full_pod::FullPod;
 
 #[derive(Debug, Default)]
 pub(super) struct FullPods {
@@ -41,7 +41,7 @@ impl FullPods {
             let found = assessment.and_then(|it| it.full.iter().find(|(id, _)| *id == pod));
             let (container, mut since) = match (found, before.get(&pod)) {
                 (Some((_, container)), earlier) => (*container, earlier.map_or(window, |it| it.1)),
-                (None, Some(earlier)) if !endpoint.ready => *earlier,
+                (None, Some(earlier)) if !endpoint.is_ready() => *earlier,
                 _ => continue,
             };
             if history.is_young(pod) {
@@ -59,13 +59,13 @@ impl FullPods {
                 continue;
             };
 
-            self.has_unready |= !endpoint.ready;
+            self.has_unready |= !endpoint.is_ready();
             // If its whole group is busy, its hints are the likely cause, unless others share them.
             let is_busy = assessment.is_some_and(|it| it.busy.iter().any(|it| it.pod == pod));
-            if !endpoint.ready || !is_busy || service.hides_demand() {
+            if !endpoint.is_ready() || !is_busy || service.hides_demand() {
                 let pod = FullPod {
                     name: (*cpu.sample.pod).into(),
-                    is_ready: endpoint.ready,
+                    is_ready: endpoint.is_ready(),
                     share: usage.share(),
                     capacity: usage.basis.noun(),
                     assumes_one_thread: usage.assumes_one_thread(),

@@ -391,7 +391,7 @@ fn usages<'a>(
         let zone = service.snapshot.zone_of(endpoint).counted();
         let sample = service.current_sample(pod);
         let is_lost = sample.is_some_and(|sample| history.was_lost_after(pod, sample));
-        if !(endpoint.ready || is_lost) {
+        if !(endpoint.is_ready() || is_lost) {
             continue;
         }
 

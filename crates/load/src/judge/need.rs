@@ -70,7 +70,7 @@ pub(crate) fn ready_pods<'a>(
     let mut ready = Vec::new();
     for (pod, endpoint) in pods(snapshot) {
         let zone = snapshot.zone_of(endpoint).counted();
-        if endpoint.ready && !zone.is_some_and(|zone| capacity.is_isolated(zone)) {
+        if endpoint.is_ready() && !zone.is_some_and(|zone| capacity.is_isolated(zone)) {
             ready.push(ReadyPod {
                 zone,
                 region: capacity.region_of(zone, endpoint.node),

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use zonewise_hints::cluster::metadata::need::RESERVE;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::usage::net_reading::{CpuDemand, NetReading, Scale};
 use zonewise_hints::cluster::usage::utilization::Utilization;
 use zonewise_hints::planner::counts::ROUNDING;
 
@@ -25,6 +24,7 @@ use crate::sample::pods::PodHistory;
 use crate::sample::routing::{Routing, mean};
 use crate::sample::silence::Silence;
 use crate::state::cause::ChangeCause;
+use crate::state::net_reading::{CpuDemand, NetReading, Scale};
 
 /// The weights only settle what the hints hide. Elsewhere, the samples decide.
 const PRIOR_STRENGTH: f64 = 1e-3;

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::usage::net_reading::Scale;
 use zonewise_hints::cluster::usage::pod_resources::Usage;
 
 use super::fullness::NEARLY_BUSY;
 use super::need::{SizedPods, settled};
 use crate::sample::namespace::CachedService;
+use crate::state::net_reading::Scale;
 
 /// What one pod uses of each [`Scale`]. The share of a scale that does not apply is 0.
 pub(crate) struct PodShares {

@@ -99,7 +99,9 @@ impl<'a> NamespaceLoad<'a> {
         let service = self.service(name, moment.now);
         // Terminating pods distort a sample. The loop corrects that in later windows, but here there are none.
         let terminating = service.endpoints().filter(|it| it.terminating).count();
-        let running = service.endpoints().filter(|it| it.ready || it.terminating);
+        let running = service
+            .endpoints()
+            .filter(|it| it.is_ready() || it.terminating);
         if !is_small_change(terminating, running.count()) && service.routings.is_ok() {
             return Err(Silence::Rollout);
         }
@@ -130,7 +132,7 @@ impl<'a> NamespaceLoad<'a> {
             load: self,
             net,
             is_in_test: policy.is_in_test(&snapshot),
-            states_threads: snapshot.states_threads(name),
+            states_threads: snapshot.states_threads(),
             name,
             now,
             stored,
@@ -160,7 +162,7 @@ fn shares(snapshot: &Snapshot<'_>, params: Option<&PlanParams>) -> Vec<f64> {
 fn shares_of_pods(snapshot: &Snapshot<'_>) -> Option<Vec<f64>> {
     let mut pods = vec![0.0; snapshot.capacity().weights.len()];
     for endpoint in routed_endpoints(snapshot.service()?) {
-        if endpoint.ready
+        if endpoint.is_ready()
             && let Some(zone) = snapshot.zone_of(endpoint).counted()
         {
             pods[usize::from(zone)] += 1.0;
@@ -360,7 +362,7 @@ impl<'a> CachedService<'a> {
         headroom.threshold(need, self.ready_pods())
     }
 
-    /// The stored tuning with another need, and with the threshold that stands in for it in 0.1.4.
+    /// The stored tuning with another need, and with the threshold to which a target raises.
     pub(crate) fn tuning_with(&self, need: Option<Need>) -> Tuning {
         let mut tuning = Tuning {
             need,
@@ -386,7 +388,7 @@ impl<'a> CachedService<'a> {
 
     /// The Service's CPU target, or else that of the safety net if that covers it.
     pub(crate) fn target_share(&self) -> Option<f64> {
-        let target = self.snapshot.cpu_target(self.name);
+        let target = self.snapshot.cpu_target();
         if target.is_none() && self.net.is_some() {
             return Some(NET_TARGET);
         }
@@ -399,7 +401,7 @@ impl<'a> CachedService<'a> {
     }
 
     pub(crate) fn has_cpu_target(&self) -> bool {
-        self.snapshot.cpu_target(self.name).is_some()
+        self.snapshot.cpu_target().is_some()
     }
 
     /// Whether the loop has stored a wider spread than the user asks for.
@@ -409,7 +411,7 @@ impl<'a> CachedService<'a> {
 
     /// `zonewise.dev/spread` in percent, or 0.
     pub(crate) fn fixed_spread(&self) -> u8 {
-        self.snapshot.fixed_spread(self.name)
+        self.snapshot.fixed_spread()
     }
 
     /// What is stored beside the weights.

@@ -59,7 +59,7 @@ enum State {
 
 impl State {
     fn of(endpoint: &EndpointRecord) -> Self {
-        if !endpoint.ready {
+        if !endpoint.is_ready() {
             return Self::NotReady;
         }
         let hash = foldhash::quality::FixedState::default().hash_one(endpoint.hints.zones());
@@ -93,7 +93,7 @@ impl PodHistory {
         let zones_before = std::mem::take(&mut self.zones);
         for (pod, endpoint) in listed {
             let zone = snapshot.zone_of(endpoint);
-            if endpoint.ready {
+            if endpoint.is_ready() {
                 self.zones.insert(zone);
             }
             let state = State::of(endpoint);

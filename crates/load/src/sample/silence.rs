@@ -4,7 +4,6 @@
 //! same hints, or the load does not follow the hints, the loop reports the load, but can't estimate the zones' shares.
 
 use std::fmt;
-use std::sync::Arc;
 
 use strum::IntoStaticStr;
 
@@ -21,8 +20,6 @@ pub enum Silence {
     UncountedZone,
     /// One figure for each pod can't be divided among ports with different endpoints.
     UnevenPorts,
-    /// Never returned: shared pods are measured like others.
-    SharedPods(Arc<str>),
     /// Over one endpoint in 20 is terminating. Only a single sample has this reason.
     Rollout,
     /// Pods or hints changed after the samples began, or over a fifth of the pods are young.
@@ -58,7 +55,6 @@ impl fmt::Display for Silence {
             Self::NodeHints => f.write_str("with node hints, the load says nothing about zones"),
             Self::UncountedZone => f.write_str("some pods serve only zones without counted nodes"),
             Self::UnevenPorts => f.write_str("the ports have different endpoints"),
-            Self::SharedPods(other) => write!(f, "the pods also serve {other}"),
             Self::Rollout => f.write_str("pods are being replaced or removed"),
             Self::RecentChange => f.write_str("pods or hints changed too recently"),
             Self::MissingSamples { missing, pods } => {

@@ -10,8 +10,6 @@ use zonewise_hints::cluster::metadata::tuning::Tuning;
 pub enum ChangeCause {
     /// By the estimate, the hints overload a pod.
     Overload,
-    /// Never returned: a move of the clients is an [`Self::Overload`].
-    Move,
     /// The estimate would keep more traffic in its zone.
     Locality,
     /// The estimate is near the starting weights.
@@ -101,7 +99,6 @@ impl fmt::Display for ChangeCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Overload => "a pod was overloaded",
-            Self::Move => "the clients moved",
             Self::Locality => "other weights keep more traffic in its zone",
             Self::NearStart => "the demand is near the starting weights",
             Self::Pause => "the load does not follow the hints",

@@ -1,13 +1,15 @@
-//! The states of the cluster that keep weights from changing.
+//! Why the weights of a Service stay.
 
 use std::fmt;
 use std::sync::Arc;
 
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 use zonewise_hints::cluster::store::MeasuredCapacity;
-use zonewise_hints::words;
+use zonewise_hints::words::{self, Keyword};
 
-/// Why the weights stay, whatever the load is. It displays as a lowercase clause.
+/// Why the weights stay. It displays as a lowercase clause.
 #[derive(Debug, Clone, PartialEq, IntoStaticStr)]
 pub enum Hold {
     /// Capacity is frozen.
@@ -25,8 +27,21 @@ pub enum Hold {
         /// The load of its pods as a fraction of that of other pods, in the median Service that reports it.
         remaining: f64,
     },
-    /// Never returned: Services that share pods learn one by one.
-    SharedPods(Arc<str>),
+    /// The load did not follow the hints for long, so the starting weights apply until this time.
+    Paused(Timestamp),
+    /// The pods of this zone seem to do no work, so they serve no other zone until this time at most.
+    #[strum(serialize = "Paused")]
+    Unlent(Arc<str>, Timestamp),
+    /// The load does not follow the hints.
+    Suspect,
+    /// The Service is overloaded, but too little for the loop to act.
+    WithinTolerance,
+    /// The Service is overloaded, but its pods have headroom, and other weights could fill one.
+    NoSafeWeights,
+    /// The Service is overloaded, but its mode allows no writes.
+    ModeObserve,
+    /// The Service is overloaded, but the safety net can't tell how full its pods are.
+    UnknownCapacity,
 }
 
 impl Hold {
@@ -53,11 +68,66 @@ impl Hold {
     pub fn as_str(&self) -> &'static str {
         self.into()
     }
+
+    /// Whether the state of the cluster or of a zone keeps the weights.
+    pub fn is_of_cluster(&self) -> bool {
+        matches!(
+            self,
+            Self::Freeze
+                | Self::ZoneIsolated(_)
+                | Self::ZoneNotReady(_)
+                | Self::ZoneCordoned(_)
+                | Self::ZoneCollapsed { .. }
+        )
+    }
+
+    /// Whether it applies whatever the load is. The other reasons only explain why an overload stays.
+    pub fn applies_at_any_load(&self) -> bool {
+        self.is_of_cluster() || matches!(self, Self::Paused(_) | Self::Unlent(..))
+    }
+
+    pub fn report(&self) -> HoldReport {
+        HoldReport {
+            reason: self.as_str().into(),
+            message: self.to_string(),
+        }
+    }
+}
+
+/// A [`Hold`] as the JSON has it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct HoldReport {
+    /// A name such as `ZoneCollapsed`.
+    pub reason: Keyword,
+    /// A lowercase clause.
+    pub message: String,
 }
 
 impl fmt::Display for Hold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // One Service can't tell these causes apart, so the message names no zone.
+        const CAUSE: &str = "the load does not follow the hints, as with long-lived connections, or pods whose CPU is not traffic \
+                             or that do no work";
         match self {
+            Self::Paused(until) => write!(
+                f,
+                "{CAUSE}; other hints can't help, so the starting weights apply until {until:.0}"
+            ),
+            Self::Unlent(zone, until) => write!(
+                f,
+                "the pods in {zone} seem to do no work; they serve no other zone until they do, or until {until:.0}"
+            ),
+            Self::Suspect => f.write_str(CAUSE),
+            Self::WithinTolerance => {
+                f.write_str("the lasting overload is within what the loop tolerates")
+            }
+            Self::NoSafeWeights => f.write_str(
+                "other weights could fill a pod, as when the busier pods are only slower; pods that become busy still get help",
+            ),
+            Self::UnknownCapacity => {
+                f.write_str("the safety net does not know the pods' CPU capacity")
+            }
+            Self::ModeObserve => f.write_str("mode Observe changes nothing"),
             Self::Freeze => f.write_str("capacity is frozen"),
             Self::ZoneIsolated(zone) => write!(f, "zone {zone} is isolated"),
             Self::ZoneNotReady(zone) => write!(f, "the nodes of zone {zone} are NotReady"),
@@ -69,7 +139,6 @@ impl fmt::Display for Hold {
                     "the load of the pods in {zone} fell to {share} of that of other pods"
                 )
             }
-            Self::SharedPods(other) => write!(f, "the pods also serve {other}"),
         }
     }
 }

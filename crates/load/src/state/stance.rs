@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use super::hold::Hold;
-
 /// What the loop does about a Service whose weights follow its load.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub enum Stance {
@@ -36,20 +34,5 @@ impl Stance {
     /// Whether the load follows the hints, as far as the loop knows.
     pub(crate) fn follows_hints(&self) -> bool {
         !matches!(self, Self::Doubting { .. } | Self::Paused { .. })
-    }
-
-    /// The zone with the least load while the load does not follow the hints. Use only the fields of the result: one Service
-    /// can't show that a zone fails, so its text is wrong here.
-    pub fn suspicion(&self) -> Option<Hold> {
-        match self {
-            Self::Doubting { zone, remaining }
-            | Self::Paused {
-                zone, remaining, ..
-            } => Some(Hold::ZoneCollapsed {
-                zone: zone.clone(),
-                remaining: *remaining,
-            }),
-            Self::Content | Self::Correcting | Self::NoSafeWeights => None,
-        }
     }
 }

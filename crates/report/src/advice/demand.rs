@@ -11,14 +11,14 @@ use zonewise_hints::cluster::usage::byte_rates::ServiceRate;
 use zonewise_hints::decide::input::siblings::is_ignored;
 use zonewise_hints::decide::input::traffic::{PortTraffic, by_port, quality};
 use zonewise_hints::planner::capacity::Exclusion;
-use zonewise_hints::planner::counts::{ROUNDING, ratio};
+use zonewise_hints::planner::counts::{ROUNDING, fractions, ratio};
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::zone_weights::ZoneWeights;
 use zonewise_load::{Fit, suggested_weights};
 
 use super::judge::{Results, Source};
 use crate::trials::dry_run::DryRun;
-use crate::trials::figures::{fractions, shares_differ};
+use crate::trials::figures::shares_differ;
 
 /// Pods with less than this fraction of the average load do little work.
 const LITTLE_WORK: f64 = 0.5;
@@ -211,7 +211,7 @@ impl Clients {
 
 pub(super) fn ready<'a>(run: &'a DryRun<'_>) -> impl Iterator<Item = &'a EndpointRecord> {
     let endpoints = run.before.iter().flat_map(|slice| &slice.endpoints);
-    endpoints.filter(|endpoint| endpoint.ready)
+    endpoints.filter(|endpoint| endpoint.is_ready())
 }
 
 /// The nodes of ready endpoints that are left out for this `cause`, sorted by hash.

@@ -104,7 +104,12 @@ pub(super) struct Rule {
     pub withholds: fn(&Suggestion) -> bool,
 }
 
+/// The position of a rule in [`RULES`]. Several rules can have the same code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct RuleId(pub(super) usize);
+
 pub(super) struct Finding {
+    pub id: RuleId,
     pub rule: &'static Rule,
     pub sentence: String,
     /// Whether the Service has no advice because of it.
@@ -322,8 +327,7 @@ fn daemon_set(advice: &Advice<'_>) -> Option<String> {
 }
 
 fn service_facts<'a>(advice: &'a Advice<'_>) -> Option<&'a ServiceFacts> {
-    let cached = &advice.run.snapshot.service()?.facts;
-    Some(advice.signs.facts.as_ref().unwrap_or(cached))
+    Some(&advice.run.snapshot.service()?.facts)
 }
 
 fn open_connections(advice: &Advice<'_>) -> Option<String> {

@@ -1,4 +1,4 @@
-//! The released structs and JSON keys, and how [`Advice`] fills them. They have no rules of their own.
+//! The structs behind the JSON keys, and how [`Advice`] fills them. They have no rules of their own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -113,8 +113,10 @@ pub struct PatchStep {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct LoadRemedy {
     /// `Decision`, `Learning`, `WeightsFromLoad`, `Callers`, `Pods`, `ZoneWeights` or `Overlap`.
-    #[serde(flatten, with = "kind_keys")]
     pub kind: Keyword,
+    /// Whether `result` holds only if the measured load is the demand of the zones, and follows the
+    /// hints.
+    pub conditional: bool,
     /// The step, as sentences.
     pub message: String,
     /// The shell commands, in order; empty if the step needs none.
@@ -122,43 +124,6 @@ pub struct LoadRemedy {
     /// The result under the measured demand, if that is known.
     #[serde(flatten)]
     pub result: QualityReport,
-}
-
-impl LoadRemedy {
-    /// Whether `result` holds only if the measured load is the demand of the zones, and follows the hints.
-    pub fn is_conditional(&self) -> bool {
-        kind_keys::is_conditional(&self.kind)
-    }
-}
-
-/// Writes the JSON key `conditional` beside `kind`. The released struct can't get a field for it.
-mod kind_keys {
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    use super::{Keyword, LEARNING, WEIGHTS_FROM_LOAD};
-
-    #[derive(Serialize, Deserialize)]
-    struct Keys {
-        kind: Keyword,
-        #[serde(skip_deserializing)]
-        conditional: bool,
-    }
-
-    pub fn is_conditional(kind: &str) -> bool {
-        kind == LEARNING || kind == WEIGHTS_FROM_LOAD
-    }
-
-    pub fn serialize<S: Serializer>(kind: &Keyword, serializer: S) -> Result<S::Ok, S::Error> {
-        let keys = Keys {
-            kind: kind.clone(),
-            conditional: is_conditional(kind),
-        };
-        keys.serialize(serializer)
-    }
-
-    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Keyword, D::Error> {
-        Ok(Keys::deserialize(deserializer)?.kind)
-    }
 }
 
 /// What the same number of pods would give if they were placed by the weights.
@@ -247,12 +212,20 @@ pub struct DoubtReport {
     pub summary: Keyword,
     /// Whether the Service has no gain, remedies or trade-offs because of this caveat.
     pub withholds_advice: bool,
+    /// The rule that found it. `None` in a row that was read from JSON.
+    #[serde(skip)]
+    pub(crate) rule: Option<findings::RuleId>,
 }
 
 impl DoubtReport {
     /// Whether the data plane ignores the hints of this Service.
     pub(crate) fn is_about_ignored_hints(&self) -> bool {
         self.kind == findings::DATA_PLANE || self.kind == findings::UNSEEN_OPT_IN
+    }
+
+    /// Whether the data plane may ignore the hints of every Service.
+    pub fn is_about_data_plane(&self) -> bool {
+        self.kind == findings::DATA_PLANE
     }
 
     /// Whether hints can't help the Service with its present pods.
@@ -408,6 +381,7 @@ impl Advice<'_> {
             kind: it.rule.code.into(),
             summary: it.rule.summary.into(),
             withholds_advice: it.withholds_all,
+            rule: Some(it.id),
         });
         caveats.collect()
     }
@@ -420,7 +394,7 @@ impl Advice<'_> {
         self.for_hints().filter_map(|it| self.remedy(it)).collect()
     }
 
-    /// The released form of a suggestion that moves no pods. `None` if it neither adds pods nor changes an annotation.
+    /// The reported form of a suggestion that moves no pods. `None` if it neither adds pods nor changes an annotation.
     fn remedy(&self, suggestion: &Suggestion) -> Option<RemedyReport> {
         let change = &suggestion.change;
         if let Some(Pods::Add(more)) = &change.pods {
@@ -529,6 +503,7 @@ impl Advice<'_> {
         commands.extend(step.upgrade.clone());
         LoadRemedy {
             kind: step.kind.into(),
+            conditional: [LEARNING, WEIGHTS_FROM_LOAD].contains(&step.kind),
             message: step.message.clone(),
             commands,
             result: step.result.into(),

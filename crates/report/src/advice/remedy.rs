@@ -46,23 +46,8 @@ const MIN_GAIN: f64 = 0.1;
 /// One percentage point of a threshold, in millionths.
 const PERCENT: u32 = 10_000;
 
-/// For an opted-in Service without hints, finds the smallest change of each kind that would give it hints.
-///
-/// Returns nothing if no change is needed. The Service then gets hints when its slices are next written.
-pub fn remedies(trial: &Trial<'_>) -> Vec<Remedy> {
-    let Some(mut found) = pods_or_threshold(trial) else {
-        return Vec::new();
-    };
-    if let Some(params) = trial.params()
-        && params.heuristic != Heuristic::Overlap
-        && let Some(quality) = trial.with_heuristic(Heuristic::Overlap).quality()
-    {
-        found.push(Remedy::Overlap(quality));
-    }
-    found
-}
-
-/// The [`remedies`] that keep the heuristic. `None` if no change is needed.
+/// For an opted-in Service without hints, finds the smallest change of each kind that would give it
+/// hints under its heuristic. `None` if no change is needed.
 pub(crate) fn pods_or_threshold(trial: &Trial<'_>) -> Option<Vec<Remedy>> {
     let joined = trial.joined();
     let params = trial.params()?;

@@ -7,6 +7,7 @@
 use jiff::Timestamp;
 use zonewise_hints::cluster::metadata::annotations::{Annotations, CALLERS};
 use zonewise_hints::decide::policy::PlanParams;
+use zonewise_hints::planner::counts::fractions;
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::settings::WeightsFrom;
 use zonewise_load::{TOLERANCE, is_overload, learnable, learned_weights};
@@ -17,7 +18,6 @@ use super::placement::more_for_own_zones;
 use super::propose::Proposer;
 use super::suggestion::{Change, Weights, in_zones};
 use crate::trials::command::quoted;
-use crate::trials::figures::fractions;
 
 // `concat!` takes only literals, so a constant can't be a part of another constant text.
 macro_rules! loop_values {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use zonewise_hints::planner::counts::ratio;
 
 use super::{complement, credit};
-use crate::input::traffic::{Stages, TrafficReport, cost_keys};
+use crate::input::traffic::{Stages, TrafficReport};
 use crate::records::row::ServiceRow;
 
 /// The sums over the eligible Services with measured bytes.
@@ -32,8 +32,9 @@ pub struct TrafficTotals {
     /// The planned shares, weighted by bytes, of the Services whose traffic follows hints. Unknown if no byte flows.
     pub in_zone_share: Stages,
     /// In dollars.
-    #[serde(flatten, with = "cost_keys")]
     pub monthly_cost: Stages,
+    /// The [`Stages::saving`] of `monthly_cost`.
+    pub monthly_saving_from_now: Option<f64>,
     /// Dollars that the stored hints save.
     pub monthly_saved: Option<f64>,
     /// Dollars that the listed gains would take off the cost as decided, except the [doubted](Savings) ones. Unknown until
@@ -151,6 +152,7 @@ impl TrafficTotals {
             price_per_gb: reports().next()?.price_per_gb,
             in_zone_share: in_zone(&following).unwrap_or_default(),
             monthly_cost: cost,
+            monthly_saving_from_now: cost.saving(),
             monthly_saved: cost.without_hints.zip(cost.now).map(|(a, b)| a - b),
             monthly_saving: cost.saving_from_decision(),
             placement_saving: cost.placement_saving(),

@@ -7,9 +7,8 @@ use zonewise_files::Problem;
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::words;
 use zonewise_hints::words::Keyword;
-use zonewise_load::{Fit, OverloadLimit, Silence};
+use zonewise_load::{Fit, HoldReport, OverloadLimit, ServiceLoad, Silence};
 
-use crate::input::observer::{HoldReport, ServiceLoad};
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::ServiceFigures;
 use crate::trials::gaps;
@@ -84,12 +83,7 @@ pub(crate) struct Measured {
 
 impl Measured {
     /// `gap` is what files lack about the Service.
-    pub fn new(
-        run: &DryRun<'_>,
-        load: ServiceLoad,
-        hold: Option<HoldReport>,
-        gap: Option<Problem>,
-    ) -> Self {
+    pub fn new(run: &DryRun<'_>, load: ServiceLoad, gap: Option<Problem>) -> Self {
         let Some(gap) = gap else {
             let limit = OverloadLimit::of(
                 run.snapshot,
@@ -99,7 +93,7 @@ impl Measured {
                 run.cpu.pods,
             );
             return Self {
-                report: MeasuredReport::new(&load, hold, limit),
+                report: MeasuredReport::new(&load, limit),
                 failing_zone: load.failing_zone().cloned(),
                 fit: load.measurement.ok(),
             };
@@ -192,22 +186,10 @@ impl<'de> Deserialize<'de> for Shares {
 
 impl MeasuredReport {
     /// Reports the figures that `load` has, and why the others are missing.
-    pub(crate) fn new(
-        load: &ServiceLoad,
-        mut hold: Option<HoldReport>,
-        limit: OverloadLimit,
-    ) -> Self {
-        if hold.is_none()
-            && let Some(of_load) = &load.hold
-        {
-            hold = Some(HoldReport {
-                reason: of_load.as_str().into(),
-                message: of_load.to_string(),
-            });
-        }
+    pub(crate) fn new(load: &ServiceLoad, limit: OverloadLimit) -> Self {
         let mut report = Self {
             one_sample: load.is_one_sample,
-            hold: hold.map(Box::new),
+            hold: load.hold.as_ref().map(|it| it.report().into()),
             ..Self::default()
         };
 

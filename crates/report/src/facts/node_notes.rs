@@ -153,7 +153,7 @@ fn zones_with_pods(cluster: &Cluster, capacity: &MeasuredCapacity, zones: &[u16]
             continue;
         }
         for endpoint in state.slices.iter().flat_map(|slice| &slice.endpoints) {
-            if endpoint.ready
+            if endpoint.is_ready()
                 && let Some(zone) = snapshot.zone_of(endpoint).counted()
             {
                 // The snapshot can be newer than `capacity`, and number the zones differently.

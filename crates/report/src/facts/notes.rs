@@ -237,7 +237,7 @@ pub(crate) fn cilium(run: &DryRun<'_>) -> Option<String> {
         .iter()
         .filter(|slice| !is_ignored(slice, run.settings));
     let mut endpoints = included.flat_map(|slice| &slice.endpoints);
-    let first = endpoints.find(|endpoint| endpoint.ready && endpoint.zone.is_none())?;
+    let first = endpoints.find(|endpoint| endpoint.is_ready() && endpoint.zone.is_none())?;
     Some(format!(
         "Cilium ignores all hints of this Service because the ready endpoint {} has no zone field.",
         first.address

@@ -50,7 +50,7 @@ impl SliceReport {
         let endpoint = |endpoint: &EndpointRecord| EndpointReport {
             address: endpoint.address.to_string(),
             zone: endpoint.zone.as_ref().map(name),
-            ready: endpoint.ready,
+            ready: endpoint.is_ready(),
             hints: endpoint.hints.zones().iter().map(name).collect(),
         };
         Self {

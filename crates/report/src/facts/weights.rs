@@ -10,12 +10,11 @@ use zonewise_hints::cluster::split;
 use zonewise_hints::decide::input::callers::{CallerCounts, CallerProblem};
 use zonewise_hints::decide::policy::PlanParams;
 use zonewise_hints::decide::policy::effective::params_for;
-use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::planner::counts::{fractions, ratio};
 use zonewise_hints::planner::entries::rounded_weights;
 use zonewise_hints::words;
 
 use crate::trials::dry_run::DryRun;
-use crate::trials::figures::fractions;
 
 /// Stored percentages are rounded, so two shares that differ by less than this are the same.
 const SAME_SHARE: f64 = 0.001;

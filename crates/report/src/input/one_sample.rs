@@ -8,14 +8,12 @@ use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::cluster::usage::sampling::Sampling;
-use zonewise_hints::cluster::usage::utilization::Utilizations;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::Cover;
 use zonewise_hints::settings::Settings;
-use zonewise_load::{NamespaceLoad, Silence};
+use zonewise_load::{NamespaceLoad, ServiceLoad, Silence, Utilizations};
 
 use super::filter::Filter;
-use super::observer::ServiceLoad;
 
 /// How long a new pod may lack a sample: two scrapes at metrics-server's default resolution.
 const FIRST_SAMPLE: SignedDuration = SignedDuration::from_mins(2);
@@ -46,17 +44,18 @@ impl OneSample {
 
 /// Measures every Service under its stored hints. The result is empty without a `sampling`.
 ///
-/// It also records in `cluster` how much of their capacity the pods use.
+/// It also records in `cpu` how much of their capacity the pods use.
 pub fn measure_once(
     cluster: &Cluster,
     settings: &Settings,
     sampling: Option<&Sampling>,
+    cpu: &Utilizations,
 ) -> ServiceLoads {
     let Some(sampling) = sampling else {
         return ServiceLoads::new();
     };
     let all = Filter::default();
-    measure(cluster, settings, sampling, &all, cluster.utilizations())
+    measure(cluster, settings, sampling, &all, cpu)
 }
 
 fn measure(

@@ -4,7 +4,26 @@
 use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
+use strum::Display;
 use zonewise_hints::words::Keyword;
+
+/// What to change on a Service.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display,
+)]
+pub enum Action {
+    /// Set `trafficDistribution`, and turn the safety net on.
+    PreferSameZone,
+    /// Opt in, with a starting spread if the Service gets no safe start.
+    Overlap,
+    /// Remove the starting spread.
+    RemoveSpread,
+    /// Turn the safety net on.
+    SafetyNet,
+    /// Change nothing.
+    #[default]
+    None,
+}
 
 /// By `namespace/name`.
 pub type RecommendedActions = HashMap<String, Recommended>;
@@ -13,8 +32,8 @@ pub type RecommendedActions = HashMap<String, Recommended>;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Recommended {
-    /// Such as `PreferSameZone`, or `None`.
-    pub action: Keyword,
+    /// What to change.
+    pub action: Action,
     /// Why, in a few words.
     pub reason: Keyword,
     /// Why, as sentences.
@@ -29,7 +48,7 @@ pub struct Recommended {
 impl Recommended {
     /// Whether it changes the Service.
     pub fn has_action(&self) -> bool {
-        self.action != "None"
+        self.action != Action::None
     }
 
     /// The action in a few words.

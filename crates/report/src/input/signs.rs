@@ -6,7 +6,6 @@ use std::sync::{Arc, OnceLock};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::records::service_facts::ServiceFacts;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Bypass, Cluster};
@@ -17,8 +16,6 @@ use zonewise_hints::cluster::usage::sampling::Sampling;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ServiceSigns {
     pub bypass: Option<Bypass>,
-    /// Only a user of the library passes these beside the cache.
-    pub facts: Option<Arc<ServiceFacts>>,
     /// One pod with a sign is enough, except for [`PodSign::NotAmbient`].
     pub pods: Vec<PodSign>,
 }
@@ -60,7 +57,6 @@ impl<'a> SignSources<'a> {
         let pods: Vec<PodId> = endpoints.filter_map(|it| it.pod).collect();
         let mut signs = ServiceSigns {
             bypass: self.route(service),
-            facts: self.proxied.and_then(|it| it.facts(service)),
             pods: self.pod_signs(split(service).0, &pods),
         };
         if signs.bypass.is_some() {

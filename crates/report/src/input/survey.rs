@@ -10,14 +10,14 @@ use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::cluster::usage::sampling::Sampling;
-use zonewise_hints::cluster::usage::utilization::{ServiceCpu, Utilizations};
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::settings::Settings;
-use zonewise_load::Silence;
+use zonewise_load::{
+    NetInstallation, ReplicaFacts, ServiceCpu, ServiceLoad, Silence, Utilizations,
+};
 
 use super::history::History;
-use super::observer::{HoldReport, NetInstallation, ReplicaFacts, ServiceLoad};
 use super::one_sample::OneSample;
 use super::recommended::RecommendedActions;
 use super::source::SourceObjects;
@@ -84,12 +84,8 @@ pub enum BrokenConnections {
 pub enum Observer<'a> {
     /// It sees the installation from outside.
     Command(NetInstallation),
-    /// It knows its own state for each Service, and why its weights stay. A [`ServiceLoad`] has only
-    /// some of those reasons.
-    Replica(
-        &'a dyn Fn(&str) -> ReplicaFacts,
-        &'a dyn Fn(&str) -> Option<HoldReport>,
-    ),
+    /// It knows its own state for each Service.
+    Replica(&'a dyn Fn(&str) -> ReplicaFacts),
 }
 
 /// What is known about the load of the pods.
@@ -159,14 +155,7 @@ impl Observer<'_> {
                 borrowing_since: None,
                 installation,
             },
-            Self::Replica(facts, _) => facts(service),
-        }
-    }
-
-    pub(crate) fn hold(self, service: &str) -> Option<HoldReport> {
-        match self {
-            Self::Command(_) => None,
-            Self::Replica(_, hold) => hold(service),
+            Self::Replica(facts) => facts(service),
         }
     }
 }

@@ -49,8 +49,9 @@ pub struct TrafficReport {
     /// The part of `monthly_saving` that needs moved pods.
     pub placement_saving: f64,
     /// In dollars, for the bytes that count for this Service alone. Unknown if the Service is not eligible, or has no in-zone share.
-    #[serde(flatten, with = "cost_keys")]
     pub monthly_cost: Stages,
+    /// The [`Stages::saving`] of `monthly_cost`.
+    pub monthly_saving_from_now: Option<f64>,
     /// `None` unless the bytes are those of pods.
     pub pods: Option<PodCoverage>,
     /// The first few other Services of the namespace that kube-proxy sends to the same pods.
@@ -101,33 +102,6 @@ impl Stages {
     /// The fall of this figure from now to possible. It is negative if a decision loses more than the gains win.
     pub fn saving(self) -> Option<f64> {
         Some(self.now? - self.possible?)
-    }
-}
-
-/// Writes the JSON key `monthlySavingFromNow` beside `monthlyCost`. The released structs can't get a field for it.
-pub(crate) mod cost_keys {
-    use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    use super::Stages;
-
-    #[derive(Default, Serialize, Deserialize)]
-    #[serde(rename_all = "camelCase", default)]
-    struct Keys {
-        monthly_cost: Stages,
-        #[serde(skip_deserializing)]
-        monthly_saving_from_now: Option<f64>,
-    }
-
-    pub fn serialize<S: Serializer>(cost: &Stages, serializer: S) -> Result<S::Ok, S::Error> {
-        let keys = Keys {
-            monthly_cost: *cost,
-            monthly_saving_from_now: cost.saving(),
-        };
-        keys.serialize(serializer)
-    }
-
-    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Stages, D::Error> {
-        Ok(Keys::deserialize(deserializer)?.monthly_cost)
     }
 }
 

@@ -59,7 +59,8 @@ fn ignore_hints(row: &mut ServiceRow) {
     if let Some(traffic) = &mut row.traffic
         && let Some(unhinted) = traffic.monthly_cost.without_hints
     {
-        let cost = &mut Arc::make_mut(traffic).monthly_cost;
-        *cost = cost.map(|_| unhinted);
+        let traffic = Arc::make_mut(traffic);
+        traffic.monthly_cost = traffic.monthly_cost.map(|_| unhinted);
+        traffic.monthly_saving_from_now = traffic.monthly_cost.saving();
     }
 }

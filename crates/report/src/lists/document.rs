@@ -10,8 +10,6 @@ use crate::facts::capacity::CapacityReport;
 use crate::facts::notes;
 use crate::input::filter::Filter;
 use crate::input::survey::{Depth, Survey};
-use crate::records::full_record::FullRecord;
-use crate::records::full_row::FullRow;
 use crate::records::patch::ServicePatch;
 use crate::records::row::ServiceRow;
 use crate::records::service::ServiceReport;
@@ -48,28 +46,22 @@ impl<S> Report<S> {
     }
 }
 
-impl From<Report<FullRecord>> for Report {
-    fn from(report: Report<FullRecord>) -> Self {
-        report.map(|all| all.into_iter().map(|it| it.record).collect())
-    }
-}
-
 impl Survey<'_> {
     /// The rows of all matching Services.
-    pub fn list(&self, filter: &Filter, sort: Sort, depth: Depth) -> Report<FullRow> {
-        self.report(filter, sort, |it| self.rows(it, depth), |full| &full.row)
+    pub fn list(&self, filter: &Filter, sort: Sort, depth: Depth) -> Report<ServiceRow> {
+        self.report(filter, sort, |it| self.rows(it, depth), |row| row)
     }
 
     /// The full records of all matching Services. They have their slices only if `keeps_stored`.
-    pub fn full_record_list(
+    pub fn record_list(
         &self,
         filter: &Filter,
         sort: Sort,
         depth: Depth,
         keeps_stored: bool,
-    ) -> Report<FullRecord> {
+    ) -> Report<ServiceReport> {
         let build = |service: &str| {
-            let mut records = self.full_records(service, depth, false);
+            let mut records = self.records(service, depth, false);
             if !keeps_stored {
                 for record in &mut records {
                     record.stored = Vec::new();

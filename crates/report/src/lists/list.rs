@@ -1,7 +1,7 @@
 //! Sort orders and totals for lists of Services.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr, VariantNames};
@@ -12,7 +12,6 @@ use crate::cost::TrafficTotals;
 use crate::input::filter::Filter;
 use crate::input::traffic::TrafficTable;
 use crate::records::category::Category;
-use crate::records::full_row::has_uncertain_gain;
 use crate::records::row::ServiceRow;
 use crate::trials::figures::QualityReport;
 
@@ -101,7 +100,7 @@ impl Sort {
                 let rank = |row: &ServiceRow| {
                     (
                         !row.would_gain(),
-                        row.would_gain() && has_uncertain_gain(row),
+                        row.would_gain() && row.has_uncertain_gain(),
                     )
                 };
                 (rank(a).cmp(&rank(b)))
@@ -270,4 +269,10 @@ fn combined<'a>(
         worst_overload: worst,
         in_zone_share: Some(in_zone / endpoints),
     })
+}
+
+/// The `namespace/name` of the Services whose load is only uneven.
+pub fn uneven_services<'a>(rows: impl IntoIterator<Item = &'a ServiceRow>) -> BTreeSet<String> {
+    let uneven = rows.into_iter().filter(|row| row.uneven);
+    uneven.map(|row| row.key()).collect()
 }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::records::full_row::FullRow;
+use crate::records::row::ServiceRow;
 use crate::safety_net::{NetReport, NetState};
 
 /// The report of each covered Service, by `namespace/name`.
@@ -14,10 +14,10 @@ pub struct NetReports(BTreeMap<String, NetReport>);
 
 impl NetReports {
     /// Leaves out the rows that the safety net does not cover.
-    pub fn of<'a>(rows: impl IntoIterator<Item = &'a FullRow>) -> Self {
+    pub fn of<'a>(rows: impl IntoIterator<Item = &'a ServiceRow>) -> Self {
         let mut all = BTreeMap::<String, NetReport>::new();
         for row in rows {
-            if let Some(net) = row.facts.safety_net.as_deref()
+            if let Some(net) = row.safety_net.as_deref()
                 && all.get(&row.key()).is_none_or(|it| net.state < it.state)
             {
                 all.insert(row.key(), net.clone());

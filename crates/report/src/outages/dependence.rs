@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use serde::Serialize;
-use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::planner::counts::{fractions, ratio};
 use zonewise_hints::planner::kube_proxy::{RoutedEndpoint, TrafficMode};
 use zonewise_hints::settings::Mode;
 
 use crate::trials::dry_run::DryRun;
-use crate::trials::figures::{ServiceFigures, fractions};
+use crate::trials::figures::ServiceFigures;
 
 /// The traffic under one set of hints. Each figure is that of the worst port.
 #[derive(Debug, Clone, Default, Serialize)]

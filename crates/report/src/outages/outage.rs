@@ -11,7 +11,6 @@ use zonewise_hints::cluster::metadata::annotations::{AnnotationKey, HEURISTIC, T
 use zonewise_hints::cluster::records::namespace::NamespaceRecord;
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::records::slice::SliceRecord;
-use zonewise_hints::cluster::usage::net_reading::Scale;
 use zonewise_hints::cluster::usage::utilization::BUSY;
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::decide::input::fallback::Fallback;
@@ -22,9 +21,8 @@ use zonewise_hints::decide::policy::{OptInSource, Policy, opted_in_heuristic};
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::settings::Settings;
 use zonewise_hints::words::{Keyword, busiest, looks_even};
-use zonewise_load::{MARGIN, fullest, is_overload, would_be_nearly_busy};
+use zonewise_load::{MARGIN, Pods, Scale, fullest, is_overload, would_be_nearly_busy};
 
-use crate::safety_net::pods::Pods;
 use crate::trials::dry_run::DryRun;
 use crate::trials::{command, regions};
 

@@ -30,7 +30,6 @@ use super::outlook::{InZoneGain, Protection, keeps_only_grpc, outlook};
 use super::peak_load::{Fullness, usable_cores};
 use super::zoneless::require_zones;
 use super::{FULL, NetPreview, NoForecast, WithoutForecast, caveats};
-use crate::advice::findings::STAY_OPEN;
 use crate::input::survey::{BrokenConnections, Survey};
 
 /// A Service without hints that has headroom for `PreferSameZone`.
@@ -65,7 +64,7 @@ pub fn may_be_candidate(cluster: &Cluster, name: &str, settings: &Settings) -> b
     }
     let pods = ZonePods::counts(&ZonePods::all(&snapshot));
     pods.values().filter(|count| **count > 0).count() > 1
-        && NetSwitch::of(&snapshot, name) != NetSwitch::Excluded
+        && NetSwitch::of(&snapshot) != NetSwitch::Excluded
         && Policy::of(&snapshot, name, settings).obstacle() == Some(Reason::NotOptedIn)
 }
 
@@ -136,8 +135,8 @@ impl NetPreview {
         let state = survey.cluster.service(name).unwrap_or_default();
         let is_grpc = keeps_only_grpc(&state);
         let mut outlook = outlook(survey, name);
-        if is_grpc && !survey.breaks_connections(&state) {
-            outlook.traffic_caveats.retain(|it| it != STAY_OPEN);
+        if is_grpc && outlook.only_stays_open && !survey.breaks_connections(&state) {
+            outlook.traffic_caveats.clear();
         }
         if outlook.protection != Protection::Possible || !outlook.traffic_caveats.is_empty() {
             return Ok(());

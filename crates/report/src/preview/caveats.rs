@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde::Serialize;
-use zonewise_hints::cluster::metadata::cpu_annotations::CpuAnnotations;
+use zonewise_hints::cluster::metadata::annotations::Annotations;
 use zonewise_hints::cluster::records::service::{HintsUnused, TrafficDistribution};
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Snapshot;
@@ -129,15 +129,15 @@ pub(super) fn of_annotations(
         return Some(UNKNOWN_OPT_IN);
     }
 
-    let is_mistyped = |it: &CpuAnnotations| {
-        let has_bad_size = matches!(it.capacity, Some(Err(_))) || matches!(it.target, Some(Err(_)));
+    let is_mistyped = |it: &Annotations| {
+        let has_bad_size =
+            matches!(it.cpu_capacity, Some(Err(_))) || matches!(it.cpu_target, Some(Err(_)));
         if is_covered {
             return has_bad_size || matches!(it.spread, Some(Err(_)));
         }
         matches!(it.safety_net, Some(Err(_)))
     };
-    let inherited = cluster.inherited_cpu(name);
-    if is_mistyped(&snapshot.cpu()) || inherited.as_deref().is_some_and(is_mistyped) {
+    if is_mistyped(snapshot.annotations()) || is_mistyped(snapshot.inherited()) {
         return Some(MISTYPED);
     }
     None

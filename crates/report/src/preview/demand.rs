@@ -233,7 +233,7 @@ pub(super) fn app(containers: &[Container]) -> Option<&Container> {
 fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
     let ready = pods(&service.snapshot)
         .into_iter()
-        .filter(|(_, it)| it.ready);
+        .filter(|(_, it)| it.is_ready());
     ready
         .filter_map(|(_, endpoint)| PodCpu::of(service, endpoint))
         .collect()
@@ -243,7 +243,7 @@ fn ready_pods<'a>(service: &CachedService<'a>) -> Vec<PodCpu<'a>> {
 fn cores_of_unready_pods(service: &CachedService<'_>, container: Option<NameHash>) -> f64 {
     let mut total = 0.0;
     for (pod, endpoint) in pods(&service.snapshot) {
-        if endpoint.ready {
+        if endpoint.is_ready() {
             continue;
         }
         let Some(sample) = service.current_sample(pod) else {
@@ -265,7 +265,7 @@ fn leaving_pods(service: &CachedService<'_>, routing: &Routing) -> Vec<(usize, U
     let routed: BTreeSet<PodId> = routing.pods.iter().filter_map(|pod| pod.id).collect();
     let mut leaving = Vec::new();
     for (pod, endpoint) in pods(&service.snapshot) {
-        if (endpoint.ready || endpoint.terminating)
+        if (endpoint.is_ready() || endpoint.terminating)
             && !routed.contains(&pod)
             && let Some(zone) = service.snapshot.zone_of(endpoint).counted()
             && let Some(cpu) = PodCpu::of(service, endpoint)

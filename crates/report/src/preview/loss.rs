@@ -202,7 +202,7 @@ impl ZonePods {
         });
         let mut zones: Vec<Self> = zones.collect();
         for (pod, endpoint) in pods(snapshot) {
-            if endpoint.ready
+            if endpoint.is_ready()
                 && let Some(zone) = snapshot.zone_of(endpoint).counted()
             {
                 let zone = &mut zones[usize::from(zone)];
@@ -247,6 +247,6 @@ fn differs_from_fallback(snapshot: &Snapshot<'_>) -> bool {
     snapshot.slices().any(|slice| {
         let own = with_kubernetes_hints(slice);
         let mut endpoints = own.endpoints.iter().zip(&slice.endpoints);
-        endpoints.any(|(own, planned)| own.ready && own.hints != planned.hints)
+        endpoints.any(|(own, planned)| own.is_ready() && own.hints != planned.hints)
     })
 }

@@ -4,13 +4,13 @@ use std::borrow::Cow;
 
 use serde::Serialize;
 use zonewise_hints::cluster::store::ServiceState;
+use zonewise_load::NetInstallation;
 
 use crate::advice::findings::STAY_OPEN;
 use crate::advice::judge::MIN_CHANGE;
 use crate::advice::output::DoubtReport;
-use crate::input::observer::NetInstallation;
 use crate::input::survey::{Depth, Loads, Observer, Survey};
-use crate::records::full_row::FullRow;
+use crate::records::row::ServiceRow;
 use crate::safety_net::Effect;
 
 /// What hints can do for a covered Service, whatever its load is.
@@ -20,6 +20,8 @@ pub(crate) struct Outlook {
     pub protection: Protection,
     /// Why hints may not move its traffic, as lowercase clauses.
     pub traffic_caveats: Vec<Cow<'static, str>>,
+    /// Whether the only such caveat is that connections stay open.
+    pub only_stays_open: bool,
     /// Against no hints. `None` without a gain, or if no advice can be trusted.
     pub gain: Option<InZoneGain>,
 }
@@ -63,16 +65,20 @@ pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
     }
     // A row has the first of these only beside advice, and words the second for an opt-in.
     let state = survey.cluster.service(service).unwrap_or_default();
-    if stays_open(&state) {
+    let is_sticky = state.service.as_ref().is_some_and(|it| it.policies.sticky);
+    let stays_open = stays_open(&state);
+    let only_stays_open = stays_open && !is_sticky && traffic_caveats.is_empty();
+    if stays_open {
         traffic_caveats.push(STAY_OPEN.into());
     }
-    if state.service.as_ref().is_some_and(|it| it.policies.sticky) {
+    if is_sticky {
         traffic_caveats.push("session affinity keeps clients on their pod".into());
     }
 
     Outlook {
         protection: protection(&rows),
         traffic_caveats,
+        only_stays_open,
         gain: rows.iter().find_map(gain),
     }
 }
@@ -89,7 +95,7 @@ pub(crate) fn keeps_only_grpc(state: &ServiceState) -> bool {
     stays_open(state) && slices.all(|it| state.facts.keeps_only_grpc_open(it))
 }
 
-fn gain(row: &FullRow) -> Option<InZoneGain> {
+fn gain(row: &ServiceRow) -> Option<InZoneGain> {
     let in_zone_now = row.without_hints.in_zone_share?;
     let in_zone_after = row.after.in_zone_share?;
     if in_zone_after - in_zone_now < MIN_CHANGE || row.doubts.iter().any(DoubtReport::is_blocker) {
@@ -101,8 +107,8 @@ fn gain(row: &FullRow) -> Option<InZoneGain> {
     })
 }
 
-fn protection(rows: &[FullRow]) -> Protection {
-    for net in rows.iter().filter_map(|row| row.facts.safety_net.as_ref()) {
+fn protection(rows: &[ServiceRow]) -> Protection {
+    for net in rows.iter().filter_map(|row| row.safety_net.as_ref()) {
         match net.effect {
             // Whoever observes wants to know what mode Active would do.
             None | Some(Effect::OnlyObserved) => {}

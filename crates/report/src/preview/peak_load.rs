@@ -117,7 +117,7 @@ impl PeakLoad {
         }
         let unready = fullness.unready;
         let lacks_unready_sample = pods(&service.snapshot).iter().any(|(pod, endpoint)| {
-            !endpoint.ready && !endpoint.terminating && service.current_sample(*pod).is_none()
+            !endpoint.is_ready() && !endpoint.terminating && service.current_sample(*pod).is_none()
         });
         Ok(Self {
             mean: fullness.mean + unready,

@@ -13,7 +13,7 @@ use super::NoForecast;
 pub(super) fn require_zones(service: &CachedService<'_>) -> Result<(), NoForecast> {
     let zoneless = service
         .endpoints()
-        .filter(|it| it.ready && it.zone.is_none());
+        .filter(|it| it.is_ready() && it.zone.is_none());
     let places: BTreeSet<String> = zoneless.map(|it| place(service, it)).collect();
     if places.is_empty() {
         return Ok(());

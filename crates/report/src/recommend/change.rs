@@ -165,15 +165,14 @@ fn kept_annotations(state: &ServiceState) -> Annotations {
     let Some(service) = &state.service else {
         return kept;
     };
-    let cpu = state.cpu.as_deref().cloned().unwrap_or_default();
-    if cpu.safety_net == Some(Ok(true)) {
+    let own = &service.annotations;
+    if own.safety_net == Some(Ok(true)) {
         kept.insert(SAFETY_NET, Some("true".to_owned()));
     }
     if state.facts.follows_hints {
         kept.insert(FOLLOWS_HINTS, Some("true".to_owned()));
     }
 
-    let own = &service.annotations;
     let present = |key| state.facts.annotation(key).map(str::to_owned);
     let has_heuristic = own.heuristic == Some(Ok(Heuristic::Overlap));
     if has_heuristic {
@@ -189,7 +188,7 @@ fn kept_annotations(state: &ServiceState) -> Annotations {
 
     // The earlier file has set the spread, so one without it would remove the owner's newer value.
     if let Some(starting) = state.facts.starting_spread
-        && let Some(spread) = cpu.spread
+        && let Some(spread) = own.spread.clone()
     {
         let spread = spread.unwrap_or(starting);
         kept.insert(SPREAD, Some(format!("{spread}%")));

@@ -21,7 +21,6 @@ use std::sync::Arc;
 use zonewise_hints::cluster::metadata::annotations::{SPREAD, TopologyMode};
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::store::ServiceState;
-use zonewise_hints::cluster::usage::full_pod::ONE_THREAD;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::headroom::NET_TARGET;
@@ -32,21 +31,21 @@ use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::planner::zone_set::ZoneSet;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{count, sentence, share};
-use zonewise_load::{Silence, float, no_effect_message};
+use zonewise_load::{Health, ONE_THREAD, Silence, float, no_effect_message};
 
 use super::change::{ServiceChange, other_owner};
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
-use super::verdict::{Action, ActionVerdict, Choice, MORE_CPU, WhyNoAction};
+use super::verdict::{ActionVerdict, Choice, MORE_CPU, WhyNoAction};
 use crate::advice::findings::spread::ignored_by_kubernetes;
 use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
 use crate::advice::output::DoubtReport;
-use crate::input::observer::Health;
+use crate::input::recommended::Action;
 use crate::input::survey::{Depth, Observer, Survey};
 use crate::preview::outlook::{Protection, keeps_only_grpc, outlook, stays_open};
 use crate::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
 use crate::records::category::Category;
-use crate::records::full_row::{FullRow, has_unseen_opt_in};
+use crate::records::row::ServiceRow;
 use crate::safety_net::{NetReport, NetState};
 
 /// So much more in zone is worth leaving the safety net, or a statement about the pods' threads.
@@ -113,7 +112,7 @@ struct Subject<'a> {
     snapshot: &'a Snapshot<'a>,
     state: &'a ServiceState,
     record: &'a ServiceRecord,
-    row: &'a FullRow,
+    row: &'a ServiceRow,
     trial: OverlapTrial<'a>,
 }
 
@@ -140,7 +139,7 @@ impl Subject<'_> {
         if let Some(caveat) = self.row.doubts.iter().find(|it| it.is_about_device()) {
             return ActionVerdict::none("CPU may not be its limit", self.in_full(caveat));
         }
-        if self.uses_overlap() && self.row.facts.pressure.is_some() {
+        if self.uses_overlap() && self.row.pressure.is_some() {
             return self.with_full_pod("A pod is nearly full.");
         }
         if self.uses_overlap()
@@ -148,13 +147,13 @@ impl Subject<'_> {
         {
             return self.second_step(spread);
         }
-        if let Some(net) = &self.row.facts.safety_net {
+        if let Some(net) = &self.row.safety_net {
             return self.under_net(net);
         }
         if self.row.reason_name() == Some(ReasonName::LeftToKubernetes) {
             return self.add_net();
         }
-        if self.uses_overlap() && !has_unseen_opt_in(self.row) {
+        if self.uses_overlap() && !self.row.has_unseen_opt_in() {
             return self.under_overlap();
         }
         let mut preview = NetPreview::default();
@@ -218,7 +217,7 @@ impl Subject<'_> {
 
     fn uses_overlap(&self) -> bool {
         let heuristic = self.row.heuristic.as_deref();
-        heuristic == Some(Heuristic::Overlap.as_str()) && self.row.facts.safety_net.is_none()
+        heuristic == Some(Heuristic::Overlap.as_str()) && self.row.safety_net.is_none()
     }
 
     fn measure(&self) -> Result<PeakLoad, NoForecast> {
@@ -345,12 +344,12 @@ impl Subject<'_> {
 
     /// The spread that the Service has by its own annotation, or 0.
     fn own_spread(&self) -> u8 {
-        self.snapshot.cpu().valid_spread()
+        self.snapshot.annotations().valid_spread()
     }
 
     /// The verdict on a Service that has a heuristic, and that no action would help.
     fn as_it_is(&self) -> ActionVerdict {
-        let is_only_uneven = self.row.facts.uneven && !self.row.facts.has_hint_problem;
+        let is_only_uneven = self.row.uneven && !self.row.has_hint_problem;
         if self.row.changes || self.row.category == Category::Excluded {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
             ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
@@ -389,7 +388,7 @@ impl Subject<'_> {
         if self.row.category == Category::Ineligible {
             return Some(ActionVerdict::none("not eligible", sentence(&self.row.why)));
         }
-        if self.snapshot.fixed_spread(self.name) == EVEN {
+        if self.snapshot.fixed_spread() == EVEN {
             let message = format!("{SPREAD} asks for an even load, on it or on its Namespace.");
             if let Some(ignored) = ignored_by_kubernetes(self.row.reason_name()) {
                 let message = format!("{message} {ignored}");
@@ -407,7 +406,7 @@ impl Subject<'_> {
         if matches!(inherited, Some((_, TopologyMode::Disabled))) {
             return opted_out("The topology-mode of its Namespace is Disabled.");
         }
-        if NetSwitch::of(self.snapshot, self.name) == NetSwitch::Excluded {
+        if NetSwitch::of(self.snapshot) == NetSwitch::Excluded {
             return opted_out("zonewise.dev/safety-net excludes it or its Namespace.");
         }
         if self.state.facts.has_distribution && self.record.traffic_distribution.is_none() {
@@ -442,7 +441,7 @@ impl Subject<'_> {
             fine(message)
         };
         // A Service with a fixed spread borrows because its owner has asked for that.
-        if net.borrowing.is_none() || self.snapshot.fixed_spread(self.name) > 0 {
+        if net.borrowing.is_none() || self.snapshot.fixed_spread() > 0 {
             return stays(format!("The safety net covers it. {}", net.message));
         }
 
@@ -501,7 +500,7 @@ impl Subject<'_> {
         let tuning = self.snapshot.tuning();
         let spread = tuning.spread;
         let mut verdict = self.as_it_is();
-        if spread > self.snapshot.fixed_spread(self.name) && !self.row.changes {
+        if spread > self.snapshot.fixed_spread() && !self.row.changes {
             let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
                            the pods keep their headroom.";
             let mut why = WhyNoAction::Waits;
@@ -551,7 +550,7 @@ impl Subject<'_> {
             return None;
         }
         // The net starts from Kubernetes' own hints, and hints without effect fill no pod.
-        if self.row.facts.safety_net.is_some() || has_unseen_opt_in(self.row) {
+        if self.row.safety_net.is_some() || self.row.has_unseen_opt_in() {
             return None;
         }
         let load = self.measure().ok()?;
@@ -603,7 +602,7 @@ impl Subject<'_> {
         }
         // On a Service that is left out by default, the annotation tells a later file to keep the
         // field.
-        let adds_net = NetSwitch::of(self.snapshot, self.name) != NetSwitch::On
+        let adds_net = NetSwitch::of(self.snapshot) != NetSwitch::On
             || other_owner(self.name, self.state).is_some();
         let change = ServiceChange::same_zone(Some(field), adds_net);
         Some(ActionVerdict {
@@ -655,7 +654,7 @@ impl Subject<'_> {
         }
         for caveat in &self.row.doubts {
             // The opt-in is what makes the data plane see the hints that the owner has asked for.
-            if caveat.kind == UNSEEN_OPT_IN && has_unseen_opt_in(self.row) {
+            if caveat.kind == UNSEEN_OPT_IN && self.row.has_unseen_opt_in() {
                 continue;
             }
             if caveat.is_about_ignored_hints() {
@@ -663,8 +662,10 @@ impl Subject<'_> {
                 return Some(ActionVerdict::none(IGNORED, message));
             }
             if caveat.withholds_advice || caveat.is_about_bypass() {
-                let reason = caveat.summary.clone();
-                return Some(ActionVerdict::none(reason, self.in_full(caveat)));
+                return Some(ActionVerdict {
+                    caveat: caveat.rule,
+                    ..ActionVerdict::none(caveat.summary.clone(), self.in_full(caveat))
+                });
             }
         }
         if self.survey.may_refuse_clients(self.name) {

@@ -7,9 +7,10 @@
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::words::Keyword;
 
-use super::verdict::{Action, ActionVerdict, Choice, WhyNoAction};
+use super::verdict::{ActionVerdict, Choice, WhyNoAction};
 use crate::advice::findings::{KAFKA, STAY_OPEN};
 use crate::advice::output::DoubtReport;
+use crate::input::recommended::Action;
 use crate::preview::outlook::stays_open;
 use crate::records::row::ServiceRow;
 

@@ -78,7 +78,7 @@ impl OverlapPlan {
     /// `None` if the address type gets no hints.
     fn of(run: &DryRun<'_>, spread: u8) -> Option<Self> {
         let snapshot = with_fixed_spread(run, spread)?;
-        let trial = run.trial()?.in_snapshot(&snapshot);
+        let trial = run.trial_in(&snapshot)?;
         let trial = trial.with_heuristic(Heuristic::Overlap);
         let params = trial.params()?;
         let settled = trial.settle(Stripping::Fails)?;

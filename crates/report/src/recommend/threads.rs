@@ -1,6 +1,7 @@
 //! What `cpu.zonewise.dev/threads=several` would add to the saving. Only the owner of a Service
 //! knows whether that statement is true, so no action makes it.
 
+use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::ServiceState;
 
 use super::choice::{CLEARLY_MORE, choose};
@@ -21,8 +22,8 @@ pub(super) fn threads_gain(
         return None;
     }
     // The Service has overruled the statement of its Namespace, so its owner knows better.
-    let inherited = survey.cluster.inherited_cpu(name);
-    if inherited.is_some_and(|it| it.has_threads == Some(Ok(true))) {
+    let inherited = survey.cluster.namespace(split(name).0);
+    if inherited.is_some_and(|it| it.annotations.has_threads == Some(Ok(true))) {
         return None;
     }
 

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::verdict::{Action, Choice, Steps, ThreadsGain};
+use super::verdict::{Choice, Steps, ThreadsGain};
 use super::weights::{Weighing, Weights};
+use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
 

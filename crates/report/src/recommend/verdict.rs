@@ -3,34 +3,19 @@
 use std::sync::Arc;
 
 use serde::Serialize;
-use strum::Display;
-use zonewise_hints::cluster::usage::full_pod::{FullPod, is_among_idle_pods};
 use zonewise_hints::words::Keyword;
+use zonewise_load::{FullPod, is_among_idle_pods};
 
 use super::change::ServiceChange;
+use crate::advice::findings::RuleId;
+use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
 use crate::lists::bypassed::bypass_caveat;
 use crate::preview::PeakLoad;
-use crate::records::full_row::{FullRow, ignored_hints_caveat};
+use crate::records::row::ServiceRow;
 
 pub(super) const MORE_CPU: &str = "more pods or CPU";
-
-/// What to change on a Service.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Display)]
-pub enum Action {
-    /// Set `trafficDistribution`, and turn the safety net on.
-    PreferSameZone,
-    /// Opt in, with a starting spread if the Service gets no safe start.
-    Overlap,
-    /// Remove the starting spread.
-    RemoveSpread,
-    /// Turn the safety net on.
-    SafetyNet,
-    /// Change nothing.
-    #[default]
-    None,
-}
 
 /// Why a Service has no action, where a report must say more than its reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,6 +43,8 @@ pub enum WhyNoAction {
 pub(super) struct ActionVerdict {
     pub action: Action,
     pub reason: Keyword,
+    /// The rule of the caveat that is the reason, if one is.
+    pub caveat: Option<RuleId>,
     pub message: String,
     pub remedy: Option<&'static str>,
     pub change: ServiceChange,
@@ -145,7 +132,7 @@ impl ActionVerdict {
 pub(super) struct Choice {
     pub service: Arc<str>,
     /// That of the address type with the most ready endpoints.
-    pub row: FullRow,
+    pub row: ServiceRow,
     pub verdict: ActionVerdict,
     /// The traffic in zone with the action that only a guess has ruled out.
     pub if_overruled: Option<Steps>,
@@ -200,7 +187,7 @@ impl Choice {
         }
         let mut now = self.row.now.in_zone_share?;
         let mut decided = self.row.after.in_zone_share?;
-        if ignored_hints_caveat(&self.row).is_some() {
+        if self.row.ignored_hints_caveat().is_some() {
             now = self.row.without_hints.in_zone_share?;
             decided = now;
         }

@@ -126,7 +126,7 @@ fn ready_pods(survey: &Survey<'_>, choice: &Choice) -> BTreeSet<Pod> {
     }
     let pods = endpoints
         .iter()
-        .filter(|it| it.ready)
+        .filter(|it| it.is_ready())
         .filter_map(|it| it.pod);
     pods.map(|pod| (choice.row.namespace.clone(), pod))
         .collect()

@@ -3,9 +3,9 @@
 use zonewise_files::Problem;
 use zonewise_hints::settings::Mode;
 
-use super::full_row::{FullRow, rewrites_when_decided};
 use super::patch::ServicePatch;
-use super::service::ServiceAnalysis;
+use super::row::ServiceRow;
+use super::service::{ServiceAnalysis, ServiceReport};
 use crate::advice::Measurements;
 use crate::advice::output::DoubtReport;
 use crate::facts::measured::Measured;
@@ -16,10 +16,21 @@ use crate::trials::dry_run::DryRun;
 
 impl Survey<'_> {
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
-    pub fn rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
+    pub fn rows(&self, service: &str, depth: Depth) -> Vec<ServiceRow> {
         // A row has no trade-offs, so a higher depth would add nothing.
         let depth = depth.min(Depth::Remedies);
-        self.by_address_type(service, |run| self.analyze(run, depth).into_row())
+        self.by_address_type(service, |run| self.analyze(run, depth).into_row(run))
+    }
+
+    /// Like [`Self::rows`], with full records. `lasts` if the measured overload has lasted.
+    pub fn records(&self, service: &str, depth: Depth, lasts: bool) -> Vec<ServiceReport> {
+        self.by_address_type(service, |run| {
+            let mut record = self.analyze(run, depth).into_report(run, lasts);
+            if let Some(source) = self.source {
+                source.complete(&mut record, run);
+            }
+            record
+        })
     }
 
     /// The sentences behind a `caveat` of a row of the Service `namespace/name`.
@@ -87,9 +98,21 @@ impl Survey<'_> {
         measurements.recommended = self.recommended.and_then(|it| it.get(run.service));
         let load = self.loads.load(run.service);
         let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer, run.service);
-        let hold = self.observer.hold(run.service);
-        measurements.load = load.map(|load| Measured::new(run, load, hold, gap));
+        measurements.load = load.map(|load| Measured::new(run, load, gap));
 
         ServiceAnalysis::new(run, measurements, evidence, self.traffic, depth)
     }
+}
+
+/// The slices that Kubernetes rewrites once zonewise has stored the decisions of the `rows`. It
+/// rewrites the `stored` ones now. In mode Off, zonewise stores none.
+pub fn rewrites_when_decided<'a>(
+    stored: u32,
+    rows: impl IntoIterator<Item = &'a ServiceRow>,
+) -> u32 {
+    let mut pending = 0;
+    for row in rows.into_iter().filter(|row| row.mode != Mode::Off) {
+        pending += row.added_rewrites.map_or(0, |it| i32::from(it.by_decision));
+    }
+    stored.saturating_add_signed(pending)
 }

@@ -1,81 +1,14 @@
-//! The facts of a row that the released `ServiceRow` has no field for. Its text is derived from them, and never read back.
-//!
-//! A new fact is a field of [`RowFacts`]. It then reaches the status API's list, and `explain` with or without `--live`.
+//! The facts of a row beyond its decision. Its text is derived from them, and never read back.
 
 use serde::{Deserialize, Serialize};
-use zonewise_hints::cluster::usage::utilization::Pressure;
-use zonewise_load::has_headroom;
 
 use super::category::Category;
 use crate::advice::Advice;
-use crate::facts::measured::MeasuredReport;
-use crate::input::recommended::Recommended;
-use crate::safety_net::NetReport;
 use crate::trials::dry_run::DryRun;
 use crate::trials::gaps;
 
-/// What is known about a Service beyond its `ServiceRow`. The replica of an earlier release sends none of it.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct RowFacts {
-    /// `None` if the objects are sound, or if the row's reason names what is wrong.
-    #[serde(rename = "flaw", skip_serializing_if = "Option::is_none")]
-    pub fault: Option<ObjectFault>,
-    /// `None` if no hint changes and Overlap is not tried.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub added_rewrites: Option<AddedRewrites>,
-    /// `None` unless the safety net covers the Service.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub safety_net: Option<Box<NetReport>>,
-    /// Whether the measured load is above the threshold, but every pod is known to have headroom.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub uneven: bool,
-    /// `None` unless the advice defers to `recommend`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub recommended: Option<Box<Recommended>>,
-    /// For readers of the JSON.
-    #[serde(skip_serializing_if = "Labels::is_empty")]
-    pub labels: Labels,
-    /// Whether the pods were short of CPU when the row was built.
-    #[serde(skip)]
-    pub(crate) pressure: Option<Pressure>,
-    /// Whether the decided hints are a problem at any load.
-    #[serde(skip)]
-    pub(crate) has_hint_problem: bool,
-}
-
-impl RowFacts {
-    pub(crate) fn of(
-        run: &DryRun<'_>,
-        advice: &Advice<'_>,
-        net: Option<NetReport>,
-        measured: Option<&MeasuredReport>,
-        category: Category,
-    ) -> Self {
-        // In these categories, the row's reason would not name a fault in the objects.
-        let hides_faults = matches!(
-            category,
-            Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
-        );
-        let is_above_threshold = measured.is_some_and(|it| it.overloaded);
-        Self {
-            fault: if hides_faults {
-                ObjectFault::of(run)
-            } else {
-                None
-            },
-            added_rewrites: AddedRewrites::of(run, advice),
-            safety_net: net.map(Box::new),
-            uneven: is_above_threshold && run.cpu.pods.is_some_and(has_headroom),
-            recommended: advice.recommended.cloned().map(Box::new),
-            labels: Labels::default(),
-            pressure: run.cpu.pods.and_then(|it| it.pressure),
-            has_hint_problem: has_hint_problem(run, advice, category),
-        }
-    }
-}
-
-fn has_hint_problem(run: &DryRun<'_>, advice: &Advice<'_>, category: Category) -> bool {
+/// Whether the decided hints are a problem at any load.
+pub(super) fn has_hint_problem(run: &DryRun<'_>, advice: &Advice<'_>, category: Category) -> bool {
     let is_harmless = category == Category::Stripped && advice.is_futile();
     // The categories are ordered by urgency, so these are `Stripped`, `Kept` and `Excluded`.
     let lacks_hints = category < Category::Hinted && !is_harmless;
@@ -111,7 +44,7 @@ pub struct AddedRewrites {
 }
 
 impl AddedRewrites {
-    fn of(run: &DryRun<'_>, advice: &Advice<'_>) -> Option<Self> {
+    pub(super) fn of(run: &DryRun<'_>, advice: &Advice<'_>) -> Option<Self> {
         let service = run.record()?;
         let with_overlap = advice.slices_with_overlap();
         if with_overlap.is_none() && run.before == run.after {
@@ -141,14 +74,20 @@ pub enum ObjectFault {
     SkippedObject,
     /// Endpoints are ready, but their slices have no port number.
     NoPortNumber,
-    /// An object can't be read. It also stands for a fault that only a newer replica knows.
-    #[serde(other)]
+    /// An object can't be read.
     MalformedObject,
 }
 
 impl ObjectFault {
-    fn of(run: &DryRun<'_>) -> Option<Self> {
-        if run.has_skipped_object {
+    pub(super) fn of(run: &DryRun<'_>, category: Category) -> Option<Self> {
+        // In the other categories, the row's reason names a fault in the objects.
+        let hides_faults = matches!(
+            category,
+            Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
+        );
+        if !hides_faults {
+            None
+        } else if run.has_skipped_object {
             Some(Self::SkippedObject)
         } else if run.before.iter().any(|it| it.malformed_field.is_some()) {
             Some(Self::MalformedObject)

@@ -6,8 +6,6 @@ use zonewise_hints::cluster::metadata::annotations::{
 };
 use zonewise_hints::settings::WeightsFrom;
 
-use super::facts::RowFacts;
-use super::full_row::FullRow;
 use super::row::ServiceRow;
 use crate::advice::output::{AnnotationValues, PatchStep};
 
@@ -22,17 +20,6 @@ pub struct ServicePatch {
     pub own_opt_in: AnnotationValues,
     /// The row's gain. Without one, a change of annotations that answers its problem.
     pub step: Option<PatchStep>,
-    #[serde(flatten)]
-    pub(crate) facts: RowFacts,
-}
-
-impl From<&ServicePatch> for FullRow {
-    fn from(patch: &ServicePatch) -> Self {
-        Self {
-            row: patch.row.clone(),
-            facts: patch.facts.clone(),
-        }
-    }
 }
 
 /// Empty unless these annotations of a Service name one of zonewise's heuristics.

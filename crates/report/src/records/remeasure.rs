@@ -7,12 +7,12 @@ use zonewise_hints::decide::policy::Cover;
 use zonewise_hints::decide::policy::effective::params_for;
 use zonewise_load::OverloadLimit;
 
-use super::full_row::FullRow;
 use crate::facts::measured::MeasuredReport;
 use crate::input::survey::Survey;
+use crate::records::row::ServiceRow;
 use crate::safety_net::Evidence;
 
-impl FullRow {
+impl ServiceRow {
     /// This row with the newest measurement, without planning. `None` if the measurement can change other fields too, so
     /// that [`Survey::rows`] must build the row again.
     pub fn remeasured(&self, survey: &Survey<'_>) -> Option<Self> {
@@ -33,21 +33,20 @@ impl FullRow {
             return None;
         }
         let cpu = survey.loads.cpu(&service);
-        if self.facts.pressure != cpu.pods.and_then(|it| it.pressure) {
+        if self.pressure != cpu.pods.and_then(|it| it.pressure) {
             return None;
         }
         let evidence = Evidence::of(&cpu, load.as_ref(), survey.observer, &service);
         let limit = OverloadLimit::of(&snapshot, &service, survey.settings, threshold, cpu.pods);
-        let hold = survey.observer.hold(&service);
-        let measured = load.map(|load| MeasuredReport::new(&load, hold, limit));
+        let measured = load.map(|load| MeasuredReport::new(&load, limit));
         if !self.has_same_inputs(measured.as_ref()) {
             return None;
         }
 
         let mut remeasured = self.clone();
-        remeasured.row.measured = measured.map(Arc::new);
+        remeasured.measured = measured.map(Arc::new);
         if Cover::of(&snapshot, &service, survey.settings).is_some() {
-            let net = remeasured.facts.safety_net.as_mut()?;
+            let net = remeasured.safety_net.as_mut()?;
             **net = net.remeasured(&snapshot, &service, survey.settings, &cpu, evidence)?;
         }
         Some(remeasured)

@@ -11,9 +11,10 @@ use zonewise_hints::decide::{Decision, Verdict};
 use zonewise_hints::planner::reason::{Reason, ReasonName};
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{Keyword, count};
+use zonewise_load::has_headroom;
 
 use super::category::Category;
-use super::facts::{ObjectFault, RowFacts};
+use super::facts::{AddedRewrites, Labels, ObjectFault, has_hint_problem};
 use crate::advice::Advice;
 use crate::advice::findings::FAILING_ZONE;
 use crate::advice::judge::MIN_CHANGE;
@@ -22,18 +23,20 @@ use crate::facts::measured::MeasuredReport;
 use crate::input::recommended::Recommended;
 use crate::input::survey::Depth;
 use crate::input::traffic::TrafficReport;
+use crate::safety_net::NetReport;
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::{QualityReport, ServiceFigures};
 use crate::trials::gaps;
 
 /// The decision for a Service's endpoints of one address type, and its effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct ServiceRow {
     /// The Service's namespace; empty for slices without a Service.
     pub namespace: Arc<str>,
     /// The Service's name; empty for slices without a Service.
     pub name: Box<str>,
-    /// The other fields. A row dereferences to them.
+    /// The fields that equal rows share in memory. A row dereferences to them.
     #[serde(flatten)]
     pub details: Arc<RowDetails>,
     /// `None` if nothing measures the Service. It is apart from `details`, because no two Services have the same load.
@@ -42,6 +45,31 @@ pub struct ServiceRow {
     /// `None` if the Service has no measured bytes.
     #[serde(default)]
     pub traffic: Option<Arc<TrafficReport>>,
+    /// `None` if the objects are sound, or if the row's reason names what is wrong. Only lists
+    /// have it.
+    #[serde(default, rename = "flaw", skip_serializing_if = "Option::is_none")]
+    pub fault: Option<ObjectFault>,
+    /// `None` if no hint changes and Overlap is not tried. Only lists have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub added_rewrites: Option<AddedRewrites>,
+    /// `None` unless the safety net covers the Service.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub safety_net: Option<Box<NetReport>>,
+    /// Whether the measured load is above the threshold, but every pod is known to have headroom.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub uneven: bool,
+    /// `None` unless the advice defers to `recommend`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recommended: Option<Box<Recommended>>,
+    /// For readers of the JSON.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    pub labels: Labels,
+    /// Whether the pods were short of CPU when the row was built.
+    #[serde(skip)]
+    pub(crate) pressure: Option<Pressure>,
+    /// Whether the decided hints are a problem at any load.
+    #[serde(skip)]
+    pub(crate) has_hint_problem: bool,
 }
 
 impl Deref for ServiceRow {
@@ -136,11 +164,11 @@ impl Hash for RowDetails {
 }
 
 impl ServiceRow {
-    /// Builds the row from the decision, the figures of the stored and of the decided hints, the facts and the advice.
+    /// Builds the row from the decision, the figures of the stored and of the decided hints, and the advice.
     pub(crate) fn new(
         run: &DryRun<'_>,
         (now, after): (&ServiceFigures, &ServiceFigures),
-        facts: &RowFacts,
+        net: Option<NetReport>,
         advice: &Advice<'_>,
         measured: Option<MeasuredReport>,
         depth: Depth,
@@ -162,7 +190,8 @@ impl ServiceRow {
         let category = Category::of(run, after.ready);
         let drifted = run.needs_write && *mode == Mode::Active;
         let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
-        let problem = drifted || facts.has_hint_problem || is_overloaded;
+        let has_hint_problem = has_hint_problem(run, advice, category);
+        let problem = drifted || has_hint_problem || is_overloaded;
         let gain = if depth >= Depth::Remedies {
             Some(advice.gain())
         } else {
@@ -173,7 +202,7 @@ impl ServiceRow {
             Some((own, planned)) => (now.report(Some(own)), after.report(Some(planned))),
             None => (now.effect(run), after.effect(run)),
         };
-        let mut details = RowDetails {
+        let details = RowDetails {
             address_type: run.address_type.as_str().into(),
             opt_in: params.as_ref().map(|params| params.source.as_str().into()),
             heuristic: heuristic.map(Into::into),
@@ -194,14 +223,18 @@ impl ServiceRow {
             placement: advice.placement().map(Box::new),
             doubts: advice.caveats(),
         };
-        details.why = why(
-            run,
-            &details,
-            facts,
-            advice,
-            is_overloaded,
-            after.dead_pods(),
-        );
+        let mut row = Self {
+            measured: measured.map(Arc::new),
+            safety_net: net.map(Box::new),
+            uneven: is_overloaded && run.cpu.pods.is_some_and(has_headroom),
+            recommended: advice.recommended.cloned().map(Box::new),
+            pressure: run.cpu.pods.and_then(|it| it.pressure),
+            has_hint_problem,
+            ..Self::of(run.service, details)
+        };
+        let why = why(run, &row, advice, after.dead_pods());
+        let details = Arc::make_mut(&mut row.details);
+        details.why = why;
 
         // The decision and its figures would rest on what the files lack.
         if let Some(gap) = run.gap {
@@ -212,10 +245,12 @@ impl ServiceRow {
             details.now = QualityReport::default();
             details.after = QualityReport::default();
         }
-        Self {
-            measured: measured.map(Arc::new),
-            ..Self::of(run.service, details)
-        }
+        row.labels = Labels {
+            preview: row.is_preview(),
+            lacks_ceiling: row.lacks_ceiling(),
+            loses_by_decision: row.loses_by_decision(),
+        };
+        row
     }
 
     /// The only row of a Service whose decision panicked.
@@ -253,6 +288,14 @@ impl ServiceRow {
             details: Arc::new(details),
             measured: None,
             traffic: None,
+            fault: None,
+            added_rewrites: None,
+            safety_net: None,
+            uneven: false,
+            recommended: None,
+            labels: Labels::default(),
+            pressure: None,
+            has_hint_problem: false,
         }
     }
 
@@ -387,15 +430,9 @@ impl ServiceRow {
 }
 
 /// The state, the problem and the advice, each in a few words.
-fn why(
-    run: &DryRun<'_>,
-    row: &RowDetails,
-    facts: &RowFacts,
-    advice: &Advice<'_>,
-    is_overloaded: bool,
-    dead_pods: usize,
-) -> String {
-    let net = facts.safety_net.as_ref().map(|net| net.brief());
+fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize) -> String {
+    let fault = ObjectFault::of(run, row.category);
+    let net = row.safety_net.as_ref().map(|net| net.brief());
     let mut parts = Vec::from_iter(net.as_deref());
     if !run.is_settled {
         parts.push("hints do not settle");
@@ -406,13 +443,13 @@ fn why(
         });
     }
 
-    let recommended = facts.recommended.as_deref();
+    let recommended = row.recommended.as_deref();
     let brief = advice.brief(row.category == Category::Stripped);
     let action = recommended.map(Recommended::brief);
     let reason = run.overall.reason.as_ref().map(brief_reason);
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
-        Category::Idle if facts.fault.is_some() => {}
+        Category::Idle if fault.is_some() => {}
         Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
             parts.push(row.category.label());
         }
@@ -423,7 +460,7 @@ fn why(
         _ => parts.extend(reason.as_deref()),
     }
 
-    parts.extend(facts.fault.map(ObjectFault::brief));
+    parts.extend(fault.map(ObjectFault::brief));
     let dead = count(dead_pods, "dead pod");
     if dead_pods > 0 {
         parts.push(&dead);
@@ -432,10 +469,10 @@ fn why(
     if row.loses_by_decision() {
         parts.push("less stays in zone");
     }
-    parts.extend(facts.pressure.map(Pressure::brief));
-    if facts.uneven {
+    parts.extend(row.pressure.map(Pressure::brief));
+    if row.uneven {
         parts.push("uneven");
-    } else if is_overloaded {
+    } else if row.is_overloaded() {
         parts.push("overloaded");
     } else if advice.has_overloaded_region() {
         parts.push("a region is overloaded");

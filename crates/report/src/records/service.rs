@@ -10,12 +10,12 @@ use zonewise_hints::planner::reason::Reason;
 use zonewise_load::Fit;
 
 use super::category::Category;
-use super::facts::{Labels, RowFacts};
-use super::full_row::FullRow;
+use super::facts::{AddedRewrites, ObjectFault};
 use super::patch::{ServicePatch, own_opt_in};
 use super::row::ServiceRow;
+use super::spread::SpreadReport;
 use crate::advice::output::{
-    DemandReport, LoadRemedy, PlacementStep, RemedyReport, TradeOffReport,
+    DemandReport, DoubtReport, LoadRemedy, PlacementStep, RemedyReport, TradeOffReport,
 };
 use crate::advice::{Advice, Measurements};
 use crate::facts::measured::MeasuredDetails;
@@ -95,6 +95,11 @@ pub struct ServiceReport {
     /// The slices as they would be stored; empty without the source objects.
     #[serde(skip)]
     pub stored: Vec<Value>,
+    /// `None` unless the Service is opted in.
+    pub spread: Option<SpreadReport>,
+    /// Whether advice leaves out a higher threshold: a caveat speaks against it, or the safety net
+    /// judges the pods by their capacity.
+    pub omits_threshold: bool,
 }
 
 const NO_PORT: &str = "Endpoints are ready, but their EndpointSlices have no port number, so kube-proxy sends them no traffic. Check \
@@ -104,20 +109,21 @@ const UNPLANNED: &str = "zonewise does not plan these hints, so they have no cei
                          sends traffic in proportion to its capacity.";
 
 impl ServiceReport {
-    /// For a Service under the safety net whose CPU capacity is known. Beside a share of that, a
-    /// load above the average would read as a full pod.
-    pub(crate) fn omit_relative_loads(&mut self, run: &DryRun<'_>) {
-        self.notes.retain(|note| note != UNPLANNED);
-        if let Some(if_down) = &mut self.if_down {
-            if_down.omit_relative_load(run);
+    /// Where the zones' shares come from, as sentences.
+    pub fn weights_sentences(&self) -> Vec<String> {
+        if self.spread.as_ref().is_some_and(|it| it.starting) {
+            return vec!["Shares are provisional until the start has ended.".into()];
         }
+        if self.spread.as_ref().is_some_and(|it| it.first_step) {
+            return vec!["Shares are provisional until the load has followed the hints.".into()];
+        }
+        self.weights.sentences()
     }
 }
 
 /// What a row and a full record share.
 pub(crate) struct ServiceAnalysis<'a> {
     pub row: ServiceRow,
-    pub facts: RowFacts,
     now: ServiceFigures,
     after: ServiceFigures,
     pub advice: Advice<'a>,
@@ -145,16 +151,9 @@ impl<'a> ServiceAnalysis<'a> {
             advice.defer_to(recommended, category == Category::Stripped);
         }
         let net = NetReport::of(run, now.ready, evidence, || advice.mesh());
-        let mut facts = RowFacts::of(run, &advice, net, measured.as_ref(), category);
-        let row = ServiceRow::new(run, (&now, &after), &facts, &advice, measured, depth);
-        facts.labels = Labels {
-            preview: row.is_preview(),
-            lacks_ceiling: row.lacks_ceiling(),
-            loses_by_decision: row.loses_by_decision(),
-        };
+        let row = ServiceRow::new(run, (&now, &after), net, &advice, measured, depth);
         Self {
             row: row.with_traffic(traffic),
-            facts,
             now,
             after,
             advice,
@@ -163,10 +162,12 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
-    pub fn into_row(self) -> FullRow {
-        FullRow {
-            row: self.row,
-            facts: self.facts,
+    /// The row as a list has it.
+    pub fn into_row(self, run: &DryRun<'_>) -> ServiceRow {
+        ServiceRow {
+            fault: ObjectFault::of(run, self.row.category),
+            added_rewrites: AddedRewrites::of(run, &self.advice),
+            ..self.row
         }
     }
 
@@ -181,8 +182,7 @@ impl<'a> ServiceAnalysis<'a> {
         ServicePatch {
             own_opt_in: own.unwrap_or_default(),
             step: self.advice.patch_step(has_problem),
-            row: self.row,
-            facts: self.facts,
+            row: self.into_row(run),
         }
     }
 
@@ -237,9 +237,23 @@ impl<'a> ServiceAnalysis<'a> {
         };
         let mut notes = advice.notes();
         notes.extend(notes::dead_pods(run, after));
-        if after.hides_load() && !run.has_ignored_hints() {
+        // Beside a share of the pods' CPU capacity, a load above the average would read as a full pod.
+        let net = self.row.safety_net.as_ref();
+        let shows_capacity = net.is_some_and(|it| it.fullest.is_some());
+        if after.hides_load() && !run.has_ignored_hints() && !shows_capacity {
             notes.push(UNPLANNED.to_owned());
         }
+        let ports_differ = after.ports.len() > 1;
+        let spread = SpreadReport::of(run, &self.row, ports_differ);
+        let mut if_down = OutageReport::of(run, &self.measured_weights());
+        if shows_capacity {
+            if let Some(if_down) = &mut if_down {
+                if_down.omit_relative_load(run);
+            }
+        } else if let Some(spread) = &spread {
+            notes.extend(spread.sentences(&self.row));
+        }
+        let doubts_threshold = self.row.doubts.iter().any(DoubtReport::is_about_threshold);
         let slices = run
             .after
             .iter()
@@ -249,7 +263,7 @@ impl<'a> ServiceAnalysis<'a> {
             weights: WeightsReport::new(run),
             message,
             cause,
-            ports_differ: after.ports.len() > 1,
+            ports_differ,
             worst_overload: self.row.after.worst_overload,
             in_zone_share: self.row.after.in_zone_share,
             least_threshold: after.least_threshold(),
@@ -258,7 +272,9 @@ impl<'a> ServiceAnalysis<'a> {
             placement_steps: advice.placement_steps(),
             remedies: advice.remedies(),
             trade_offs,
-            if_down: OutageReport::of(run, &self.measured_weights()),
+            if_down,
+            spread,
+            omits_threshold: doubts_threshold || shows_capacity,
             notes,
             row: self.row,
             regional,

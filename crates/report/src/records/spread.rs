@@ -7,7 +7,6 @@
 
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
-use zonewise_hints::cluster::metadata::cpu_annotations::CpuAnnotations;
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::usage::utilization::BUSY;
 use zonewise_hints::decide::Snapshot;
@@ -16,7 +15,7 @@ use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::words::{at_least_of_pods, share};
 use zonewise_load::would_be_nearly_busy;
 
-use super::service::ServiceReport;
+use super::row::ServiceRow;
 use crate::trials::command;
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::QualityReport;
@@ -53,8 +52,8 @@ pub struct SafeSpread {
 }
 
 impl SpreadReport {
-    /// `None` unless the Service is opted in. `record` has the figures of `run`.
-    pub(crate) fn of(run: &DryRun<'_>, record: &ServiceReport) -> Option<Self> {
+    /// `None` unless the Service is opted in. `row` has the figures of `run`.
+    pub(crate) fn of(run: &DryRun<'_>, row: &ServiceRow, ports_differ: bool) -> Option<Self> {
         if run.gap.is_some() {
             return None;
         }
@@ -66,14 +65,14 @@ impl SpreadReport {
         Some(Self {
             percent: fixed.max(of_loop.spread),
             fixed,
-            safe: SafeSpread::of(run, record),
+            safe: SafeSpread::of(run, row, ports_differ),
             starting: of_loop.is_start,
             first_step: run.is_in_test(),
         })
     }
 
     /// The notes of the record. The findings describe the load loop's spread, and a fixed one of 100 %.
-    pub(crate) fn sentences(&self, record: &ServiceReport) -> Vec<String> {
+    pub(crate) fn sentences(&self, row: &ServiceRow) -> Vec<String> {
         let mut sentences = Vec::new();
         if (1..EVEN).contains(&self.fixed) {
             sentences.push(format!(
@@ -89,8 +88,8 @@ impl SpreadReport {
                  zone, against {} with the present settings and {} without hints.",
                 safe.percent,
                 share(safe.result.in_zone_share),
-                share(record.row.after.in_zone_share),
-                share(record.row.without_hints.in_zone_share)
+                share(row.after.in_zone_share),
+                share(row.without_hints.in_zone_share)
             ));
         }
         sentences
@@ -98,7 +97,7 @@ impl SpreadReport {
 }
 
 impl SafeSpread {
-    fn of(run: &DryRun<'_>, record: &ServiceReport) -> Option<Self> {
+    fn of(run: &DryRun<'_>, row: &ServiceRow, ports_differ: bool) -> Option<Self> {
         let utilization = run.cpu.pods?;
         // The start's own spread would override any that the user sets.
         if run.snapshot.tuning().is_start {
@@ -109,19 +108,19 @@ impl SafeSpread {
             return None;
         }
         let mean = utilization.mean_fullness()?;
-        let pods = record.row.ready_endpoints;
+        let pods = row.ready_endpoints;
         // An isolation overrides every spread.
         if mean >= BUSY || pods < 2 || !run.snapshot.capacity().isolation.is_empty() {
             return None;
         }
 
         // Each region and each port has its own number of pods, so no rounding suits all of them.
-        let has_one_count = run.snapshot.capacity().regions().is_none() && !record.ports_differ;
+        let has_one_count = run.snapshot.capacity().regions().is_none() && !ports_differ;
         let pods = if has_one_count { pods as u64 } else { 100 };
         let percent = least_spread(pods, |load| !would_be_nearly_busy(&utilization, load - 1.0));
 
         let snapshot = with_fixed_spread(run, percent)?;
-        let trial = run.trial()?.in_snapshot(&snapshot);
+        let trial = run.trial_in(&snapshot)?;
         // The heuristic ignores the value, or the Namespace has a larger one.
         if trial.policy().spread != percent {
             return None;
@@ -144,10 +143,9 @@ pub(crate) fn with_fixed_spread<'a>(run: &DryRun<'a>, percent: u8) -> Option<Sna
         };
         stored = Some(weights.with_tuning(tuning));
     }
-    Some(run.snapshot.with_stored(stored).with_cpu(CpuAnnotations {
-        spread: Some(Ok(percent)),
-        ..run.snapshot.cpu()
-    }))
+    let mut service = run.record()?.clone();
+    service.annotations.spread = Some(Ok(percent));
+    Some(run.snapshot.with_stored(stored).with_service(service))
 }
 
 /// The percentage that gives each zone the fewest of `pods` under which the worst load is safe.

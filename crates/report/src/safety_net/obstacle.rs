@@ -4,9 +4,8 @@
 use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
 use zonewise_hints::decide::policy::{Cover, Net, Policy};
 use zonewise_hints::settings::Mode;
+use zonewise_load::{Borrowing, Health, NetInstallation, ReplicaFacts, SampleProblem};
 
-use super::borrowing::Borrowing;
-use crate::input::observer::{Health, NetInstallation, ReplicaFacts, SampleProblem};
 use crate::trials::dry_run::DryRun;
 
 /// The cause and the remedy are lowercase clauses.

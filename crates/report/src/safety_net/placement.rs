@@ -12,7 +12,7 @@ use crate::trials::dry_run::DryRun;
 /// Why the loss of a pod may get no help, as sentences.
 pub(super) fn caveat(run: &DryRun<'_>) -> Option<&'static str> {
     let endpoints = run.after.iter().flat_map(|slice| &slice.endpoints);
-    let ready = endpoints.filter(|it| it.ready);
+    let ready = endpoints.filter(|it| it.is_ready());
     // Kubernetes gives such a pod no hint, but a plan of zonewise can.
     let mut zoneless = ready.clone().filter(|it| it.zone.is_none());
     if zoneless.any(|it| it.hints == HintSet::Empty) {

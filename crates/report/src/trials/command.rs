@@ -50,7 +50,9 @@ pub(crate) fn quoted(word: &str) -> String {
     if names.split(['/', '=', ',']).all(is_name) {
         return word.to_owned();
     }
-    format!("'{}'", printable(word).replace('\'', r"'\''"))
+    let word = printable(word);
+    let quoted = shlex::try_quote(&word).expect("a printable word has no NUL");
+    quoted.into_owned()
 }
 
 /// Formats weights as a value of `zonewise.dev/zone-weights`, in the smallest integers: 8000 and 4000 give `a=2,b=1`.

@@ -13,7 +13,6 @@ use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
 use zonewise_hints::cluster::records::slices::Slices;
 use zonewise_hints::cluster::store::Cluster;
-use zonewise_hints::cluster::usage::utilization::ServiceCpu;
 use zonewise_hints::decide::input::same_zone::{is_hinted_elsewhere, with_kubernetes_hints};
 use zonewise_hints::decide::input::siblings::is_ignored;
 use zonewise_hints::decide::pipeline::slice::decide_stored;
@@ -26,6 +25,7 @@ use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::settings::Settings;
+use zonewise_load::ServiceCpu;
 
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
@@ -204,8 +204,13 @@ impl<'a> DryRun<'a> {
 
     /// A copy of the Service and its stored slices, to try changes on. `None` if the Service does not exist.
     pub fn trial(&self) -> Option<Trial<'a>> {
+        self.trial_in(self.snapshot)
+    }
+
+    /// A trial of the Service as another `snapshot` has it.
+    pub fn trial_in(&self, snapshot: &'a Snapshot<'a>) -> Option<Trial<'a>> {
         let slices: Vec<&SliceRecord> = self.before.iter().map(|slice| &**slice).collect();
-        let mut trial = Trial::new(self.snapshot, self.service, &slices, self.settings)?;
+        let mut trial = Trial::new(snapshot, self.service, &slices, self.settings)?;
         trial.requirement = self.data_plane.requirement;
         Some(trial)
     }
@@ -350,7 +355,7 @@ impl<'a> DryRun<'a> {
     pub fn lacks_ports(&self) -> bool {
         let mut has_ready = false;
         for slice in &self.before {
-            if slice.endpoints.iter().any(|endpoint| endpoint.ready) {
+            if slice.endpoints.iter().any(|endpoint| endpoint.is_ready()) {
                 // The port of a malformed slice may only be unreadable.
                 if !slice.ports.is_empty() || slice.malformed_field.is_some() {
                     return false;

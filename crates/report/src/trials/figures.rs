@@ -16,7 +16,7 @@ use zonewise_hints::decide::policy::Net;
 use zonewise_hints::planner::allocation;
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::capacity::Zone;
-use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::planner::counts::{fractions, ratio};
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::kube_proxy::TrafficMode;
 use zonewise_hints::words::{Keyword, looks_even};
@@ -367,12 +367,6 @@ pub(crate) fn shares_differ(
         let rise = ratio(*weight, other_total) - planned_share;
         rise > (planned_share / 10.0).max(0.01)
     })
-}
-
-/// Each weight as a share of their sum.
-pub(crate) fn fractions(weights: &[u64]) -> Vec<f64> {
-    let total = weights.iter().sum();
-    weights.iter().map(|weight| ratio(*weight, total)).collect()
 }
 
 fn count(endpoints: usize) -> u32 {

@@ -8,7 +8,9 @@ use zonewise_hints::cluster::facts::data_plane::Requirement;
 use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
 use zonewise_hints::cluster::metadata::annotations::Annotations;
 use zonewise_hints::cluster::records::service::ServiceRecord;
-use zonewise_hints::cluster::records::slice::{Address, EndpointRecord, HintSet, SliceRecord};
+use zonewise_hints::cluster::records::slice::{
+    Address, EndpointRecord, HintSet, Readiness, SliceRecord,
+};
 use zonewise_hints::decide::input::endpoint_set::duplicate_rank;
 use zonewise_hints::decide::input::same_zone::with_kubernetes_hints;
 use zonewise_hints::decide::input::siblings::is_ignored;
@@ -202,7 +204,10 @@ impl<'a> Trial<'a> {
         for slice in &mut changed.slices {
             let zones = (0..=u16::MAX).zip(pods);
             let zones = zones.flat_map(|(zone, &count)| std::iter::repeat_n(zone, count as usize));
-            let ready = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+            let ready = slice
+                .endpoints
+                .iter()
+                .filter(|endpoint| endpoint.is_ready());
             // A moved pod has no node, because its old node is in its old zone.
             let moved = ready.zip(zones).map(|(endpoint, zone)| EndpointRecord {
                 zone: Some(self.snapshot.capacity().zone_hash(zone)),
@@ -230,7 +235,7 @@ impl<'a> Trial<'a> {
             node: None,
             pod: None,
             hints: HintSet::Empty,
-            ready: true,
+            readiness: Readiness::Ready,
             terminating: false,
         };
         let slice = &mut self.slices[slice];
@@ -262,7 +267,10 @@ impl<'a> Trial<'a> {
         let [slice] = self.slices.as_slice() else {
             return None;
         };
-        let ready = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+        let ready = slice
+            .endpoints
+            .iter()
+            .filter(|endpoint| endpoint.is_ready());
         u32::try_from(ready.count()).ok()
     }
 
@@ -270,7 +278,7 @@ impl<'a> Trial<'a> {
     pub fn ready_in_zones(&self, slice: &SliceRecord) -> Vec<u32> {
         let mut ready = vec![0; self.snapshot.capacity().capacity.zones.len()];
         let endpoints = slice.endpoints.iter();
-        for endpoint in endpoints.filter(|endpoint| endpoint.ready) {
+        for endpoint in endpoints.filter(|endpoint| endpoint.is_ready()) {
             if let EndpointZone::Counted(zone) = self.snapshot.zone_of(endpoint) {
                 ready[usize::from(zone)] += 1;
             }

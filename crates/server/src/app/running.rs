@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use zonewise_client::duration::HumanDuration;
+
 use super::tasks::{ELECTION, Ended, METRICS_SERVER, Tasks, WEBHOOK_SERVER};
-use crate::log;
 use crate::server::drain::{DrainControl, Phase};
 use crate::telemetry::Readiness;
-use zonewise_client::duration::HumanDuration;
 
 /// Why the application stops without a complete shutdown.
 #[derive(Debug, thiserror::Error)]
@@ -53,7 +53,7 @@ impl Running {
             ended = tasks.next_ended() => return Err(RunError::Task(ended)),
         }
 
-        log::info!(
+        tracing::info!(
             delay = %HumanDuration(delay),
             "shutting down: /readyz now fails, draining for {}; a second signal ends the process at once",
             HumanDuration(delay)
@@ -78,7 +78,7 @@ impl Running {
                 () = signal() => return Err(RunError::SecondSignal),
             }
         }
-        log::info!("ended");
+        tracing::info!("ended");
         Ok(())
     }
 }

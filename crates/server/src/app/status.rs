@@ -4,15 +4,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use prometheus_client::registry::Registry;
+use zonewise_client::status_api::DEFAULT_ADDRESS;
 
 use super::error::StartError;
 use super::tasks::Tasks;
-use crate::log;
 use crate::server::app::App;
 use crate::server::bind;
 use crate::status::refresh::Refresher;
 use crate::status::{self, StatusState};
-use zonewise_client::status_api::DEFAULT_ADDRESS;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StatusApi {
@@ -62,7 +61,7 @@ impl StatusConfig {
         let listener = listener.map_err(StartError::StatusAddress)?;
         let address = listener.local_addr()?;
         if self.api == StatusApi::OnLoopback && address != DEFAULT_ADDRESS {
-            log::warn!(
+            tracing::warn!(
                 "the default status port is in use, using a free port; set --status-bind-address to choose one"
             );
         }

@@ -31,6 +31,11 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::Client;
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
+use zonewise_client::api::ApiError;
+use zonewise_client::certs;
+use zonewise_client::certs::read::Certificate;
+use zonewise_client::certs::serving::ServingCertificate;
+use zonewise_client::webhook_configuration::{ConfigurationName, Trust, WebhookConfiguration};
 
 use self::contents::{Contents, Data, ServerCertificate};
 use self::metrics::CertificateMetrics;
@@ -43,13 +48,7 @@ use super::lease::Leadership;
 use super::owner::OwnerDeployment;
 use crate::change_log::ChangeLog;
 use crate::current_certificate::CurrentCertificate;
-use crate::log;
 use crate::telemetry::{Metrics, Readiness};
-use zonewise_client::api::ApiError;
-use zonewise_client::certs;
-use zonewise_client::certs::read::Certificate;
-use zonewise_client::certs::serving::ServingCertificate;
-use zonewise_client::webhook_configuration::{ConfigurationName, Trust, WebhookConfiguration};
 
 pub(crate) struct CertificateDeps {
     pub client: Client,
@@ -273,7 +272,7 @@ impl CertificateController {
         let offered = &offered.serving;
         self.deps.current.replace(offered);
         let until = jiff::Timestamp::from_second(offered.not_after()).unwrap_or_default();
-        log::info!(secret = %self.deps.secret, %until, "serving the certificate from the Secret");
+        tracing::info!(secret = %self.deps.secret, %until, "serving the certificate from the Secret");
     }
 
     /// Whether to keep `serving`. A working certificate stays until `offered` has been trusted for one polling
@@ -334,7 +333,7 @@ impl CertificateController {
         }
         self.has_been_trusted = true;
         self.deps.readiness.stop_waiting();
-        log::info!("the webhook configurations trust the serving certificate");
+        tracing::info!("the webhook configurations trust the serving certificate");
     }
 
     // === The leader ===
@@ -575,7 +574,7 @@ impl CertificateController {
                 self.writes
                     .record(&name.to_string(), desired, Instant::now());
                 self.log.report(&subject, None);
-                log::info!(configuration = %name, "CA bundle written");
+                tracing::info!(configuration = %name, "CA bundle written");
                 true
             }
             // Another client changed or deleted the configuration after it was read.
@@ -616,13 +615,11 @@ fn log_step(due: &CertificatePlan, after: &Contents, secret: &SecretName) {
         CaStep::CreateNext => "the next CA is created; it signs once all configurations trust it",
         CaStep::PromoteNext => "the next CA signs from now on",
     };
-    log::info!(
+    tracing::info!(
         %secret,
         ca = fingerprint(&after.signing),
         next_ca = fingerprint(&after.next),
         renewal_reason = due.server.unwrap_or_default(),
-        // The former name of `renewal_reason`.
-        new_certificate_because = due.server.unwrap_or_default(),
         "certificates written: {what}"
     );
 }

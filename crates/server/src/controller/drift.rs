@@ -216,7 +216,7 @@ impl DriftController {
         for (name, change) in changed.services {
             let name = self.deps.cluster.shared_name(&name);
             self.term.queue.record_change(&name, &change, now);
-            let spread = Snapshot::take(&self.deps.cluster, Some(&name)).fixed_spread(&name);
+            let spread = Snapshot::take(&self.deps.cluster, Some(&name)).fixed_spread();
             self.term.queue.record_spread(&name, spread);
             names.push(name);
         }

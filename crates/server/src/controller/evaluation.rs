@@ -280,7 +280,7 @@ impl ServiceEvaluation {
 
     pub(crate) fn has_ready_endpoints(&self, address_type: AddressType) -> bool {
         let slices = self.slices().filter(|it| it.address_type == address_type);
-        slices.flat_map(|it| &it.endpoints).any(|it| it.ready)
+        slices.flat_map(|it| &it.endpoints).any(|it| it.is_ready())
     }
 
     /// Whether any slice lacks the decided hints.

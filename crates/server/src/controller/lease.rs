@@ -30,7 +30,6 @@
 //!   verbs: [get, update]
 //! ```
 
-use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,7 +46,6 @@ use zonewise_hints::words::for_log;
 
 use super::owner::OwnerDeployment;
 use crate::change_log::ChangeLog;
-use crate::log;
 
 /// The leader election timings, named as in client-go.
 #[derive(Debug, Clone, Copy)]
@@ -90,7 +88,7 @@ impl LeaseSettings {
     /// The identity is `replica`, usually the pod name, plus a random suffix.
     pub fn new(namespace: &str, name: &str, replica: &str) -> Self {
         // A pod keeps its name when its container restarts, and two replicas may be given one name by mistake.
-        let process = RandomState::new().hash_one(replica);
+        let process = fastrand::u64(..);
         Self {
             namespace: namespace.to_owned(),
             name: name.to_owned(),
@@ -203,7 +201,7 @@ impl Elector {
             self.end_term("shutting down");
             if let Err(error) = self.release().await {
                 let lease = self.full_name();
-                log::warn!(lease, %error, "releasing the Lease failed; other replicas wait until it expires");
+                tracing::warn!(lease, %error, "releasing the Lease failed; other replicas wait until it expires");
             }
         }
     }
@@ -372,7 +370,7 @@ impl Elector {
             term.until = Some(until);
         });
         if !leads {
-            log::info!(
+            tracing::info!(
                 lease = self.full_name(),
                 identity = self.settings.identity,
                 "leading"
@@ -382,7 +380,7 @@ impl Elector {
 
     fn end_term(&self, why: &str) {
         self.term.send_modify(|term| term.until = None);
-        log::warn!(
+        tracing::warn!(
             lease = self.full_name(),
             identity = self.settings.identity,
             why,
@@ -406,6 +404,5 @@ impl Elector {
 
 /// Adds up to 20%, so that replicas do not retry in lockstep.
 fn jittered(period: Duration) -> Duration {
-    let random = RandomState::new().hash_one(()).to_le_bytes()[0];
-    period + period / 5 * random.into() / 256
+    period.mul_f64(1.0 + 0.2 * fastrand::f64())
 }

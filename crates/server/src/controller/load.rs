@@ -18,7 +18,6 @@ mod notices;
 mod probes;
 pub(crate) mod proposals;
 pub(crate) mod replay;
-mod state;
 pub(crate) mod store;
 mod summary;
 mod targets;
@@ -40,7 +39,7 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::settings::{Mode, Settings};
-use zonewise_load::ZoneWatch;
+use zonewise_load::{Hold, ZoneWatch};
 
 use self::history::{NamespaceHistory, NamespaceRead, ServiceWindow};
 use self::proposals::Proposals;
@@ -49,7 +48,6 @@ use self::targets::NamespaceTargets;
 use super::events::Events;
 use super::lease::Leadership;
 use crate::change_log::ChangeLog;
-use crate::log;
 
 /// Limits the reads of a slow source that overlap, and so the samples in memory.
 const MAX_READS: usize = 4;
@@ -117,7 +115,7 @@ impl LoadLoop {
             // Another leader may change the weights meanwhile.
             self.proposals.clear();
             self.loads.clear();
-            self.cluster.utilizations().keep_only(std::iter::empty());
+            self.loads.cpu.keep_only(std::iter::empty());
         }
     }
 
@@ -152,16 +150,14 @@ impl LoadLoop {
             .log
             .is_new("the source", missing.as_ref().map(|_| "missing"));
         if is_new && let Some(why) = &missing {
-            log::info!("no load is measured, so the ceiling is only planned: {why}");
+            tracing::info!("no load is measured, so the ceiling is only planned: {why}");
         }
         self.loads
             .retain(|service| missing.is_none() && targets::includes(targets, service));
         self.loads.set_unavailable(missing.clone());
 
         let services = targets.iter().flat_map(|namespace| &namespace.wanted);
-        self.cluster
-            .utilizations()
-            .keep_only(services.map(|name| &**name));
+        self.loads.cpu.keep_only(services.map(|name| &**name));
         lock(term)
             .histories
             .retain(|namespace, _| targets::of(targets, namespace).is_some());
@@ -371,7 +367,7 @@ impl LoadLoop {
             window: self.window(),
         };
         let Ok(result) = catch_unwind(AssertUnwindSafe(|| observe(history, &read))) else {
-            log::warn!(
+            tracing::warn!(
                 namespace = &**namespace,
                 "measuring load panicked, which is a bug; the weights in this namespace stay"
             );
@@ -387,7 +383,7 @@ impl LoadLoop {
         let ServiceWindow { service, entry, .. } = window;
         if let Some(proposal) = &window.proposal {
             self.proposals.add(service.clone(), proposal.clone());
-        } else if entry.load.hold.is_some() {
+        } else if entry.hold_reason().is_some_and(Hold::is_of_cluster) {
             // Weights that were proposed before the hold must not be written during it.
             self.proposals.withdraw(service);
         }
@@ -408,7 +404,7 @@ impl LoadLoop {
         if window.announces_busy_pods {
             if let Some(pod) = &entry.full_pod {
                 notices::full_pod(&self.events, &self.cluster, service, pod);
-            } else if let Some(pods) = self.cluster.utilizations().get(service) {
+            } else if let Some(pods) = self.loads.cpu.get(service) {
                 notices::busy_pods(&self.events, &self.cluster, service, pods);
             }
         }

@@ -52,11 +52,6 @@ impl ControllerMetrics {
             "zonewise_evaluation_panics",
             "Evaluations of a Service in which deciding panicked",
         );
-        registry.register(
-            "zonewise_panicked_looks",
-            "The former name of zonewise_evaluation_panics_total",
-            panicked.clone(),
-        );
         Self {
             leader: registry.add("zonewise_leader", "1 if this replica leads"),
             patches,

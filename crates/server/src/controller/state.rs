@@ -5,13 +5,12 @@ use std::sync::{Arc, OnceLock};
 use arc_swap::ArcSwap;
 use kube::Client;
 use tokio::sync::Notify;
+use zonewise_client::webhook_configuration::scope::Scope;
 
 use super::calls::{self, CONFIGURATION_PERIOD};
 use super::lease::Leadership;
 use super::load::store::LoadStore;
 use super::work_queue::FailingSlices;
-use crate::log;
-use zonewise_client::webhook_configuration::scope::Scope;
 
 #[derive(Debug)]
 pub(crate) struct ControllerState {
@@ -60,7 +59,7 @@ impl ControllerState {
             match calls::configuration(&client, &configuration).await {
                 Ok(read) => self.set_scopes(read.scopes),
                 Err(error) => {
-                    log::debug!(configuration, %error, "reading the webhook's selectors failed");
+                    tracing::debug!(configuration, %error, "reading the webhook's selectors failed");
                 }
             }
             tokio::time::sleep(CONFIGURATION_PERIOD).await;

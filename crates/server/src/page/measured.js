@@ -86,8 +86,8 @@ export function neededHelpTotal({ controller, load }) {
   const label = "Needed a spread";
   if (!load?.neededHelp) {
     if (!controller || !load || load.state === "Off") return null;
-    const why = { Follower: "Only the leader knows.", Pending: "The first window is running." }[load.state];
-    return figure(label, h("span.muted", "Unknown"), h("p", why ?? "This replica is too old to count."));
+    const why = load.state === "Follower" ? "Only the leader knows." : "The first window is running.";
+    return figure(label, h("span.muted", "Unknown"), h("p", why));
   }
   const { services, since, wholeDay } = load.neededHelp;
   const period = wholeDay ? "in the last day" : ["since ", shortTime(since), ", when this leader began to measure"];

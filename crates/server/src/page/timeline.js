@@ -11,7 +11,6 @@ import { card, count, effect, heuristic, share, shortTime, time } from "./parts.
  * @property {string} since
  * @property {number} stepSeconds
  * @property {Point[]} points
- * @property {boolean} [sameSample]
  * @property {string | null} [neededHelp]
  * @property {Change[]} changes
  * @property {number | null} cpu
@@ -92,7 +91,7 @@ function decisionItem(entry, isRelative) {
 }
 
 /** @param {Timeline} timeline */
-function chart({ points, changes, stepSeconds, sameSample }) {
+function chart({ points, changes, stepSeconds }) {
   const step = stepSeconds * 1000;
   const from = Date.parse(points[0].time);
   const ends = [Date.parse(points[points.length - 1].time) + step, from + MIN_STEPS * step, ...changes.map((it) => Date.parse(it.time))];
@@ -110,11 +109,10 @@ function chart({ points, changes, stepSeconds, sameSample }) {
   const length = stepSeconds < 60 ? count(stepSeconds, "second") : count(stepSeconds / 60, "minute");
   const lowest = `Planned, at least ${share(Math.min(...shares))}; a dot is the lowest reading in the ${length} before it`;
   const atPeak = points.filter((point) => point.peakCpu === peak);
-  const isEven = sameSample && peaks.length > 0 && atPeak.every((point) => point.meanCpu === peak);
-  const average = sameSample ? "Average pod, in the same sample" : "Average pod, over time";
+  const isEven = peaks.length > 0 && atPeak.every((point) => point.meanCpu === peak);
   return h("div.chart",
     peaks.length > 0
-      ? plot([h("b", "CPU"), key("peakCpu", `Busiest pod, at most ${share(peak)}`), key("meanCpu", average)], top, cpu, marks)
+      ? plot([h("b", "CPU"), key("peakCpu", `Busiest pod, at most ${share(peak)}`), key("meanCpu", "Average pod, in the same sample")], top, cpu, marks)
       : h("p.hint", "The pods' CPU capacity is unknown, or they have no samples."),
     isEven && h("p.hint", "At the peak, the average pod was as full as the busiest."),
     shares.length > 0 && plot([h("b", "Traffic in zone"), key("inZoneShare", lowest)], 1, inZone, marks),

@@ -19,7 +19,7 @@ use zonewise_client::certs::{CertificateError, provider, signatures};
 use zonewise_client::docs::doc_link;
 use zonewise_hints::words::for_log;
 
-use crate::{file_watch, log};
+use crate::file_watch;
 
 const MANUAL: &str = doc_link!("certificates.md#client-certificates");
 
@@ -127,9 +127,9 @@ impl ClientCa {
         let apply = |read| match read {
             Ok(verifier) => {
                 self.verifier.store(Arc::new(verifier));
-                log::info!(file = %self.file.display(), "client CA reloaded");
+                tracing::info!(file = %self.file.display(), "client CA reloaded");
             }
-            Err(error) => log::warn!(
+            Err(error) => tracing::warn!(
                 %error,
                 "reloading the client CA failed, keeping the previous one"
             ),

@@ -28,7 +28,6 @@ use super::body::SharedBody;
 use super::clients::ClientAuth;
 use super::drain::{Drain, Phase};
 use super::pool::Peer;
-use crate::log;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Timeouts {
@@ -200,7 +199,7 @@ pub(super) async fn serve<S>(
         tokio::select! {
             result = connection.as_mut() => {
                 if let Err(error) = result {
-                    log::debug!(%error, "connection ended");
+                    tracing::debug!(%error, "connection ended");
                 }
                 return;
             }

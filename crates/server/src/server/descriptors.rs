@@ -4,7 +4,6 @@
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 #[cfg(unix)]
-use crate::log;
 
 /// Raises the soft limit of open files to the hard limit. The soft limit is often 1,024, for programs that use
 /// `select`. Returns the resulting limit, or `None` if unlimited.
@@ -17,7 +16,7 @@ pub fn raise_limit() -> Option<usize> {
             maximum: limit.maximum,
         };
         if let Err(error) = setrlimit(Resource::Nofile, raised) {
-            log::warn!(%error, "can't raise the limit of open files");
+            tracing::warn!(%error, "can't raise the limit of open files");
         }
     }
     let current = getrlimit(Resource::Nofile).current?;

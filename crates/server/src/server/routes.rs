@@ -17,7 +17,6 @@ use super::answer::{self, WebhookKind};
 use super::app::App;
 use super::clients;
 use super::request::RequestError;
-use crate::log;
 
 pub(crate) fn webhook(app: App) -> Router {
     let mutate = |app, parameters, request| serve(WebhookKind::Mutate, app, parameters, request);
@@ -127,6 +126,6 @@ async fn serve(
 
 fn refuse(app: &App, refused: RequestError) -> Response {
     app.metrics.count_rejected_request(refused.limit());
-    log::debug!(status = %refused.status(), "refused: {}", refused.to_string().trim_end());
+    tracing::debug!(status = %refused.status(), "refused: {}", refused.to_string().trim_end());
     refused.into_response()
 }

@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use zonewise_client::certs::serving::{self, ServingCertificate};
+use zonewise_client::certs::{CertificateError, provider, read};
+
 use super::clients::ClientCa;
 use crate::current_certificate::CurrentCertificate;
 use crate::file_watch;
-use crate::log;
-use zonewise_client::certs::serving::{self, ServingCertificate};
-use zonewise_client::certs::{CertificateError, provider, read};
 
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
@@ -86,11 +86,11 @@ pub(crate) async fn reload(
     let apply = |read| match read {
         Ok(next) => {
             certificate.replace(&next);
-            log::info!(file, "serving certificate reloaded");
+            tracing::info!(file, "serving certificate reloaded");
         }
         Err(error) => {
             certificate.count_reload_error();
-            log::warn!(
+            tracing::warn!(
                 %error,
                 "reloading the serving certificate failed, keeping the previous one"
             );

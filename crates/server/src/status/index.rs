@@ -13,8 +13,8 @@ use zonewise_hints::decide::Verdict;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::Keyword;
 use zonewise_report::{
-    Category, Depth, FullRow, NetCounts, NetReport, QualityReport, RowDetails, Savings, ServiceRow,
-    Totals, kubernetes_in_zone,
+    Category, Depth, NetCounts, NetReport, QualityReport, RowDetails, Savings, ServiceRow, Totals,
+    kubernetes_in_zone,
 };
 
 use super::inputs::ReportInputs;
@@ -41,12 +41,12 @@ impl ServiceIndex {
         let rows = services.iter().flat_map(|service| &service.rows);
         Self {
             generation: Timestamp::now().as_millisecond().max(self.generation + 1),
-            totals: Totals::of(rows.map(|full| &full.row)),
+            totals: Totals::of(rows),
             savings: Savings::of(services.iter().flat_map(|service| {
                 service
                     .rows
                     .iter()
-                    .map(|full| (&full.row, service.kubernetes_in_zone))
+                    .map(|row| (row, service.kubernetes_in_zone))
             })),
             opted_in: services
                 .iter()
@@ -86,7 +86,7 @@ pub(super) struct SharedValues {
 pub(super) struct IndexedService {
     /// `namespace/name`.
     pub name: Arc<str>,
-    pub rows: Box<[FullRow]>,
+    pub rows: Box<[ServiceRow]>,
     pub is_opted_in: bool,
     /// Whether an isolation is in force that can't help the Service.
     pub is_unprotected: bool,
@@ -107,12 +107,12 @@ impl IndexedService {
         depth: Depth,
         shared: &mut SharedValues,
     ) -> Option<Self> {
-        let mut rows = inputs.full_rows(name, depth);
+        let mut rows = inputs.rows(name, depth);
         if rows.is_empty() {
             return None;
         }
         let now = Timestamp::now();
-        for FullRow { row, .. } in &mut rows {
+        for row in &mut rows {
             shared.namespaces.share(&mut row.namespace);
             shared.details.share(&mut row.details);
         }
@@ -165,7 +165,7 @@ impl IndexedService {
 
     /// The most urgent state of its address types; `None` unless the safety net covers it.
     pub(super) fn net(&self) -> Option<&NetReport> {
-        let nets = self.rows.iter().flat_map(|row| &row.facts.safety_net);
+        let nets = self.rows.iter().flat_map(|row| &row.safety_net);
         nets.map(Box::as_ref).min_by_key(|net| net.state)
     }
 
@@ -203,12 +203,12 @@ fn is_unprotected(inputs: &ReportInputs<'_>, service: &str) -> bool {
     })
 }
 
-fn is_same_decision(a: &FullRow, b: &FullRow) -> bool {
+fn is_same_decision(a: &ServiceRow, b: &ServiceRow) -> bool {
     a.address_type == b.address_type
         && a.decision == b.decision
         && a.reason == b.reason
         && a.heuristic == b.heuristic
-        && a.facts.safety_net.is_some() == b.facts.safety_net.is_some()
+        && a.safety_net.is_some() == b.safety_net.is_some()
 }
 
 /// An entry of a Service's history. Outcomes repeat, so entries share them. The figures rarely repeat, so they are inline.
@@ -236,13 +236,13 @@ struct PastOutcome {
 }
 
 impl PastDecision {
-    fn new(row: &FullRow, now: Timestamp, shared: &mut SharedValues) -> Self {
+    fn new(row: &ServiceRow, now: Timestamp, shared: &mut SharedValues) -> Self {
         let mut outcome = Arc::new(PastOutcome {
             address_type: row.address_type.clone(),
             decision: row.decision,
             reason: row.reason.clone(),
             heuristic: row.heuristic.clone(),
-            safety_net: row.facts.safety_net.is_some(),
+            safety_net: row.safety_net.is_some(),
         });
         shared.outcomes.share(&mut outcome);
         Self {

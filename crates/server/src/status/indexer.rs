@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::cluster::store::changes::Subscriber;
-use zonewise_report::{Depth, FullRow, TrafficTable};
+use zonewise_report::{Depth, ServiceRow, TrafficTable};
 
 use super::index::{IndexedService, SharedValues};
 use super::inputs::ReportInputs;
@@ -95,11 +95,11 @@ impl Indexer {
         }
 
         // Whether the bytes come from a query for each Service, and not from the counters of pods.
-        let is_by_service = |rows: &[FullRow]| {
+        let is_by_service = |rows: &[ServiceRow]| {
             let mut reports = rows.iter().flat_map(|row| &row.traffic);
             reports.any(|report| report.pods.is_none())
         };
-        let has_zones = |rows: &[FullRow]| {
+        let has_zones = |rows: &[ServiceRow]| {
             let mut reports = rows.iter().flat_map(|row| &row.traffic);
             reports.any(|report| report.has_client_zones)
         };
@@ -107,8 +107,8 @@ impl Indexer {
         for (name, service) in &mut self.services {
             let was_by_service = is_by_service(&service.rows);
             let was_zoned = has_zones(&service.rows);
-            for full in &mut Arc::make_mut(service).rows {
-                full.row = full.row.with_traffic(traffic.as_deref());
+            for row in &mut Arc::make_mut(service).rows {
+                *row = row.with_traffic(traffic.as_deref());
             }
 
             let is_advice_outdated = was_zoned || was_by_service != is_by_service(&service.rows);

@@ -8,8 +8,8 @@ use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::settings::Settings;
 use zonewise_report::{
-    Depth, Exposure, FullRecord, FullRow, Loads, Observer, Platform, RowFacts, ServiceFallback,
-    ServicePatch, ServiceRow, Survey, TrafficTable,
+    Depth, Exposure, Loads, Observer, Platform, ServiceFallback, ServicePatch, ServiceReport,
+    ServiceRow, Survey, TrafficTable,
 };
 
 use super::response::HttpError;
@@ -28,18 +28,13 @@ pub(super) struct ReportInputs<'a> {
 
 impl ReportInputs<'_> {
     /// Empty if the Service `namespace/name` is unknown.
-    pub(super) fn full_rows(&self, service: &str, depth: Depth) -> Vec<FullRow> {
+    pub(super) fn rows(&self, service: &str, depth: Depth) -> Vec<ServiceRow> {
         let rows = self.report(service, |survey| survey.rows(service, depth));
-        rows.unwrap_or_else(|| {
-            vec![FullRow {
-                row: ServiceRow::panicked(service, self.settings.mode),
-                facts: RowFacts::default(),
-            }]
-        })
+        rows.unwrap_or_else(|| vec![ServiceRow::panicked(service, self.settings.mode)])
     }
 
     /// `rows` with the newest load, without planning. `None` if that is not enough.
-    pub(super) fn remeasured(&self, rows: &[FullRow]) -> Option<Box<[FullRow]>> {
+    pub(super) fn remeasured(&self, rows: &[ServiceRow]) -> Option<Box<[ServiceRow]>> {
         if let Some(row) = rows.first()
             && self.loads.take_outdated_advice(&row.key())
         {
@@ -49,9 +44,9 @@ impl ReportInputs<'_> {
     }
 
     /// Fails after a panic.
-    pub(super) fn records(&self, service: &str) -> Result<Vec<FullRecord>, HttpError> {
+    pub(super) fn records(&self, service: &str) -> Result<Vec<ServiceReport>, HttpError> {
         let lasts = self.loads.overload_lasts(service);
-        let build = |survey: Survey<'_>| survey.full_records(service, Depth::TradeOffs, lasts);
+        let build = |survey: Survey<'_>| survey.records(service, Depth::TradeOffs, lasts);
         self.report(service, build).ok_or_else(|| panicked(service))
     }
 
@@ -92,10 +87,8 @@ impl ReportInputs<'_> {
             source: None,
             excludes: &|service, slice| scope::is_excluded(&self.scopes, cluster, service, slice),
             data_plane: self.data_plane,
-            observer: Observer::Replica(&|service| self.loads.facts(service), &|service| {
-                self.loads.hold(service)
-            }),
-            loads: Loads::Followed(&|service| self.loads.get(service), cluster.utilizations()),
+            observer: Observer::Replica(&|service| self.loads.facts(service)),
+            loads: Loads::Followed(&|service| self.loads.get(service), &self.loads.cpu),
             traffic: self.traffic.as_deref(),
             sampling: None,
             history: None,

@@ -10,7 +10,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
 use zonewise_hints::cluster::parse::selector::Selector;
-use zonewise_report::{Depth, Filter, FullRow, NetState, ServiceRow, Sort, Totals};
+use zonewise_report::{Depth, Filter, NetState, ServiceRow, Sort, Totals};
 
 use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
@@ -94,7 +94,7 @@ impl ListQuery {
         }
         selected.retain(|service| filter.selects(&state.cluster, &service.name));
         let rows = selected.into_iter().flat_map(|service| &service.rows);
-        let mut rows: Vec<&FullRow> = rows.filter(|row| filter.keeps(row)).collect();
+        let mut rows: Vec<&ServiceRow> = rows.filter(|row| filter.keeps(row)).collect();
         rows.sort_by(|a, b| self.sort.compare(a, b));
         if self.reverse {
             rows.reverse();
@@ -114,7 +114,7 @@ impl ListQuery {
             totals: if is_all {
                 index.totals.clone()
             } else {
-                Totals::of(rows.iter().map(|full| &full.row))
+                Totals::of(rows.iter().copied())
             },
             next: None,
             services: Vec::new(),
@@ -173,7 +173,7 @@ impl ListQuery {
     }
 
     /// The index of the page's first row.
-    fn start(&self, rows: &[&FullRow]) -> Result<usize, HttpError> {
+    fn start(&self, rows: &[&ServiceRow]) -> Result<usize, HttpError> {
         if self.after.is_empty() {
             return Ok(self.offset);
         }
@@ -192,7 +192,7 @@ impl ListQuery {
         &self,
         state: &StatusState,
         data_plane: DataPlane,
-        row: &FullRow,
+        row: &ServiceRow,
         need: Option<Timestamp>,
     ) -> Result<Option<Box<RawValue>>, HttpError> {
         let is_wanted = |fresh: &ServiceRow| fresh.address_type == row.address_type;
@@ -213,7 +213,7 @@ impl ListQuery {
             Detail::Fallbacks => inputs().fallback(&row.key()).map(|it| to_raw_value(&it)),
             // The indexer has not computed this gain, so the request does.
             Detail::Gains if row.gain.is_none() || data_plane != DataPlane::default() => {
-                let rows = inputs().full_rows(&row.key(), Depth::Remedies);
+                let rows = inputs().rows(&row.key(), Depth::Remedies);
                 let fresh = rows.iter().find(|it| is_wanted(it));
                 fresh.map(|it| row_entry(it, need))
             }
@@ -224,12 +224,12 @@ impl ListQuery {
 }
 
 /// A Service that needed help may be healthy now, so its row says why it is listed.
-fn row_entry(full: &FullRow, need: Option<Timestamp>) -> serde_json::Result<Box<RawValue>> {
+fn row_entry(full: &ServiceRow, need: Option<Timestamp>) -> serde_json::Result<Box<RawValue>> {
     let Some(time) = need else {
         return to_raw_value(full);
     };
     let mut noted = full.clone();
-    let details = Arc::make_mut(&mut noted.row.details);
+    let details = Arc::make_mut(&mut noted.details);
     details.why = format!("last needed a spread at {time}");
     if !full.why.is_empty() {
         details.why.push_str("; ");

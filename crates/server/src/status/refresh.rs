@@ -14,7 +14,6 @@ use zonewise_report::{Price, Savings, TrafficTable};
 use super::state::StatusState;
 use super::traffic::Traffic;
 use crate::change_log::ChangeLog;
-use crate::log;
 use crate::thread::on_runtime;
 use crate::watch::wait_for_sync;
 
@@ -129,9 +128,9 @@ fn report(log: &mut ChangeLog, traffic: &Traffic) {
         return;
     }
     if let Some(warning) = traffic.summary(Savings::default()).warning() {
-        log::warn!("{warning}");
+        tracing::warn!("{warning}");
     } else {
-        log::info!("reading bytes recovered");
+        tracing::info!("reading bytes recovered");
     }
 }
 

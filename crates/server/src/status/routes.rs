@@ -13,7 +13,7 @@ use serde::Serialize;
 use zonewise_client::docs::doc_link;
 use zonewise_client::samples::source::SourceError;
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_report::{CapacityReport, FullRecord};
+use zonewise_report::{CapacityReport, ServiceReport};
 
 use super::index::PastDecision;
 use super::list::ListQuery;
@@ -71,7 +71,7 @@ async fn service(
 #[serde(rename_all = "camelCase")]
 struct ServiceDetail<'a> {
     generation: i64,
-    services: Vec<FullRecord>,
+    services: Vec<ServiceReport>,
     failing_slices: &'a [FailingSlice],
     without_hints_since: Option<Time>,
     history: &'a [PastDecision],

@@ -63,7 +63,7 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         pending_gains: index.pending_gains,
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),
         unprotected: unprotected(state, &index),
-        rewrites: Some(index.rewrites),
+        rewrites: index.rewrites,
         load: controller.loads.summary(leadership),
         traffic: state
             .traffic
@@ -76,7 +76,7 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
 fn with_cpu_target(state: &StatusState, index: &ServiceIndex) -> usize {
     let has_target = |name: &str| {
         Snapshot::take(&state.cluster, Some(name))
-            .cpu_target(name)
+            .cpu_target()
             .is_some()
     };
     let opted_in = index.services.iter().filter(|service| service.is_opted_in);

@@ -2,23 +2,6 @@
 
 use tracing_subscriber::filter::{LevelFilter, ParseError, Targets};
 
-/// The former and the current path of each module that logs and has moved.
-const MOVED_MODULES: [(&str, &str); 7] = [
-    ("zonewise::cli::serve", "zonewise::app"),
-    ("zonewise::cluster::files::follow", "zonewise::file_sync"),
-    ("zonewise::cluster::store", "zonewise_core::cluster::store"),
-    ("zonewise::cluster::watch", "zonewise::watch"),
-    ("zonewise::report", "zonewise_core::report"),
-    (
-        "zonewise::webhook::decided",
-        "zonewise_core::webhook::decision_log",
-    ),
-    (
-        "zonewise::webhook::validate",
-        "zonewise_core::webhook::answer",
-    ),
-];
-
 #[derive(Debug, thiserror::Error)]
 pub(super) enum FilterError {
     #[error("{0:?} is not a level")]
@@ -49,8 +32,7 @@ pub(super) fn parse(level: &str) -> Result<Filter<'_>, FilterError> {
     // Later words override these defaults. kube logs each failed call with the full response body, but zonewise logs
     // these failures itself.
     let words = [&["info", "kube_client::client=off"], &words[..]].concat();
-    let targets = words.join(",").parse::<Targets>();
-    let targets = with_moved_modules(targets?);
+    let targets = words.join(",").parse()?;
     Ok(Filter { targets, ignored })
 }
 
@@ -64,29 +46,6 @@ fn names_span_or_value(word: &str) -> bool {
         return false;
     };
     !inside.starts_with('{') || inside.contains('=') || level.is_empty()
-}
-
-/// Applies the level of a former path to the moved module, unless the filter also names its current path.
-fn with_moved_modules(targets: Targets) -> Targets {
-    // The level of the most specific target that covers `path` but not `other`. A target that covers both, such as
-    // `zonewise`, says nothing about the move.
-    let level_of = |path: &str, other: &str| {
-        targets
-            .iter()
-            .filter(|(target, _)| path.starts_with(target) && !other.starts_with(target))
-            .max_by_key(|(target, _)| target.len())
-            .map(|(_, level)| level)
-    };
-
-    let mut moved = Vec::new();
-    for (former, current) in MOVED_MODULES {
-        if level_of(current, former).is_none()
-            && let Some(level) = level_of(former, current)
-        {
-            moved.push((current, level));
-        }
-    }
-    targets.with_targets(moved)
 }
 
 #[cfg(test)]
@@ -113,31 +72,16 @@ mod tests {
     }
 
     #[test]
-    fn a_former_path_applies_unless_the_current_path_is_named() {
-        for (filter, expected) in [
-            ("zonewise::webhook=debug", Some(Level::DEBUG)),
-            ("zonewise=debug,zonewise::webhook=warn", Some(Level::WARN)),
-            (
-                "zonewise::webhook::decided=off,zonewise::webhook=debug",
-                None,
-            ),
-            ("zonewise::webhook::validate=off", Some(Level::INFO)),
-            ("zonewise=debug,zonewise_core=warn", Some(Level::WARN)),
-            (
-                "zonewise_core=warn,zonewise::webhook=debug",
-                Some(Level::WARN),
-            ),
+    fn the_name_of_the_program_covers_all_its_crates() {
+        for module in [
+            "zonewise::cli",
+            "zonewise_server::watch",
+            "zonewise_hints::webhook",
         ] {
-            let module = "zonewise_core::webhook::decision_log";
-            assert_eq!(level(filter, module), expected, "{filter}");
-        }
-    }
-
-    #[test]
-    fn the_path_of_serve_applies_to_the_application() {
-        for filter in ["zonewise::cli=warn", "zonewise::cli::serve=warn"] {
-            assert_eq!(level(filter, "zonewise::app::running"), Some(Level::WARN));
-            assert_eq!(level(filter, "zonewise::watch"), Some(Level::INFO));
+            assert_eq!(
+                level("zonewise=debug,kube=warn", module),
+                Some(Level::DEBUG)
+            );
         }
     }
 

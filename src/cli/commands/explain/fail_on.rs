@@ -7,8 +7,7 @@ use zonewise_hints::decide::policy::OptInSource;
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::words;
 use zonewise_report::{
-    Category, FullRow, NetPreview, NetReports, NoForecast, Savings, ServiceRow, Totals,
-    uneven_services,
+    Category, NetPreview, NetReports, NoForecast, Savings, ServiceRow, Totals, uneven_services,
 };
 
 use super::rewrites::ClusterRewrites;
@@ -96,7 +95,7 @@ pub(super) struct Basis {
 
 impl Basis {
     /// Keeps those facts of the `rows` that a [`ServiceRow`] lacks.
-    pub(super) fn set_facts<'a>(&mut self, rows: impl Iterator<Item = &'a FullRow> + Clone) {
+    pub(super) fn set_facts<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow> + Clone) {
         self.nets = NetReports::of(rows.clone());
         self.uneven = uneven_services(rows);
     }

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _, Write as _};
 
 use zonewise_hints::settings::Mode;
-use zonewise_report::{Filter, FullRow, Report, ServiceRow, has_uncertain_gain};
+use zonewise_report::{Filter, Report, ServiceRow};
 
 use super::ExplainArgs;
 use super::fail_on::Basis;
@@ -24,7 +24,7 @@ impl ExplainArgs {
     pub(super) fn show_gains(
         &self,
         mut report: Report<ServiceRow>,
-        selected: &[FullRow],
+        selected: &[ServiceRow],
         filter: &Filter,
         mode: Mode,
         basis: &Basis,
@@ -37,11 +37,11 @@ impl ExplainArgs {
         let mut summary = Vec::new();
         render::gain_totals(&mut summary, &report, basis.uneven.len(), basis.savings())?;
         print_mode(&mut summary, mode)?;
-        render::losses(&mut summary, selected.iter().map(|full| &full.row))?;
+        render::losses(&mut summary, selected.iter())?;
         let warn = |report: &Report<ServiceRow>| {
             let commands = report.services.iter();
             let commands = commands.filter(|row| row.overlap_command().is_some());
-            forecast.warn(commands, selected.iter().map(|full| &full.row));
+            forecast.warn(commands, selected.iter());
             self.cluster.warn_about_commands();
         };
 
@@ -81,7 +81,7 @@ impl ExplainArgs {
         Ok(())
     }
 
-    fn print_patch_command(&self, budget: &Budget, selected: &[FullRow]) -> io::Result<()> {
+    fn print_patch_command(&self, budget: &Budget, selected: &[ServiceRow]) -> io::Result<()> {
         if budget.steps == 0 {
             return Ok(());
         }
@@ -92,7 +92,7 @@ impl ExplainArgs {
         }
 
         let is_uncertain =
-            |row: &FullRow| row.overlap_command().is_some() && has_uncertain_gain(row);
+            |row: &ServiceRow| row.overlap_command().is_some() && row.has_uncertain_gain();
         if selected.iter().any(is_uncertain) {
             let text = "A patch leaves out the Services whose own traffic may not follow hints, whose connections stay open, or \
                         whose pods would be busy.";

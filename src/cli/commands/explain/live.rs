@@ -9,7 +9,7 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_hints::words;
 use zonewise_report::{
-    Category, Filter, FullRecord, FullRow, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch,
+    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceReport,
     ServiceRow, Sort, Totals, command_totals, rewrites_when_decided,
 };
 
@@ -86,16 +86,16 @@ async fn count_rewrites(
     filter: &Filter,
     replica: &LiveReplica,
 ) -> Result<ClusterRewrites, Failure> {
-    let stored = replica.summary.rewrites.map(|it| it.slices);
+    let stored = replica.summary.rewrites.slices;
     let mut decided = None;
     if args.hides_rewrites(filter) {
-        let rows: Vec<FullRow> = replica.services(&Filter::default(), Detail::Rows).await?;
-        decided = Some(rewrites_when_decided(stored.unwrap_or(0), &rows));
+        let rows: Vec<ServiceRow> = replica.services(&Filter::default(), Detail::Rows).await?;
+        decided = Some(rewrites_when_decided(stored, &rows));
     }
     Ok(ClusterRewrites {
-        stored: stored.unwrap_or(0),
+        stored,
         decided,
-        is_whole: stored.is_some(),
+        is_whole: true,
     })
 }
 
@@ -109,7 +109,7 @@ async fn show(
     mut basis: Basis,
 ) -> Result<(), Failure> {
     if args.fail_on.contains(&FailOn::Overload) {
-        let rows: Vec<FullRow> = replica.services(filter, Detail::Rows).await?;
+        let rows: Vec<ServiceRow> = replica.services(filter, Detail::Rows).await?;
         basis.set_facts(rows.iter());
     }
     let all = with_all_gains(filter);
@@ -138,7 +138,7 @@ async fn show(
                 basis.timelines = timelines(&replica, &records).await?;
             }
             // Full records lack the facts that the budget needs.
-            let mut selected: Vec<FullRow> = Vec::new();
+            let mut selected: Vec<ServiceRow> = Vec::new();
             if filter.gains {
                 selected = replica.services(&all, Detail::Gains).await?;
                 selected.retain(|row| all.keeps(row));
@@ -147,17 +147,17 @@ async fn show(
                 &record.row
             });
             let rest = services::cut(&mut report.services, args.services.limit, |it| &it.row);
-            let rest: Vec<ServiceRow> = rest.into_iter().map(|it| it.record.row).collect();
+            let rest: Vec<ServiceRow> = rest.into_iter().map(|it| it.row).collect();
             return args.show_full(&report, &rest, &selected, if_empty, basis);
         }
     }
-    let mut rows: Vec<FullRow> = replica.services(&all, Detail::Gains).await?;
-    for full in &mut rows {
-        explain_unmeasured(&replica.summary.totals, &mut full.row);
+    let mut rows: Vec<ServiceRow> = replica.services(&all, Detail::Gains).await?;
+    for row in &mut rows {
+        explain_unmeasured(&replica.summary.totals, row);
     }
-    announce(rows.iter().map(|full| &full.row).collect());
+    announce(rows.iter().collect());
     let mode = replica.summary.mode;
-    let report = report(replica.summary, rows, &all, args.sort(), |full| &full.row);
+    let report = report(replica.summary, rows, &all, args.sort(), |row| row);
     args.show_list(report, filter, if_empty, mode, basis)
 }
 
@@ -196,7 +196,7 @@ fn warn_of_failing_load<'a>(summary: &ReplicaSummary, rows: impl Iterator<Item =
 /// The timelines of the measured Services, by `namespace/name`.
 async fn timelines(
     replica: &LiveReplica,
-    records: &[FullRecord],
+    records: &[ServiceReport],
 ) -> Result<BTreeMap<String, TimelineReport>, Failure> {
     let mut timelines = BTreeMap::new();
     for record in records.iter().filter(|it| it.row.measured.is_some()) {

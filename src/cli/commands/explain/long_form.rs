@@ -14,10 +14,8 @@ use zonewise_hints::words::{busiest, in_percent, share};
 use zonewise_report::summary::port_list;
 use zonewise_report::weights::WeightsSource;
 use zonewise_report::{
-    CapacityReport, Category, FullRecord, QualityReport, RegionalReport, RemedyReport, Report,
-    Savings, ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport, has_unseen_opt_in,
-    ignored_hints_caveat, lends_a_pod, net_of_record, omits_threshold, recommended_of_record,
-    weights_sentences,
+    CapacityReport, Category, QualityReport, RegionalReport, RemedyReport, Report, Savings,
+    ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport,
 };
 
 use self::placement::{goal, placement};
@@ -30,7 +28,7 @@ use crate::cli::render::{
 };
 
 /// Prints the long form of each Service, and then the findings about nodes.
-pub(super) fn details(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
+pub(super) fn details(out: &mut impl Write, report: &Report<ServiceReport>) -> io::Result<()> {
     services(out, report)?;
     // The heading is printed only if something follows it, so the findings are collected first.
     let mut findings = Vec::new();
@@ -45,7 +43,7 @@ pub(super) fn details(out: &mut impl Write, report: &Report<FullRecord>) -> io::
 /// Prints the long form of each Service, the zones, the totals and the legend.
 pub(super) fn wide(
     out: &mut impl Write,
-    report: &Report<FullRecord>,
+    report: &Report<ServiceReport>,
     uneven: usize,
     savings: Savings,
 ) -> io::Result<()> {
@@ -68,7 +66,7 @@ pub(super) fn wide(
     render::wrapped(out, DIM, &legend.join(" "))
 }
 
-fn services(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()> {
+fn services(out: &mut impl Write, report: &Report<ServiceReport>) -> io::Result<()> {
     for (index, record) in report.services.iter().enumerate() {
         if index > 0 {
             writeln!(out)?;
@@ -81,7 +79,7 @@ fn services(out: &mut impl Write, report: &Report<FullRecord>) -> io::Result<()>
 /// Prints the long form. Omits a cluster-wide reason, which is printed with the nodes.
 fn service(
     out: &mut impl Write,
-    service: &FullRecord,
+    service: &ServiceReport,
     capacity: &CapacityReport,
 ) -> io::Result<()> {
     let row = &service.row;
@@ -100,7 +98,7 @@ fn service(
     }
     // The message of `recommend` has the finding that rules an action out.
     let mut findings = service.notes.clone();
-    if let Some(recommended) = recommended_of_record(service)
+    if let Some(recommended) = service.row.recommended.as_deref()
         && !is_cluster_wide
     {
         findings.retain(|it| !recommended.message.contains(it));
@@ -113,7 +111,7 @@ fn service(
 }
 
 /// Prints the reason for the decision, the weights, the zones, the measured load and the bytes.
-fn cause_and_figures(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+fn cause_and_figures(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let category = service.row.category;
     // Categories are ordered by how much attention they need.
     let style = if category <= Category::Hinted {
@@ -128,10 +126,10 @@ fn cause_and_figures(out: &mut impl Write, service: &FullRecord) -> io::Result<(
     // The input may lack the callers that the weights would come from.
     let is_incomplete = service.row.reason_name() == Some(ReasonName::IncompleteInput);
     // The safety net has no starting weights.
-    let is_unused =
-        net_of_record(service).is_some() && service.weights.source != WeightsSource::Stored;
+    let is_unused = service.row.safety_net.as_deref().is_some()
+        && service.weights.source != WeightsSource::Stored;
     if !is_incomplete && !is_unused {
-        for sentence in weights_sentences(service) {
+        for sentence in service.weights_sentences() {
             paragraph(out, DIM, Indent::HANGING, &sentence)?;
         }
     }
@@ -145,9 +143,9 @@ fn cause_and_figures(out: &mut impl Write, service: &FullRecord) -> io::Result<(
     traffic::service(out, service)
 }
 
-fn advice(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+fn advice(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let mut is_answered = false;
-    if let Some(recommended) = recommended_of_record(service) {
+    if let Some(recommended) = service.row.recommended.as_deref() {
         let text = format!("zonewise {}. {}", recommended.brief(), recommended.message);
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
         is_answered = recommended.has_action() || recommended.is_warning;
@@ -161,7 +159,7 @@ fn advice(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     Ok(())
 }
 
-fn changes(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+fn changes(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
     let placement_first = service.row.lacks_ceiling();
     if placement_first {
@@ -178,10 +176,10 @@ fn changes(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
 }
 
 /// Prints the measured load, the effect of the decision, the opt-in, and whether the decision is applied.
-fn answer(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
     let scope = scope(service);
-    let net = net_of_record(service);
+    let net = service.row.safety_net.as_deref();
     match net {
         Some(net) => safety_net::state(out, row, net)?,
         None => measured::headline(out, service, scope)?,
@@ -210,7 +208,7 @@ fn answer(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
         }
     }
 
-    if let Some(caveat) = ignored_hints_caveat(row) {
+    if let Some(caveat) = row.ignored_hints_caveat() {
         let summary = &caveat.summary;
         let text = format!(
             "Note: {summary}. The zones and results below assume that it follows the hints."
@@ -259,7 +257,7 @@ fn effect(row: &ServiceRow, now: QualityReport, after: QualityReport) -> Option<
 }
 
 /// Prints the tables of each group of ports, or one set of tables if the Service lists no separate groups.
-fn port_groups(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+fn port_groups(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
     if service.ports.is_empty() {
         let flows: &[ZoneFlow] = match service.port_groups.first() {
@@ -300,7 +298,7 @@ struct PortGroup<'a> {
 }
 
 /// Prints the zones and regions of a port group, if the Service has or requests hints.
-fn tables(out: &mut impl Write, service: &FullRecord, group: &PortGroup<'_>) -> io::Result<()> {
+fn tables(out: &mut impl Write, service: &ServiceReport, group: &PortGroup<'_>) -> io::Result<()> {
     let zones = group.zones;
     let is_hinted =
         |zone: &ZoneReport| zone.hinted > 0 || !matches!(zone.mode, TrafficMode::Cluster(_));
@@ -323,9 +321,9 @@ fn tables(out: &mut impl Write, service: &FullRecord, group: &PortGroup<'_>) -> 
 }
 
 /// Names the zones whose endpoints each zone uses, because their failure reaches its clients.
-fn borrowing(out: &mut impl Write, service: &FullRecord, flows: &[ZoneFlow]) -> io::Result<()> {
+fn borrowing(out: &mut impl Write, service: &ServiceReport, flows: &[ZoneFlow]) -> io::Result<()> {
     // The flows are the decided ones, while the state of the safety net describes the stored hints.
-    let borrows = if service.row.changes && net_of_record(service).is_some() {
+    let borrows = if service.row.changes && service.row.safety_net.as_deref().is_some() {
         "would borrow"
     } else {
         "borrows"
@@ -354,7 +352,7 @@ fn borrowing(out: &mut impl Write, service: &FullRecord, flows: &[ZoneFlow]) -> 
 }
 
 /// Prints the remedies as alternatives. The first one starts with the goal.
-fn remedies(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let row = &service.row;
     // With an overload, `advice` has already printed the steps that move pods, so even the first remedy is an alternative.
     let mut prefix = if !row.lacks_ceiling() {
@@ -370,7 +368,7 @@ fn remedies(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
     };
     for remedy in advised(service) {
         // This remedy has a goal of its own, and can keep less traffic in zone.
-        if lends_a_pod(row) && matches!(remedy, RemedyReport::Overlap { .. }) {
+        if row.lends_a_pod() && matches!(remedy, RemedyReport::Overlap { .. }) {
             prefix = "To lose no external traffic on Calico with eBPF or Cilium before 1.20,";
         }
         let text = format!("{prefix} {}", describe_remedy(service, remedy));
@@ -387,11 +385,11 @@ fn remedies(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
 
 /// The remedies to print. A higher threshold is left out if a caveat speaks against it; [`trade_offs`] still shows its
 /// figures.
-fn advised(service: &FullRecord) -> impl Iterator<Item = &RemedyReport> {
-    let is_omitted = omits_threshold(service, net_of_record(service));
+fn advised(service: &ServiceReport) -> impl Iterator<Item = &RemedyReport> {
+    let is_omitted = service.omits_threshold;
     service.remedies.iter().filter(move |remedy| match remedy {
         RemedyReport::Threshold { .. } => !is_omitted,
-        RemedyReport::Overlap { .. } => recommended_of_record(service).is_none(),
+        RemedyReport::Overlap { .. } => service.row.recommended.as_deref().is_none(),
         RemedyReport::Endpoints { .. } => true,
     })
 }
@@ -441,7 +439,7 @@ fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
             worst_overload,
             ..
         } => {
-            let step = if has_unseen_opt_in(&service.row) {
+            let step = if service.row.has_unseen_opt_in() {
                 "set topology-mode"
             } else {
                 "use Overlap"
@@ -452,7 +450,7 @@ fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
 }
 
 /// Prints the result at each threshold, unless the decision and the remedies already show them all.
-fn trade_offs(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+fn trade_offs(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let suggested = advised(service).find_map(|remedy| match remedy {
         RemedyReport::Threshold { in_zone_share, .. } => Some(*in_zone_share),
         _ => None,
@@ -496,7 +494,7 @@ fn heading(out: &mut impl Write, row: &ServiceRow, reason: &str) -> io::Result<(
 /// Prints one row per zone. The hint columns appear only if `has_hints` is set.
 fn zone_table(
     out: &mut impl Write,
-    service: &FullRecord,
+    service: &ServiceReport,
     zones: &[ZoneReport],
     has_hints: bool,
 ) -> io::Result<()> {
@@ -628,7 +626,7 @@ mod tests {
             let cluster = writer.cluster();
             let settings = Settings::default();
             let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
-            let records = reporter.full_record_list(&Filter::default(), Sort::Name, true);
+            let records = reporter.full(&Filter::default(), Sort::Name);
             assert_round_trip(&records, |out, it, savings| wide(out, it, 0, savings));
             let rows = reporter.list(&Filter::default(), Sort::Problems);
             assert_round_trip(&rows, |out, rows, savings| {

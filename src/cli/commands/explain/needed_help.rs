@@ -54,8 +54,7 @@ fn unknown(load: Option<&LoadSummary>, pod: &str) -> String {
     let why = match load.map(|load| load.state) {
         None | Some(LoadState::Off) => "it measures no load; zonewise check says why",
         Some(LoadState::Follower) => "it is not the leader; try again in a few seconds",
-        Some(LoadState::Pending) => "its first window is running; try again in a minute",
-        Some(LoadState::Ok | LoadState::Failing) => "it is too old to count them; upgrade zonewise",
+        Some(_) => "its first window is running; try again in a minute",
     };
     format!("pod {pod} does not know which Services needed a spread, because {why}")
 }
@@ -66,7 +65,6 @@ mod tests {
 
     use super::*;
 
-    /// Without a `count`, this is what 0.1.3 answers.
     fn load(state: &str, count: Option<Value>) -> LoadSummary {
         let mut load =
             json!({"state": state, "services": 2, "measured": 2, "overloaded": [], "holds": []});
@@ -78,11 +76,7 @@ mod tests {
 
     #[test]
     fn a_replica_without_the_count_never_reads_as_zero_and_refuses_the_filter() {
-        for (state, why) in [
-            ("Ok", "upgrade"),
-            ("Follower", "not the leader"),
-            ("Pending", "first window"),
-        ] {
+        for (state, why) in [("Follower", "not the leader"), ("Pending", "first window")] {
             let load = load(state, None);
             let note = note(Some(&load), "z-1", false).unwrap();
             assert!(

@@ -6,17 +6,17 @@ use std::io::{self, Write};
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
-use zonewise_report::{CapacityReport, Category, FullRow, ignored_hints_caveat};
+use zonewise_report::{CapacityReport, Category, ServiceRow};
 
 use crate::cli::render::{DIM, Indent, PLAIN, YELLOW, by_text, paragraph, wrapped};
 
 /// The row of slices without a Service has no name.
-fn named(rows: &[FullRow]) -> impl Iterator<Item = &FullRow> {
+fn named(rows: &[ServiceRow]) -> impl Iterator<Item = &ServiceRow> {
     rows.iter().filter(|row| !row.name.is_empty())
 }
 
 /// Names the Services that a caveat keeps out of the gains, with one paragraph for each kind of caveat.
-pub(super) fn withheld(out: &mut impl Write, rows: &[FullRow]) -> io::Result<()> {
+pub(super) fn withheld(out: &mut impl Write, rows: &[ServiceRow]) -> io::Result<()> {
     if rows.iter().all(|row| row.doubt_against_opt_in().is_none()) {
         return Ok(());
     }
@@ -32,7 +32,7 @@ pub(super) fn withheld(out: &mut impl Write, rows: &[FullRow]) -> io::Result<()>
 /// Explains an empty list of gains. It leaves out the Services that [`withheld`] names.
 pub(super) fn no_gains(
     out: &mut impl Write,
-    rows: &[FullRow],
+    rows: &[ServiceRow],
     capacity: &CapacityReport,
 ) -> io::Result<()> {
     let rows = named(rows).filter(|row| row.doubt_against_opt_in().is_none());
@@ -44,7 +44,7 @@ pub(super) fn no_gains(
 }
 
 /// Why a Service does not gain. If several causes apply, it names the first.
-fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
+fn cause<'a>(row: &'a ServiceRow, capacity: &CapacityReport) -> &'a str {
     let reason = row.reason_name();
     let in_zone = row.after.in_zone_share;
     if row.mode == Mode::Off {
@@ -57,7 +57,7 @@ fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
         "opted out"
     } else if reason == Some(ReasonName::OtherHeuristic) {
         "topology-mode names another implementation"
-    } else if let Some(fault) = row.facts.fault {
+    } else if let Some(fault) = row.fault {
         fault.brief()
     } else if row.ready_endpoints == 0 {
         "no port has a ready endpoint"
@@ -65,7 +65,7 @@ fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
         "the nodes allow no hints"
     } else if !capacity.isolated_zones.is_empty() {
         "a zone is isolated"
-    } else if row.facts.uneven {
+    } else if row.uneven {
         "its load is uneven; `zonewise explain NAMESPACE/NAME` shows the ways out"
     } else if row.is_overloaded() || row.lacks_ceiling() {
         "it has an overload; `zonewise explain NAMESPACE/NAME` shows the ways out"
@@ -80,7 +80,7 @@ fn cause<'a>(row: &'a FullRow, capacity: &CapacityReport) -> &'a str {
     } else if row.ready_endpoints == 1 {
         "one pod serves all zones, whatever the hints"
     } else if row.after == row.without_hints
-        && let Some(caveat) = ignored_hints_caveat(row)
+        && let Some(caveat) = row.ignored_hints_caveat()
     {
         &caveat.summary
     } else if row.category == Category::Stripped {

@@ -5,9 +5,7 @@ use std::io::{self, Write};
 
 use serde_json::json;
 use zonewise_hints::words::printable;
-use zonewise_report::{
-    PatchStep, ServicePatch, ServiceRow, has_busy_gain, has_device, has_uncertain_gain,
-};
+use zonewise_report::{PatchStep, ServicePatch, ServiceRow};
 
 use crate::cli::render::{self, Figures};
 
@@ -22,7 +20,7 @@ const HEADING: &str = "\
 
 /// Whether the file has a step for this row, even if its Service is not named.
 pub(super) fn is_safe_step(row: &ServiceRow) -> bool {
-    row.overlap_command().is_some() && !has_uncertain_gain(row)
+    row.overlap_command().is_some() && !row.has_uncertain_gain()
 }
 
 /// One Service of the file.
@@ -86,9 +84,9 @@ impl<'a> PatchFile<'a> {
                 file.left_out.insert((LeftOut::Losing, row.key()));
             } else if row.overlap_command().is_none() {
                 file.left_out.insert((LeftOut::Costly, row.key()));
-            } else if has_busy_gain(row) {
+            } else if row.has_busy_gain() {
                 file.left_out.insert((LeftOut::Busy, row.key()));
-            } else if has_device(row) {
+            } else if row.has_device() {
                 file.left_out.insert((LeftOut::WithDevice, row.key()));
             } else if row.may_bypass_hints() {
                 file.left_out.insert((LeftOut::HasCaveat, row.key()));

@@ -8,9 +8,8 @@ mod risks;
 use std::collections::HashMap;
 use std::io::{self, Write};
 
-use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::words;
-use zonewise_report::{Filter, NetInstallation, NetPreview, Survey, WithoutForecast};
+use zonewise_report::{Filter, NetPreview, Survey, WithoutForecast};
 
 pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
@@ -27,33 +26,14 @@ const BY_SAMPLE: &str = "Headroom is that in one sample, so take it at the peak.
 
 impl ExplainArgs {
     /// Whether the user asks what the safety net would do, and not what an installation does.
-    fn has_net_flag(&self) -> bool {
+    pub(super) fn asks_for_preview(&self) -> bool {
         self.given.safety_net && self.decisions.cluster_options().safety_net
-    }
-
-    /// Whether the flags ask what `--traffic-distribution` would do.
-    fn previews_target(&self, view: &View) -> bool {
-        self.given.target && view.surveyor.settings.traffic_distribution.is_some()
-    }
-
-    pub(super) fn asks_for_preview(&self, view: &View) -> bool {
-        self.previews_target(view) || self.has_net_flag()
-    }
-
-    /// Gives the `view` what a preview assumes: zonewise runs, with the chart's load loop.
-    pub(super) fn assume_running(&self, view: &mut View) {
-        let has_target = view.surveyor.cluster.options().cpu_target.share().is_some();
-        let needs_loop = has_target && self.previews_target(view);
-        if needs_loop && !self.given.weights_from && view.installed.is_none() {
-            view.surveyor.settings.weights_from = WeightsFrom::Load;
-        }
-        view.surveyor.installation = NetInstallation::default();
     }
 
     /// Makes the preview of the selected Services. The `view` then has a cluster with what the
     /// leader would have stored.
-    pub(super) fn preview(&self, view: &mut View, filter: &Filter) -> NetPreview {
-        let seeks_candidates = self.has_net_flag() && view.surveyor.platform.field.is_some();
+    pub(super) fn preview(view: &mut View, filter: &Filter) -> NetPreview {
+        let seeks_candidates = view.surveyor.platform.field.is_some();
         // The preview is the same whether or not the output shows bytes.
         let source = view.source();
         let survey = Survey {
@@ -71,7 +51,7 @@ impl ExplainArgs {
     pub(super) fn wants_only_preview(&self, filter: &Filter) -> bool {
         let wants_list = filter.problems || filter.gains || self.services.sort().is_some();
         let is_table = matches!(self.output, ExplainOutput::Table) && self.is_list();
-        self.wants_candidate_patch() || (self.has_net_flag() && is_table && !wants_list)
+        self.wants_candidate_patch() || (self.asks_for_preview() && is_table && !wants_list)
     }
 
     /// Prints the preview as text. Other formats get only the warnings.

@@ -9,16 +9,13 @@ use zonewise_hints::cluster::facts::rewrite_limit::{
 };
 use zonewise_hints::decide::policy::OptInSource;
 use zonewise_hints::words;
-use zonewise_report::{Category, FullRow, ServiceRow, Sort, rewrites_when_decided};
+use zonewise_report::{ServiceRow, Sort, rewrites_when_decided};
 
 use super::patch::is_safe_step;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::support::warn;
 
 const DOCS: &str = doc_link!("troubleshooting.md#check-rewrites");
-
-/// The default of kube-controller-manager's `--max-endpoints-per-slice`.
-const ENDPOINTS_PER_SLICE: usize = 100;
 
 /// What is known about the rewrites of all Services, whichever are selected.
 #[derive(Clone, Copy, Default)]
@@ -44,23 +41,17 @@ pub(super) struct Forecast {
 
 impl Forecast {
     /// `rows` are those of all selected Services.
-    pub(super) fn new(rows: &[FullRow], cluster: ClusterRewrites) -> Self {
+    pub(super) fn new(rows: &[ServiceRow], cluster: ClusterRewrites) -> Self {
         let decided = cluster
             .decided
             .unwrap_or_else(|| rewrites_when_decided(cluster.stored, rows));
         let mut costs = HashMap::new();
         for row in rows {
-            let cost = match row.facts.added_rewrites {
-                Some(added) => i64::from(added.by_overlap),
-                // The replica of an earlier release does not count. Each slice of such a Service would be rewritten.
-                None if row.category == Category::NotOptedIn && row.opt_in_command().is_some() => {
-                    let slices = row.ready_endpoints.div_ceil(ENDPOINTS_PER_SLICE);
-                    i64::from(u16::try_from(slices).unwrap_or(u16::MAX))
-                }
-                None => continue,
+            let Some(added) = row.added_rewrites else {
+                continue;
             };
             // Both address types of a Service share its annotations.
-            *costs.entry(row.key()).or_default() += cost;
+            *costs.entry(row.key()).or_default() += i64::from(added.by_overlap);
         }
         Self {
             stored: cluster.stored.into(),
@@ -106,9 +97,9 @@ impl Forecast {
     }
 
     /// How many steps of `--gains -o patch` fit under the limit. `rows` are those of all selected Services.
-    pub(super) fn budget(&self, rows: &[FullRow], bytes: Option<&ByteStatus>) -> Budget {
+    pub(super) fn budget(&self, rows: &[ServiceRow], bytes: Option<&ByteStatus>) -> Budget {
         // These are the steps of the patch in its order, so its `--limit` selects the Services that are counted here.
-        let mut steps: Vec<&ServiceRow> = rows.iter().map(|full| &full.row).collect();
+        let mut steps: Vec<&ServiceRow> = rows.iter().collect();
         steps.retain(|row| is_safe_step(row));
         let table = bytes.and_then(|it| it.table.as_deref());
         steps.sort_by(|a, b| Sort::Gain.compare_with(table, a, b));

@@ -8,8 +8,8 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_report::{
-    CapacityReport, Category, Depth, Filter, FullRecord, FullRow, NetPreview, Report, ServicePatch,
-    ServiceRow, Sort, Survey, Totals, command_totals, recommended_of_record,
+    CapacityReport, Category, Depth, Filter, NetPreview, Report, ServicePatch, ServiceReport,
+    ServiceRow, Sort, Survey, Totals, command_totals,
 };
 
 use super::fail_on::{self, Basis};
@@ -38,7 +38,7 @@ impl ExplainArgs {
 
     /// Whether a list replaces the long form. If `--gains` finds nothing, the output says why, and that needs the rows of
     /// the Services that do not gain.
-    pub(super) fn needs_causes(&self, filter: &Filter, records: &[FullRecord]) -> bool {
+    pub(super) fn needs_causes(&self, filter: &Filter, records: &[ServiceReport]) -> bool {
         filter.gains && self.is_text() && !records.iter().any(|record| filter.keeps(&record.row))
     }
 
@@ -76,7 +76,7 @@ impl ExplainArgs {
         &self,
         survey: &Survey<'_>,
         filter: &Filter,
-    ) -> (Report<FullRecord>, Vec<ServiceRow>) {
+    ) -> (Report<ServiceReport>, Vec<ServiceRow>) {
         let full = |filter: &Filter| {
             let keeps_stored = matches!(self.output, ExplainOutput::Slices);
             // The slices alone need no trade-offs.
@@ -85,14 +85,13 @@ impl ExplainArgs {
             } else {
                 Depth::TradeOffs
             };
-            survey.full_record_list(filter, self.sort(), depth, keeps_stored)
+            survey.record_list(filter, self.sort(), depth, keeps_stored)
         };
         if self.services.limit.is_none() {
             return (full(filter), Vec::new());
         }
 
-        let list = survey.list(filter, self.sort(), Depth::Remedies);
-        let mut list = list.map(|all| all.into_iter().map(|full| full.row).collect());
+        let mut list = survey.list(filter, self.sort(), Depth::Remedies);
         let rest = cut(&mut list.services, self.services.limit, |row| row);
         if rest.is_empty() {
             return (full(filter), rest);
@@ -110,7 +109,7 @@ impl ExplainArgs {
     /// `report` has the rows of [`with_all_gains`].
     pub(super) fn show_list(
         &self,
-        report: Report<FullRow>,
+        report: Report<ServiceRow>,
         filter: &Filter,
         if_empty: &str,
         mode: Mode,
@@ -121,7 +120,7 @@ impl ExplainArgs {
             selected = all;
             let kept = selected.iter().filter(|row| filter.keeps(row));
             basis.set_facts(kept.clone());
-            kept.map(|full| full.row.clone()).collect()
+            kept.cloned().collect()
         });
         // The totals cover the Services that pass the filter, including those that --limit cuts.
         report.totals = command_totals(report.services.iter());
@@ -133,7 +132,7 @@ impl ExplainArgs {
         let rest = cut(&mut report.services, self.services.limit, |row| row);
 
         let listed = report.services.iter().chain(&rest);
-        let rows = selected.iter().map(|full| &full.row);
+        let rows = selected.iter();
         let print = |out: &mut _| {
             if report.services.is_empty() {
                 print_empty(out, &report, if_empty)?;
@@ -176,7 +175,7 @@ impl ExplainArgs {
         printed.or_else(ignore_closed_pipe)?;
 
         // Standard output is the patch file, so all explanations go to standard error.
-        let rows: Vec<FullRow> = report.services.iter().map(FullRow::from).collect();
+        let rows: Vec<ServiceRow> = report.services.iter().map(|it| it.row.clone()).collect();
         let has_no_gain = !file.has_steps() && !rows.iter().any(|row| row.would_gain());
         // For a named Service without `--gains`, `if_empty` would wrongly say that nothing matches.
         if has_no_gain && (filter.gains || rows.is_empty()) {
@@ -186,7 +185,7 @@ impl ExplainArgs {
         let printed = file.print_notes(&mut anstream::stderr());
         printed.or_else(ignore_closed_pipe)?;
         let forecast = Forecast::new(&rows, basis.rewrites);
-        let rows = rows.iter().map(|full| &full.row);
+        let rows = rows.iter();
         forecast.warn(file.changed(), rows.clone());
         basis.add_rows(rows.clone(), &report.totals);
         fail_on::check(&self.fail_on, rows, &basis)
@@ -214,9 +213,9 @@ impl ExplainArgs {
     /// `selected` has the rows of [`with_all_gains`].
     pub(super) fn show_full(
         &self,
-        report: &Report<FullRecord>,
+        report: &Report<ServiceReport>,
         rest: &[ServiceRow],
-        selected: &[FullRow],
+        selected: &[ServiceRow],
         if_empty: &str,
         mut basis: Basis,
     ) -> Result<(), Failure> {
@@ -246,7 +245,7 @@ impl ExplainArgs {
     /// Prints the outputs for people.
     fn print_text(
         &self,
-        report: &Report<FullRecord>,
+        report: &Report<ServiceReport>,
         rest: &[ServiceRow],
         if_empty: &str,
         basis: &Basis,
@@ -256,7 +255,7 @@ impl ExplainArgs {
         if report.services.is_empty() {
             print_empty(out, report, if_empty)?;
         } else if is_wide {
-            let uneven = report.services.iter().filter(|it| it.uneven);
+            let uneven = report.services.iter().filter(|it| it.row.uneven);
             let uneven: BTreeSet<_> = uneven.map(|it| it.row.key()).collect();
             long_form::wide(out, report, uneven.len(), basis.savings())?;
         } else {
@@ -295,8 +294,8 @@ impl ExplainArgs {
 }
 
 /// Whether `recommend` has an action for the Service, or may have one with metrics.
-fn may_get_action(record: &FullRecord) -> bool {
-    match recommended_of_record(record) {
+fn may_get_action(record: &ServiceReport) -> bool {
+    match record.row.recommended.as_deref() {
         Some(recommended) => recommended.has_action(),
         None => {
             record.row.category == Category::NotOptedIn && record.row.opt_in_command().is_some()
@@ -304,7 +303,7 @@ fn may_get_action(record: &FullRecord) -> bool {
     }
 }
 
-fn has_remedy(record: &FullRecord) -> bool {
+fn has_remedy(record: &ServiceReport) -> bool {
     let by_demand = record
         .demand
         .as_ref()
@@ -315,7 +314,7 @@ fn has_remedy(record: &FullRecord) -> bool {
 /// Says on standard error why these Services are not among the gains. Unless there is no gain at all, it names only those
 /// whose advice a caveat withholds.
 pub(super) fn explain_absent(
-    rows: &[FullRow],
+    rows: &[ServiceRow],
     capacity: &CapacityReport,
     has_no_gain: bool,
 ) -> Result<(), Failure> {
@@ -348,7 +347,7 @@ pub(super) fn print_mode(out: &mut impl Write, mode: Mode) -> io::Result<()> {
 
 /// Prints the outputs for programs, and nothing for the others.
 fn print_data(
-    report: &Report<FullRecord>,
+    report: &Report<ServiceReport>,
     output: ExplainOutput,
     basis: &Basis,
     budget: Option<Budget>,
@@ -356,7 +355,7 @@ fn print_data(
     #[derive(Serialize)]
     struct Document<'a> {
         #[serde(flatten)]
-        report: &'a Report<FullRecord>,
+        report: &'a Report<ServiceReport>,
         #[serde(skip_serializing_if = "Option::is_none")]
         input: Option<&'a InputReport>,
         #[serde(skip_serializing_if = "Option::is_none")]

@@ -70,9 +70,6 @@ fn about_peak(timeline: &TimelineReport) -> Option<String> {
         share(Some(peak)),
         point.time.0
     );
-    if !timeline.same_sample {
-        return Some(sentence);
-    }
     let mean = share(point.mean_cpu);
     Some(format!(
         "{sentence} In the same sample, the average pod used {mean}."

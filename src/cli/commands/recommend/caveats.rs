@@ -6,7 +6,8 @@ use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_hints::cluster::metadata::annotations::THREADS;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
-use zonewise_report::{Action, Health, Recommendation, ServiceAction, Weighing, WhyNoAction};
+use zonewise_load::Health;
+use zonewise_report::{Action, Recommendation, ServiceAction, Weighing, WhyNoAction};
 
 use super::Answer;
 use crate::cli::reading::view::data_plane::Interest;
@@ -16,8 +17,7 @@ use crate::cli::render;
 /// The sentence for the report and the headings, if no installation has confirmed the safe start
 /// that the changes assume.
 pub(super) fn of_version(view: &View) -> Option<&'static str> {
-    let is_confirmed = view.installed.is_some_and(|it| !it.has_early_safe_start);
-    if is_confirmed || !view.surveyor.cluster.options().safe_start {
+    if view.installed.is_some() || !view.surveyor.cluster.options().safe_start {
         return None;
     }
     Some("These changes need zonewise 0.1.10 or newer, with the chart's defaults.")

@@ -4,7 +4,8 @@ use std::io::{self, Write};
 
 use zonewise_client::docs::doc_link;
 use zonewise_hints::words;
-use zonewise_report::{Action, Health, WhyNoAction};
+use zonewise_load::Health;
+use zonewise_report::{Action, WhyNoAction};
 
 use super::{Answer, caveats, risk_of_applying};
 use crate::cli::flags::repeat::unused_file;

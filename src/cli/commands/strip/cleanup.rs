@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use tokio::time::sleep;
+use zonewise_client::api::ApiError;
+use zonewise_client::docs::doc_link;
+use zonewise_client::duration::HumanDuration;
 
 use super::{StripArgs, print, strip};
 use crate::cli::flags::values;
 use crate::cli::support::{Failure, Signals, block_on};
 use crate::strip::helm_hook;
 use crate::strip::switch_off::switch_off;
-use zonewise_client::api::ApiError;
-use zonewise_client::docs::doc_link;
-use zonewise_client::duration::HumanDuration;
 
 /// An API server still calls a webhook for a moment after its configuration is deleted, so the first attempt can fail.
 const ATTEMPTS: usize = 5;
@@ -37,8 +37,7 @@ pub(in crate::cli) struct CleanupArgs {
     #[arg(long, value_parser = values::duration, value_name = "DURATION")]
     timeout: Duration,
     /// Do nothing unless Helm created this Job. Other tools also start a hook at an install
-    // The chart sets the variable, because an older image would refuse the flag and block the uninstall.
-    #[arg(long, env = "ZONEWISE_HELM_HOOK", hide_env = true, value_name = "JOB")]
+    #[arg(long, value_name = "JOB")]
     helm_hook: Option<String>,
     #[command(flatten)]
     strip: StripArgs,

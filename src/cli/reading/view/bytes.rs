@@ -12,12 +12,11 @@ use zonewise_client::prometheus::traffic::{Rates, Reading};
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
 use zonewise_hints::cluster::store::Cluster;
-use zonewise_hints::cluster::usage::counter_gaps::CounterGaps;
 use zonewise_hints::settings::Settings;
 use zonewise_hints::words;
 use zonewise_report::{
     Price, Savings, ServiceRow, Stages, Totals, TrafficTable, TrafficTotals, bypass_caveat,
-    command_totals, ignored_hints_caveat, is_much_more, kubernetes_in_zone,
+    command_totals, is_much_more, kubernetes_in_zone,
 };
 
 use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
@@ -137,7 +136,7 @@ impl ByteStatus {
             _ => None,
         };
         // A replica does not know the data plane, so its sum also counts the hints that are ignored.
-        let is_too_high = rows.clone().any(|row| ignored_hints_caveat(row).is_some());
+        let is_too_high = rows.clone().any(|row| row.ignored_hints_caveat().is_some());
         // The row of a twin or of a mesh has the costs of its hints, but saves nothing.
         let rows = rows.filter(|row| row.may_bypass_hints() || bypass_caveat(row).is_none());
         let mut savings = Savings::of(rows.map(|row| (row, kubernetes_share(row))));
@@ -258,7 +257,7 @@ pub(super) async fn read(
     let (table, warnings) = match (&kubelets, sources) {
         (Some(kubelets), _) => match kubelets.read(cluster).await {
             Ok((flows, warnings)) => {
-                without_counters.clone_from(&CounterGaps::of(&flows).without_counters);
+                without_counters.clone_from(&flows.gaps.without_counters);
                 (Ok(TrafficTable::of_pods(cluster, &flows, price)), warnings)
             }
             Err(problem) => (Err(problem), Vec::new()),
@@ -266,7 +265,7 @@ pub(super) async fn read(
         (None, Ok(Some(Sources { traffic, .. }))) => match traffic.read_bytes(cluster).await {
             Ok(Reading { rates, warnings }) => {
                 if let Rates::Pods(flows) = &rates {
-                    without_counters.clone_from(&CounterGaps::of(flows).without_counters);
+                    without_counters.clone_from(&flows.gaps.without_counters);
                 }
                 (pricing::table(traffic, cluster, &rates, price), warnings)
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
-use zonewise_report::{BrokenConnections, Platform, ServiceRow, has_unseen_opt_in};
+use zonewise_report::{BrokenConnections, Platform, ServiceRow};
 
 use crate::check::data_plane::Detection;
 use crate::check::report::Finding;
@@ -89,7 +89,7 @@ impl Detection {
             }
         }
         if let Some(needs) = &guess.needs {
-            let missed = rows.into_iter().filter(has_unseen_opt_in);
+            let missed = rows.into_iter().filter(ServiceRow::has_unseen_opt_in);
             let names: BTreeSet<String> = missed.map(|row| row.key()).collect();
             if !names.is_empty() {
                 let mut finding = needs.unmet_by(names.into_iter().collect());

@@ -6,7 +6,7 @@ use kube::api::{ApiResource, GroupVersionKind};
 use zonewise_client::api::loader::{Listed, list_kind};
 use zonewise_client::api::{ApiError, call};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
-use zonewise_hints::cluster::facts::signs::routes::route_kinds;
+use zonewise_hints::cluster::facts::signs::routes::ROUTES;
 
 /// The backends of the routes in all namespaces. If the user may not list those, those in `namespace`.
 /// Also returns whether routes of the selection were refused. `is_only` says that `namespace` has
@@ -21,7 +21,7 @@ pub(super) async fn read(
     let groups = call(client.list_api_groups()).await;
     let groups = groups.inspect_err(|error| warn("API groups", error));
     let groups = groups.ok().map(|list| list.groups);
-    for (kind, group, plural) in route_kinds() {
+    for (kind, group, plural) in ROUTES {
         let mut add = |route: &Listed| proxied.add_route(kind, &route.read());
         for version in versions(groups.as_deref(), group) {
             let version = GroupVersionKind::gvk(group, version, kind);

@@ -1,9 +1,9 @@
 //! The table of the annotations and labels that zonewise reads or writes.
 
 use zonewise_hints::cluster::metadata::annotations::{
-    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, OVERLOAD_THRESHOLD, OWN_PREFIX, SAFETY_NET,
-    SPREAD, TARGET_CPU, THREADS, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS,
-    on_namespaces, on_services,
+    CALLERS, CPU_CAPACITY, HEURISTIC, ISOLATE, MODE, ON_NAMESPACES, ON_SERVICES,
+    OVERLOAD_THRESHOLD, OWN_PREFIX, SAFETY_NET, SPREAD, TARGET_CPU, THREADS, TOPOLOGY_AWARE_HINTS,
+    TOPOLOGY_MODE, WEIGHTS_FROM, ZONE_WEIGHTS,
 };
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
@@ -196,7 +196,10 @@ const KEYS: &[[&str; 4]] = &[
 ];
 
 fn row(&[key, objects, values, meaning]: &[&str; 4]) -> [String; 4] {
-    let lists = [("Service", on_services()), ("Namespace", on_namespaces())];
+    let lists = [
+        ("Service", &ON_SERVICES[..]),
+        ("Namespace", &ON_NAMESPACES[..]),
+    ];
     let accepting = lists.iter().filter(|(_, keys)| keys.contains(&key));
     let objects = match objects {
         VALIDATED => accepting.map(|(kind, _)| *kind).collect(),

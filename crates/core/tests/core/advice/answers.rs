@@ -8,7 +8,7 @@ use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::settings::Settings;
 use zonewise_hints::words::busiest;
-use zonewise_load::TOLERANCE;
+use zonewise_load::{TOLERANCE, Utilizations};
 use zonewise_report::{
     Category, Depth, Filter, QualityReport, Reporter, ServiceReport, Sort, SourceObjects,
     measure_once,
@@ -27,10 +27,12 @@ fn read(name: &str) -> Input {
 fn with_reporter<T>(input: &Input, build: impl FnOnce(Reporter<'_>) -> T) -> T {
     let writer = input.objects.load(StoreRules::default(), crate::now());
     let (cluster, settings) = (writer.cluster(), Settings::default());
-    let loads = measure_once(&cluster, &settings, input.sampling.as_ref());
+    let cpu = Utilizations::default();
+    let loads = measure_once(&cluster, &settings, input.sampling.as_ref(), &cpu);
     build(Reporter {
         source: Some(&SourceObjects::of_files(input)),
         loads: &|service| loads.get(service).cloned(),
+        cpu: &cpu,
         ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
     })
 }

@@ -8,7 +8,7 @@ use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::cluster::store::changes::Subscriber;
 use zonewise_hints::settings::Settings;
-use zonewise_report::{Category, Depth, RemedyReport, Reporter, ServiceReport, has_uncertain_gain};
+use zonewise_report::{Category, Depth, RemedyReport, Reporter, ServiceReport};
 
 use super::{
     KEY, MODE, OVERLAP, assert_names, case, doubts, figures, label, plain, report, report_with, web,
@@ -373,7 +373,7 @@ fn connections_that_stay_open_doubt_a_gain_but_not_its_dollars() {
             json!([{"name": "api", "port": 80}, {"name": name, "port": number}]);
         let service = web(&objects);
         assert_advised(&service, expected);
-        assert_eq!(has_uncertain_gain(&service.row), !expected.is_empty());
+        assert_eq!(service.row.has_uncertain_gain(), !expected.is_empty());
         assert!(!service.row.may_bypass_hints());
     }
 }

@@ -8,7 +8,7 @@ use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::words::looks_even;
 use zonewise_load::{MARGIN, TOLERANCE};
 use zonewise_report::{
-    Depth, Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort, has_uncertain_gain,
+    Depth, Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort,
 };
 
 use super::scene::{Scene, Seen, WEB};
@@ -131,7 +131,7 @@ fn every_gain_keeps_the_printed_share_in_zone_and_no_less_than_today() {
         assert_gives(&today, record.row.now, ROUNDING, &case);
         let has_no_setting = record.row.reason.as_deref() == Some("NotOptedIn");
         if scene.follows_hints() {
-            for (key, _) in record.row.gain_annotations() {
+            for (key, _) in super::gain_annotations(&record.row) {
                 assert_eq!(key, if has_no_setting { MODE } else { KEY }, "{case}");
             }
         } else if record.row.would_gain() && !has_no_setting {
@@ -275,7 +275,7 @@ fn check_step(
             }
             "ZoneWeights"
         }
-        _ if step.is_conditional() => {
+        _ if step.conditional => {
             // A step without the upgrade counts on the chart's default.
             changed.settings.weights_from = WeightsFrom::Load;
             let start = changed.decided();
@@ -334,23 +334,23 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
         let row = scene.with_survey(|survey| {
             let mut list = survey.list(&Filter::default(), Sort::Name, Depth::TradeOffs);
             let mut full =
-                survey.full_record_list(&Filter::default(), Sort::Name, Depth::TradeOffs, true);
+                survey.record_list(&Filter::default(), Sort::Name, Depth::TradeOffs, true);
             assert_eq!(list.totals, full.totals, "{case}");
             let row = list.services.remove(0);
             let mut record = full.services.remove(0);
             if let Some(measured) = &mut record.row.measured {
                 Arc::make_mut(measured).details = None;
             }
-            assert_eq!(row.row, record.row, "{case}");
+            assert_eq!(row, record.row, "{case}");
             assert_eq!(list.totals.gains, usize::from(row.would_gain()), "{case}");
             let patch = survey.patches(WEB).remove(0);
-            assert_eq!(row.row, patch.row, "{case}");
+            assert_eq!(row, patch.row, "{case}");
             if let Some(command) = row.overlap_command() {
                 let remedy = json!(record.remedies.last());
                 assert_eq!(remedy["command"], command, "{case}");
                 let step = patch.step.unwrap();
                 assert_eq!(Some(step.result), row.with_overlap(), "{case}");
-                let annotations = row.gain_annotations().into_iter().collect();
+                let annotations = super::gain_annotations(&row).into_iter().collect();
                 assert_eq!(step.annotations, annotations, "{case}");
             } else {
                 assert!(patch.step.is_none() || row.problem, "{case}");
@@ -366,8 +366,8 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
             let updated = row.remeasured(&survey);
             tally.add([updated.as_ref().map_or("built again", |_| "kept")]);
             if let Some(updated) = updated {
-                let built = survey.rows(WEB, Depth::Remedies).remove(0).row;
-                assert_eq!(updated.row, built, "{case} {demand:?} {seen:?}");
+                let built = survey.rows(WEB, Depth::Remedies).remove(0);
+                assert_eq!(updated, built, "{case} {demand:?} {seen:?}");
             }
         });
     }
@@ -384,6 +384,6 @@ fn where_all_nodes_ignore_hints_no_gain_is_firm_and_no_overload_is_planned() {
         for printed in [row.now, row.after] {
             assert_gives(&scene.loads(&weights), printed, ROUNDING, &case);
         }
-        assert!(has_uncertain_gain(&row) && !row.lacks_ceiling(), "{case}");
+        assert!(row.has_uncertain_gain() && !row.lacks_ceiling(), "{case}");
     }
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use zonewise_report::{Depth, FullRow, ObjectFault, QualityReport, RowFacts, ServicePatch};
+use zonewise_report::{Depth, ObjectFault, QualityReport, ServicePatch, ServiceRow};
 
 use super::scene::{Scene, Seen, WEB, WEIGHTS_FROM};
 use super::{KEY, MODE, OVERLAP, figures};
@@ -79,17 +79,11 @@ fn the_flaw_of_a_row_survives_the_json_of_a_list_and_of_a_patch() {
     let mut scene = annotated(json!({}));
     scene.objects.slices[0]["ports"] = json!([]);
     let row = scene.with_survey(|it| it.rows(WEB, Depth::Remedies).remove(0));
-    assert_eq!(row.facts.fault, Some(ObjectFault::NoPortNumber));
-    assert_eq!(row.flaw(), Some(ObjectFault::NoPortNumber.brief()));
+    assert_eq!(row.fault, Some(ObjectFault::NoPortNumber));
+    assert!(row.why.contains(ObjectFault::NoPortNumber.brief()));
 
-    let read = |json: Value| serde_json::from_value::<FullRow>(json).unwrap();
+    let read = |json: Value| serde_json::from_value::<ServiceRow>(json).unwrap();
     assert_eq!(read(json!(row)), row);
     let sent: ServicePatch = serde_json::from_value(json!(patch(&scene))).unwrap();
-    assert_eq!(FullRow::from(&sent), row);
-
-    // An older replica sends no facts, and a newer one may know more flaws.
-    assert_eq!(read(json!(row.row)).facts, RowFacts::default());
-    let mut newer = json!(row);
-    newer["flaw"] = "Unheard".into();
-    assert!(read(newer).facts.fault.is_some());
+    assert_eq!(sent.row, row);
 }

@@ -14,10 +14,10 @@ use zonewise_hints::cluster::usage::pod_metrics::IDLE_CORES;
 use zonewise_hints::cluster::usage::samples::{Sample, Samples};
 use zonewise_hints::cluster::usage::sampling::Sampling;
 use zonewise_hints::settings::{Settings, WeightsFrom};
-use zonewise_load::{Hold, Moment, NamespaceLoad, Stance, Tracker};
+use zonewise_load::{Hold, Moment, NamespaceLoad, ServiceLoad, Stance, Tracker, Utilizations};
 use zonewise_report::{
-    Category, Depth, Price, Reporter, ServiceLoad, ServiceReport, SourceObjects, Survey,
-    TrafficTable, measure_once,
+    Category, Depth, Price, Reporter, ServiceReport, SourceObjects, Survey, TrafficTable,
+    measure_once,
 };
 
 use super::placement::{ZONES, cluster};
@@ -292,10 +292,11 @@ impl Scene {
         let names = cluster.service_names();
         let namespace = NamespaceLoad::new(&cluster, &self.settings, &names, &samples);
         let has_load = !matches!(self.seen, Seen::Never | Seen::Bytes);
+        let cpu = Utilizations::default();
         if has_load {
             // This records how much of their capacity the pods use.
             let sampling = Sampling::new([("shop".into(), samples.clone())].into(), now, []);
-            measure_once(&cluster, &self.settings, Some(&sampling));
+            measure_once(&cluster, &self.settings, Some(&sampling), &cpu);
         }
         let load = has_load.then(|| ServiceLoad {
             measurement: namespace.measure(
@@ -326,6 +327,7 @@ impl Scene {
         read(Reporter {
             source: Some(&source),
             loads: &|service| load.clone().filter(|_| service == WEB),
+            cpu: &cpu,
             traffic: (self.seen == Seen::Bytes || self.bytes.is_some()).then_some(&table),
             ..Reporter::new(&cluster, &self.settings, Depth::TradeOffs)
         })
@@ -343,11 +345,7 @@ impl Scene {
 
     pub fn record(&self) -> ServiceReport {
         let lasts = self.seen == Seen::Lasting;
-        self.with_survey(|it| {
-            it.full_records(WEB, Depth::TradeOffs, lasts)
-                .remove(0)
-                .record
-        })
+        self.with_survey(|it| it.records(WEB, Depth::TradeOffs, lasts).remove(0))
     }
 
     /// The scene after the leader has watched the load for some windows, and whether the loop has paused.

@@ -14,7 +14,7 @@ const EVEN: [u32; 3] = [8; 3];
 
 /// The keys that the listed command sets.
 fn keys(service: &ServiceReport) -> Vec<String> {
-    let changes = service.row.gain_annotations().into_iter();
+    let changes = super::gain_annotations(&service.row).into_iter();
     changes.map(|(key, _)| key).collect()
 }
 
@@ -204,7 +204,7 @@ fn the_step_for_the_loop_has_a_result_only_if_the_loop_must_act() {
     for (demand, has_result) in [([26, 17, 17], false), ([3, 1, 1], true)] {
         let mut scene = Scene::new(&EVEN, &[2, 2, 2], "Overlap").under(&demand, Seen::Window);
         let step = scene.record().load_remedies.remove(0);
-        assert!(step.kind == "WeightsFromLoad" && step.is_conditional());
+        assert!(step.kind == "WeightsFromLoad" && step.conditional);
         assert_eq!(step.result.in_zone_share.is_some(), has_result);
         scene.run(&step.commands[0]);
         let (learned, _) = scene.after_the_loop();

@@ -1,6 +1,6 @@
 //! What reports say about the pods' CPU capacity, and the advice that it rules out.
 
-use zonewise_report::{Depth, LoadRemedy, RemedyReport, ServiceReport};
+use zonewise_report::{Depth, RemedyReport, ServiceReport};
 
 use super::scene::{Scene, Seen, WEB};
 use super::{assert_names, doubts};
@@ -113,7 +113,7 @@ fn the_loop_is_not_advised_if_all_weights_with_a_plan_leave_the_overload() {
         let scene = Scene::new(&capacity, &[2, 1], opt_in).under(&[1, 1], Seen::Lasting);
         let service = scene.record();
         assert!(service.row.is_overloaded());
-        assert!(!service.load_remedies.iter().any(LoadRemedy::is_conditional));
+        assert!(!service.load_remedies.iter().any(|it| it.conditional));
     }
 }
 

@@ -1,6 +1,6 @@
 //! What reports say about `zonewise.dev/spread`. The value that they give is applied.
 
-use zonewise_report::{Depth, FullRecord};
+use zonewise_report::{Depth, ServiceReport};
 
 use super::scene::{Scene, Seen, WEB};
 use super::{KEY, MODE, assert_names, doubts};
@@ -14,8 +14,8 @@ fn with(mut scene: Scene, key: &str, value: &str) -> Scene {
     scene.decided()
 }
 
-fn record(scene: &Scene) -> FullRecord {
-    scene.with_survey(|it| it.full_records(WEB, Depth::TradeOffs, false).remove(0))
+fn record(scene: &Scene) -> ServiceReport {
+    scene.with_survey(|it| it.records(WEB, Depth::TradeOffs, false).remove(0))
 }
 
 /// The pods use one core on average, of a capacity of `millicores`.

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use zonewise_files::{FolderRules, Input, Retention, expand};
 use zonewise_hints::cluster::store::{StoreRules, Writer};
 use zonewise_hints::settings::Settings;
+use zonewise_load::Utilizations;
 use zonewise_report::{Depth, Filter, Reporter, Sort, SourceObjects, measure_once};
 
 use crate::builders::{Build as _, SERVICE_NAME, node, service};
@@ -15,10 +16,12 @@ use crate::dumps::{Folder, list, objects};
 /// The list, the full records, and the slices as they would be stored.
 fn reports(input: &Input, writer: &Writer) -> [Value; 3] {
     let (cluster, settings) = (writer.cluster(), Settings::default());
-    let loads = measure_once(&cluster, &settings, input.sampling.as_ref());
+    let cpu = Utilizations::default();
+    let loads = measure_once(&cluster, &settings, input.sampling.as_ref(), &cpu);
     let reporter = Reporter {
         source: Some(&SourceObjects::of_files(input)),
         loads: &|service| loads.get(service).cloned(),
+        cpu: &cpu,
         ..Reporter::new(&cluster, &settings, Depth::Remedies)
     };
     let full = reporter.full(&Filter::default(), Sort::Name);

@@ -8,7 +8,6 @@ use jiff::Timestamp;
 use serde_json::json;
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
-use zonewise_hints::cluster::usage::full_pod::FullPod;
 use zonewise_hints::cluster::usage::pod_metrics::{PodSample, Usages};
 use zonewise_hints::cluster::usage::pod_resources::PodResources;
 use zonewise_hints::cluster::usage::samples::{Sample, Samples};
@@ -116,7 +115,7 @@ impl Leader {
             let mut writes = results[0].writes.iter();
             self.narrows = writes.any(|(_, stored)| stored.tuning().spread < 100);
         }
-        let pod = FullPod::of(cluster.utilizations(), NAME);
+        let pod = self.tracker.full_pod();
         self.named = pod.map(|it| (it.name.to_string(), it.is_ready));
     }
 

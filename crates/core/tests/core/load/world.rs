@@ -40,8 +40,7 @@ use serde_json::Value;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 use zonewise_hints::cluster::store::{StoreRules, Writer};
 use zonewise_hints::settings::Settings;
-use zonewise_load::{Driver, Observation, Stance, Tracker, ZoneWatch};
-use zonewise_report::Rescues;
+use zonewise_load::{Driver, Observation, Rescues, Stance, Tracker, Utilizations, ZoneWatch};
 
 pub use self::autoscaler::Autoscaler;
 pub use self::chance::Variability;
@@ -72,6 +71,8 @@ pub const NAME: &str = "shop/web";
 pub struct World {
     pub scene: Scene,
     pub tracker: Tracker,
+    /// What the tracker has told the reports.
+    cpu: Utilizations,
     pub now: Timestamp,
     pub router: Router,
     /// In the order of the first slice's endpoints.
@@ -163,6 +164,7 @@ impl World {
         let mut world = Self {
             scene: Scene::new(pods),
             tracker: Tracker::default(),
+            cpu: Utilizations::default(),
             now: crate::now(),
             router: Router::Zonewise,
             pods: Vec::new(),

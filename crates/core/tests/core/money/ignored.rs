@@ -41,7 +41,7 @@ fn ignored_hints_save_nothing_and_their_gains_are_doubted() {
             survey.list(&Filter::default(), Sort::Name, reporter.depth)
         });
         let totals = report.totals.traffic.unwrap();
-        let savings = Savings::of(report.services.iter().map(|full| (&full.row, None)));
+        let savings = Savings::of(report.services.iter().map(|row| (row, None)));
         let dollars = [
             totals.monthly_saved,
             totals.monthly_saving,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use zonewise_hints::cluster::parse::name_hash::NameHash;
-use zonewise_hints::cluster::records::slice::{EndpointRecord, HintSet, SliceRecord};
+use zonewise_hints::cluster::records::slice::{EndpointRecord, HintSet, Readiness, SliceRecord};
 use zonewise_hints::decide::input::traffic::{by_port, quality};
 use zonewise_hints::decide::pipeline::kept::EndpointHints;
 use zonewise_hints::decide::pipeline::slice::decide_stored;
@@ -66,7 +66,7 @@ impl Run<'_> {
         self.log.push(format!("{index}: {reason} {hints:?}"));
         if decision.verdict() == Verdict::Hints {
             self.check_ceiling(index);
-            self.check_own_zones(index, |endpoint| endpoint.ready);
+            self.check_own_zones(index, |endpoint| endpoint.is_ready());
         }
         decision.differs(sent)
     }
@@ -104,10 +104,10 @@ impl Run<'_> {
         let slices = &self.sample.slices;
         let has_even_ports = slices.iter().all(|it| it.ports == slices[0].ports);
         let mut endpoints = slices.iter().flat_map(|it| &it.endpoints);
-        let is_plain = has_even_ports && !endpoints.any(|it| it.ready && it.terminating);
+        let is_plain = has_even_ports && !endpoints.any(|it| it.is_ready() && it.terminating);
         if self.is_hinted() {
             for index in 0..slices.len() {
-                self.check_own_zones(index, |endpoint| endpoint.ready || is_plain);
+                self.check_own_zones(index, |endpoint| endpoint.is_ready() || is_plain);
             }
         }
     }
@@ -121,7 +121,7 @@ impl Run<'_> {
         for port in ports.expect("a list") {
             for view in self.views(&port["name"]) {
                 let records = view.iter().map(|it| self.record(*it));
-                let ready: Vec<_> = records.filter(|it| it.ready).collect();
+                let ready: Vec<_> = records.filter(|it| it.is_ready()).collect();
                 if ready.iter().any(|it| it.hints == HintSet::Empty) {
                     continue;
                 }
@@ -190,7 +190,7 @@ impl Run<'_> {
         let mut hinted = Vec::new();
         for port in objects.slices[index]["ports"].as_array().expect("a list") {
             for mut view in self.views(&port["name"]) {
-                view.retain(|it| self.record(*it).ready);
+                view.retain(|it| self.record(*it).is_ready());
                 let is_bare = |it: &Position| self.record(*it).hints == HintSet::Empty;
                 if !view.is_empty() && !view.iter().any(is_bare) {
                     hinted.push(view.iter().map(target).collect());
@@ -293,7 +293,11 @@ fn a_write_that_changes_readiness_is_safe_and_hints_come_to_rest_again() {
                     let mut sent = SliceRecord::clone(&run.sample.slices[index]);
                     let changed = dice.below(sent.endpoints.len().max(1));
                     if let Some(endpoint) = sent.endpoints.get_mut(changed) {
-                        endpoint.ready = !endpoint.ready;
+                        endpoint.readiness = if endpoint.is_ready() {
+                            Readiness::Unready
+                        } else {
+                            Readiness::Ready
+                        };
                     }
                     run.log.push(format!("{index}: endpoint {changed} changes"));
                     run.write(index, &sent);

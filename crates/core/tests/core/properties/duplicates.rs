@@ -75,7 +75,7 @@ fn views(slices: &[Arc<SliceRecord>]) -> Vec<Vec<(u8, BTreeSet<u8>)>> {
             let entries = entries.iter().map(|entry| {
                 let zone = number(entry.zone.expect("it has a zone"));
                 let hints = entry.hints.zones().iter().map(|zone| number(*zone));
-                entry.ready.then(|| (zone, hints.collect()))
+                entry.is_ready().then(|| (zone, hints.collect()))
             });
             let entries: BTreeSet<Option<(u8, BTreeSet<u8>)>> = entries.collect();
             let view = view.clone();

@@ -3,35 +3,19 @@
 pub mod routes;
 
 use std::collections::HashMap;
-use std::sync::Arc;
 
-use serde::Deserialize as _;
 use serde_json::Value;
 
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
 use crate::cluster::parse::value::text;
-use crate::cluster::parse::wire::Wire as _;
-use crate::cluster::records::service_facts::{FullService, ServiceFacts};
 use crate::cluster::store::Bypass;
 use crate::cluster::usage::pod_signs::PodSign;
 
-/// Kubernetes' own kinds of object that make a proxy send to a Service's pods: the kind, its API group, and its plural.
-pub const ROUTES: [(&str, &str, &str); 6] = [
-    ("Ingress", "networking.k8s.io", "ingresses"),
-    ("HTTPRoute", "gateway.networking.k8s.io", "httproutes"),
-    ("GRPCRoute", "gateway.networking.k8s.io", "grpcroutes"),
-    ("TLSRoute", "gateway.networking.k8s.io", "tlsroutes"),
-    ("TCPRoute", "gateway.networking.k8s.io", "tcproutes"),
-    ("UDPRoute", "gateway.networking.k8s.io", "udproutes"),
-];
-
-/// The Services whose pods get traffic straight from a proxy or a load balancer, and those whose connections stay open.
+/// The Services whose pods get traffic straight from a proxy or a load balancer.
 #[derive(Debug, Clone, Default)]
 pub struct ProxiedServices {
     bypasses: HashMap<(String, String), Bypass>,
-    /// By `namespace/name`.
-    facts: HashMap<String, Arc<ServiceFacts>>,
     /// Those of the Pods in files, which may have no metrics. The key has the namespace.
     pub pod_signs: HashMap<(NameHash, PodId), Box<[PodSign]>>,
 }
@@ -47,27 +31,13 @@ impl ProxiedServices {
         }
     }
 
-    /// Adds what the ports and the load balancer of a Service show. Only a cache that is filled with `Writer::apply_service`
-    /// lacks that.
-    pub fn add_service(&mut self, service: &Value) {
-        let service = FullService::deserialize(service).unwrap_or_default();
-        let name = service.full_name();
-        if service.facts.has_pod_targets {
-            let (namespace, name) = crate::cluster::split(&name);
-            let key = (namespace.to_owned(), name.to_owned());
-            self.bypasses.insert(key, Bypass::PodTargets);
-        }
-        self.facts.insert(name, service.facts);
-    }
-
     /// Whether no route names a Service.
     pub fn is_empty(&self) -> bool {
-        self.bypasses.is_empty() && self.facts.is_empty()
+        self.bypasses.is_empty()
     }
 
     pub fn extend(&mut self, other: Self) {
         self.bypasses.extend(other.bypasses);
-        self.facts.extend(other.facts);
     }
 
     /// Puts the backends of routes without a namespace into `default`.
@@ -83,11 +53,6 @@ impl ProxiedServices {
             bypasses: all,
             ..self
         }
-    }
-
-    /// The facts of the Service `namespace/name`, if it was added.
-    pub fn facts(&self, service: &str) -> Option<Arc<ServiceFacts>> {
-        self.facts.get(service).cloned()
     }
 
     pub fn bypass(&self, namespace: &str, name: &str) -> Option<Bypass> {

@@ -3,6 +3,9 @@
 use std::sync::Arc;
 
 use super::callers::Callers;
+use super::cpu_annotations::{
+    CpuCapacity, CpuTarget, read_capacity, read_safety_net, read_spread, read_target, read_threads,
+};
 use crate::cluster::parse::loose::{Pairs, WireText};
 use crate::cluster::parse::wire::Metadata;
 use crate::planner::allocation::Threshold;
@@ -28,18 +31,16 @@ pub const CALLERS: &str = "zonewise.dev/callers";
 pub const WEIGHTS_FROM: &str = "zonewise.dev/weights-from";
 /// The CPU that one pod of a Service can take, as a quantity. It replaces the pod's limit and request.
 pub const CPU_CAPACITY: &str = "zonewise.dev/cpu-capacity";
-/// `several` if the pods' containers can use more than one core, or `auto`. The key lacks
-/// [`OWN_PREFIX`], so that 0.1.11 ignores it after a rollback.
+/// `several` if the pods' containers can use more than one core, or `auto`.
 pub const THREADS: &str = "cpu.zonewise.dev/threads";
 /// The share of its CPU request up to which the busiest pod may be loaded by a raised threshold.
 pub const TARGET_CPU: &str = "zonewise.dev/target-cpu-utilization";
 /// The least share of its region's pods that serves each zone.
 pub const SPREAD: &str = "zonewise.dev/spread";
-/// A copy of the [`SPREAD`] that `zonewise recommend` has set, and may remove again. The key lacks
-/// [`OWN_PREFIX`], so that the validation of earlier releases accepts it.
+/// A copy of the [`SPREAD`] that `zonewise recommend` has set, and may remove again.
 pub const STARTING_SPREAD: &str = "recommend.zonewise.dev/starting-spread";
 /// `true` if the owner of a Service has overruled the guesses that speak against its hints. It
-/// affects only reports, and lacks [`OWN_PREFIX`] as [`STARTING_SPREAD`] does.
+/// affects only reports.
 pub const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
 /// `true` or `false`: whether the safety net covers a Service with `PreferSameZone`.
 pub const SAFETY_NET: &str = "zonewise.dev/safety-net";
@@ -48,36 +49,29 @@ pub const MODE: &str = "zonewise.dev/mode";
 /// The isolated zones and their expiries. It counts only on zonewise's own Namespace.
 pub const ISOLATE: &str = "zonewise.dev/isolate";
 
-/// The zonewise annotations that [`Annotations`] reads on a Service. [`on_services`] has all.
-pub const ON_SERVICES: [&str; 5] = [
+/// The annotations with [`OWN_PREFIX`] that are valid on a Service.
+pub const ON_SERVICES: [&str; 9] = [
     HEURISTIC,
     OVERLOAD_THRESHOLD,
     ZONE_WEIGHTS,
     CALLERS,
     WEIGHTS_FROM,
+    CPU_CAPACITY,
+    TARGET_CPU,
+    SPREAD,
+    SAFETY_NET,
 ];
-/// The zonewise annotations that [`Annotations`] reads on a Namespace. [`on_namespaces`] has all.
-pub const ON_NAMESPACES: [&str; 5] = [
+/// The annotations with [`OWN_PREFIX`] that are valid on a Namespace.
+pub const ON_NAMESPACES: [&str; 8] = [
     HEURISTIC,
     OVERLOAD_THRESHOLD,
     ZONE_WEIGHTS,
     MODE,
     WEIGHTS_FROM,
+    TARGET_CPU,
+    SPREAD,
+    SAFETY_NET,
 ];
-
-/// The zonewise annotations that are valid on a Service.
-pub fn on_services() -> Vec<&'static str> {
-    [
-        &ON_SERVICES[..],
-        &[CPU_CAPACITY, TARGET_CPU, SPREAD, SAFETY_NET],
-    ]
-    .concat()
-}
-
-/// The zonewise annotations that are valid on a Namespace.
-pub fn on_namespaces() -> Vec<&'static str> {
-    [&ON_NAMESPACES[..], &[TARGET_CPU, SPREAD, SAFETY_NET]].concat()
-}
 
 /// The prefix of zonewise's annotation keys and topology modes.
 pub const OWN_PREFIX: &str = "zonewise.dev/";
@@ -98,7 +92,7 @@ pub fn misplaced_on_service(key: &str) -> Option<String> {
             "{MODE} applies to Namespaces and has no effect on a Service"
         ));
     }
-    misplaced(key, &on_services())
+    misplaced(key, &ON_SERVICES)
 }
 
 /// Like [`misplaced_on_service`], for a Namespace other than zonewise's own.
@@ -108,14 +102,14 @@ pub fn misplaced_on_namespace(key: &str) -> Option<String> {
             "{key} applies to Services and has no effect on a Namespace"
         ));
     }
-    misplaced(key, &on_namespaces())
+    misplaced(key, &ON_NAMESPACES)
 }
 
 /// Like [`misplaced_on_service`], for zonewise's own Namespace.
 pub fn misplaced_on_own_namespace(key: &str) -> Option<String> {
     match key {
         CALLERS | CPU_CAPACITY => misplaced_on_namespace(key),
-        _ => unknown(key, &[on_namespaces(), vec![ISOLATE]].concat()),
+        _ => unknown(key, &[&ON_NAMESPACES[..], &[ISOLATE]].concat()),
     }
 }
 
@@ -262,6 +256,16 @@ pub struct Annotations {
     pub weights_from: Option<ParseResult<WeightsFrom>>,
     /// [`MODE`].
     pub mode: Option<ParseResult<Mode>>,
+    /// [`CPU_CAPACITY`]. It counts only on a Service.
+    pub cpu_capacity: Option<ParseResult<CpuCapacity>>,
+    /// [`TARGET_CPU`].
+    pub cpu_target: Option<ParseResult<CpuTarget>>,
+    /// [`SPREAD`], in percent.
+    pub spread: Option<ParseResult<u8>>,
+    /// [`SAFETY_NET`].
+    pub safety_net: Option<ParseResult<bool>>,
+    /// Whether [`THREADS`] is `several`.
+    pub has_threads: Option<ParseResult<bool>>,
 }
 
 impl Annotations {
@@ -282,6 +286,19 @@ impl Annotations {
             callers: annotation(CALLERS).map(|value| read_callers(value, namespace)),
             weights_from: annotation(WEIGHTS_FROM).map(read_weights_from),
             mode: annotation(MODE).map(read_mode),
+            cpu_capacity: annotation(CPU_CAPACITY).map(read_capacity),
+            cpu_target: annotation(TARGET_CPU).map(read_target),
+            spread: annotation(SPREAD).map(read_spread),
+            safety_net: annotation(SAFETY_NET).map(read_safety_net),
+            has_threads: annotation(THREADS).map(read_threads),
+        }
+    }
+
+    /// The spread in percent; 0 if it is absent or invalid.
+    pub fn valid_spread(&self) -> u8 {
+        match self.spread {
+            Some(Ok(percent)) => percent,
+            _ => 0,
         }
     }
 
@@ -295,22 +312,31 @@ impl Annotations {
 
     /// The invalid annotations of a Service, including those that do not affect its decision.
     pub fn errors(&self) -> impl Iterator<Item = InvalidValue> {
-        let parameters = [
+        self.all_errors().filter(|invalid| invalid.key != MODE)
+    }
+
+    /// The invalid annotations of a Namespace.
+    pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> {
+        self.all_errors()
+            .filter(|invalid| ![CALLERS, CPU_CAPACITY].contains(&invalid.key))
+    }
+
+    fn all_errors(&self) -> impl Iterator<Item = InvalidValue> {
+        let errors = [
+            self.unknown_heuristic(),
             error(self.heuristic.as_ref()),
             error(self.threshold.as_ref()),
             error(self.zone_weights.as_ref()),
             error(self.callers.as_ref()),
             error(self.weights_from.as_ref()),
+            error(self.mode.as_ref()),
+            error(self.cpu_capacity.as_ref()),
+            error(self.cpu_target.as_ref()),
+            error(self.spread.as_ref()),
+            error(self.safety_net.as_ref()),
+            error(self.has_threads.as_ref()),
         ];
-        self.unknown_heuristic()
-            .into_iter()
-            .chain(parameters.into_iter().flatten())
-    }
-
-    /// The invalid annotations of a Namespace.
-    pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> {
-        let inherited = self.errors().filter(|invalid| invalid.key != CALLERS);
-        inherited.chain(error(self.mode.as_ref()))
+        errors.into_iter().flatten()
     }
 
     /// An error if the topology mode starts with [`OWN_PREFIX`] but is not a known heuristic.
@@ -329,7 +355,7 @@ impl Annotations {
     }
 }
 
-pub(in crate::cluster) fn error<T>(parsed: Option<&ParseResult<T>>) -> Option<InvalidValue> {
+fn error<T>(parsed: Option<&ParseResult<T>>) -> Option<InvalidValue> {
     let error = parsed?.as_ref().err()?;
     Some(InvalidValue::clone(error))
 }

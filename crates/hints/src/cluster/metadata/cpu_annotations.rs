@@ -1,20 +1,18 @@
-//! The annotations that say how much CPU a Service's pods can take, how much of it they may use, how far their load
-//! must be spread, and whether the safety net watches them.
-//!
-//! The released [`Annotations`](super::annotations::Annotations) can't grow, so these are read and cached beside it.
+//! Parses the annotations that say how much CPU a Service's pods can take, how much of it they may
+//! use, how far their load must be spread, and whether the safety net watches them.
 
 use super::annotations::{
-    CPU_CAPACITY, InvalidValue, ParseResult, SAFETY_NET, SPREAD, TARGET_CPU, THREADS, error,
-    invalid,
+    CPU_CAPACITY, ParseResult, SAFETY_NET, SPREAD, TARGET_CPU, THREADS, invalid,
 };
-use crate::cluster::parse::loose::WireText;
-use crate::cluster::parse::wire::Metadata;
+use crate::planner::counts::ratio;
 use crate::planner::decimal;
-use crate::planner::quantity::parse_cores;
+use crate::planner::quantity::{NANOCORES, parse_nanocores};
 
 /// The share of its CPU request that the busiest pod may use before its Service's traffic has to cross zones.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub struct CpuTarget(Option<f64>);
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub struct CpuTarget {
+    millionths: Option<u32>,
+}
 
 impl CpuTarget {
     /// Describes the valid format, for error messages.
@@ -23,92 +21,52 @@ impl CpuTarget {
     /// Parses `80%`, `0.8` or `none`.
     pub fn parse(text: &str) -> Option<Self> {
         if text.trim().eq_ignore_ascii_case("none") {
-            return Some(Self(None));
+            return Some(Self::default());
         }
         let millionths = u32::try_from(decimal::typed(text, 1)?).ok()?;
         if millionths < 10_000 {
             return None;
         }
-        Some(Self(Some(f64::from(millionths) / 1e6)))
+        Some(Self {
+            millionths: Some(millionths),
+        })
     }
 
     /// The target as a fraction; `None` if the threshold stays as it is configured.
     pub fn share(self) -> Option<f64> {
-        self.0
+        Some(f64::from(self.millionths?) / 1e6)
     }
 }
 
-/// The parsed annotations of a Service or a Namespace.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct CpuAnnotations {
-    /// [`CPU_CAPACITY`], in cores. It counts only on a Service.
-    pub capacity: Option<ParseResult<f64>>,
-    /// [`TARGET_CPU`].
-    pub target: Option<ParseResult<CpuTarget>>,
-    /// [`SPREAD`], in percent.
-    pub spread: Option<ParseResult<u8>>,
-    /// [`SAFETY_NET`].
-    pub safety_net: Option<ParseResult<bool>>,
-    /// Whether [`THREADS`] is `several`.
-    pub has_threads: Option<ParseResult<bool>>,
+/// The CPU that one pod can take.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct CpuCapacity {
+    nanocores: u64,
 }
 
-impl CpuAnnotations {
-    /// Reads the annotations of an object.
-    pub fn read<T: WireText>(metadata: Option<&Metadata<T>>) -> Self {
-        let annotation = |key: &str| metadata?.annotation(key);
-        Self {
-            capacity: annotation(CPU_CAPACITY).map(read_capacity),
-            target: annotation(TARGET_CPU).map(read_target),
-            spread: annotation(SPREAD).map(read_spread),
-            safety_net: annotation(SAFETY_NET).map(read_safety_net),
-            has_threads: annotation(THREADS).map(read_threads),
-        }
-    }
-
-    /// The invalid annotations of a Service.
-    pub fn errors(&self) -> impl Iterator<Item = InvalidValue> + use<> {
-        let capacity = error(self.capacity.as_ref());
-        capacity.into_iter().chain(self.errors_on_namespace())
-    }
-
-    /// The invalid annotations of a Namespace.
-    pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> + use<> {
-        let errors = [
-            error(self.target.as_ref()),
-            error(self.spread.as_ref()),
-            error(self.safety_net.as_ref()),
-            error(self.has_threads.as_ref()),
-        ];
-        errors.into_iter().flatten()
-    }
-
-    /// The spread in percent; 0 if it is absent or invalid.
-    pub fn valid_spread(&self) -> u8 {
-        match self.spread {
-            Some(Ok(percent)) => percent,
-            _ => 0,
-        }
+impl CpuCapacity {
+    pub fn cores(self) -> f64 {
+        ratio(self.nanocores, NANOCORES)
     }
 }
 
-fn read_capacity(value: &str) -> ParseResult<f64> {
-    /// No pod has this many cores. `parse_cores` reads any larger value as this one.
-    const MAX_CORES: f64 = 1000.0;
+pub(super) fn read_capacity(value: &str) -> ParseResult<CpuCapacity> {
+    /// No pod has this many cores. `parse_nanocores` reads any larger value as this one.
+    const MAX: u64 = 1000 * NANOCORES;
     /// So many cores most likely lack their `m`. A pod that is so large can say `128000m`.
-    const MAX_PLAIN_CORES: f64 = 100.0;
+    const MAX_PLAIN: u64 = 100 * NANOCORES;
     let text = value.trim();
-    let problem = match parse_cores(text) {
-        Ok(cores) if cores >= MAX_PLAIN_CORES && !text.ends_with('m') => {
+    let problem = match parse_nanocores(text) {
+        Ok(MAX_PLAIN..) if !text.ends_with('m') => {
             "100 cores or more; write millicores: 500m is half a core, and 128000m is 128 cores"
         }
-        Ok(cores) if cores > 0.0 && cores < MAX_CORES => return Ok(cores),
+        Ok(nanocores @ 1..MAX) => return Ok(CpuCapacity { nanocores }),
         _ => "not a CPU quantity above 0 and below 1000 cores, such as 500m or 2",
     };
     Err(invalid(CPU_CAPACITY, value, problem).into())
 }
 
-fn read_target(value: &str) -> ParseResult<CpuTarget> {
+pub(super) fn read_target(value: &str) -> ParseResult<CpuTarget> {
     let problem = || format!("not a {}", CpuTarget::FORM);
     CpuTarget::parse(value).ok_or_else(|| invalid(TARGET_CPU, value, problem()).into())
 }
@@ -124,13 +82,13 @@ pub(in crate::cluster) fn read_spread(value: &str) -> ParseResult<u8> {
     percent.ok_or_else(|| invalid(SPREAD, value, problem).into())
 }
 
-fn read_safety_net(value: &str) -> ParseResult<bool> {
+pub(super) fn read_safety_net(value: &str) -> ParseResult<bool> {
     let problem = "expected true or false; any other value counts as false";
     let parsed = value.trim().to_ascii_lowercase().parse();
     parsed.map_err(|_| invalid(SAFETY_NET, value, problem).into())
 }
 
-fn read_threads(value: &str) -> ParseResult<bool> {
+pub(super) fn read_threads(value: &str) -> ParseResult<bool> {
     let problem = "expected several or auto; any other value counts as auto";
     match value.trim().to_ascii_lowercase().as_str() {
         "several" => Ok(true),
@@ -172,9 +130,9 @@ mod tests {
 
     #[test]
     fn a_capacity_is_a_quantity_that_a_pod_can_have() {
-        assert_eq!(read_capacity(" 500m "), Ok(0.5));
-        assert_eq!(read_capacity("2"), Ok(2.0));
-        assert_eq!(read_capacity("128000m"), Ok(128.0));
+        assert_eq!(read_capacity(" 500m ").map(CpuCapacity::cores), Ok(0.5));
+        assert_eq!(read_capacity("2").map(CpuCapacity::cores), Ok(2.0));
+        assert_eq!(read_capacity("128000m").map(CpuCapacity::cores), Ok(128.0));
         for text in [
             "", "0", "-1", "100", "500.0", "5e2", "500M", "1000000m", "80%", "1 core",
         ] {

@@ -25,7 +25,7 @@ pub struct Tuning {
     /// Each zone is served by at least this percentage of its region's endpoints.
     pub spread: u8,
     /// The threshold in percent that the CPU target allowed when this was stored, or 0 for the configured one. Plans use it only
-    /// without a need, which 0.1.4 neither reads nor keeps.
+    /// without a need. Beside one, it shows the loop what to undo once the target is removed.
     pub threshold: u8,
     /// The zone whose endpoints the spread does not lend to other zones.
     pub unlent: Option<NameHash>,
@@ -33,7 +33,7 @@ pub struct Tuning {
     /// Whether the spread is that of the Service's safe start, or one of its steps.
     pub is_start: bool,
     /// Whether the hints are those of the first step from equal hints. They are uneven on purpose,
-    /// to test whether the load follows them. Release 0.1.9 plans the same spread evenly.
+    /// to test whether the load follows them.
     pub is_test: bool,
 }
 

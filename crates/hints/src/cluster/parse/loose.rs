@@ -34,14 +34,6 @@ impl<T> Loose<T> {
         }
     }
 
-    pub(crate) fn map<U>(&self, convert: impl FnOnce(&T) -> U) -> Loose<U> {
-        match self {
-            Self::Absent => Loose::Absent,
-            Self::Value(value) => Loose::Value(convert(value)),
-            Self::Malformed => Loose::Malformed,
-        }
-    }
-
     /// Whether this field is malformed. Nested fields are not checked.
     pub fn is_malformed(&self) -> bool {
         matches!(self, Self::Malformed)

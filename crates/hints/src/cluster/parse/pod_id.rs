@@ -1,21 +1,18 @@
 //! Identifies the pod behind an endpoint.
 
-use std::cmp::Ordering;
-use std::hash::{BuildHasher as _, Hash, Hasher};
+use std::hash::BuildHasher as _;
 use std::num::NonZeroU16;
 
-/// A 45-bit hash of a pod's name, and two bits for the kind of name. It fits into the padding of an
-/// endpoint record. That record is released and can't gain a field, so one more bit says whether
-/// the pod fails its probes. Comparisons ignore that bit.
+/// A 46-bit hash of a pod's name, and two bits for the kind of name. It fits into the padding of an
+/// endpoint record.
 ///
-/// IDs are compared only within a namespace. Among 10,000 pods, the chance of a collision is 1.4 in 10^6.
-#[derive(Debug, Clone, Copy)]
+/// IDs are compared only within a namespace. Among 10,000 pods, the chance of a collision is 0.7 in 10^6.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PodId(NonZeroU16, u16, u16);
 
 // The kind of name takes the two lowest bits of the last field.
 const NUMBERED: u16 = 1;
 const HAS_TEMPLATE_HASH: u16 = 2;
-const FAILS_PROBES: u16 = 4;
 
 impl PodId {
     /// Hashes `name`.
@@ -25,7 +22,7 @@ impl PodId {
         let part = |shift: u32| (hash >> shift) as u16;
         let first = NonZeroU16::new(part(0)).unwrap_or(NonZeroU16::MIN);
 
-        let mut last = part(32) & !(NUMBERED | HAS_TEMPLATE_HASH | FAILS_PROBES);
+        let mut last = part(32) & !(NUMBERED | HAS_TEMPLATE_HASH);
         let (workload, suffix) = split_at_last_dash(name);
         // The random suffix of other pods has five characters, which can all be digits.
         if (1..5).contains(&suffix.len()) && suffix.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -45,44 +42,6 @@ impl PodId {
     /// Whether the name has neither an ordinal nor the hash of a Deployment's template, as in a DaemonSet: `agent-x2k9p`.
     pub fn may_be_daemon(self) -> bool {
         self.2 & (NUMBERED | HAS_TEMPLATE_HASH) == 0
-    }
-
-    pub(in crate::cluster) fn failing_probes(self) -> Self {
-        Self(self.0, self.1, self.2 | FAILS_PROBES)
-    }
-
-    pub(in crate::cluster) fn fails_probes(self) -> bool {
-        self.2 & FAILS_PROBES != 0
-    }
-
-    fn identity(self) -> (NonZeroU16, u16, u16) {
-        (self.0, self.1, self.2 & !FAILS_PROBES)
-    }
-}
-
-impl PartialEq for PodId {
-    fn eq(&self, other: &Self) -> bool {
-        self.identity() == other.identity()
-    }
-}
-
-impl Eq for PodId {}
-
-impl PartialOrd for PodId {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for PodId {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.identity().cmp(&other.identity())
-    }
-}
-
-impl Hash for PodId {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.identity().hash(state);
     }
 }
 

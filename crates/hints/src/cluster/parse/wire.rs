@@ -41,7 +41,11 @@ wire! {
         deletion_timestamp: T,
         uid: T,
         resource_version: T,
+        owner_references: Vec<Loose<OwnerReference>>,
     }
+
+    /// An owner of an object. Only its presence matters.
+    OwnerReference {}
 
     /// A `v1` Node.
     Node<T> {
@@ -54,6 +58,8 @@ wire! {
     NodeSpec<T> {
         taints: Vec<Loose<Taint<T>>> = "spec.taints",
         unschedulable: bool,
+        #[serde(rename = "providerID")]
+        provider_id: T,
     }
 
     /// A taint of a Node.
@@ -106,12 +112,17 @@ wire! {
         internal_traffic_policy: T = "spec.internalTrafficPolicy",
         external_traffic_policy: T,
         session_affinity: T,
+        load_balancer_class: T,
         traffic_distribution: T = "spec.trafficDistribution",
         ports: Vec<Loose<ServicePort>> = "spec.ports",
     }
 
     /// A port of a Service.
     ServicePort {
+        name: Box<str>,
+        protocol: Box<str>,
+        app_protocol: Box<str>,
+        port: i64,
         node_port: i64 = "spec.ports",
     }
 
@@ -193,22 +204,9 @@ wire! {
         containers: Vec<Loose<ContainerMetrics>>,
     }
 
-    /// The usage of a container.
-    ContainerMetrics {
-        usage: Resources,
-    }
-
-    /// A [`PodMetrics`] with the names of its containers.
-    NamedPodMetrics<T> {
-        metadata: Metadata<T> = "metadata",
-        timestamp: T,
-        window: T,
-        containers: Vec<Loose<NamedContainerMetrics<T>>>,
-    }
-
     /// The name and the usage of a container.
-    NamedContainerMetrics<T> {
-        name: T,
+    ContainerMetrics {
+        name: Box<str>,
         usage: Resources,
     }
 }
@@ -284,18 +282,6 @@ impl<T: WireText> Wire for PodMetrics<T> {
     const VERSION: &'static str = "v1beta1";
     const KIND: &'static str = "PodMetrics";
     const PLURAL: &'static str = "pods";
-
-    fn metadata(&self) -> Option<&Metadata<T>> {
-        self.metadata.get()
-    }
-}
-
-impl<T: WireText> Wire for NamedPodMetrics<T> {
-    type Text = T;
-    const GROUP: &'static str = PodMetrics::<T>::GROUP;
-    const VERSION: &'static str = PodMetrics::<T>::VERSION;
-    const KIND: &'static str = PodMetrics::<T>::KIND;
-    const PLURAL: &'static str = PodMetrics::<T>::PLURAL;
 
     fn metadata(&self) -> Option<&Metadata<T>> {
         self.metadata.get()

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::provider::{HostedNode, Provider};
+use super::provider::Provider;
 use super::slice::Address;
 use crate::cluster::parse::loose::{Loose, Pairs, RawQuantity};
 use crate::cluster::parse::selector::{HashedLabels, Selector};
@@ -177,6 +177,7 @@ impl NodeRecord {
         let created = metadata.and_then(|m| timestamp(&m.creation_timestamp));
         let new_until = created.and_then(|created| created.checked_add(rules.grace).ok());
         let ready = ready_condition(wire);
+        let provider_id = wire.spec.get().and_then(|it| it.provider_id.text());
 
         // A node that became NotReady within its initial grace period is treated as never Ready.
         let mut ready_until = None;
@@ -203,8 +204,7 @@ impl NodeRecord {
             traits: NodeTraits::read(wire),
             is_unreachable: ready.is_none_or(|it| it.status.text() == Some("Unknown")),
             addresses: addresses(wire),
-            // `Node` lacks the provider's ID, so the writer sets this from a `HostedNode`.
-            provider: None,
+            provider: provider_id.and_then(Provider::of),
             uninitialized: taints(wire).any(|taint| taint.key.text() == Some(UNINITIALIZED_TAINT)),
             is_control_plane: labels
                 .is_some_and(|labels| CONTROL_PLANE_LABELS.iter().any(|key| labels.has(key))),
@@ -297,9 +297,8 @@ impl NodeRecord {
 }
 
 /// Drops the large fields that [`NodeRecord::read`] ignores. A malformed Node stays complete, so that it is reported.
-pub fn trimmed(mut hosted: HostedNode) -> HostedNode {
-    let wire = &mut hosted.node;
-    let ready = ready_condition(wire).cloned().map(Loose::Value);
+pub fn trimmed(mut wire: Node<Box<str>>) -> Node<Box<str>> {
+    let ready = ready_condition(&wire).cloned().map(Loose::Value);
     if wire.malformed_field().is_none()
         && let Loose::Value(metadata) = &mut wire.metadata
         && let Loose::Value(status) = &mut wire.status
@@ -307,7 +306,7 @@ pub fn trimmed(mut hosted: HostedNode) -> HostedNode {
         metadata.annotations = Loose::Absent;
         status.conditions = Loose::Value(ready.into_iter().collect());
     }
-    hosted
+    wire
 }
 
 fn ready_condition(wire: &Node<Box<str>>) -> Option<&Condition<Box<str>>> {

@@ -163,7 +163,7 @@ fn remainder_after(slice: &SliceRecord, left: &HintCounts) -> Option<HintCounts>
 /// Whether each ready endpoint has exactly the hints that the controller sets for `distribution`.
 fn has_own_hints(slice: &SliceRecord, distribution: TrafficDistribution) -> bool {
     for (index, endpoint) in slice.endpoints.iter().enumerate() {
-        if !endpoint.ready {
+        if !endpoint.is_ready() {
             continue;
         }
         let expected_node = match distribution {
@@ -188,7 +188,10 @@ pub(crate) fn managed(slices: &Slices) -> impl Iterator<Item = &SliceRecord> {
 }
 
 fn ready(slice: &SliceRecord) -> impl Iterator<Item = &EndpointRecord> {
-    slice.endpoints.iter().filter(|endpoint| endpoint.ready)
+    slice
+        .endpoints
+        .iter()
+        .filter(|endpoint| endpoint.is_ready())
 }
 
 /// The rewrites of one Service, small enough to keep for each.

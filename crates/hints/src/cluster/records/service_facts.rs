@@ -1,11 +1,4 @@
-//! Reads a Service for the cache. Watches, lists and files all use this reader, so a replica and a command know the same.
-//!
-//! The released wire types and `ServiceRecord` can't get a field. A new fact about a Service belongs in [`ServiceFacts`].
-
-use std::sync::Arc;
-
-use serde::Deserialize;
-use serde::de::IgnoredAny;
+//! The facts about a Service that only advice needs.
 
 use super::open_connections::Port;
 use super::service::has_node_port;
@@ -15,10 +8,8 @@ use crate::cluster::metadata::annotations::{
     TOPOLOGY_MODE,
 };
 use crate::cluster::metadata::cpu_annotations::read_spread;
-use crate::cluster::parse::loose::{Field, Loose, Shape};
-use crate::cluster::parse::wire::{
-    Metadata, Service, ServicePort, ServiceSpec, ServiceStatus, Wire,
-};
+use crate::cluster::parse::loose::Loose;
+use crate::cluster::parse::wire::{Metadata, Service, ServicePort, Wire as _};
 
 /// The annotations that an action of `recommend` can set or remove.
 const CHANGEABLE: [&str; 7] = [
@@ -82,15 +73,17 @@ impl OpenPort {
 }
 
 impl ServiceFacts {
-    /// The facts in the fields of the released type, and in the `class` of the load balancer.
-    pub fn read(wire: &Service<Box<str>>, class: Option<&str>) -> Self {
+    pub fn read(wire: &Service<Box<str>>) -> Self {
         let spec = wire.spec.get();
+        let class = spec.and_then(|it| it.load_balancer_class.text());
+        let owners = wire.metadata().map(|it| it.owner_references.items());
         let distribution = spec.and_then(|it| it.traffic_distribution.text());
         let starting_spread = wire
             .metadata()
             .and_then(|it| it.annotation(STARTING_SPREAD));
         let follows_hints = wire.metadata().and_then(|it| it.annotation(FOLLOWS_HINTS));
-        Self {
+        let mut facts = Self {
+            has_owner: owners.is_some_and(|it| !it.is_empty()),
             follows_hints: follows_hints.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
             starting_spread: starting_spread.and_then(|it| read_spread(it).ok()),
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
@@ -99,7 +92,12 @@ impl ServiceFacts {
             says_prefer_close: distribution == Some("PreferClose"),
             annotations: wire.metadata().map(changeable).unwrap_or_default(),
             ..Self::default()
+        };
+        let ports = spec.map(|it| it.ports.items()).unwrap_or_default();
+        for port in ports.iter().filter_map(Loose::get) {
+            facts.add_port(port);
         }
+        facts
     }
 
     /// The exact text of an annotation that an action can change.
@@ -108,7 +106,7 @@ impl ServiceFacts {
         Some(value)
     }
 
-    fn add_port(&mut self, port: &PortFields) {
+    fn add_port(&mut self, port: &ServicePort) {
         let port = Port {
             name: port.name.text().unwrap_or_default(),
             protocol: port.protocol.text().unwrap_or_default(),
@@ -187,125 +185,6 @@ fn has_pod_targets(metadata: &Metadata<Box<str>>, class: Option<&str>) -> bool {
         || value("cloud.google.com/neg-status").is_some_and(|json| !json.contains(r#"{"0":"#))
 }
 
-/// A [`Service`] with the facts that the released type has no fields for.
-#[derive(Debug, Clone, Default, Deserialize)]
-#[serde(from = "Fields")]
-pub struct FullService {
-    pub wire: Service<Box<str>>,
-    pub facts: Arc<ServiceFacts>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Fields {
-    metadata: Loose<MetadataFields>,
-    spec: Loose<SpecFields>,
-    status: Loose<ServiceStatus<Box<str>>>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct MetadataFields {
-    owner_references: Loose<Vec<Loose<OwnerFields>>>,
-    /// serde would buffer this large field for `others` if it had no name here.
-    #[serde(rename = "managedFields")]
-    _managed_fields: IgnoredAny,
-    #[serde(flatten)]
-    others: Metadata<Box<str>>,
-}
-
-#[derive(Default, Deserialize)]
-struct OwnerFields {}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct SpecFields {
-    load_balancer_class: Loose<Box<str>>,
-    ports: Loose<Vec<Loose<PortFields>>>,
-    #[serde(flatten)]
-    others: ServiceSpec<Box<str>>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct PortFields {
-    name: Loose<Box<str>>,
-    protocol: Loose<Box<str>>,
-    app_protocol: Loose<Box<str>>,
-    port: Loose<i64>,
-    node_port: Loose<i64>,
-}
-
-impl Field for MetadataFields {
-    const SHAPE: Shape = Shape::Map;
-}
-
-impl Field for OwnerFields {
-    const SHAPE: Shape = Shape::Map;
-}
-
-impl Field for SpecFields {
-    const SHAPE: Shape = Shape::Map;
-}
-
-impl Field for PortFields {
-    const SHAPE: Shape = Shape::Map;
-}
-
-impl SpecFields {
-    fn released(&self) -> ServiceSpec<Box<str>> {
-        let port = |port: &PortFields| ServicePort {
-            node_port: port.node_port.clone(),
-        };
-        ServiceSpec {
-            ports: self
-                .ports
-                .map(|all| all.iter().map(|it| it.map(port)).collect()),
-            ..self.others.clone()
-        }
-    }
-}
-
-impl From<Fields> for FullService {
-    fn from(fields: Fields) -> Self {
-        let wire = Service {
-            metadata: fields.metadata.map(|it| it.others.clone()),
-            spec: fields.spec.map(SpecFields::released),
-            status: fields.status,
-        };
-        let spec = fields.spec.get();
-        let class = spec.and_then(|it| it.load_balancer_class.text());
-        let mut facts = ServiceFacts::read(&wire, class);
-        let ports = spec.map(|it| it.ports.items()).unwrap_or_default();
-        for port in ports.iter().filter_map(Loose::get) {
-            facts.add_port(port);
-        }
-        let owners = fields.metadata.get().map(|it| it.owner_references.items());
-        facts.has_owner = owners.is_some_and(|it| !it.is_empty());
-        let facts = facts.into();
-        Self { wire, facts }
-    }
-}
-
-impl Field for FullService {
-    const SHAPE: Shape = Shape::Map;
-
-    fn malformed(&self, path: &'static str) -> Option<&'static str> {
-        self.wire.malformed(path)
-    }
-}
-
-impl Wire for FullService {
-    type Text = Box<str>;
-    const GROUP: &'static str = Service::<Box<str>>::GROUP;
-    const KIND: &'static str = Service::<Box<str>>::KIND;
-    const PLURAL: &'static str = Service::<Box<str>>::PLURAL;
-
-    fn metadata(&self) -> Option<&Metadata<Box<str>>> {
-        self.wire.metadata()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -345,24 +224,9 @@ mod tests {
             (json!(7), None),
         ] {
             let service = json!({"spec": {"ports": [http, port]}});
-            let facts = FullService::deserialize(&service).unwrap().facts;
+            let facts = ServiceFacts::read(&serde_json::from_value(service).unwrap());
             let label = facts.open_ports.first().map(|it| &*it.label);
             assert_eq!(label, expected, "{port}");
-        }
-    }
-
-    #[test]
-    fn the_facts_change_no_other_field_of_a_service() {
-        for spec in [
-            r#"{"type":"NodePort","clusterIP":null,"externalIPs":["a"],"ports":[{"name":7,"nodePort":30000}]}"#,
-            r#"{"loadBalancerClass":[],"trafficDistribution":{},"ports":[7,null,{"nodePort":"x"}]}"#,
-            r#"{"ports":{}}"#,
-            "7",
-            "null",
-        ] {
-            let json = format!(r#"{{"metadata":{{"name":"web"}},"spec":{spec},"status":{{}}}}"#);
-            let full: FullService = serde_json::from_str(&json).unwrap();
-            assert_eq!(full.wire, serde_json::from_str(&json).unwrap());
         }
     }
 }

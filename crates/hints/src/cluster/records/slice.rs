@@ -179,7 +179,7 @@ impl FromIterator<NameHash> for HintSet {
 }
 
 /// The fields of an endpoint that affect decisions.
-#[derive(Debug, Clone, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EndpointRecord {
     /// The first address; kube-proxy ignores the others.
     pub address: Address,
@@ -191,8 +191,8 @@ pub struct EndpointRecord {
     pub pod: Option<PodId>,
     /// The zones in `hints.forZones`.
     pub hints: HintSet,
-    /// The `ready` condition; true if absent, as in kube-proxy.
-    pub ready: bool,
+    /// The `ready` and `serving` conditions.
+    pub readiness: Readiness,
     /// The `terminating` condition; false if absent.
     pub terminating: bool,
 }
@@ -200,18 +200,37 @@ pub struct EndpointRecord {
 // docs/performance.md and benches/memory.sh rely on this size.
 const _: () = assert!(size_of::<EndpointRecord>() <= 56);
 
-impl PartialEq for EndpointRecord {
-    fn eq(&self, other: &Self) -> bool {
-        let place = |it: &Self| (it.address, it.zone, it.node, it.pod);
-        let state = |it: &Self| (it.ready, it.terminating, it.fails_probes());
-        place(self) == place(other) && state(self) == state(other) && self.hints == other.hints
+/// Whether kube-proxy sends to an endpoint, and whether its pod can answer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Readiness {
+    Unready,
+    /// An absent `ready` condition counts as true, as in kube-proxy.
+    Ready,
+    /// Ready but not `serving`, as with `publishNotReadyAddresses`.
+    FailsProbes,
+}
+
+impl Readiness {
+    fn of<T: WireText>(endpoint: &Endpoint<T>) -> Self {
+        let serving = endpoint.conditions.get().and_then(|it| it.serving.get());
+        if !endpoint.is_ready() {
+            Self::Unready
+        } else if serving == Some(&false) {
+            Self::FailsProbes
+        } else {
+            Self::Ready
+        }
     }
 }
 
 impl EndpointRecord {
-    /// Whether the endpoint is ready but not `serving`, as with `publishNotReadyAddresses`.
+    /// Whether kube-proxy counts the endpoint as ready.
+    pub fn is_ready(&self) -> bool {
+        self.readiness != Readiness::Unready
+    }
+
     pub(crate) fn fails_probes(&self) -> bool {
-        self.pod.is_some_and(PodId::fails_probes)
+        self.readiness == Readiness::FailsProbes
     }
 
     /// The zone, or else the node.
@@ -390,28 +409,19 @@ fn read_ports<T: WireText>(wire: &EndpointSlice<T>) -> (Arc<[PortKey]>, Arc<[i64
     (keys.into(), numbers.into())
 }
 
-fn read_pod<T: WireText>(endpoint: &Endpoint<T>) -> Option<PodId> {
-    let name = endpoint.target_ref.get().and_then(|it| it.name.text());
-    let serving = endpoint.conditions.get().and_then(|it| it.serving.get());
-    if serving == Some(&false) && endpoint.is_ready() {
-        // The mark needs an ID, so the address stands in for a missing name.
-        return Some(PodId::of(name.or(endpoint.address())?).failing_probes());
-    }
-    name.map(PodId::of)
-}
-
 /// An item that is not a JSON object becomes an unready endpoint.
 fn read_endpoint<T: WireText>(wire: &Loose<Endpoint<T>>) -> EndpointRecord {
     let endpoint = wire.get();
     let zone = endpoint.and_then(|e| e.zone.text());
     let node = endpoint.and_then(|e| e.node_name.text());
+    let pod = endpoint.and_then(|e| e.target_ref.get()?.name.text());
     EndpointRecord {
         address: Address::of(endpoint.and_then(Endpoint::address).unwrap_or_default()),
         zone: NameHash::of_present(zone),
         node: NameHash::of_present(node),
-        pod: endpoint.and_then(read_pod),
+        pod: pod.map(PodId::of),
         hints: HintSet::of(endpoint.into_iter().flat_map(Endpoint::zone_hints)),
-        ready: endpoint.is_some_and(Endpoint::is_ready),
+        readiness: endpoint.map_or(Readiness::Unready, Readiness::of),
         terminating: endpoint.is_some_and(Endpoint::is_terminating),
     }
 }
@@ -430,7 +440,11 @@ mod tests {
             r#"{"endpoints":[{"addresses":["10.0.0.1"]},{"addresses":["10.0.0.2"],"conditions":{"ready":false}}]}"#,
         );
         assert_eq!(
-            slice.endpoints.iter().map(|e| e.ready).collect::<Vec<_>>(),
+            slice
+                .endpoints
+                .iter()
+                .map(|e| e.is_ready())
+                .collect::<Vec<_>>(),
             [true, false]
         );
     }

@@ -17,7 +17,10 @@ pub(super) fn spread(
 ) -> CallerSpread {
     let mut ready = Vec::new();
     for slice in slices.iter() {
-        let endpoints = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+        let endpoints = slice
+            .endpoints
+            .iter()
+            .filter(|endpoint| endpoint.is_ready());
         for endpoint in endpoints {
             ready.push((
                 slice.address_type,

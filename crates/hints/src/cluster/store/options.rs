@@ -4,9 +4,6 @@ use crate::cluster::metadata::cpu_annotations::CpuTarget;
 use crate::cluster::records::node::NodeRules;
 
 /// The settings of a [`Cluster`](super::Cluster). Every decision and report has the cluster at hand, and can read them.
-///
-/// New settings go here. Programs build [`StoreRules`] and [`Settings`](crate::settings::Settings) field by field, so a
-/// new field in those would break them.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterOptions {
     /// How capacity is computed.

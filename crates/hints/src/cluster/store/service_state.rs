@@ -5,9 +5,8 @@ use std::sync::{Arc, OnceLock};
 
 use super::caller_spread::{self, CallerSpread};
 use super::capacity::MeasuredCapacity;
-use crate::cluster::metadata::annotations::ParseResult;
+use crate::cluster::metadata::annotations::{Annotations, ParseResult};
 use crate::cluster::metadata::callers::Callers;
-use crate::cluster::metadata::cpu_annotations::CpuAnnotations;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::records::service::ServiceRecord;
 use crate::cluster::records::service_facts::ServiceFacts;
@@ -30,8 +29,6 @@ pub struct ServiceState {
     pub facts: Arc<ServiceFacts>,
     /// Whether it has node ports, a load balancer or external IPs.
     pub(crate) is_exposed: bool,
-    /// `None` for the many Services that have none of these annotations.
-    pub cpu: Option<Arc<CpuAnnotations>>,
 }
 
 impl ServiceState {
@@ -48,7 +45,6 @@ impl ServiceState {
             spread: OnceLock::new(),
             facts: self.facts.clone(),
             is_exposed: self.is_exposed,
-            cpu: self.cpu.clone(),
         }
     }
 
@@ -72,15 +68,20 @@ impl ServiceState {
         })
     }
 
+    /// `None` if the Service does not exist.
+    pub fn annotations(&self) -> Option<&Annotations> {
+        Some(&self.service.as_ref()?.annotations)
+    }
+
     /// The cores in a valid `zonewise.dev/cpu-capacity`.
     pub fn cpu_capacity(&self) -> Option<f64> {
-        self.cpu.as_ref()?.capacity.clone()?.ok()
+        Some(self.annotations()?.cpu_capacity.clone()?.ok()?.cores())
     }
 
     /// The Service's own spread in percent, while it is the one that `zonewise recommend` has set.
     pub fn starting_spread(&self) -> Option<u8> {
         let starting = self.facts.starting_spread?;
-        if self.cpu.as_ref()?.spread != Some(Ok(starting)) {
+        if self.annotations()?.spread != Some(Ok(starting)) {
             return None;
         }
         Some(starting)
@@ -88,18 +89,19 @@ impl ServiceState {
 
     /// The same Service with the annotation that turns the safety net on.
     pub fn with_safety_net(&self) -> Self {
-        let mut cpu = self.cpu.as_deref().cloned().unwrap_or_default();
-        cpu.safety_net = Some(Ok(true));
-        Self {
-            cpu: Some(Arc::new(cpu)),
-            ..self.clone()
-        }
+        self.annotated(|it| it.safety_net = Some(Ok(true)))
     }
 
     /// The same Service with the statement that its pods have several threads.
     pub fn with_threads(&self) -> Self {
+        self.annotated(|it| it.has_threads = Some(Ok(true)))
+    }
+
+    fn annotated(&self, change: impl FnOnce(&mut Annotations)) -> Self {
         let mut state = self.clone();
-        Arc::make_mut(state.cpu.get_or_insert_default()).has_threads = Some(Ok(true));
+        if let Some(service) = &mut state.service {
+            change(&mut Arc::make_mut(service).annotations);
+        }
         state
     }
 
@@ -123,7 +125,7 @@ impl ServiceState {
     }
 
     pub(crate) fn callers(&self) -> Option<&ParseResult<Callers>> {
-        self.service.as_ref()?.annotations.callers.as_ref()
+        self.annotations()?.callers.as_ref()
     }
 
     /// The newest zone weights stored on any of the slices.

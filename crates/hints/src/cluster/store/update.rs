@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::cluster::metadata::cpu_annotations::CpuAnnotations;
 use crate::cluster::parse::selector::{HashedLabels, is_name};
 use crate::cluster::parse::wire::{EndpointSlice, Service, Wire as _};
 use crate::cluster::records::service::{ServiceRecord, is_exposed};
@@ -19,21 +18,17 @@ pub struct ServiceUpdate {
     pub record: Arc<ServiceRecord>,
     pub facts: Arc<ServiceFacts>,
     pub is_exposed: bool,
-    pub cpu: Option<Arc<CpuAnnotations>>,
 }
 
 impl ServiceUpdate {
-    pub fn read(wire: &Service<Box<str>>, facts: Arc<ServiceFacts>) -> Self {
+    pub fn read(wire: &Service<Box<str>>) -> Self {
         let uid = wire.metadata().and_then(|m| m.uid.text());
-        let cpu = CpuAnnotations::read(wire.metadata());
-        let has_cpu = cpu != CpuAnnotations::default();
         Self {
-            cpu: if has_cpu { Some(cpu.into()) } else { None },
             uid: uid.unwrap_or_default().into(),
             name: wire.full_name(),
             labels: HashedLabels::read(wire.metadata().and_then(|m| m.labels.get())),
             record: ServiceRecord::read(wire).into(),
-            facts,
+            facts: ServiceFacts::read(wire).into(),
             is_exposed: is_exposed(wire),
         }
     }

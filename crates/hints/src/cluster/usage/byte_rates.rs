@@ -80,3 +80,14 @@ pub struct PodFlows {
     pub rest_readers: Flow,
     pub gaps: CounterGaps,
 }
+
+impl PodFlows {
+    /// Adds a pod that is behind no Service.
+    pub fn add_to_rest(&mut self, pod: Flow) {
+        if pod.only_reads() {
+            self.rest_readers += pod;
+        } else {
+            self.rest += pod;
+        }
+    }
+}

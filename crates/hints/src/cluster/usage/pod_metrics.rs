@@ -9,7 +9,7 @@ use super::samples::{ContainerNames, Revision, Sample, Samples};
 use crate::cluster::parse::loose::{Loose, WireText};
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
-use crate::cluster::parse::wire::{Metadata, NamedPodMetrics, PodMetrics, Resources};
+use crate::cluster::parse::wire::{Metadata, PodMetrics, Resources};
 use crate::planner::quantity::parse_cores;
 
 /// Below 5 millicores, probes and runtimes use as much CPU as requests do.
@@ -40,7 +40,7 @@ pub struct PodSample {
 impl PodSample {
     /// `None` if a field is absent or invalid: after a counter falls, metrics-server 0.8 sends no containers and no
     /// timestamp.
-    pub fn read<T: WireText>(wire: &NamedPodMetrics<T>) -> Option<Self> {
+    pub fn read<T: WireText>(wire: &PodMetrics<T>) -> Option<Self> {
         let mut containers = Vec::new();
         let mut names = ContainerNames::new();
         let mut listed = Vec::new();

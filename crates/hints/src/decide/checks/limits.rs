@@ -94,7 +94,7 @@ pub(in crate::decide) fn serves_unready_zones(
     let behind = (0..slices.len()).filter(|slice| merged.has_port(*slice, port));
     let endpoints = behind.flat_map(|slice| &slices[slice].endpoints);
     let named = endpoints
-        .filter(|endpoint| !endpoint.ready)
+        .filter(|endpoint| !endpoint.is_ready())
         .flat_map(|endpoint| endpoint.hints.zones());
     let mut named = named
         .filter_map(|zone| merged.zones.number(*zone))

@@ -48,7 +48,7 @@ impl<'a> ServedByPort<'a> {
         } = self.merged;
         let slice = self.merged.slices[index];
         // A slice without ports carries no traffic, so its unready endpoints need no hint.
-        if slice.ports.is_empty() || slice.endpoints.iter().all(|endpoint| endpoint.ready) {
+        if slice.ports.is_empty() || slice.endpoints.iter().all(|endpoint| endpoint.is_ready()) {
             return;
         }
 
@@ -58,7 +58,7 @@ impl<'a> ServedByPort<'a> {
         }
         let keeps_own_zones = self.merged.keeps_own_zones();
         for (endpoint, hint) in slice.endpoints.iter().zip(hints) {
-            if endpoint.ready {
+            if endpoint.is_ready() {
                 continue;
             }
             let own = snapshot.zone_of(endpoint);

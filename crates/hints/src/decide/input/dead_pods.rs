@@ -27,7 +27,9 @@
 //! them.
 
 use super::snapshot::Snapshot;
-use crate::cluster::records::slice::{Address, EndpointRecord, HintSet, Manager, SliceRecord};
+use crate::cluster::records::slice::{
+    Address, EndpointRecord, HintSet, Manager, Readiness, SliceRecord,
+};
 use crate::decide::verdict::{Planned, Verdict};
 use crate::planner::zone_set::ZoneSet;
 
@@ -69,7 +71,9 @@ impl<'a> DeadPods<'a> {
 
     fn ready(&self) -> impl Iterator<Item = &'a EndpointRecord> {
         let routed = self.slices.iter().filter(|slice| !slice.ports.is_empty());
-        routed.flat_map(|it| &it.endpoints).filter(|it| it.ready)
+        routed
+            .flat_map(|it| &it.endpoints)
+            .filter(|it| it.is_ready())
     }
 
     #[inline]
@@ -81,7 +85,7 @@ impl<'a> DeadPods<'a> {
     #[inline]
     fn zone_if_dead(&self, endpoint: &EndpointRecord) -> Option<u16> {
         let is_dead = endpoint.fails_probes() || self.has_lost_node(endpoint);
-        if !endpoint.ready || !is_dead {
+        if !endpoint.is_ready() || !is_dead {
             return None;
         }
         let capacity = self.snapshot.capacity();
@@ -132,7 +136,7 @@ impl<'a> DeadPods<'a> {
         let mut slices: Vec<SliceRecord> = self.slices.iter().copied().cloned().collect();
         for endpoint in slices.iter_mut().flat_map(|slice| &mut slice.endpoints) {
             if self.contains(endpoint) {
-                endpoint.ready = false;
+                endpoint.readiness = Readiness::Unready;
             }
         }
         slices

@@ -19,9 +19,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use super::ports::{self, PortGroup};
-// A released path.
-pub use super::snapshot::EndpointZone;
-use super::snapshot::Snapshot;
+use super::snapshot::{EndpointZone, Snapshot};
 use crate::cluster::records::slice::{Address, EndpointRecord, SliceRecord};
 use crate::planner::zone_set::ZoneSet;
 
@@ -79,7 +77,7 @@ impl SliceEntry<'_> {
 
 /// Orders the duplicates in different slices, best first: not terminating (as in kube-proxy), then ready.
 pub fn duplicate_rank(record: &EndpointRecord) -> (bool, bool) {
-    (record.terminating, !record.ready)
+    (record.terminating, !record.is_ready())
 }
 
 /// A member behind one port, or behind all ports.
@@ -167,7 +165,7 @@ impl<'a> EndpointSet<'a> {
 
             // Even if the best duplicate is not ready, kube-proxy may use a ready one on a port that the best lacks.
             let used = match &set.entries[start..] {
-                [best, ..] if best.record.ready => Some(*best),
+                [best, ..] if best.record.is_ready() => Some(*best),
                 ranked => used_behind_some_port(ranked, &groups).copied(),
             };
             let source = match used {
@@ -175,7 +173,7 @@ impl<'a> EndpointSet<'a> {
                 // kube-proxy uses none of these entries, so they form no member.
                 None => HintSource::AnyZone,
             };
-            for entry in same.iter().filter(|entry| entry.record.ready) {
+            for entry in same.iter().filter(|entry| entry.record.is_ready()) {
                 set.sources[entry.slice][entry.index] = source;
             }
         }
@@ -237,7 +235,9 @@ impl<'a> EndpointSet<'a> {
         backend: Backend<'_>,
     ) -> impl Iterator<Item = &SliceEntry<'a>> {
         let mut first_is_terminating = None;
-        let ready = self.entries(backend).filter(|entry| entry.record.ready);
+        let ready = self
+            .entries(backend)
+            .filter(|entry| entry.record.is_ready());
         // Terminating entries are sorted last, so the usable ones end where that flag changes.
         ready.take_while(move |entry| {
             let first_is_terminating =
@@ -262,12 +262,12 @@ impl<'a> EndpointSet<'a> {
             return false;
         };
         // kube-proxy prefers entries that are not terminating, but it does not prefer ready ones.
-        records.any(|other| !other.ready && other.terminating == best.terminating)
+        records.any(|other| !other.is_ready() && other.terminating == best.terminating)
     }
 
     /// The best ready entry behind the backend's port, or else the entry that represents the member.
     pub fn used_entry(&self, backend: Backend<'_>) -> &SliceEntry<'a> {
-        if let Some(ready) = self.entries(backend).find(|entry| entry.record.ready) {
+        if let Some(ready) = self.entries(backend).find(|entry| entry.record.is_ready()) {
             return ready;
         }
         let member = &self.members[backend.member];
@@ -362,7 +362,7 @@ fn used_behind(
     let ready = entries
         .iter()
         .enumerate()
-        .filter(|(_, entry)| entry.record.ready);
+        .filter(|(_, entry)| entry.record.is_ready());
     ready.filter_map(move |(index, entry)| {
         let own = number(entry)?;
         let is_hidden = entries[..index]

@@ -101,7 +101,7 @@ fn redistributed(slices: &[SliceRecord], zones: &[(NameHash, u64)]) -> Option<Ve
 
     let mut slices = slices.to_vec();
     for endpoint in slices.iter_mut().flat_map(|slice| &mut slice.endpoints) {
-        if endpoint.ready
+        if endpoint.is_ready()
             && let Some(left @ 1..) = surplus.get_mut(&endpoint.zone)
         {
             *left -= 1;
@@ -113,5 +113,5 @@ fn redistributed(slices: &[SliceRecord], zones: &[(NameHash, u64)]) -> Option<Ve
 
 fn ready(slices: &[SliceRecord]) -> impl Iterator<Item = &EndpointRecord> {
     let endpoints = slices.iter().flat_map(|slice| &slice.endpoints);
-    endpoints.filter(|endpoint| endpoint.ready)
+    endpoints.filter(|endpoint| endpoint.is_ready())
 }

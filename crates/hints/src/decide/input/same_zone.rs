@@ -12,7 +12,7 @@ pub fn is_hinted_elsewhere(endpoint: &EndpointRecord) -> bool {
 /// Whether a ready endpoint of the slice serves another zone than its own.
 pub fn lends(slice: &SliceRecord) -> bool {
     let mut endpoints = slice.endpoints.iter();
-    endpoints.any(|it| it.ready && is_hinted_elsewhere(it))
+    endpoints.any(|it| it.is_ready() && is_hinted_elsewhere(it))
 }
 
 /// The slice once stale hints are removed: Kubernetes then hints each ready endpoint for its own zone.
@@ -20,7 +20,7 @@ pub fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
     SliceRecord {
         node_hints: None,
         ..slice.with_zone_hints(|_, endpoint| match endpoint.zone {
-            Some(zone) if endpoint.ready => HintSet::One(zone),
+            Some(zone) if endpoint.is_ready() => HintSet::One(zone),
             _ => HintSet::Empty,
         })
     }
@@ -33,7 +33,7 @@ pub fn with_kubernetes_hints(slice: &SliceRecord) -> SliceRecord {
 pub fn has_kubernetes_hints(slice: &SliceRecord) -> bool {
     let is_own_zone = |endpoint: &EndpointRecord| match (&endpoint.hints, endpoint.zone) {
         (HintSet::One(zone), Some(own)) => *zone == own,
-        (HintSet::Empty, _) => !endpoint.ready,
+        (HintSet::Empty, _) => !endpoint.is_ready(),
         _ => false,
     };
     slice.manager == Manager::EndpointSliceController

@@ -1,9 +1,9 @@
 //! The part of the cache that the decisions on one Service read.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
-use crate::cluster::metadata::annotations::ParseResult;
-use crate::cluster::metadata::cpu_annotations::{CpuAnnotations, CpuTarget};
+use crate::cluster::metadata::annotations::{Annotations, ParseResult};
+use crate::cluster::metadata::cpu_annotations::CpuTarget;
 use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::parse::name_hash::NameHash;
@@ -12,6 +12,8 @@ use crate::cluster::records::service::ServiceRecord;
 use crate::cluster::records::slice::{EndpointRecord, Location, SliceRecord};
 use crate::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
 
+static NO_ANNOTATIONS: LazyLock<Annotations> = LazyLock::new(Annotations::default);
+
 /// The cluster state for the decisions on one Service.
 #[derive(Debug, Clone)]
 pub struct Snapshot<'a> {
@@ -19,8 +21,6 @@ pub struct Snapshot<'a> {
     pub(in crate::decide) capacity: Arc<MeasuredCapacity>,
     pub(in crate::decide) service: Option<Arc<ServiceState>>,
     namespace: Option<Arc<NamespaceRecord>>,
-    /// Replaces the cached annotations of the Namespace that its record lacks.
-    assumed_cpu: Option<Arc<CpuAnnotations>>,
     /// The newest `zonewise.dev/weights` on the Service's slices: the zone weights computed from its callers.
     pub(in crate::decide) weights: Option<StoredWeights>,
     pub(in crate::decide) synced: bool,
@@ -36,7 +36,6 @@ impl<'a> Snapshot<'a> {
             weights: state.as_ref().and_then(|state| state.stored_weights()),
             service: state,
             namespace: service.and_then(|name| cluster.namespace(name.split_once('/')?.0)),
-            assumed_cpu: None,
             synced: cluster.all_synced(),
         }
     }
@@ -89,24 +88,10 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    /// Returns a snapshot in which the Service has these annotations.
-    pub fn with_cpu(&self, cpu: CpuAnnotations) -> Self {
-        let known = self.service.as_deref().cloned();
-        let state = ServiceState {
-            cpu: Some(Arc::new(cpu)),
-            ..known.unwrap_or_default()
-        };
-        Self {
-            service: Some(Arc::new(state)),
-            ..self.clone()
-        }
-    }
-
     /// Returns a snapshot in which the Service's Namespace has these annotations.
-    pub(crate) fn with_namespace(&self, record: NamespaceRecord, cpu: CpuAnnotations) -> Self {
+    pub(crate) fn with_namespace(&self, record: NamespaceRecord) -> Self {
         Self {
             namespace: Some(Arc::new(record)),
-            assumed_cpu: Some(Arc::new(cpu)),
             ..self.clone()
         }
     }
@@ -159,58 +144,53 @@ impl<'a> Snapshot<'a> {
         weights.map(StoredWeights::tuning).unwrap_or_default()
     }
 
-    /// The share of their CPU request that the pods of the Service `namespace/name` may use, if it has a valid target.
-    pub fn cpu_target(&self, name: &str) -> Option<f64> {
-        self.read_cpu_target(name).ok()?.share()
+    /// The Service's own annotations. An unknown Service has none.
+    pub fn annotations(&self) -> &Annotations {
+        let own = self.service().and_then(|state| state.annotations());
+        own.unwrap_or_else(|| &NO_ANNOTATIONS)
+    }
+
+    /// The annotations that the Service inherits from its Namespace.
+    pub fn inherited(&self) -> &Annotations {
+        match self.namespace() {
+            Some(namespace) => &namespace.annotations,
+            None => &NO_ANNOTATIONS,
+        }
+    }
+
+    /// The share of their CPU request that the Service's pods may use, if it has a valid target.
+    pub fn cpu_target(&self) -> Option<f64> {
+        self.read_cpu_target().ok()?.share()
     }
 
     /// The Service's own CPU target, else that of its Namespace, else that of the options.
-    pub fn read_cpu_target(&self, name: &str) -> ParseResult<CpuTarget> {
-        if let Some(own) = self.cpu().target {
-            return own;
-        }
-        let inherited = self.inherited_cpu(name).and_then(|it| it.target.clone());
-        inherited.unwrap_or(Ok(self.cluster.options().cpu_target))
+    pub fn read_cpu_target(&self) -> ParseResult<CpuTarget> {
+        let own = self.annotations().cpu_target.as_ref();
+        let target = own.or(self.inherited().cpu_target.as_ref()).cloned();
+        target.unwrap_or(Ok(self.cluster.options().cpu_target))
     }
 
     /// Whether the Service's own `cpu.zonewise.dev/threads` is `several`, or else that of its
     /// Namespace.
-    pub fn read_threads(&self, name: &str) -> ParseResult<bool> {
-        if let Some(own) = self.cpu().has_threads {
-            return own;
-        }
-        let inherited = self.inherited_cpu(name);
-        let inherited = inherited.and_then(|it| it.has_threads.clone());
-        inherited.unwrap_or(Ok(false))
+    pub fn read_threads(&self) -> ParseResult<bool> {
+        let own = self.annotations().has_threads.as_ref();
+        let statement = own.or(self.inherited().has_threads.as_ref()).cloned();
+        statement.unwrap_or(Ok(false))
     }
 
     /// Whether the statement of several threads applies. An invalid value counts as `auto`, and
     /// `zonewise.dev/cpu-capacity` wins.
-    pub fn states_threads(&self, name: &str) -> bool {
+    pub fn states_threads(&self) -> bool {
         let has_capacity = self.service().is_some_and(|it| it.cpu_capacity().is_some());
-        !has_capacity && self.read_threads(name) == Ok(true)
+        !has_capacity && self.read_threads() == Ok(true)
     }
 
-    /// The annotations that the Service `namespace/name` inherits from its Namespace.
-    pub(in crate::decide) fn inherited_cpu(&self, name: &str) -> Option<Arc<CpuAnnotations>> {
-        match &self.assumed_cpu {
-            Some(assumed) => Some(assumed.clone()),
-            None => self.cluster.inherited_cpu(name),
-        }
-    }
-
-    /// The annotations that [`Self::with_cpu`] replaces.
-    pub fn cpu(&self) -> CpuAnnotations {
-        let own = self.service.as_ref().and_then(|state| state.cpu.as_deref());
-        own.cloned().unwrap_or_default()
-    }
-
-    /// `zonewise.dev/spread` of the Service `namespace/name`, in percent; 0 if it has none. The Namespace's value is a
+    /// `zonewise.dev/spread` in percent; 0 if the Service has none. The Namespace's value is a
     /// lower limit too, so that one annotation evens all of its Services.
-    pub fn fixed_spread(&self, name: &str) -> u8 {
-        let inherited = self.inherited_cpu(name);
-        let inherited = inherited.map_or(0, |it| it.valid_spread());
-        self.cpu().valid_spread().max(inherited)
+    pub fn fixed_spread(&self) -> u8 {
+        self.annotations()
+            .valid_spread()
+            .max(self.inherited().valid_spread())
     }
 
     /// Whether the Service has node ports, a load balancer or external IPs.

@@ -97,7 +97,7 @@ fn complete<'a>(
     zone_of: impl Fn(&EndpointRecord) -> EndpointZone,
 ) -> Option<Vec<EndpointHints>> {
     let endpoints = || sent.endpoints.iter().enumerate();
-    let ready = endpoints().filter(|(_, endpoint)| endpoint.ready);
+    let ready = endpoints().filter(|(_, endpoint)| endpoint.is_ready());
     let ready = ready.map(|(index, _)| source(index));
     let ready: Vec<(EndpointHints, &HintSet)> = ready.collect::<Option<_>>()?;
 
@@ -133,7 +133,7 @@ fn complete<'a>(
     };
 
     let kept = endpoints().map(|(index, endpoint)| match source(index) {
-        Some((from, _)) if endpoint.ready => from,
+        Some((from, _)) if endpoint.is_ready() => from,
         hints => not_ready(endpoint, stored(index).or(hints)),
     });
     Some(kept.collect())

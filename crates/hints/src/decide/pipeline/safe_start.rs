@@ -142,7 +142,7 @@ fn plans_other_hints(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -
         let planned = decision.apply(slice);
         for (now, then) in slice.endpoints.iter().zip(&planned.endpoints) {
             let is_lent = is_hinted_elsewhere(now) || is_hinted_elsewhere(then);
-            if now.ready && is_lent && now.hints != then.hints {
+            if now.is_ready() && is_lent && now.hints != then.hints {
                 return true;
             }
         }
@@ -151,7 +151,7 @@ fn plans_other_hints(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -
 }
 
 /// The zones' shares of the capacity, with the widest spread. Only learned weights can have a
-/// spread, so the value has their form, and 0.1.8 narrows it like any other.
+/// spread, so the value has their form.
 fn first_value(snapshot: &Snapshot<'_>) -> Option<StoredWeights> {
     /// 100 %, in the millionths of a weight.
     const WHOLE: u128 = 100_000_000;

@@ -94,7 +94,7 @@ pub(super) fn zones_without_pods(snapshot: &Snapshot<'_>, slices: &[&SliceRecord
 
 fn ready_endpoints<'a>(slices: &[&'a SliceRecord]) -> impl Iterator<Item = &'a EndpointRecord> {
     let endpoints = slices.iter().flat_map(|it| &it.endpoints);
-    endpoints.filter(|it| it.ready)
+    endpoints.filter(|it| it.is_ready())
 }
 
 /// Whether there are ready endpoints both inside and outside the isolated zones.
@@ -115,7 +115,9 @@ pub(super) fn kubernetes_hints(snapshot: &Snapshot<'_>, sent: &SliceRecord) -> P
     let mut hints = Vec::with_capacity(sent.endpoints.len());
     for endpoint in &sent.endpoints {
         // The controller gives an unready endpoint no hint, but may leave it that for its own zone.
-        if !endpoint.ready && (endpoint.hints == HintSet::Empty || is_hinted_elsewhere(endpoint)) {
+        if !endpoint.is_ready()
+            && (endpoint.hints == HintSet::Empty || is_hinted_elsewhere(endpoint))
+        {
             hints.push(ZoneSet::EMPTY);
             continue;
         }

@@ -38,7 +38,7 @@ pub fn decide_service(
     let empty = snapshot.with_slices(Vec::new());
     let decide_on = |slice: &SliceRecord| ServiceDecision {
         decision: decide_stored(&empty, Some(service), slice, settings),
-        ready: slice.endpoints.iter().filter(|e| e.ready).count(),
+        ready: slice.endpoints.iter().filter(|e| e.is_ready()).count(),
     };
     if included.is_empty() {
         return vec![decide_on(&joined(AddressType::Ipv4, &[]))];

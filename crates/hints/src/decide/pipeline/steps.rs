@@ -96,7 +96,7 @@ fn has_same_endpoints(one: &SliceRecord, other: &SliceRecord) -> bool {
             endpoint.address,
             endpoint.zone,
             endpoint.node,
-            endpoint.ready,
+            endpoint.is_ready(),
             endpoint.terminating,
             endpoint.fails_probes(),
         )

@@ -58,7 +58,10 @@ pub fn validate_hints(
     if slice.malformed_field.is_some() {
         return Vec::new();
     }
-    let ready = slice.endpoints.iter().filter(|endpoint| endpoint.ready);
+    let ready = slice
+        .endpoints
+        .iter()
+        .filter(|endpoint| endpoint.is_ready());
     let unhinted = ready
         .clone()
         .filter(|endpoint| endpoint.hints == HintSet::Empty)
@@ -109,14 +112,14 @@ fn not_ready_alone(
     settings: &Settings,
 ) -> Option<HintFault> {
     // Only a hinted unready endpoint can have this fault. Without one, the pass over all siblings is not needed.
-    find_hint(slice, |endpoint, _| !endpoint.ready)?;
+    find_hint(slice, |endpoint, _| !endpoint.is_ready())?;
 
     let slices = with_siblings(snapshot.service()?, slice, settings).into_iter();
-    let ready = slices.flat_map(|slice| slice.endpoints.iter().filter(|e| e.ready));
+    let ready = slices.flat_map(|slice| slice.endpoints.iter().filter(|e| e.is_ready()));
     let served = ready.flat_map(|endpoint| endpoint.hints.zones());
     let served: HashSet<&NameHash> = served.collect();
     let is_alone =
-        |endpoint: &EndpointRecord, zone: &NameHash| !endpoint.ready && !served.contains(zone);
+        |endpoint: &EndpointRecord, zone: &NameHash| !endpoint.is_ready() && !served.contains(zone);
     let (endpoint, hint) = find_hint(slice, is_alone)?;
     Some(HintFault::NotReadyAlone { endpoint, hint })
 }

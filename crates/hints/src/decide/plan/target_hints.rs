@@ -139,7 +139,7 @@ fn unfinished_fresh_plan(merged: &Merged<'_>) -> Option<Vec<ZoneSet>> {
 /// Whether some slices have hints, and others that need them have none.
 fn is_half_written(merged: &Merged<'_>) -> bool {
     let is_waiting = |slice: &&SliceRecord| {
-        !slice.has_zone_hints() && slice.endpoints.iter().any(|endpoint| endpoint.ready)
+        !slice.has_zone_hints() && slice.endpoints.iter().any(|endpoint| endpoint.is_ready())
     };
     let slices = || merged.slices.iter();
     slices().any(is_waiting) && slices().any(|slice| slice.has_zone_hints())

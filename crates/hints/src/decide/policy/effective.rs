@@ -46,8 +46,8 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// Resolves the policy of the Service `name` (`namespace/name`). The records lack the switch of
-    /// the safety net, so this ignores it.
+    /// Resolves the policy of the Service `name` (`namespace/name`). It ignores the switch of the
+    /// safety net.
     pub fn resolve(
         name: &str,
         service: &ServiceRecord,
@@ -123,15 +123,15 @@ impl Policy {
             .as_deref()
             .and_then(|state| state.service.as_deref());
         let service = known.unwrap_or(&unknown);
-        let policy = NetSwitch::of(snapshot, name)
+        let policy = NetSwitch::of(snapshot)
             .policy(name, service, snapshot.namespace(), settings)
-            .with_net(snapshot, name, settings)
-            .with_headroom(snapshot, name, settings);
+            .with_net(snapshot, settings)
+            .with_headroom(snapshot, settings);
         let params = policy
             .params
             .and_then(|params| with_current_weights(params, snapshot, name, settings));
         let mut policy = Self { params, ..policy };
-        let spread = snapshot.fixed_spread(name);
+        let spread = snapshot.fixed_spread();
         let invalid = policy.invalid_annotation(snapshot, name, settings);
         if spread == EVEN || (invalid.is_some() && invalid::forbids_keeping(snapshot, settings)) {
             policy.overridden = invalid;
@@ -154,7 +154,7 @@ impl Policy {
             // Kept hints would end the protection of the safety net, so it ignores a mistyped value.
             Ok(_) if self.net.is_some() => None,
             Ok(params) => {
-                let error = invalid::check_cpu_annotations(params, snapshot, name).err()?;
+                let error = invalid::check_cpu_annotations(params, snapshot).err()?;
                 Some(invalid_annotation(name, error.owner, &error.invalid).reason)
             }
             // An invalid `zonewise.dev/mode` may be a misspelt `Off`, so nothing overrides it.
@@ -166,23 +166,19 @@ impl Policy {
         }
     }
 
-    /// Finds out whether the safety net covers the Service, and whether it can protect it.
-    fn with_net(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+    /// Finds out whether the safety net can protect a Service that it covers.
+    fn with_net(mut self, snapshot: &Snapshot<'_>, settings: &Settings) -> Self {
+        if !self.is_covered_by_switch {
+            return self;
+        }
         let Ok(params) = &self.params else {
-            if self.is_covered_by_switch {
-                self.cover = Some(Cover::Unprotected(CoverGap::NoDecision));
-            }
+            self.cover = Some(Cover::Unprotected(CoverGap::NoDecision));
             return self;
         };
-        if self.is_covered_by_switch {
-            if let Some(gap) = CoverGap::of(snapshot, settings) {
-                self.cover = Some(Cover::Unprotected(gap));
-                self.source = None;
-                self.params = Err(NoPlan::untouched(Reason::LeftToKubernetes));
-                return self;
-            }
-        } else if self.is_reserved || !net::is_selected_by_target(snapshot, name, params, settings)
-        {
+        if let Some(gap) = CoverGap::of(snapshot, settings) {
+            self.cover = Some(Cover::Unprotected(gap));
+            self.source = None;
+            self.params = Err(NoPlan::untouched(Reason::LeftToKubernetes));
             return self;
         }
         self.cover = Some(Cover::Protected);
@@ -191,14 +187,14 @@ impl Policy {
     }
 
     /// Raises the threshold as far as what the load loop has stored allows for the cached pods.
-    fn with_headroom(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+    fn with_headroom(mut self, snapshot: &Snapshot<'_>, settings: &Settings) -> Self {
         let Ok(params) = &mut self.params else {
             return self;
         };
         if !params.learns() {
             return self;
         }
-        let target = snapshot.cpu_target(name);
+        let target = snapshot.cpu_target();
         if target.is_none() && self.net.is_none() {
             return self;
         }

@@ -89,7 +89,7 @@ pub(super) fn ready_pods(snapshot: &Snapshot<'_>, slices: &[&SliceRecord]) -> us
     let routed = slices.iter().filter(|slice| !slice.ports.is_empty());
     for endpoint in routed.flat_map(|slice| &slice.endpoints) {
         let is_dead = dead_pods.as_ref().is_some_and(|it| it.contains(endpoint));
-        if endpoint.ready && !is_dead {
+        if endpoint.is_ready() && !is_dead {
             addresses.push(endpoint.address);
         }
     }

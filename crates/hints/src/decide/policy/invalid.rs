@@ -23,20 +23,17 @@ use crate::settings::{Settings, WeightsFrom};
 pub(super) fn check_cpu_annotations(
     params: &PlanParams,
     snapshot: &Snapshot<'_>,
-    name: &str,
 ) -> Result<(), AnnotationError> {
-    let own = snapshot.cpu();
-    let inherited = snapshot.inherited_cpu(name);
-    let inherited = inherited.as_deref().cloned().unwrap_or_default();
+    let (own, inherited) = (snapshot.annotations(), snapshot.inherited());
 
     // The larger spread applies, so neither overrides the other. Each may be a mistyped 100%, which all heuristics follow.
     first_set([(Owner::Service, own.spread.as_ref())])?;
     first_set([(Owner::Namespace, inherited.spread.as_ref())])?;
     if params.learns() {
-        first_set([(Owner::Service, own.capacity.as_ref())])?;
+        first_set([(Owner::Service, own.cpu_capacity.as_ref())])?;
         first_set([
-            (Owner::Service, own.target.as_ref()),
-            (Owner::Namespace, inherited.target.as_ref()),
+            (Owner::Service, own.cpu_target.as_ref()),
+            (Owner::Namespace, inherited.cpu_target.as_ref()),
         ])?;
     }
     Ok(())

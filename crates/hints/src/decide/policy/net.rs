@@ -3,14 +3,11 @@
 //! The switch (`net_switch.rs`) *covers* the Services that would otherwise be left to Kubernetes'
 //! `PreferSameZone`. Their owners have not asked for a plan, so a covered Service that the net
 //! can't protect keeps Kubernetes' hints.
-//!
-//! Without the switch, `--traffic-distribution` and a CPU target select the net too. But that flag
-//! is an opt-in, so there a Service that the net can't protect is planned from the nodes.
 
 use super::net_switch::NetSwitch;
-use super::opt_in::{OptIn, OptInSource, by_annotation, read_under};
+use super::opt_in::{OptIn, OptInSource, read_under};
 use super::params::PlanParams;
-use super::precedence::{Owner, read_threshold};
+use super::precedence::read_threshold;
 use crate::cluster::metadata::annotations::Annotations;
 use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::records::namespace::NamespaceRecord;
@@ -53,16 +50,6 @@ pub enum CoverGap {
 impl CoverGap {
     /// For a Service that the switch covers. A slice without a manager is written by hand.
     pub(super) fn of(snapshot: &Snapshot<'_>, settings: &Settings) -> Option<Self> {
-        Self::find(snapshot, settings, |it| {
-            *it != Manager::EndpointSliceController
-        })
-    }
-
-    fn find(
-        snapshot: &Snapshot<'_>,
-        settings: &Settings,
-        is_foreign: fn(&Manager) -> bool,
-    ) -> Option<Self> {
         let state = snapshot.service()?;
         let own = &state.service.as_deref()?.annotations;
         if matches!(own.zone_weights, Some(Ok(_))) {
@@ -78,7 +65,9 @@ impl CoverGap {
             return Some(Self::WeightsFromCapacity);
         }
         let mut slices = state.slices.iter();
-        if slices.any(|slice| is_foreign(&slice.manager) && !is_ignored(slice, settings)) {
+        if slices.any(|slice| {
+            slice.manager != Manager::EndpointSliceController && !is_ignored(slice, settings)
+        }) {
             return Some(Self::ForeignSlices);
         }
         if snapshot.cluster.options().lacks_cpu_samples {
@@ -131,27 +120,6 @@ pub(super) fn params(
     }
 }
 
-/// Whether `--traffic-distribution` and a CPU target select the safety net for the Service.
-/// `params` come from the annotations and the settings alone.
-pub(super) fn is_selected_by_target(
-    snapshot: &Snapshot<'_>,
-    name: &str,
-    params: &PlanParams,
-    settings: &Settings,
-) -> bool {
-    let Some(service) = snapshot.service().and_then(|it| it.service.as_deref()) else {
-        return false;
-    };
-    // Whoever sets one of these asks for a plan.
-    let asks_for_plan = service.annotations.threshold.is_some() || params.zone_weights.is_some();
-    params.source == OptInSource::TrafficDistribution
-        && params.learns()
-        && !asks_for_plan
-        && !is_opted_in_by_namespace(service, snapshot.namespace())
-        && snapshot.cpu_target(name).is_some()
-        && CoverGap::find(snapshot, settings, Manager::is_foreign).is_none()
-}
-
 /// Whether an opt-in that zonewise does not know keeps the switch from covering the Service. It can
 /// be a typo, or belong to another implementation.
 pub fn has_unknown_opt_in(
@@ -183,15 +151,6 @@ pub(super) fn covers_without_typos(
     read_under(switch, &service, Some(&namespace), settings) == Ok(OptIn::SafetyNet)
 }
 
-/// Whether the Namespace would opt the Service in without `--traffic-distribution`.
-fn is_opted_in_by_namespace(service: &ServiceRecord, namespace: Option<&NamespaceRecord>) -> bool {
-    let Some(namespace) = namespace else {
-        return false;
-    };
-    let opt_in = by_annotation(&namespace.annotations, Owner::Namespace, service);
-    matches!(opt_in, Ok(Some(OptIn::Heuristic(..))))
-}
-
 /// What the slices of a Service under the safety net store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Net {
@@ -199,7 +158,7 @@ pub enum Net {
     Unmeasured,
     /// The measured demand and the need.
     Measured,
-    /// What 0.1.4 or another opt-in has left. It is planned as under that opt-in, until the next sample replaces it.
+    /// What an opt-in has left. It is planned as under that opt-in, until the next sample replaces it.
     Inherited,
 }
 

@@ -81,7 +81,7 @@ fn lacks_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> boo
     let weights = snapshot.weights.as_ref();
     let is_spread_by_loop = weights.is_some_and(|weights| weights.tuning().spread > 0);
     // Most Services have no spread, and this saves merging their slices.
-    if !is_spread_by_loop && snapshot.fixed_spread(name) == 0 {
+    if !is_spread_by_loop && snapshot.fixed_spread() == 0 {
         return false;
     }
     let narrow = find_in_stored(snapshot, name, settings, |merged| {

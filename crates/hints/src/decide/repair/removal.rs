@@ -8,8 +8,7 @@
 
 use crate::cluster::records::service::{ServiceRecord, TrafficDistribution};
 use crate::cluster::records::slice::{Manager, SliceRecord};
-// Released paths.
-pub use crate::decide::input::same_zone::{has_kubernetes_hints, is_hinted_elsewhere};
+use crate::decide::input::same_zone::is_hinted_elsewhere;
 use crate::decide::pipeline::decision::{Action, Decision};
 use crate::decide::policy::OptInSource;
 use crate::decide::verdict::Verdict;

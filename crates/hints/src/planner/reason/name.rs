@@ -2,15 +2,13 @@
 //!
 //! # Add a reason
 //!
-//! This has to wait for 0.2, because it adds a variant to `Reason`. Until then, explain the case with a finding.
-//!
 //! 1. Add the variant in `planner/reason.rs`, its name here, its cause and remedy in `wording.rs`, and a test in
-//!    `tests.rs`. Add the variant to `tests/core/released.rs` too, or no test of the core compiles.
+//!    `tests.rs`.
 //! 2. Return it from a module under `decide/`.
-//! 3. Add it to `brief_reason` in `report/records/row.rs`. If `explain` should search for remedies, also add it to
-//!    `may_have_remedy` in `report/advice/propose.rs`.
-//! 4. Let the random reviews in `tests/core/golden/` reach it, or exempt it in `check_coverage`. Then write the golden
-//!    answers again (`tests/golden/README.md`).
+//! 3. Add it to `brief_reason` in `records/row.rs` of `zonewise-report`. If `explain` should search for remedies, also add it to
+//!    `may_have_remedy` in `advice/propose.rs`.
+//! 4. Let the random reviews in `crates/core/tests/core/golden/` reach it, or exempt it in `check_coverage`. Then write the golden
+//!    answers again (`crates/core/tests/golden/README.md`).
 //! 5. Give it an entry in `docs/troubleshooting.md`, with the reason as its anchor.
 
 use strum::{EnumString, IntoStaticStr, VariantArray};

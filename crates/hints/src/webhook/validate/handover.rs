@@ -5,7 +5,6 @@
 //! can do that.
 
 use super::Fault;
-use crate::cluster::metadata::cpu_annotations::CpuAnnotations;
 use crate::cluster::metadata::isolation::Isolation;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::wire::{Namespace, Wire as _};
@@ -58,12 +57,7 @@ pub(super) fn of_namespace(
     settings: &Settings,
 ) -> Vec<Fault> {
     let namespace = versions[0].full_name();
-    let versions = versions.map(|it| {
-        (
-            NamespaceRecord::read(it),
-            CpuAnnotations::read(it.metadata()),
-        )
-    });
+    let versions = versions.map(NamespaceRecord::read);
     // Most writes change none of zonewise's annotations, and need no pass over the Services.
     if versions[0] == versions[1] {
         return Vec::new();
@@ -76,9 +70,7 @@ pub(super) fn of_namespace(
             continue;
         }
         let cached = Snapshot::take(cluster, Some(&name));
-        let [new, old] = versions
-            .clone()
-            .map(|(record, cpu)| cached.with_namespace(record, cpu));
+        let [new, old] = versions.clone().map(|record| cached.with_namespace(record));
         match loss(&name, [&new, &old], settings) {
             Some(Loss::Borrowing) => borrowing.push(name.to_string()),
             Some(Loss::Ceiling) => opted_in.push(split(&name).1.to_owned()),
@@ -132,7 +124,7 @@ fn borrows(snapshot: &Snapshot<'_>, zone: NameHash) -> bool {
     let Some(state) = snapshot.service() else {
         return false;
     };
-    let ready = || routed_endpoints(state).filter(|it| it.ready);
+    let ready = || routed_endpoints(state).filter(|it| it.is_ready());
     ready().any(|it| it.zone == Some(zone))
         && ready().any(|it| it.zone != Some(zone) && it.hints.zones().contains(&zone))
 }

@@ -4,7 +4,6 @@ use super::annotations::{annotation_faults, overridden_heuristic, padded_mode};
 use super::{Fault, SkipReason, handover, isolation};
 use crate::cluster::facts::rewrite_limit::rewrite_warning;
 use crate::cluster::metadata::annotations::{misplaced_on_namespace, misplaced_on_own_namespace};
-use crate::cluster::metadata::cpu_annotations::CpuAnnotations;
 use crate::cluster::metadata::isolation::valid_isolations;
 use crate::cluster::parse::wire::{Namespace, Wire as _};
 use crate::cluster::records::namespace::NamespaceRecord;
@@ -27,7 +26,6 @@ pub(super) fn faults(
     let object = read(object).ok_or(SkipReason(ReasonName::UnreadableObject.as_str()))?;
     let stored = read(stored);
     let record = NamespaceRecord::read(&object);
-    let cpu = CpuAnnotations::read(object.metadata());
 
     // The policy of a Service without annotations shows the Namespace's mode.
     let policy = Policy::resolve("", &ServiceRecord::default(), Some(&record), settings);
@@ -52,7 +50,6 @@ pub(super) fn faults(
 
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors_on_namespace();
-    let errors = errors.chain(cpu.errors_on_namespace());
     let written = [object.metadata(), stored];
     let mut faults = if is_own {
         // Only zonewise's own Namespace can request an isolation.

@@ -6,9 +6,8 @@ use super::annotations::{
 use super::{Fault, SkipReason, handover, snapshot};
 use crate::cluster::facts::opt_in_change::OptInChange;
 use crate::cluster::metadata::annotations::{
-    HEURISTIC, OWN_PREFIX, SAFETY_NET, WEIGHTS_FROM, misplaced_on_service, on_services, own_keys,
+    HEURISTIC, ON_SERVICES, OWN_PREFIX, SAFETY_NET, WEIGHTS_FROM, misplaced_on_service, own_keys,
 };
-use crate::cluster::metadata::cpu_annotations::CpuAnnotations;
 use crate::cluster::parse::wire::{Metadata, Service, Wire as _};
 use crate::cluster::records::service::{ServiceRecord, TrafficDistribution, is_exposed};
 use crate::cluster::store::Cluster;
@@ -39,8 +38,6 @@ pub(super) fn faults(
     let snapshot = with_version(&snapshot, &object);
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors();
-    let cpu = CpuAnnotations::read(object.metadata());
-    let errors = errors.chain(cpu.errors());
     let written = [object.metadata(), stored];
     let mut faults = annotation_faults(errors, misplaced_on_service, written);
     faults.extend(padded_mode(&record.annotations));
@@ -74,7 +71,6 @@ pub(super) fn faults(
 
 fn with_version<'a>(snapshot: &Snapshot<'a>, service: &Service<Box<str>>) -> Snapshot<'a> {
     snapshot
-        .with_cpu(CpuAnnotations::read(service.metadata()))
         .with_service(ServiceRecord::read(service))
         .with_exposure(is_exposed(service))
 }
@@ -101,7 +97,7 @@ fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = F
 /// the next change.
 fn unused_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Fault> {
     let policy = Policy::of(snapshot, name, settings);
-    if snapshot.cpu().valid_spread() <= policy.spread {
+    if snapshot.annotations().valid_spread() <= policy.spread {
         return None;
     }
     let heuristic = policy.params()?.heuristic.as_str();
@@ -124,7 +120,7 @@ fn without_safety_net(snapshot: &Snapshot<'_>, cover: Option<Cover>) -> Option<F
     let service = snapshot.service()?.service.as_deref()?;
     let sentence = if let Some(Cover::Unprotected(gap)) = cover {
         format!("no safety net: {}; {}", gap.cause(), gap.remedy())
-    } else if cover.is_some() || snapshot.cpu().safety_net != Some(Ok(true)) {
+    } else if cover.is_some() || snapshot.annotations().safety_net != Some(Ok(true)) {
         return None;
     } else if service.hints_unused.is_some() {
         "safety-net has no effect, because kube-proxy uses no hints for this Service".to_owned()
@@ -159,7 +155,7 @@ fn unused_parameters(
     };
 
     let mut faults = Vec::new();
-    for key in on_services() {
+    for key in ON_SERVICES {
         let has_effect = match key {
             HEURISTIC | SAFETY_NET => true,
             WEIGHTS_FROM => cover == Some(Cover::Unprotected(CoverGap::WeightsFromCapacity)),

@@ -349,7 +349,7 @@ impl Wait {
         };
 
         let planned = gap(&planned_overloads(routing, &service.present));
-        // A replica of 0.1.9 plans no gap, and equal hints leave no other pods.
+        // Even hints plan no gap, and equal hints leave no other pods.
         if planned.is_nan() || planned < LEAST_PLAN {
             return;
         }

@@ -99,7 +99,7 @@ fn raise_for_target(
         return lower_threshold(reading, demand, None, ChangeCause::Unmeasured);
     };
 
-    // A threshold of 0.1.4 has no need, so the first sample replaces it.
+    // A stored threshold can lack a need. The first sample then replaces it.
     if service.tuning().need >= Some(Need::of(measured.pods)) {
         return None;
     }

@@ -6,7 +6,6 @@ use zonewise_hints::cluster::metadata::annotations::{
     CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU, THREADS,
 };
 use zonewise_hints::cluster::metadata::tuning::Tuning;
-use zonewise_hints::cluster::usage::full_pod::ONE_THREAD;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
 use zonewise_hints::decide::policy::headroom::bearable_threshold;
@@ -17,11 +16,11 @@ use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::words::{at_least_of_pods, busiest, share};
 use zonewise_load::{
-    FALL_WINDOWS, LONG_WAIT_WINDOWS, has_twin_zones, is_overload, no_effect_message, would_be_busy,
+    FALL_WINDOWS, LONG_WAIT_WINDOWS, ONE_THREAD, SlowSamples, has_twin_zones, is_overload,
+    no_effect_message, would_be_busy,
 };
 
 use super::super::Advice;
-use crate::facts::slow_samples::SlowSamples;
 use crate::trials::dry_run::DryRun;
 
 /// The default of `--load-window`, for files and for an installation that can't be read.
@@ -39,7 +38,7 @@ fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
 fn own_spread(advice: &Advice<'_>) -> Option<Tuning> {
     let tuning = tuning(advice)?;
     // The leader also stores a fixed spread, so that it can narrow it in steps later.
-    if tuning.spread <= advice.run.snapshot.fixed_spread(advice.run.service) {
+    if tuning.spread <= advice.run.snapshot.fixed_spread() {
         return None;
     }
     Some(tuning)
@@ -107,7 +106,7 @@ fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     let mut guess = String::new();
     if run.net().is_some() {
         guess = format!(" {ONE_CORE} {CPU_CAPACITY}.");
-    } else if !run.snapshot.states_threads(run.service) {
+    } else if !run.snapshot.states_threads() {
         guess = format!(" {ONE_CORE} {THREADS}=several or {CPU_CAPACITY}.");
     }
     format!(
@@ -235,7 +234,7 @@ fn slow_seconds(advice: &Advice<'_>, kind: SlowSamples) -> Option<f64> {
     let run = advice.run;
     let pods = advice.utilization?;
     let params = run.overall.params.as_ref()?;
-    if SlowSamples::of(run.snapshot, run.service, params, pods)? != kind {
+    if SlowSamples::of(run.snapshot, params, pods)? != kind {
         return None;
     }
     Some(pods.sample_seconds)
@@ -261,7 +260,7 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     if run.net().is_some() {
         return None;
     }
-    let target = share(Some(run.snapshot.cpu_target(run.service)?));
+    let target = share(Some(run.snapshot.cpu_target()?));
     let params = run.overall.params.as_ref()?;
     let configured = configured_threshold(run.snapshot, run.settings);
     let configured = share(Some(configured.as_fraction()));
@@ -299,7 +298,7 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
 /// Gives the reason why a Service without a CPU target is planned more evenly than it asks for.
 pub(super) fn lowered_threshold(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    if run.net().is_some() || run.snapshot.cpu_target(run.service).is_some() {
+    if run.net().is_some() || run.snapshot.cpu_target().is_some() {
         return None;
     }
     let lowered = bearable_threshold(run.threshold(), tuning(advice)?.need?, advice.ready);
@@ -316,18 +315,15 @@ pub(super) fn lowered_threshold(advice: &Advice<'_>) -> Option<String> {
 
 /// An invalid switch of the safety net, or an invalid annotation that the net ignores.
 fn invalid_under_net(run: &DryRun<'_>) -> Option<Box<InvalidValue>> {
-    let inherited = run.cluster.inherited_cpu(run.service);
-    let inherited = inherited.as_deref().cloned().unwrap_or_default();
-    let own = run.snapshot.cpu();
-    if let Some(Err(invalid)) = own.safety_net.or(inherited.safety_net) {
-        return Some(invalid);
+    let (own, inherited) = (run.snapshot.annotations(), run.snapshot.inherited());
+    if let Some(Err(invalid)) = own.safety_net.as_ref().or(inherited.safety_net.as_ref()) {
+        return Some(invalid.clone());
     }
     Cover::of(run.snapshot, run.service, run.settings)?;
 
-    let spreads = own.spread.into_iter().chain(inherited.spread);
+    let spreads = own.spread.iter().chain(&inherited.spread).cloned();
     let mut all: Vec<_> = spreads.filter_map(Result::err).collect();
-    let inherited = run.snapshot.namespace().map(|it| &it.annotations);
-    for annotations in std::iter::once(&run.record()?.annotations).chain(inherited) {
+    for annotations in [&run.record()?.annotations, inherited] {
         all.extend(annotations.threshold.clone().and_then(Result::err));
         all.extend(annotations.weights_from.clone().and_then(Result::err));
         all.extend(annotations.zone_weights.clone().and_then(Result::err));
@@ -340,9 +336,9 @@ fn invalid_under_net(run: &DryRun<'_>) -> Option<Box<InvalidValue>> {
 /// unless the reason of the decision names it.
 pub(super) fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    let own = run.snapshot.service()?.cpu.as_ref();
-    let capacity = own.and_then(|cpu| cpu.capacity.clone()?.err());
-    let invalid = capacity.or(run.snapshot.read_cpu_target(run.service).err());
+    let own = run.snapshot.service()?.annotations();
+    let capacity = own.and_then(|it| it.cpu_capacity.clone()?.err());
+    let invalid = capacity.or(run.snapshot.read_cpu_target().err());
     let invalid = invalid_under_net(run).or(invalid)?;
     if let Some(Reason::InvalidAnnotation { key, .. }) = &run.overall.reason
         && *key == invalid.key
@@ -354,7 +350,7 @@ pub(super) fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn invalid_threads(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    let invalid = run.snapshot.read_threads(run.service).err()?;
+    let invalid = run.snapshot.read_threads().err()?;
     Some(describe(&invalid))
 }
 

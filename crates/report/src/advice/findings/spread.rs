@@ -10,7 +10,7 @@ use super::super::Advice;
 /// No other change has an effect meanwhile, so there is no advice.
 pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    if run.fixed_spread() != EVEN || run.snapshot.fixed_spread(run.service) != EVEN {
+    if run.fixed_spread() != EVEN || run.snapshot.fixed_spread() != EVEN {
         return None;
     }
     let mut sentence = format!(
@@ -27,7 +27,7 @@ pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn even_by_mistake(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    if run.fixed_spread() != EVEN || run.snapshot.fixed_spread(run.service) == EVEN {
+    if run.fixed_spread() != EVEN || run.snapshot.fixed_spread() == EVEN {
         return None;
     }
     let reason = Policy::of(run.snapshot, run.service, run.settings).overridden?;
@@ -40,7 +40,7 @@ pub(super) fn even_by_mistake(advice: &Advice<'_>) -> Option<String> {
 pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let heuristic = run.overall.params.as_ref()?.heuristic.as_str();
-    let spread = run.snapshot.fixed_spread(run.service);
+    let spread = run.snapshot.fixed_spread();
     if spread <= run.fixed_spread() {
         return None;
     }
@@ -53,7 +53,7 @@ pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn without_opt_in(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    let spread = run.snapshot.fixed_spread(run.service);
+    let spread = run.snapshot.fixed_spread();
     let is_opted_out = matches!(run.overall.reason, Some(Reason::OptedOut));
     if spread == 0 || !(run.may_opt_in() || is_opted_out) {
         return None;
@@ -78,13 +78,12 @@ pub(crate) fn ignored_by_kubernetes(reason: Option<ReasonName>) -> Option<&'stat
 /// An invalid spread that one of 100% overrides. Any other is reported as `InvalidAnnotation`.
 pub(super) fn invalid(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    if run.snapshot.fixed_spread(run.service) != EVEN {
+    if run.snapshot.fixed_spread() != EVEN {
         return None;
     }
-    let inherited = run.cluster.inherited_cpu(run.service);
-    let (owner, invalid) = match run.snapshot.cpu().spread {
+    let (owner, invalid) = match run.snapshot.annotations().spread.clone() {
         Some(Err(invalid)) => ("Service", invalid),
-        _ => ("Namespace", inherited?.spread.clone()?.err()?),
+        _ => ("Namespace", run.snapshot.inherited().spread.clone()?.err()?),
     };
     Some(format!(
         "{SPREAD} {:?} on the {owner} is invalid: {}. Correct it before you end the spread of 100%.",

@@ -258,7 +258,7 @@ impl ServingPods {
 }
 
 fn serves(endpoint: &EndpointRecord) -> bool {
-    endpoint.ready && !endpoint.terminating
+    endpoint.is_ready() && !endpoint.terminating
 }
 
 fn is_plausible(rate: f64) -> bool {

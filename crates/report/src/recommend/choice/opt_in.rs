@@ -5,10 +5,11 @@ use zonewise_hints::words::share;
 
 use super::{NO_DATA, Subject};
 use crate::advice::judge::MIN_CHANGE;
+use crate::input::recommended::Action;
 use crate::preview::{NoForecast, PeakLoad};
 use crate::recommend::change::ServiceChange;
 use crate::recommend::overlap::OverlapPlan;
-use crate::recommend::verdict::{Action, ActionVerdict, WhyNoAction};
+use crate::recommend::verdict::{ActionVerdict, WhyNoAction};
 
 impl Subject<'_> {
     /// Overlap, unless its first hints could fill a pod. `plan` is the result without any start.
@@ -89,7 +90,9 @@ impl Subject<'_> {
                 return too_busy();
             };
             // A starting spread would replace the owner's, and the second step would remove it.
-            if self.snapshot.cpu().spread.is_some() && self.state.starting_spread().is_none() {
+            if self.snapshot.annotations().spread.is_some()
+                && self.state.starting_spread().is_none()
+            {
                 let message = format!(
                     "{in_one_zone} Overlap needs a spread of {least}%. Raise {SPREAD} to that, or \
                      remove it."

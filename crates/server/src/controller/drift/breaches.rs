@@ -16,7 +16,6 @@ use super::DriftController;
 use super::evaluate::Yielder;
 use crate::controller::evaluation::may_be_urgent;
 use crate::controller::metrics::ControllerMetrics;
-use crate::log;
 
 /// After a batch of checks, the next waits this many times as long as the batch took. This bounds their share of the
 /// CPU while large Services or many nodes keep changing.
@@ -55,12 +54,12 @@ impl Breaches {
                 self.open.insert(name.clone(), now);
                 self.metrics.breaches.inc();
                 let cause = breach.message();
-                log::warn!(service, cause, "a breach began: repairing the hints");
+                tracing::warn!(service, cause, "a breach began: repairing the hints");
             }
             (None, Some(since)) => {
                 let seconds = (now - *since).as_secs_f64();
                 self.open.remove(name);
-                log::info!(service, seconds, "a breach ended");
+                tracing::info!(service, seconds, "a breach ended");
             }
             (Some(_), Some(_)) | (None, None) => {}
         }

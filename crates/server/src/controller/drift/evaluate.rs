@@ -16,7 +16,6 @@ use zonewise_hints::settings::Settings;
 
 use super::DriftController;
 use crate::controller::evaluation::{DecisionPanic, ServiceEvaluation, evaluate};
-use crate::log;
 use crate::telemetry::Labels;
 
 /// How long evaluations run before they yield to other tasks.
@@ -234,7 +233,7 @@ impl DriftController {
             .get(name)
             .is_some_and(|before| before.contains(&labels));
         if !has_panicked_before {
-            log::warn!(
+            tracing::warn!(
                 service = &**name,
                 "deciding panicked, which is a bug; the hints of this Service stay unchanged"
             );

@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use tokio::time::Instant;
-use zonewise_report::Sighting;
+use zonewise_load::Sighting;
 
 use super::DriftController;
 use crate::controller::evaluation::ServiceEvaluation;
 use crate::controller::events::EventState;
-use crate::log;
 
 impl DriftController {
     /// Looks at the stored hints of a Service. Returns when to look again even without a change.
@@ -20,7 +19,13 @@ impl DriftController {
     ) -> Option<Instant> {
         let loads = &self.deps.state.loads;
         let now = Timestamp::now();
-        let mut seen = Sighting::of(&self.deps.cluster, &self.deps.decisions, name, now);
+        let mut seen = Sighting::of(
+            &self.deps.cluster,
+            &self.deps.decisions,
+            &loads.cpu,
+            name,
+            now,
+        );
         // A Service has no decision until its first evaluation has ended.
         seen.is_initial = self.initial.contains(name) && !self.decisions.contains_key(name);
         seen.is_drifted = evaluation.has_drifted_hints();
@@ -30,7 +35,7 @@ impl DriftController {
             && self.term.number.is_some()
             && evaluation.is_active()
         {
-            log::info!(service = &**name, "{}", change.message);
+            tracing::info!(service = &**name, "{}", change.message);
             loads.add_rescue(name, change.clone());
             let state = if change.is_start {
                 EventState::BorrowingStarted

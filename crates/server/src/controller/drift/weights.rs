@@ -12,7 +12,6 @@ use super::DriftController;
 use crate::controller::evaluation::{ServiceEvaluation, is_breach_under};
 use crate::controller::events::EventState;
 use crate::controller::load::proposals::{Proposal, ProposalEvent};
-use crate::log;
 
 /// No confirmation joins a queue of this many writes. Each would hold about 4 KiB while it waits, and the load loop proposes
 /// it again in the next window.
@@ -82,7 +81,7 @@ impl DriftController {
             message =
                 format!("The leader can't change the hints, so this is only planned. {message}");
         }
-        log::info!(service = name, "{message}");
+        tracing::info!(service = name, "{message}");
         if let Some(change) = &proposal.change {
             self.deps.state.loads.add_change(name, change.clone());
             self.deps.metrics.learned.inc();

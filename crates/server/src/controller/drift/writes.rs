@@ -14,7 +14,6 @@ use zonewise_hints::decide::repair::drift::SliceWrite;
 use super::{DriftController, MAX_TASKS, TaskResult};
 use crate::controller::calls::{self, CONFIGURATION_PERIOD, WebhookScopes};
 use crate::controller::work_queue::{SliceName, WriteOutcome};
-use crate::log;
 
 impl DriftController {
     fn may_write(&self) -> bool {
@@ -181,7 +180,7 @@ impl DriftController {
 
         let scopes = self.term.scopes();
         if !scopes.is_empty() && !scopes.iter().any(|scope| scope.covers("UPDATE")) {
-            log::warn!(
+            tracing::warn!(
                 "no rule of the webhook configuration covers UPDATE of endpointslices in discovery.k8s.io/v1: drifted \
                  slices are not resubmitted"
             );
@@ -189,7 +188,7 @@ impl DriftController {
 
         // Evaluations before the first read assumed that every slice is in scope. Only narrow selectors make that wrong.
         if before.is_some() || scope::are_narrow(self.term.scopes()) {
-            log::info!("the webhook configuration changed: all Services are evaluated");
+            tracing::info!("the webhook configuration changed: all Services are evaluated");
             self.resync(now);
         } else {
             self.evaluate_drifted(now);

@@ -9,7 +9,6 @@ use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::store::Cluster;
-use zonewise_hints::cluster::usage::full_pod::FullPod;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::cluster::usage::threads::PinnedPods;
 use zonewise_hints::cluster::usage::utilization::Pressure;
@@ -20,15 +19,13 @@ use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::settings::{Mode, Settings};
 use zonewise_hints::words;
 use zonewise_load::{
-    Change, ChangeCause, Driven, Driver, Due, Glance, Hold, NamespaceLoad, Observation,
-    OverloadLimit, Silence, SpreadWait, Stance, TOLERANCE, Tracker, ZoneWatch, assumes_one_thread,
-    has_headroom,
+    Change, ChangeCause, Driven, Driver, Due, FullPod, Glance, Hold, NamespaceLoad, Observation,
+    OverloadLimit, ServiceLoad, Silence, SlowSamples, SpreadWait, Stance, TOLERANCE, Tracker,
+    ZoneWatch, assumes_one_thread, has_headroom,
 };
-use zonewise_report::{ServiceLoad, SlowSamples};
 
 use super::gaps::Gaps;
 use super::proposals::{Proposal, ProposalEvent};
-use super::state::{HoldReason, LoopStatus};
 use super::store::{Entry, LoadStore};
 use super::timeline::{LoopChange, Reading};
 
@@ -243,7 +240,7 @@ impl ServiceHistory {
 
         self.share_reading(read, false);
         let lasting_pressure = self.tracker.lasting_pressure();
-        let full_pod = FullPod::of(read.cluster.utilizations(), &self.name);
+        let full_pod = self.tracker.full_pod().cloned();
         let announces_busy_pods = self.note_busy_pods(full_pod.as_ref()) && is_active;
         self.gaps.observe(&observation.measurement);
         let utilization = self.tracker.utilization();
@@ -269,25 +266,24 @@ impl ServiceHistory {
         let own_reason = match self.update_pause(read) {
             Some(pause) => Some(pause),
             None if is_overloaded && is_covered && utilization.is_none() => {
-                Some(HoldReason::UnknownCapacity)
+                Some(Hold::UnknownCapacity)
             }
             None if is_overloaded => self.why_overload_stays(limit.threshold, is_active),
             None => None,
         };
         // Nobody needs to act on an overload that the loop tolerates.
-        let is_lasting = self.tracker.lasting_overload().is_some()
-            && own_reason != Some(HoldReason::WithinTolerance);
+        let is_lasting =
+            self.tracker.lasting_overload().is_some() && own_reason != Some(Hold::WithinTolerance);
         // The state of the cluster outranks the loop's own reasons.
-        let reason = match &observation.hold {
-            Some(hold) => Some(HoldReason::Cluster(hold.clone())),
-            None => own_reason,
-        };
+        let reason = observation.hold.or(own_reason);
         let announces_hold = is_active && self.announce(reason.as_ref(), is_overloaded, read.zones);
 
         // Only a Service whose weights follow its load has a stance.
-        let mut state = None;
+        let mut learned = None;
+        let mut hold = None;
         if self.tracker.stance().is_some() {
-            state = Some(LoopStatus { is_learned, reason });
+            learned = Some(is_learned);
+            hold = reason;
         }
         // A new pod's first samples are missing for a moment, which has nothing to do with the gaps of other Services.
         let is_missing = matches!(observation.measurement, Err(Silence::MissingSamples { .. }));
@@ -297,7 +293,7 @@ impl ServiceHistory {
         if let Some(params) = &params
             && let Some(pods) = utilization
         {
-            slow_samples = SlowSamples::of(&snapshot, &self.name, params, pods);
+            slow_samples = SlowSamples::of(&snapshot, params, pods);
         }
         let entry = Entry {
             slow_samples,
@@ -306,12 +302,12 @@ impl ServiceHistory {
             lacks_samples: lacks_samples && self.has_pods,
             load: ServiceLoad {
                 measurement: observation.measurement,
-                hold: observation.hold,
+                hold,
                 is_one_sample: false,
             },
             is_lasting,
             has_headroom: utilization.is_some_and(has_headroom),
-            state,
+            is_learned: learned,
             // Without a ready pod, there is no utilization.
             busiest_share: utilization
                 .map(|it| it.busiest)
@@ -331,7 +327,7 @@ impl ServiceHistory {
             announces_hold,
             announces_busy_pods,
             announces_wait: is_active && self.announce_wait(entry.long_wait.as_ref()),
-            newly_pinned_pods: self.note_pinned_pods(read),
+            newly_pinned_pods: self.note_pinned_pods(),
             is_covered,
             entry,
             proposal,
@@ -349,10 +345,10 @@ impl ServiceHistory {
     }
 
     /// Returns the pods that need an Event now. Further pods bring no further Event.
-    fn note_pinned_pods(&mut self, read: &NamespaceRead<'_>) -> Option<PinnedPods> {
+    fn note_pinned_pods(&mut self) -> Option<PinnedPods> {
         let was_announced = self.pinned_pods.take().is_some();
         if self.is_active {
-            self.pinned_pods = PinnedPods::of(read.cluster.utilizations(), &self.name);
+            self.pinned_pods = self.tracker.pinned_pods().cloned();
         }
         if was_announced {
             return None;
@@ -402,6 +398,7 @@ impl ServiceHistory {
 
     /// Lets the timeline know how full the pods are.
     fn share_reading(&self, read: &NamespaceRead<'_>, is_glance: bool) {
+        self.tracker.publish(&read.loads.cpu, &self.name);
         let reading = Reading {
             time: read.now,
             window: read.window,
@@ -463,7 +460,7 @@ impl ServiceHistory {
     }
 
     /// Returns the present pause. Its end is fixed when it begins.
-    fn update_pause(&mut self, read: &NamespaceRead<'_>) -> Option<HoldReason> {
+    fn update_pause(&mut self, read: &NamespaceRead<'_>) -> Option<Hold> {
         let earlier = self.pause.take();
         let Stance::Paused { zone, windows, .. } = self.tracker.stance()? else {
             return None;
@@ -477,26 +474,26 @@ impl ServiceHistory {
         };
         self.pause = Some((*windows, until));
         if self.tracker.spread().is_some() {
-            return Some(HoldReason::Unlent(zone.clone(), until));
+            return Some(Hold::Unlent(zone.clone(), until));
         }
-        Some(HoldReason::Paused(until))
+        Some(Hold::Paused(until))
     }
 
     /// Why the weights of an overloaded Service stay; `None` if the loop corrects them, or the overload is new.
-    fn why_overload_stays(&self, threshold: Threshold, is_active: bool) -> Option<HoldReason> {
+    fn why_overload_stays(&self, threshold: Threshold, is_active: bool) -> Option<Hold> {
         let stance = self.tracker.stance()?;
         if !is_active {
-            return Some(HoldReason::ModeObserve);
+            return Some(Hold::ModeObserve);
         }
         match stance {
-            Stance::Doubting { .. } => Some(HoldReason::Suspect),
-            Stance::NoSafeWeights => Some(HoldReason::NoSafeWeights),
+            Stance::Doubting { .. } => Some(Hold::Suspect),
+            Stance::NoSafeWeights => Some(Hold::NoSafeWeights),
             Stance::Content => {
                 // The estimate sees no need for other weights. So a higher overload is one that hints do not explain.
                 if self.tracker.lasting_overload()? > threshold.as_fraction() + TOLERANCE {
-                    return Some(HoldReason::Suspect);
+                    return Some(Hold::Suspect);
                 }
-                Some(HoldReason::WithinTolerance)
+                Some(Hold::WithinTolerance)
             }
             _ => None,
         }
@@ -506,17 +503,12 @@ impl ServiceHistory {
     ///
     /// A hold or a pause gets one Event, and none while the Service is not overloaded: a freeze would otherwise cause an
     /// Event for every Service.
-    fn announce(
-        &mut self,
-        reason: Option<&HoldReason>,
-        is_overloaded: bool,
-        zones: &ZoneWatch,
-    ) -> bool {
+    fn announce(&mut self, reason: Option<&Hold>, is_overloaded: bool, zones: &ZoneWatch) -> bool {
         let fails = |zone: &Arc<str>| zones.failing().iter().any(|it| it.zone == *zone);
         let name = match reason {
             // A failing zone has one Event for the whole cluster.
-            Some(HoldReason::Cluster(Hold::ZoneCollapsed { zone, .. })) if fails(zone) => None,
-            Some(reason) if reason.is_hold_or_pause() => Some(reason.as_str()),
+            Some(Hold::ZoneCollapsed { zone, .. }) if fails(zone) => None,
+            Some(reason) if reason.applies_at_any_load() => Some(reason.as_str()),
             _ => None,
         };
         // The announced hold has ended or changed, so the next one gets an Event again.

@@ -14,8 +14,8 @@ use zonewise_client::samples::source::Cause;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::utilization::{Basis, Pressure};
+use zonewise_load::{Hold, Utilizations};
 
-use super::state::HoldReason;
 use super::store::{LoadStore, Loads};
 use super::summary::MAX_LISTED;
 use crate::admin::{Descriptor, gauge, gauges, number};
@@ -32,7 +32,7 @@ impl Collector for LoadCollector {
             encode_counts(&mut encoder, loads)?;
             encode_zones(&mut encoder, loads, &self.cluster)?;
             encode_overloads(&mut encoder, &loads.overloaded())?;
-            encode_timelines(&mut encoder, loads, &self.cluster)?;
+            encode_timelines(&mut encoder, loads, &self.loads.cpu)?;
             encode_utilization(&mut encoder, loads)
         })
     }
@@ -71,8 +71,8 @@ fn encode_counts(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Res
         .services
         .values()
         .filter_map(|entry| entry.hold_reason())
-        .filter(|reason| reason.is_hold_or_pause())
-        .map(HoldReason::as_str);
+        .filter(|reason| reason.applies_at_any_load())
+        .map(Hold::as_str);
     gauges(encoder, holds, "reason", count(reasons, "ZoneCollapsed"))
 }
 
@@ -136,7 +136,7 @@ fn encode_utilization(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt
 fn encode_timelines(
     encoder: &mut DescriptorEncoder<'_>,
     loads: &Loads,
-    cluster: &Cluster,
+    cpu: &Utilizations,
 ) -> fmt::Result {
     let mut highest: f64 = 0.0;
     let mut spread = 0;
@@ -146,7 +146,7 @@ fn encode_timelines(
             spread += 1;
         }
         // Pods that always run above a guessed capacity would hide every other peak.
-        let pods = cluster.utilizations().get(service);
+        let pods = cpu.get(service);
         if !pods
             .is_some_and(|it| matches!(it.basis, Basis::Request | Basis::Assumed) && it.mean > 1.0)
         {

@@ -1,15 +1,12 @@
 //! The log lines and Events of the load loop. Events report changes of state, not each step.
 
 use zonewise_hints::cluster::store::Cluster;
-use zonewise_hints::cluster::usage::full_pod::{FullPod, ONE_THREAD};
 use zonewise_hints::cluster::usage::threads::PinnedPods;
 use zonewise_hints::cluster::usage::utilization::Utilization;
 use zonewise_hints::words;
-use zonewise_load::{FailingZone, SpreadWait, assumes_one_thread};
-use zonewise_report::HoldReport;
+use zonewise_load::{FailingZone, FullPod, HoldReport, ONE_THREAD, SpreadWait, assumes_one_thread};
 
 use crate::controller::events::{EventState, Events};
-use crate::log;
 
 pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: HoldReport) {
     let message = format!("The zone weights stay, because {}.", hold.message);
@@ -37,20 +34,20 @@ pub(super) fn busy_pods(events: &Events, cluster: &Cluster, service: &str, pods:
     if assumes_one_thread(pods) {
         message = format!("{message} {ONE_THREAD}");
     }
-    log::warn!(service, "{message}");
+    tracing::warn!(service, "{message}");
     announce(events, cluster, service, EventState::PodsBusy, message);
 }
 
 pub(super) fn full_pod(events: &Events, cluster: &Cluster, service: &str, pod: &FullPod) {
     let message = pod.message();
-    log::warn!(service, "{message}");
+    tracing::warn!(service, "{message}");
     let state = EventState::PodFull(pod.name.clone());
     announce(events, cluster, service, state, message);
 }
 
 pub(super) fn pinned_pods(events: &Events, cluster: &Cluster, service: &str, pods: &PinnedPods) {
     let message = pods.message();
-    log::warn!(service, "{message}");
+    tracing::warn!(service, "{message}");
     announce(events, cluster, service, EventState::PodsAtOneCore, message);
 }
 
@@ -71,7 +68,7 @@ pub(super) fn failing_zone(events: &Events, namespace: Option<&str>, failing: &F
          `zonewise isolate {zone} --for 1h`.",
         words::count(failing.services, "Service"),
     );
-    log::warn!(zone = &**zone, "{message}");
+    tracing::warn!(zone = &**zone, "{message}");
     if let Some(namespace) = namespace {
         events.announce_zone(namespace, EventState::ZoneCollapsed(zone.clone()), message);
     }

@@ -8,8 +8,7 @@ use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::settings::Settings;
-use zonewise_load::ZoneWatch;
-use zonewise_report::Sighting;
+use zonewise_load::{Sighting, ZoneWatch};
 
 use super::history::{NamespaceHistory, NamespaceRead};
 use super::store::LoadStore;
@@ -48,7 +47,7 @@ impl Replay {
             now,
             window: Self::WINDOW,
         };
-        let seen = Sighting::of(cluster, read.settings, &self.service, now);
+        let seen = Sighting::of(cluster, read.settings, &self.loads.cpu, &self.service, now);
         if let Some(change) = self.loads.observe_rescue(&self.service, seen) {
             self.loads.add_rescue(&self.service, change);
         }

@@ -10,20 +10,19 @@ use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
-use zonewise_hints::cluster::usage::full_pod::FullPod;
 use zonewise_hints::cluster::usage::utilization::Pressure;
-use zonewise_load::{FailingZone, MARGIN, SpreadWait, ZoneLoad};
-use zonewise_report::{
-    Health, HoldReport, NetInstallation, ReplicaFacts, RescueChange, Rescues, SampleProblem,
-    ServiceLoad, Sighting, SlowSamples,
+use zonewise_load::{
+    FailingZone, FullPod, Health, Hold, MARGIN, NetInstallation, ReplicaFacts, RescueChange,
+    Rescues, SampleProblem, ServiceLoad, Sighting, SlowSamples, SpreadWait, Utilizations, ZoneLoad,
 };
 
-use super::state::{HoldReason, LoopStatus};
 use super::timeline::{LoopChange, Reading, Recent, Timeline};
 
 #[derive(Debug)]
 pub(crate) struct LoadStore {
     loads: Mutex<Loads>,
+    /// The newest reading of each Service, which can be newer than its last window.
+    pub cpu: Utilizations,
     /// Wakes the status indexer.
     changed: Arc<Notify>,
 }
@@ -75,8 +74,8 @@ pub(super) struct SourceReport {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Entry {
     pub load: ServiceLoad,
-    /// `None` unless the weights follow the load.
-    pub state: Option<LoopStatus>,
+    /// Whether the weights are learned. `None` unless they follow the load.
+    pub is_learned: Option<bool>,
     /// Whether the window shows an overload that lasts.
     pub is_lasting: bool,
     pub has_headroom: bool,
@@ -102,8 +101,8 @@ pub(super) struct Entry {
 
 impl Entry {
     /// Why weights that follow the load stay.
-    pub(super) fn hold_reason(&self) -> Option<&HoldReason> {
-        self.state.as_ref()?.reason.as_ref()
+    pub(super) fn hold_reason(&self) -> Option<&Hold> {
+        self.load.hold.as_ref()
     }
 
     fn sample_problem(&self) -> Option<SampleProblem> {
@@ -145,8 +144,11 @@ impl Entry {
 
 impl LoadStore {
     pub(crate) fn new(changed: Arc<Notify>) -> Self {
-        let loads = Mutex::default();
-        Self { loads, changed }
+        Self {
+            loads: Mutex::default(),
+            cpu: Utilizations::default(),
+            changed,
+        }
     }
 
     /// The load of the Service `namespace/name`, if something measures it.
@@ -339,16 +341,11 @@ impl LoadStore {
         report.problem.as_deref().cloned()
     }
 
-    /// Why the weights stay. [`ServiceLoad`] has only some of the reasons.
-    pub(crate) fn hold(&self, service: &str) -> Option<HoldReport> {
-        Some(self.loads().services.get(service)?.hold_reason()?.report())
-    }
-
     /// Sets the load of a Service that no loop follows.
     pub(crate) fn set(&self, service: &Arc<str>, load: ServiceLoad) {
         let entry = Entry {
             load,
-            state: None,
+            is_learned: None,
             is_lasting: false,
             has_headroom: false,
             busiest_share: None,

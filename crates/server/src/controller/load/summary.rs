@@ -8,10 +8,8 @@ use zonewise_client::status_api::load::{
     BusyService, FailingZone, Held, LoadState, LoadSummary, NamedPod, Overloaded, StayingSpread,
 };
 use zonewise_hints::cluster::usage::utilization::Pressure;
-use zonewise_load::Hold;
-use zonewise_report::{HoldReport, SlowSamples};
+use zonewise_load::{Hold, HoldReport, SlowSamples};
 
-use super::state::HoldReason;
 use super::store::{LoadStore, Loads};
 use super::timeline::count_needed_help;
 use crate::controller::lease::Leadership;
@@ -43,15 +41,10 @@ impl LoadStore {
                 service: service.clone(),
                 overload,
                 uneven: loads.services[service].has_headroom,
-                follows_load: loads.services[service].state.is_some(),
-                hold: loads.services[service]
-                    .hold_reason()
-                    .map(HoldReason::report),
+                follows_load: loads.services[service].is_learned.is_some(),
+                hold: loads.services[service].hold_reason().map(Hold::report),
             });
-            let states = loads
-                .services
-                .values()
-                .filter_map(|entry| entry.state.as_ref());
+            let states = loads.services.values().filter_map(|entry| entry.is_learned);
             let failing = loads.failing_zones.iter().map(|failing| FailingZone {
                 zone: failing.zone.clone(),
                 until: Time(failing.until),
@@ -68,7 +61,7 @@ impl LoadStore {
                 state,
                 problem,
                 unavailable: loads.unavailable.clone(),
-                learned: states.filter(|it| it.is_learned).count(),
+                learned: states.filter(|is_learned| *is_learned).count(),
                 failing_zones: failing.collect(),
                 window_seconds: loads.window.map(|it| it.as_secs_f64()),
                 // Loads from files have no loop that counts them as wanted.
@@ -131,21 +124,19 @@ fn holds(loads: &Loads) -> Vec<Held> {
     let mut all = Vec::new();
     for (service, entry) in &loads.services {
         if let Some(reason) = entry.hold_reason()
-            && reason.is_hold_or_pause()
+            && reason.applies_at_any_load()
         {
             all.push((service, reason));
         }
     }
 
     // Holds for a failing zone go first, so that the limit cuts off the others.
-    all.sort_by_key(|(_, reason)| {
-        !matches!(reason, HoldReason::Cluster(Hold::ZoneCollapsed { .. }))
-    });
+    all.sort_by_key(|(_, reason)| !matches!(reason, Hold::ZoneCollapsed { .. }));
     all.truncate(MAX_LISTED);
 
     let held = all.into_iter().map(|(service, reason)| {
         let until = match reason {
-            HoldReason::Paused(until) | HoldReason::Unlent(_, until) => Some(Time(*until)),
+            Hold::Paused(until) | Hold::Unlent(_, until) => Some(Time(*until)),
             _ => None,
         };
         let HoldReport { reason, message } = reason.report();

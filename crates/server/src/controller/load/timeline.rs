@@ -14,7 +14,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use zonewise_client::status_api::load::NeededHelp;
 use zonewise_client::status_api::timeline::{ChangeReport, PresentSpread, TimelineReport};
 use zonewise_hints::cluster::parse::name_hash::NameHash;
-use zonewise_report::RescueChange;
+use zonewise_load::RescueChange;
 
 pub(crate) use self::change::LoopChange;
 use self::points::Points;

@@ -6,8 +6,8 @@ use tower::ServiceExt as _;
 use zonewise_files::Objects;
 use zonewise_hints::cluster::store::{StoreRules, Writer};
 use zonewise_hints::cluster::usage::byte_rates::{ByteRates, ServiceRate};
-use zonewise_load::{Fit, HotPod, ZoneLoad};
-use zonewise_report::{Price, ServiceLoad, ServiceRow, Totals};
+use zonewise_load::{Fit, HotPod, ServiceLoad, ZoneLoad};
+use zonewise_report::{Price, ServiceRow, Totals};
 
 use super::*;
 use crate::builders::{self, Build as _, endpoint, node};
@@ -167,10 +167,7 @@ fn a_gain_follows_the_zones_of_the_clients() {
         indexer.state.set_sample_traffic(table);
         let services = indexer.settle();
         let row = &services["shop/web"].rows[0];
-        let expected = indexer
-            .state
-            .inputs()
-            .full_rows("shop/web", Depth::Remedies);
+        let expected = indexer.state.inputs().rows("shop/web", Depth::Remedies);
         assert_eq!(*row, expected[0]);
         let is_plain = row
             .overlap_command()
@@ -253,16 +250,9 @@ async fn rows_records_and_totals_agree_after_each_measurement() {
                 .set(&name.into(), load.clone());
         }
         let services = indexer.settle();
-        let records = services.keys().map(|name| {
-            indexer
-                .state
-                .inputs()
-                .records(name)
-                .unwrap()
-                .remove(0)
-                .record
-                .row
-        });
+        let records = services
+            .keys()
+            .map(|name| indexer.state.inputs().records(name).unwrap().remove(0).row);
         let records: Vec<ServiceRow> = records.collect();
         for (service, record) in services.values().zip(&records) {
             assert_eq!(service.rows[0].details, record.details, "{step}");

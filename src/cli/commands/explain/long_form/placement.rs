@@ -3,24 +3,24 @@
 use std::io::{self, Write};
 
 use zonewise_hints::words::{printable, sentence};
-use zonewise_report::{FullRecord, recommended_of_record};
+use zonewise_report::ServiceReport;
 
 use crate::cli::render::safety_net::is_relative;
 use crate::cli::render::{BOLD, CYAN, Indent, PLAIN, figures, paragraph, traffic};
 
 /// How a step against a load above the threshold begins.
-pub(super) fn goal(service: &FullRecord) -> &'static str {
-    if service.uneven {
+pub(super) fn goal(service: &ServiceReport) -> &'static str {
+    if service.row.uneven {
         "To even the load,"
     } else {
         "To end the overload,"
     }
 }
 
-pub(super) fn placement(out: &mut impl Write, service: &FullRecord) -> io::Result<()> {
+pub(super) fn placement(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     if let Some(placement) = &service.row.placement {
         // Once `recommend` has answered, the report names no other mode.
-        if placement.needs_overlap && recommended_of_record(service).is_some() {
+        if placement.needs_overlap && service.row.recommended.as_deref().is_some() {
             return Ok(());
         }
         let text = sentence(&placement.summary);

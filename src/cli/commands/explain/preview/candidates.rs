@@ -7,7 +7,8 @@ use zonewise_hints::cluster::split;
 use zonewise_hints::decide::policy::NetSwitch;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
-use zonewise_report::{Candidate, Filter, Health, NetPreview, Survey, traffic_distribution};
+use zonewise_load::Health;
+use zonewise_report::{Candidate, Filter, NetPreview, Survey, traffic_distribution};
 
 use super::{BY_HISTORY, BY_SAMPLE, without_forecast};
 use crate::cli::commands::explain::{ExplainArgs, ExplainOutput, patch};

@@ -54,6 +54,7 @@ impl World {
             Reading::Window => {
                 let mut observations = self.driver.end_window([service], &load, WINDOW, time);
                 let observation = observations.remove(0);
+                self.tracker.publish(&self.cpu, &self.name);
                 for (_, weights) in &observation.writes {
                     self.store(weights);
                 }
@@ -61,6 +62,9 @@ impl World {
             }
             Reading::Glance => {
                 let glances = self.driver.glance([service], &load, WINDOW, time);
+                if !glances.is_empty() {
+                    self.tracker.publish(&self.cpu, &self.name);
+                }
                 for (_, weights) in glances.into_iter().filter_map(|it| it.change) {
                     self.store(&weights);
                 }

@@ -2,11 +2,16 @@
 
 use serde_json::Value;
 
-use super::ROUTES;
 use crate::cluster::parse::value::{items, text};
 
-/// The kinds that the released [`ROUTES`] lacks.
-const MORE_ROUTES: [(&str, &str, &str); 13] = [
+/// Every kind of route, with its API group and its plural.
+pub const ROUTES: [(&str, &str, &str); 19] = [
+    ("Ingress", "networking.k8s.io", "ingresses"),
+    ("HTTPRoute", "gateway.networking.k8s.io", "httproutes"),
+    ("GRPCRoute", "gateway.networking.k8s.io", "grpcroutes"),
+    ("TLSRoute", "gateway.networking.k8s.io", "tlsroutes"),
+    ("TCPRoute", "gateway.networking.k8s.io", "tcproutes"),
+    ("UDPRoute", "gateway.networking.k8s.io", "udproutes"),
     ("TargetGroupBinding", "elbv2.k8s.aws", "targetgroupbindings"),
     (
         "TargetGroupBinding",
@@ -26,11 +31,6 @@ const MORE_ROUTES: [(&str, &str, &str); 13] = [
     ("IngressRouteTCP", "traefik.containo.us", "ingressroutetcps"),
     ("IngressRouteUDP", "traefik.containo.us", "ingressrouteudps"),
 ];
-
-/// Every kind of route, with its API group and its plural.
-pub fn route_kinds() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
-    ROUTES.into_iter().chain(MORE_ROUTES)
-}
 
 /// With these annotations, ingress-nginx and F5's NGINX send to the cluster IP, and an ALB to a
 /// node port.

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use super::Writer;
-use crate::cluster::metadata::cpu_annotations::CpuAnnotations;
 use crate::cluster::metadata::isolation::{Isolation, valid_isolations};
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::selector::HashedLabels;
@@ -18,7 +17,6 @@ impl Writer {
         self.report_malformed(Resource::Namespaces, &name, wire.malformed_field());
         self.namespaces.insert(name.as_str().into(), ());
         self.update_namespace(&name, NamespaceRecord::read(wire));
-        self.update_cpu(&name, CpuAnnotations::read(wire.metadata()));
         if self.is_own_namespace(&name) {
             let (isolation, error) = valid_isolations(wire.metadata());
             self.request_isolation(isolation, error);
@@ -40,7 +38,6 @@ impl Writer {
         let labels = &self.cluster.tables.namespace_labels;
         labels.pin().remove(&NameHash::of(name));
         self.update_namespace(name, NamespaceRecord::default());
-        self.update_cpu(name, CpuAnnotations::default());
         if self.is_own_namespace(name) {
             self.request_isolation(Isolation::default(), None);
         }
@@ -61,20 +58,6 @@ impl Writer {
             namespaces.remove(name);
         } else {
             namespaces.insert(name.into(), Arc::new(record));
-        }
-        self.note_services_in(name);
-    }
-
-    fn update_cpu(&mut self, name: &str, cpu: CpuAnnotations) {
-        let all = self.cluster.tables.namespace_cpu.pin();
-        let before = all.get(name).cloned().unwrap_or_default();
-        if *before == cpu {
-            return;
-        }
-        if cpu == CpuAnnotations::default() {
-            all.remove(name);
-        } else {
-            all.insert(name.into(), Arc::new(cpu));
         }
         self.note_services_in(name);
     }

@@ -8,27 +8,16 @@ use super::Writer;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::wire::{Node, Wire as _};
 use crate::cluster::records::node::NodeRecord;
-use crate::cluster::records::provider::{HostedNode, Provider};
+use crate::cluster::records::provider::Provider;
 use crate::cluster::records::rewrites::KubernetesCapacity;
 use crate::cluster::store::capacity::NodeFacts;
 use crate::cluster::store::{MeasuredCapacity, Resource, freeze};
 use crate::planner::capacity;
 
 impl Writer {
-    /// Adds or updates a Node whose provider is unknown.
+    /// Adds or updates a Node, and marks the capacity as stale if its record changed.
     pub fn apply_node(&mut self, wire: &Node<Box<str>>, now: Timestamp) {
-        self.store_node(wire, None, now);
-    }
-
-    /// Adds or updates a Node.
-    pub fn apply_hosted_node(&mut self, hosted: &HostedNode, now: Timestamp) {
-        self.store_node(&hosted.node, hosted.provider, now);
-    }
-
-    /// Caches a Node, and marks the capacity as stale if its record changed.
-    fn store_node(&mut self, wire: &Node<Box<str>>, provider: Option<Provider>, now: Timestamp) {
         let mut record = NodeRecord::read(wire, &self.cluster.options.store.nodes, now);
-        record.provider = provider;
         let name = record.node.name.clone();
         self.report_malformed(Resource::Nodes, &name, wire.malformed_field());
         if let Some(zone) = &mut record.node.zone {

@@ -5,22 +5,13 @@ use std::sync::Arc;
 use super::Writer;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::wire::{EndpointSlice, Service};
-use crate::cluster::records::service_facts::{FullService, ServiceFacts};
 use crate::cluster::split;
 use crate::cluster::store::{Resource, ServiceState, ServiceUpdate, SliceUpdate};
-
-impl FullService {
-    /// Adds the Service to the store, or updates it.
-    pub fn apply_to(&self, writer: &mut Writer) {
-        writer.store_service(ServiceUpdate::read(&self.wire, self.facts.clone()));
-    }
-}
 
 impl Writer {
     /// Adds or updates a Service.
     pub fn apply_service(&mut self, wire: &Service<Box<str>>) {
-        let facts = ServiceFacts::read(wire, None);
-        self.store_service(ServiceUpdate::read(wire, facts.into()));
+        self.store_service(ServiceUpdate::read(wire));
     }
 
     /// Caches a Service. Subscribers hear of it only if more than its labels changed.
@@ -41,7 +32,6 @@ impl Writer {
                 && state.uid.as_ref() == Some(&update.uid)
                 && state.facts == facts
                 && state.is_exposed == update.is_exposed
-                && state.cpu == update.cpu
             {
                 return None;
             }
@@ -50,7 +40,6 @@ impl Writer {
                 uid: Some(update.uid),
                 facts,
                 is_exposed: update.is_exposed,
-                cpu: update.cpu,
                 ..state.clone()
             })
         });

@@ -22,7 +22,7 @@ impl<'a> EndpointSet<'a> {
         }
 
         let runs_in_sibling = |entry: &&SliceEntry<'_>| {
-            entry.record.ready && !entry.record.terminating && entry.slice > 0
+            entry.record.is_ready() && !entry.record.terminating && entry.slice > 0
         };
         for member in &mut set.members {
             let entries = set.entries[member.entries.clone()].iter();

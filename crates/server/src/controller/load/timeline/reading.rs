@@ -47,14 +47,14 @@ impl Reading {
             mean_cpu: utilization.map(|it| it.mean),
             busiest_cpu: utilization.map(|it| it.busiest),
             stays_busy: tracker.lasting_pressure().is_some(),
-            spread: spread(&snapshot, name, tracker),
+            spread: spread(&snapshot, tracker),
             ..Self::default()
         }
     }
 }
 
 /// The spread that the slices store. The tracker may be a change ahead of them, and then only their time is known.
-fn spread(snapshot: &Snapshot<'_>, name: &str, tracker: &Tracker) -> Option<PresentSpread> {
+fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<PresentSpread> {
     // Only weights that follow the load have a spread.
     tracker.stance()?;
     let stored = snapshot.service()?.stored_weights()?;
@@ -76,7 +76,7 @@ fn spread(snapshot: &Snapshot<'_>, name: &str, tracker: &Tracker) -> Option<Pres
         since: time(since.as_second()),
         why,
         // A fixed spread of 100 % postpones the start for as long as the user likes.
-        starting: stored.tuning().is_start && percent > snapshot.fixed_spread(name),
+        starting: stored.tuning().is_start && percent > snapshot.fixed_spread(),
     })
 }
 

@@ -1,9 +1,9 @@
 //! A pod that stays nearly full although hints don't explain it. It informs reports, and
-//! `load/judge/full_pods.rs` finds it.
+//! `judge/full_pods.rs` finds it.
 
 use std::sync::Arc;
 
-use crate::words;
+use zonewise_hints::words;
 
 /// What reports add if pods are short of CPU only by the guess of one thread. The statement changes
 /// neither the safety net's rule, nor the guessed capacity of a pod without a limit.

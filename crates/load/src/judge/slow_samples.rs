@@ -21,17 +21,12 @@ pub enum SlowSamples {
 
 impl SlowSamples {
     /// `None` for a Service with a fixed spread, which bounds an overload without any sample.
-    pub fn of(
-        snapshot: &Snapshot<'_>,
-        service: &str,
-        params: &PlanParams,
-        pods: Utilization,
-    ) -> Option<Self> {
+    pub fn of(snapshot: &Snapshot<'_>, params: &PlanParams, pods: Utilization) -> Option<Self> {
         let is_slow = pods.sample_seconds >= SLOW.as_secs_f64();
-        if !is_slow || !params.learns() || snapshot.fixed_spread(service) > 0 {
+        if !is_slow || !params.learns() || snapshot.fixed_spread() > 0 {
             return None;
         }
-        if snapshot.cpu_target(service).is_some() {
+        if snapshot.cpu_target().is_some() {
             return Some(Self::WithCpuTarget);
         }
         Some(Self::Delay)

@@ -12,24 +12,24 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::records::slice::{EndpointRecord, SliceRecord};
-use zonewise_hints::cluster::usage::net_reading::{NetReading, Scale};
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::input::same_zone::is_hinted_elsewhere;
 use zonewise_hints::decide::input::traffic::by_port;
 use zonewise_hints::decide::pipeline::safety_net::is_split_by_isolation;
 use zonewise_hints::decide::policy::Policy;
+use zonewise_hints::planner::counts::fractions;
 use zonewise_hints::settings::Settings;
 use zonewise_hints::words::{count, share, short_list};
 
 use super::pods::Pods;
-use crate::trials::figures::fractions;
+use crate::state::net_reading::{NetReading, Scale};
 
 /// A figure is withdrawn once newer samples differ from it by more than this fraction.
 const TOLERANCE: f64 = 0.1;
 
 /// Why a zone borrows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum BorrowingCause {
+pub enum BorrowingCause {
     FixedSpread,
     Isolation,
     /// By the newest measurement, every pod would be under the target without the help.
@@ -67,20 +67,14 @@ pub struct Borrowing {
 
 impl Borrowing {
     /// `None` unless the safety net protects the Service `namespace/name`, and a zone borrows.
-    pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<Self> {
-        let reading = snapshot.cluster.utilizations().net_reading(name);
-        Self::measured(snapshot, name, settings, &reading)
-    }
-
-    /// Like [`Self::of`], by another `reading` than the load loop's.
-    pub(super) fn measured(
+    pub fn of(
         snapshot: &Snapshot<'_>,
         name: &str,
         settings: &Settings,
         reading: &NetReading,
     ) -> Option<Self> {
         let all = &snapshot.service()?.slices;
-        let is_lent = |it: &EndpointRecord| it.ready && is_hinted_elsewhere(it);
+        let is_lent = |it: &EndpointRecord| it.is_ready() && is_hinted_elsewhere(it);
         let first = all.iter().find(|it| it.endpoints.iter().any(is_lent))?;
         let policy = Policy::of(snapshot, name, settings);
         policy.net?;

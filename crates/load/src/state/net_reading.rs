@@ -1,5 +1,5 @@
 //! What the samples show of a Service under the safety net. It informs the Service's state and the
-//! record of its rescues, and changes no decision. `load/judge/net_meter.rs` measures it.
+//! record of its rescues, and changes no decision. `judge/net_meter.rs` measures it.
 
 use std::sync::Arc;
 

@@ -8,6 +8,9 @@
 //! Events can be missing. A restart can lose the end of a rescue, a borrowing of a few seconds can
 //! go unseen, and one that begins while no replica leads has no Event for its start.
 
+pub(crate) mod borrowing;
+pub(crate) mod pods;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +22,8 @@ use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Net, Policy};
 use zonewise_hints::settings::Settings;
 
-use super::borrowing::{Borrowing, BorrowingCause};
+use self::borrowing::{Borrowing, BorrowingCause};
+use crate::published::Utilizations;
 
 const QUIET_WINDOWS: u32 = 10;
 
@@ -56,12 +60,18 @@ pub struct Sighting {
 
 impl Sighting {
     /// Looks at the Service `namespace/name`.
-    pub fn of(cluster: &Cluster, settings: &Settings, service: &str, time: Timestamp) -> Self {
+    pub fn of(
+        cluster: &Cluster,
+        settings: &Settings,
+        cpu: &Utilizations,
+        service: &str,
+        time: Timestamp,
+    ) -> Self {
         let snapshot = Snapshot::take(cluster, Some(service));
         Self {
             uid: NameHash::of_present(snapshot.service().and_then(|it| it.uid.as_deref())),
             net: Policy::of(&snapshot, service, settings).net,
-            borrowing: Borrowing::of(&snapshot, service, settings),
+            borrowing: Borrowing::of(&snapshot, service, settings, &cpu.net_reading(service)),
             is_drifted: false,
             time,
             is_initial: false,

@@ -1,13 +1,14 @@
 //! Which zones use the pods of others, and what their own pods would get under Kubernetes' hints.
 
-use zonewise_hints::cluster::usage::net_reading::CpuDemand;
 use zonewise_hints::decide::input::traffic::PortTraffic;
 use zonewise_hints::planner::capacity::Zone;
 use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::planner::kube_proxy::TrafficMode;
 
+use crate::state::net_reading::CpuDemand;
+
 /// The ready pods behind one port. Zones are indexes into the cluster's.
-pub(crate) struct Pods<'a> {
+pub struct Pods<'a> {
     port: &'a PortTraffic,
     zones: &'a [Zone],
     pub by_zone: Vec<usize>,

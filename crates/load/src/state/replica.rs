@@ -1,44 +1,9 @@
-//! What a report knows of the load, and of the zonewise that would have to help. Only the state of
-//! the safety net takes the installation into account. Decisions show what zonewise would do.
-
-use std::sync::Arc;
+//! What is known of the zonewise that would have to help a Service. Only the state of the safety
+//! net takes the installation into account. Decisions show what zonewise would do.
 
 use jiff::Timestamp;
-use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 use zonewise_hints::settings::Mode;
-use zonewise_hints::words::Keyword;
-use zonewise_load::{Hold, Measurement};
-
-/// What a [`Reporter`](crate::Reporter) knows about the load of a Service.
-#[derive(Debug, Clone, PartialEq)]
-pub struct ServiceLoad {
-    /// What the newest samples say.
-    pub measurement: Measurement,
-    /// Why weights that follow the load stay as they are.
-    pub hold: Option<Hold>,
-    /// Whether the samples were read once. Otherwise they are the newest window of the leader.
-    pub is_one_sample: bool,
-}
-
-impl ServiceLoad {
-    /// The zone whose load fell far below that of the others.
-    pub(crate) fn failing_zone(&self) -> Option<&Arc<str>> {
-        match &self.hold {
-            Some(Hold::ZoneCollapsed { zone, .. }) => Some(zone),
-            _ => None,
-        }
-    }
-}
-
-/// Why the weights stay.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct HoldReport {
-    /// A name such as `ZoneCollapsed`.
-    pub reason: Keyword,
-    /// A lowercase clause.
-    pub message: String,
-}
 
 /// What only a running replica knows about a Service.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -1,24 +1,26 @@
-//! The released way to build reports. It only adapts a [`Survey`].
+//! The library's way to build reports: a [`Survey`] with few inputs.
 
-use zonewise_files::{Objects, Warning};
+use std::sync::LazyLock;
+
+use zonewise_files::Objects;
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::settings::Settings;
+use zonewise_load::{NetInstallation, ServiceLoad, Utilizations};
 
 use crate::input::filter::Filter;
-use crate::input::observer::{NetInstallation, ServiceLoad};
 use crate::input::source::SourceObjects;
 use crate::input::survey::{Depth, Loads, Observer, Platform, Survey};
 use crate::input::traffic::TrafficTable;
 use crate::lists::document::Report;
 use crate::lists::list::Sort;
-use crate::outages::outage::ServiceFallback;
 use crate::records::exposure::{Exposure, Reservation};
-use crate::records::full_record::FullRecord;
 use crate::records::patch::ServicePatch;
 use crate::records::row::ServiceRow;
 use crate::records::service::ServiceReport;
+
+static UNMEASURED: LazyLock<Utilizations> = LazyLock::new(Utilizations::default);
 
 /// Builds reports from the cache.
 #[derive(Clone, Copy)]
@@ -35,6 +37,8 @@ pub struct Reporter<'a> {
     pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
     /// The measured load of the Service `namespace/name`; `None` if nothing measures it.
     pub loads: &'a dyn Fn(&str) -> Option<ServiceLoad>,
+    /// How much of their CPU capacity the pods of each Service use.
+    pub cpu: &'a Utilizations,
     /// The measured bytes. They rank and price Services, and change no decision.
     pub traffic: Option<&'a TrafficTable>,
 }
@@ -60,7 +64,7 @@ impl<'a> From<Reporter<'a>> for Survey<'a> {
             excludes: reporter.excludes,
             data_plane: DataPlane::default(),
             observer: Observer::Command(NetInstallation::default()),
-            loads: Loads::Followed(reporter.loads, reporter.cluster.utilizations()),
+            loads: Loads::Followed(reporter.loads, reporter.cpu),
             traffic: reporter.traffic,
             sampling: None,
             history: None,
@@ -80,34 +84,30 @@ impl<'a> Reporter<'a> {
             source: None,
             excludes: &|_, _| false,
             loads: &|_| None,
+            cpu: &UNMEASURED,
             traffic: None,
         }
     }
 
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
     pub fn rows(&self, service: &str) -> Vec<ServiceRow> {
-        let rows = Survey::from(*self).rows(service, self.depth);
-        rows.into_iter().map(|full| full.row).collect()
+        Survey::from(*self).rows(service, self.depth)
     }
 
     /// Like [`Self::rows`], with full records. Their advice assumes that a measured overload may not last.
     pub fn records(&self, service: &str) -> Vec<ServiceReport> {
-        self.build_records(service, false)
+        Survey::from(*self).records(service, self.depth, false)
     }
 
     /// Like [`Self::records`], for a Service whose measured overload has lasted. They may advise fixed weights or more pods.
     pub fn records_of_lasting_overload(&self, service: &str) -> Vec<ServiceReport> {
-        self.build_records(service, true)
+        Survey::from(*self).records(service, self.depth, true)
     }
 
-    fn build_records(&self, service: &str, lasts: bool) -> Vec<ServiceReport> {
-        let records = self.full_records(service, lasts).into_iter();
-        records.map(|full| full.record).collect()
-    }
-
-    /// Like [`Self::records`], with all keys of the JSON. `lasts` if the measured overload has lasted.
-    pub fn full_records(&self, service: &str, lasts: bool) -> Vec<FullRecord> {
-        Survey::from(*self).full_records(service, self.depth, lasts)
+    /// `row` with the newest measurement, without planning. `None` if the measurement can change
+    /// other fields too, so that [`Self::rows`] must build the row again.
+    pub fn remeasured(&self, row: &ServiceRow) -> Option<ServiceRow> {
+        row.remeasured(&Survey::from(*self))
     }
 
     /// Like [`Self::rows`], with the annotations for a patch.
@@ -115,35 +115,14 @@ impl<'a> Reporter<'a> {
         Survey::from(*self).patches(service)
     }
 
-    /// What Kubernetes would do without zonewise. `None` unless zonewise writes the hints.
-    pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
-        Survey::from(*self).fallback(service)
-    }
-
     /// The rows of all matching Services.
     pub fn list(&self, filter: &Filter, sort: Sort) -> Report<ServiceRow> {
-        let list = Survey::from(*self).list(filter, sort, self.depth);
-        list.map(|all| all.into_iter().map(|full| full.row).collect())
+        Survey::from(*self).list(filter, sort, self.depth)
     }
 
     /// The full records of all matching Services.
     pub fn full(&self, filter: &Filter, sort: Sort) -> Report {
-        self.full_record_list(filter, sort, true).into()
-    }
-
-    /// Like [`Self::full`], without [`ServiceReport::stored`], which takes most of the memory of a record.
-    pub fn full_without_stored(&self, filter: &Filter, sort: Sort) -> Report {
-        self.full_record_list(filter, sort, false).into()
-    }
-
-    /// Like [`Self::full`] or [`Self::full_without_stored`], with all keys of the JSON.
-    pub fn full_record_list(
-        &self,
-        filter: &Filter,
-        sort: Sort,
-        keeps_stored: bool,
-    ) -> Report<FullRecord> {
-        Survey::from(*self).full_record_list(filter, sort, self.depth, keeps_stored)
+        Survey::from(*self).record_list(filter, sort, self.depth, true)
     }
 
     /// The patches of all matching Services.
@@ -165,10 +144,5 @@ impl<'a> Reporter<'a> {
     /// To preview an isolation, let the store assume it first.
     pub fn exposures(&self, service: &str, zone: &str) -> Vec<Exposure> {
         Survey::from(*self).exposures(service, zone)
-    }
-
-    /// Whether a decision says the same as `warning`, so that a report makes it needless.
-    pub fn repeats(&self, warning: &Warning) -> bool {
-        Survey::from(*self).repeats(warning)
     }
 }

@@ -1,4 +1,0 @@
-//! The adapters that exist only for released programs.
-
-pub(super) mod from_text;
-pub(super) mod reporter;
