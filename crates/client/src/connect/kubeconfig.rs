@@ -206,9 +206,6 @@ pub(super) fn is_set(path: &Path) -> bool {
 
 /// The first document of a JSON or YAML text. Of two equal keys the last wins, as in client-go.
 pub(super) fn document(mut bytes: &[u8]) -> Result<Value, FormatError> {
-    if let Ok(json) = serde_json::from_slice(bytes) {
-        return Ok(json);
-    }
     let options = serde_saphyr::options! {
         duplicate_keys: DuplicateKeyPolicy::LastWins,
         strict_indentation: false,
