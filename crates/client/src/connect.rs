@@ -14,8 +14,9 @@
 //!
 //! No error of these modules quotes a credential, a plugin's arguments or a line of a kubeconfig.
 //!
-//! zonewise reads kubeconfigs and builds the HTTP client itself. kube falls back to the pod's cluster after any kubeconfig
-//! error, prints a plugin's environment, runs a plugin several times, and matches `NO_PROXY` against the proxy's address.
+//! zonewise reads kubeconfigs and builds the HTTP client itself, because kube 5.0 departs from
+//! kubectl's rules and quotes credentials in its errors. Each module says what kube lacks. The
+//! cases in `tests/cluster/connect` decide whether a library can replace a module.
 
 mod credential;
 mod credentials;

@@ -1,4 +1,7 @@
 //! Which credential a user has, and when it is fetched again.
+//!
+//! kube 5.0 prefers a token to a token file, and fails on a newline at the end of that file. It
+//! does not fetch a credential again after a 401.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! The format of a kubeconfig, and how several files merge. As in client-go, an empty field counts as unset.
+//!
+//! kube 5.0's `Kubeconfig` quotes the file's lines in its errors, and those can hold a token. It
+//! also refuses a repeated key, and lets an empty `current-context` hide that of a later file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

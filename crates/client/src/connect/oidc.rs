@@ -2,6 +2,9 @@
 //!
 //! A provider may accept each refresh token only once. So the kubeconfig is the only store: new tokens are written to it
 //! under kubectl's lock, and it is read again before each refresh.
+//!
+//! kube 5.0 keeps refreshed tokens only in memory. It also ignores `idp-certificate-authority`, and
+//! uses no proxy to reach the provider.
 
 use std::collections::BTreeMap;
 use std::fs::File;

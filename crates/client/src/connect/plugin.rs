@@ -1,6 +1,9 @@
 //! Credentials from a program: the `exec` entry of a kubeconfig user.
 //!
 //! The program writes to zonewise's standard error, because it may print a login address and wait.
+//!
+//! kube 5.0 runs the program three times to build one client. Its errors quote the program's
+//! arguments, environment and output.
 
 use std::io::{self, ErrorKind, IsTerminal as _};
 use std::process::{Command, ExitStatus, Stdio};

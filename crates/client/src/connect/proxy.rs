@@ -1,4 +1,7 @@
 //! Whether a connection uses a proxy, by the rules of Go's `httpproxy`, and the tunnel through it.
+//!
+//! kube 5.0 matches `NO_PROXY` against the proxy's address instead of the server's, and sends no
+//! SOCKS5 login. hyper-util's `Matcher` has no rules for ports, `*.` or loopback.
 
 use std::future::ready;
 use std::io;

@@ -1,4 +1,6 @@
 //! Connections to one server: TCP, the proxy and TLS, with their time limits.
+//!
+//! kube 5.0's client builder accepts no connector, so it can't use the modules `proxy` and `tls`.
 
 use std::sync::Arc;
 use std::time::Duration;

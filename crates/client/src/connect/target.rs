@@ -1,4 +1,7 @@
 //! Which server and which user the kubeconfigs, the flags or the pod select. Follows client-go's `clientcmd`.
+//!
+//! kube 5.0 fails if a file in `KUBECONFIG` is missing, and connects anonymously if the requested
+//! user does not exist. Its `Config::infer` uses the pod's cluster after any kubeconfig error.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};

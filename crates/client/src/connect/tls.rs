@@ -1,4 +1,7 @@
 //! Which servers are trusted, client certificates, and what rustls can't do although kubectl can.
+//!
+//! kube 5.0 refuses an X.509 v1 client certificate, which kubectl accepts. So kube only verifies
+//! the server, and this module loads the client certificate.
 
 use std::error::Error;
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! Sends a request to the API server, and repeats it for a busy server.
+//!
+//! kube 5.0's `RetryPolicy` has no deadline, accepts a `Retry-After` of hours, and does not repeat
+//! a read whose connection broke.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

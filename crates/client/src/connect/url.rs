@@ -1,4 +1,6 @@
 //! The address of a server or proxy, with its password kept apart.
+//!
+//! kube 5.0 panics on a server without a scheme, and can quote a proxy's password in an error.
 
 use hyper::Uri;
 use percent_encoding::percent_decode_str;
