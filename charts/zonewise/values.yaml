@@ -111,14 +111,13 @@ callersAcrossNamespaces: true
 callersSettleSeconds: 60
 
 # -- Measure the load of opted-in Services from their pods' CPU, and let the leader list `pods.metrics.k8s.io`. Without metrics-server or
-# the controller, this has no effect. `prometheus.loadQuery` is another source, and needs no permission. A missing or empty key means
-# `false`, so that an upgrade with `--reuse-values` starts no measuring.
+# the controller, this has no effect. `prometheus.loadQuery` is another source, and needs no permission. An empty key means `false`.
 # @section -- Behavior
 measureLoad: true
 
 # -- The default of `zonewise.dev/weights-from`. With `load`, the weights of Overlap Services without `zonewise.dev/zone-weights` follow their
 # measured load, and the leader gets the permission of `measureLoad`. `auto` is `load` with `measureLoad` and the controller, else `capacity`.
-# A missing or empty key means `capacity`, so that an upgrade with `--reuse-values` keeps the weights.
+# An empty key means `capacity`.
 # @section -- Behavior
 weightsFrom: auto
 

@@ -117,18 +117,11 @@ fn alerts_fire_on_time() {
 #[test]
 fn each_alert_has_a_runbook() {
     let page = text_of("docs/troubleshooting.md");
-    // `helm upgrade --reuse-values` keeps a `runbookUrl` that names this page.
-    let forwards = text_of("docs/alerts.md");
     for rule in rules(&json!({})) {
         let name = rule["alert"].as_str().expect("it has a name");
         let anchor = name.to_lowercase();
         let url = format!(
             "https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#{anchor}"
-        );
-        let forward = format!("<a id=\"{anchor}\"></a>[{name}](troubleshooting.md#{anchor})");
-        assert!(
-            forwards.contains(&forward),
-            "docs/alerts.md lacks {forward}"
         );
         assert_eq!(rule["annotations"]["runbook_url"], url);
         let (_, section) = page

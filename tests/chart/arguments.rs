@@ -388,3 +388,14 @@ fn control_plane_nodes_count_without_excluded_labels() {
     assert_eq!(counted(&json!({})), Value::Null);
     assert_eq!(counted(&json!({"excludedNodeLabels": []})), 1);
 }
+
+#[test]
+fn the_default_status_port_yields() {
+    for (ports, status) in [
+        (json!({"metrics": 8081}), "127.0.0.1:8082"),
+        (json!({"webhook": 8081, "metrics": 8082}), "127.0.0.1:8083"),
+    ] {
+        let objects = Helm::four().objects(&Release::usual(), &json!({"ports": ports}));
+        assert_eq!(objects.flag("--status-bind-address"), Some(status));
+    }
+}

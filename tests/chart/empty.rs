@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::helm::{Helm, Release};
-use super::tools::chart_with_values;
+use super::tools::{chart_with_values, text_of};
 use super::umbrella::umbrella;
 use super::values::{at, defaults, everything, fallback_values, merged, paths};
 
@@ -30,6 +30,15 @@ fn paths_and_groups() -> Vec<String> {
     all.sort();
     all.dedup();
     all
+}
+
+#[test]
+fn every_rendered_file_normalizes_the_values_first() {
+    let start = r#"{{- include "zonewise.normalizeValues" . -}}"#;
+    for file in super::render::templates() {
+        let is_helper = file.contains("/templates/_");
+        assert!(is_helper || text_of(&file).starts_with(start), "{file}");
+    }
 }
 
 fn each_value_can_be_null(helm: &Helm) {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use zonewise_test_support::assert_generated;
 use zonewise_test_support::dumps::yaml;
 
-use super::values::{at, defaults, merged, paths, without_load_loop};
+use super::values::{at, defaults, merged, paths};
 
 const FALLBACK_HEADER: &str = "\
 # `make chart-files` generates this file from values.yaml, by the rules in tests/chart/generated.rs.
@@ -38,8 +38,8 @@ fn the_fallback_values_follow_from_the_defaults() {
         at("image.registry", json!("")),
         at("podDisruptionBudget.enabled", json!(false)),
         at("helmTest.enabled", json!(false)),
-        // Values that are reused from a chart without the load loop must not start it.
-        without_load_loop(),
+        at("measureLoad", json!(false)),
+        at("weightsFrom", json!("capacity")),
     ] {
         values = merged(&values, &exception);
     }

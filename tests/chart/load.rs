@@ -2,13 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::helm::{Helm, Objects, Release, variables};
+use super::helm::{Helm, Objects, Release};
 use super::notes::notes;
 use super::refusals::refused;
 use super::values::{certificates, merged};
 
 /// `--measure-load`, `--weights-from`, and whether the leader may read the metrics API.
-pub fn load_settings(objects: &Objects) -> (Option<&str>, Option<&str>, bool) {
+fn load_settings(objects: &Objects) -> (Option<&str>, Option<&str>, bool) {
     let rules = objects.the("ClusterRole")["rules"].to_string();
     let [measures, weights] = ["--measure-load", "--weights-from"].map(|it| objects.flag(it));
     (measures, weights, rules.contains("metrics.k8s.io"))
@@ -51,6 +51,12 @@ fn the_weights_follow_the_load_wherever_the_leader_measures_it() {
             "capacity",
             true,
         ),
+        (
+            json!({"measureLoad": null, "weightsFrom": null}),
+            Some("false"),
+            "capacity",
+            false,
+        ),
         (without_controller(), None, "capacity", false),
     ] {
         let helm = Helm::four();
@@ -76,15 +82,6 @@ fn the_safe_start_is_on_wherever_a_leader_can_end_it() {
         let objects = Helm::four().objects(&Release::usual(), &values);
         assert_eq!(objects.flag("--safe-start"), expected, "{values}");
     }
-}
-
-/// An older image ignores an unknown variable, but exits on an unknown argument.
-#[test]
-fn the_safe_start_is_no_argument() {
-    let objects = Helm::four().objects(&Release::usual(), &json!({}));
-    let arguments = objects.arguments().join(" ");
-    assert!(!arguments.contains("--safe-start"), "{arguments}");
-    assert!(variables(objects.container()).contains(&("ZONEWISE_SAFE_START", "true")));
 }
 
 #[test]

@@ -282,24 +282,3 @@ fn notes_and_readme_name_one_way_to_choose_services() {
         }
     }
 }
-
-#[test]
-fn values_of_an_older_chart_are_ignored_and_notes_say_what_replaces_them() {
-    let helm = Helm::four();
-    let flag = "--traffic-distribution";
-    let older = json!({"honorTrafficDistribution": true, "defaultHeuristic": "Auto"});
-    let objects = helm.objects(&Release::usual(), &older);
-    assert_eq!(objects.flag(flag), Some("None"));
-    let output = notes(&helm, &older);
-    assert!(
-        output.contains("--set trafficDistribution=Auto"),
-        "{output}"
-    );
-    let off = notes(&helm, &json!({"honorTrafficDistribution": false}));
-    assert!(!off.contains("--set trafficDistribution"), "{off}");
-    let chosen = merged(&older, &json!({"trafficDistribution": "Overlap"}));
-    let objects = helm.objects(&Release::usual(), &chosen);
-    assert_eq!(objects.flag(flag), Some("Overlap"));
-    assert!(!notes(&helm, &chosen).contains("--set trafficDistribution"));
-    assert!(!notes(&helm, &json!({})).contains("honorTrafficDistribution"));
-}

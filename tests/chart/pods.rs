@@ -2,9 +2,8 @@
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use zonewise_test_support::released::releases;
 
-use super::helm::{Helm, Objects, Release, text, variables};
+use super::helm::{Helm, Objects, Release, text};
 use super::umbrella::umbrella;
 use super::values::{at, certificates, merged};
 
@@ -13,7 +12,8 @@ each_helm!(
     hooks_get_nothing_that_keeps_them_from_completing,
     hooks_ask_for_no_sidecar,
     a_named_node_replaces_the_scheduling_rules_of_the_test_alone,
-    the_job_that_helm_runs_has_only_released_flags,
+    the_job_checks_that_helm_created_it_unless_its_account_is_the_users,
+    the_job_knows_of_the_safety_net,
     openshift_gets_no_default_ids,
     rendered_hooks_have_a_new_name_if_their_pod_changes,
 );
@@ -137,31 +137,32 @@ fn a_named_node_replaces_the_scheduling_rules_of_the_test_alone(helm: &Helm) {
     assert_eq!(placement(&job), placement(&replica));
 }
 
-/// `--reuse-values` can keep the image and the account of 0.1.1.
-fn the_job_that_helm_runs_has_only_released_flags(helm: &Helm) {
-    let container = |api: &str, account: &str| {
-        let values = with_cleanup(&at("cleanup.serviceAccountName", json!(account)));
-        let [_, job, _] = pods(&render(helm, &Release::usual(), api, &values));
-        job["spec"]["containers"][0].clone()
-    };
-    let release = releases().into_iter().find(|it| it.name == "0.1.1");
-    let released = &release.expect("0.1.1 is recorded").facts("flags.txt")["cleanup"];
-    let installed = container("v1/Pod", "");
-    let arguments = installed["args"].as_array().expect("it has arguments");
-    assert_eq!(arguments[0], "cleanup");
-    for argument in &arguments[1..] {
-        let argument = argument.as_str().expect("an argument is text");
-        let flag = argument.split('=').next().unwrap_or_default();
-        assert!(released.iter().any(|fact| fact.contains(flag)), "{flag}");
-    }
-    let guard = ("ZONEWISE_HELM_HOOK", "zonewise-cleanup");
-    assert_eq!(variables(&installed), [guard]);
-    assert_eq!(variables(&container("v1/Pod", "own")), []);
+fn arguments_of_the_job(helm: &Helm, api: &str, values: &Value) -> String {
+    let objects = render(helm, &Release::usual(), api, &with_cleanup(values));
+    let [_, job, _] = pods(&objects);
+    job["spec"]["containers"][0]["args"].to_string()
+}
 
-    // Helm never runs a rendered Job, so there an old image must fail.
-    for account in ["", "own"] {
-        let arguments = container("v1", account)["args"].to_string();
-        assert!(arguments.contains("--helm-hook="), "{arguments}");
+fn the_job_checks_that_helm_created_it_unless_its_account_is_the_users(helm: &Helm) {
+    // Only a cluster serves `v1/Pod`. Helm never runs a Job that was rendered without one.
+    for (api, account, checks) in [
+        ("v1/Pod", "", true),
+        ("v1/Pod", "own", false),
+        ("v1", "", true),
+        ("v1", "own", true),
+    ] {
+        let values = at("cleanup.serviceAccountName", json!(account));
+        let arguments = arguments_of_the_job(helm, api, &values);
+        let has_flag = arguments.contains("--helm-hook=zonewise-cleanup");
+        assert_eq!(has_flag, checks, "{api} {account}: {arguments}");
+    }
+}
+
+fn the_job_knows_of_the_safety_net(helm: &Helm) {
+    for is_on in [true, false] {
+        let arguments = arguments_of_the_job(helm, "v1", &at("safetyNet.enabled", json!(is_on)));
+        let has_flag = arguments.contains("--safety-net=true");
+        assert_eq!(has_flag, is_on, "{arguments}");
     }
 }
 

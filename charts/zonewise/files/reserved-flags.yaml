@@ -10,9 +10,7 @@ always:
   - --client-ca-file
   - --client-subject-names
   - --context
-  - --default-heuristic
   - --from-files
-  - --honor-traffic-distribution
   - --ignored-slice-managers
   - --kubeconfig
   - --lease-name
@@ -38,8 +36,6 @@ values:
   --client-ca-file: clientAuthentication.caConfigMap
   --client-subject-names: clientAuthentication.subjectNames
   --controller: controller.enabled
-  --default-heuristic: trafficDistribution
-  --honor-traffic-distribution: trafficDistribution
   --load-query: prometheus.loadQuery
   --load-window: loadWindowSeconds
   --log-format: log.format

@@ -1,5 +1,5 @@
 {{/*
-Rewrites empty values and those of an older chart in place, so that other templates see only complete and current values. Each file
+Fills empty and missing values in place, so that other templates see only complete values. Each file
 that helm renders includes it first, because helm promises no order of files.
 */}}
 {{- define "zonewise.normalizeValues" -}}
@@ -8,25 +8,15 @@ that helm renders includes it first, because helm promises no order of files.
 {{- if not (hasKey .Values "image") -}}
 {{- $_ := set .Values "image" (dict "registry" "ghcr.io") -}}
 {{- end -}}
-{{- if not (hasKey .Values "trafficDistribution") -}}
-{{- with include "zonewise.formerTrafficDistribution" . -}}
-{{- $_ := set $.Values "trafficDistribution" . -}}
-{{- end -}}
-{{- end -}}
 {{- $fallback := .Files.Get "files/fallback-values.yaml" | fromYaml -}}
 {{- include "zonewise.addMissing" (list .Values $fallback) -}}
 {{- $_ := set .Values.image "tag" (include "zonewise.decimal" .Values.image.tag) -}}
-{{- /* The default status port yields, because older charts let the other servers use it. */ -}}
+{{- /* The default status port yields to the other two, as values.yaml says. */ -}}
 {{- $ports := .Values.ports -}}
 {{- if eq (int $ports.status) (int $fallback.ports.status) -}}
 {{- $free := without (untilStep (int $ports.status) (add $ports.status 3 | int) 1) (int $ports.webhook) (int $ports.metrics) -}}
 {{- $_ := set $ports "status" (first $free) -}}
 {{- end -}}
-{{- $disabled := list -}}
-{{- range .Values.prometheusRule.disabled -}}
-{{- $disabled = append $disabled (include "zonewise.currentName" (list $ .)) -}}
-{{- end -}}
-{{- $_ := set .Values.prometheusRule "disabled" $disabled -}}
 {{- end -}}
 
 {{/*
@@ -61,22 +51,4 @@ Takes two dictionaries, and adds to the first what only the second has. `merge` 
 {{- include "zonewise.addMissing" (list (get $values $key) $default) -}}
 {{- end -}}
 {{- end -}}
-{{- end -}}
-
-{{/*
-The trafficDistribution that honorTrafficDistribution and defaultHeuristic describe. Empty if neither is set.
-*/}}
-{{- define "zonewise.formerTrafficDistribution" -}}
-{{- if eq (toString .Values.honorTrafficDistribution) "false" -}}
-None
-{{- else if or .Values.honorTrafficDistribution .Values.defaultHeuristic -}}
-{{- .Values.defaultHeuristic | default "Overlap" -}}
-{{- end -}}
-{{- end -}}
-
-{{/*
-Takes the context and the name of a flag or an alert.
-*/}}
-{{- define "zonewise.currentName" -}}
-{{- get ((first .).Files.Get "files/renamed.yaml" | fromYaml) (last .) | default (last .) -}}
 {{- end -}}

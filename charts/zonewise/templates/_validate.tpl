@@ -214,7 +214,7 @@ which the chart sets or which does not apply in a pod: remove it.
 {{- $known := .Files.Get "files/flags.yaml" | fromYamlArray -}}
 {{- $seen := list -}}
 {{- range .Values.extraArgs }}
-{{- $flag := include "zonewise.currentName" (list $ (splitList "=" . | first)) }}
+{{- $flag := splitList "=" . | first }}
 {{- if not (or (has $flag $known) (has $flag $reserved)) }}
 extraArgs has {{ $flag }}, which is not a flag of this version: remove it, or look up its name in docs/reference.md.
 {{- end }}

@@ -26,28 +26,14 @@ spec:
 
 {{- define "zonewise.cleanup.container" -}}
 {{- $fullname := include "zonewise.fullname" .context -}}
-{{- /*
-kubectl and Kustomize apply a hook like any other object, so zonewise checks that Helm created the Job. A 0.1.1 image lacks that check.
-It ignores the variable, so it can still uninstall. It fails on the flag, so it removes nothing in a manifest that Helm never runs.
-An existing account may lack the permission to read the Job, which 0.1.1 did not need, so it gets no variable.
-*/ -}}
-{{- $isOffline := include "zonewise.isOffline" .context -}}
-{{- $namesHook := not (or $isOffline .account) -}}
-{{- if or $namesHook .context.Values.safetyNet.enabled -}}
-env:
-  {{- if $namesHook }}
-  - name: ZONEWISE_HELM_HOOK
-    value: {{ .name | quote }}
-  {{- end }}
-  {{- /* An image before 0.1.6 would refuse the flag, and so block the uninstall. */}}
-  {{- if .context.Values.safetyNet.enabled }}
-  - name: ZONEWISE_SAFETY_NET
-    value: "true"
-  {{- end }}
-{{ end -}}
 args:
   - cleanup
-  {{- if $isOffline }}
+  {{- /*
+  kubectl and Kustomize apply a hook like any other object, so zonewise checks that Helm created the
+  Job. The user's own account need not be able to read the Job (docs/security.md#the-cleanup-job),
+  so it gets that check only in a manifest that was rendered without a cluster.
+  */}}
+  {{- if or (include "zonewise.isOffline" .context) (not .account) }}
   - --helm-hook={{ .name }}
   {{- end }}
   - --webhook-configuration={{ include "zonewise.clusterScopedName" .context }}
@@ -56,6 +42,9 @@ args:
   - --timeout={{ div (mul (include "zonewise.cleanup.seconds" .context) 3) 4 }}s
   - --all-namespaces
   - --yes
+  {{- if .context.Values.safetyNet.enabled }}
+  - --safety-net=true
+  {{- end }}
   - --traffic-distribution={{ .context.Values.trafficDistribution }}
   - --default-mode={{ .context.Values.defaultMode }}
   {{- with .context.Values.ignoredSliceManagers }}

@@ -37,11 +37,6 @@ pub fn fallback_values() -> Value {
     serde_saphyr::from_str(&text).expect("fallback-values.yaml is YAML")
 }
 
-/// The values that turn the load loop off.
-pub fn without_load_loop() -> Value {
-    json!({"measureLoad": false, "weightsFrom": "capacity"})
-}
-
 /// Maps that count as a single value.
 const LEAF_MAPS: [&str; 9] = [
     "strategy",

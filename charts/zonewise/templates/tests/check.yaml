@@ -24,7 +24,7 @@ args:
   {{- include "zonewise.checkArgs" .context | nindent 2 }}
 env:
   {{- include "zonewise.decisionEnv" .context | trim | nindent 2 }}
-  {{- /* The pod measures its node's data plane. An older image ignores these variables. */}}
+  {{- /* The pod measures its node's data plane. */}}
   {{- $fields := dict "POD" "metadata.name" "POD_UID" "metadata.uid" "POD_IPS" "status.podIPs" "NODE" "spec.nodeName" }}
   {{- if not .account }}
   {{- $_ := set $fields "ACCOUNT" "spec.serviceAccountName" }}
