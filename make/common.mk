@@ -6,7 +6,7 @@ DIST := $(TARGET)/dist/zonewise
 # zonewise-core and the crates behind it.
 RULE_CRATES := $(addprefix --package zonewise-,core files hints load report)
 # The commit of the latest release.
-RELEASED := c56bb9d09a59e83832d688005da4772d6614fc55
+RELEASED := aacd017360672b734697c4a30d92f28801544823
 
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)

@@ -7,7 +7,7 @@ help_group = @echo '$(1):'; for target in $(2); do \
 .PHONY: help
 help: ## List the targets
 	$(call help_group,Start here,demo test-core test lint ci)
-	$(call help_group,More tests,test-cluster chart-test test-page test-api test-arm64 lint-platforms quantities)
+	$(call help_group,More tests,test-cluster chart-test test-page test-arm64 lint-platforms quantities)
 	$(call help_group,Long tests,test-nodes full-size compat traffic faults soak fuzz)
 	$(call help_group,Benchmarks,scoreboard sweep safety-net bench memory-bench prometheus-bench simulate-bench bench-nodes)
 	$(call help_group,Generated files,reference golden-reports chart-files chart-readme replica-table screenshot fuzz-corpus docs)

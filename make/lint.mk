@@ -1,6 +1,6 @@
 # The steps of `make lint`, and the audit.
 
-SHELL_SCRIPTS := .ci/package-chart .ci/require .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/fetch-tool tests/install.sh tests/rustc-wrapper tests/released/api tests/released/record tests/released/links
+SHELL_SCRIPTS := .ci/package-chart .ci/require .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/fetch-tool tests/install.sh tests/rustc-wrapper tests/released/record
 SHELL_SCRIPTS += .ci/image .ci/image-sources .ci/stand-in .ci/test-image $(wildcard tests/platforms/*)
 SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
 CRATES := zonewise $(addprefix zonewise-,$(notdir $(wildcard crates/*)) fuzz)

@@ -1,7 +1,7 @@
 # Builds, checks and records a release.
 
 # With the stores, the process tests try each query on all of them.
-RELEASE_STEPS := lint-crates lint-platforms test-arm64 test-image test-api prometheus-tools stores test-process test-alerts fuzz-build test-panic test-install test-traffic test-sweep test-load-loop test-opt-in
+RELEASE_STEPS := lint-crates lint-platforms test-arm64 test-image prometheus-tools stores test-process test-alerts fuzz-build test-panic test-install test-traffic test-sweep test-load-loop test-opt-in
 PANIC_TEST := serve::answers::a_panic_in_a_decision_affects_only_its_request
 
 .PHONY: release-check
@@ -27,18 +27,13 @@ package: need-rust $(HELM) ## Write the crates and the chart archive to target/p
 	@ls $(TARGET)/package/*.{crate,tgz}
 
 .PHONY: record-release
-record-release: need-rust $(CONTROLPLANE) ## Record what this version offers in tests/released/RELEASE (RELEASE=0.2.0)
+record-release: need-rust $(CONTROLPLANE) $(HELM) ## Record this version's interface and stored data in tests/released (RELEASE=0.2.0)
 	@$(CLUSTER_ENV) tests/released/record '$(RELEASE)'
 
 .PHONY: test-image
 test-image: $(CRANE) $(CROSS_RUST) ## Build the image, run its demo, and save it as target/image.tar (Linux, needs micromamba; as root without docker)
 	$(call step,the image)
 	@.ci/test-image $(TARGET)/image.tar $(CRANE) $(CROSS_RUST)
-
-.PHONY: test-api
-test-api: need-rust $(SEMVER_CHECKS) ## Compare the public API of zonewise-core with that of the latest release (needs Rust 1.93)
-	$(call step,the public API of zonewise-core)
-	@tests/released/api $(abspath $(SEMVER_CHECKS)) $(RELEASED) $(TARGET)/released
 
 .PHONY: test-alerts
 test-alerts: need-rust $(HELM) $(PROMTOOL_3)

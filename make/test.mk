@@ -53,7 +53,7 @@ ifndef IN_CI
 	@printf 'SKIPPED: %s\n' 'the control plane (`make test-cluster`)' 'the status page (`make test-page`)' \
 		'the Go programs (`make test-peers quantities test-connections`)'
 endif
-	@printf 'SKIPPED: %s\n' 'the public API (`make test-api`)' 'real nodes (`make test-nodes`)'
+	@printf 'SKIPPED: %s\n' 'real nodes (`make test-nodes`)'
 
 .PHONY: test-ignored
 test-ignored: need-rust

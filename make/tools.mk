@@ -18,7 +18,6 @@ components_of = $(if $(filter $(KUBERNETES),$(1)),$(CONTROLPLANE),$(subst %,$(1)
 ACTIONLINT := $(CACHE)/actionlint/v1.7.12/actionlint
 CARGO_DENY := $(CACHE)/cargo-deny/0.22.3/bin/cargo-deny
 CARGO_AUDIT := $(CACHE)/cargo-audit/0.23.0/bin/cargo-audit
-SEMVER_CHECKS := $(CACHE)/cargo-semver-checks/0.51.0/bin/cargo-semver-checks
 CRANE := $(CACHE)/crane/v0.21.6/crane
 PAGE_MODULES := tests/page/node_modules/.package-lock.json
 
@@ -139,10 +138,10 @@ $(VICTORIA_METRICS): export CGO_ENABLED := 0
 $(VICTORIA_METRICS):
 	@$(call go_install,github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics@$(notdir $(@D)))
 
-# Optimizing these tools would take longer than it saves. cargo-semver-checks optimizes its dependencies even in a debug build.
-$(CARGO_DENY) $(CARGO_AUDIT) $(SEMVER_CHECKS): ; $(call step,building $(@F): 1 to 5 minutes the first time)
+# Optimizing these tools would take longer than it saves.
+$(CARGO_DENY) $(CARGO_AUDIT): ; $(call step,building $(@F): 1 to 5 minutes the first time)
 	@CARGO_PROFILE_DEV_DEBUG=false cargo install --locked --debug --no-default-features \
-		--config 'profile.dev.package."*".opt-level=0' --root $(@D:/bin=) $(@F)@$(notdir $(@D:/bin=))
+		--root $(@D:/bin=) $(@F)@$(notdir $(@D:/bin=))
 
 # `cargo build` selects other features than the tests do, and would compile dependencies again.
 .PHONY: page-tools

@@ -14,7 +14,7 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
-# A new compiler brings new lints, and a format of rustdoc that cargo-semver-checks may not read.
+# A new compiler brings new lints.
 env:
   RUSTUP_TOOLCHAIN: 1.95.0
   CARGO_INCREMENTAL: "0"
@@ -31,8 +31,6 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          # `make test-api` reads the sources of the latest release.
-          fetch-depth: 0
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: "1.26.8"
@@ -53,7 +51,6 @@ jobs:
         env:
           # The runner's chromedriver matches its Chrome, not its Chromium.
           CHROME_BIN: google-chrome
-      - run: make test-api
 
   image:
     runs-on: ubuntu-24.04

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use zonewise_test_support::released::releases;
+use zonewise_test_support::released::Interface;
 
 use super::helm::{Helm, Release};
 use super::refusals::{refused, refused_by_schema};
@@ -92,15 +92,13 @@ fn no_pod_pulls_from_the_default_address(helm: &Helm) {
 }
 
 fn reused_values_do_not_pull_from_it_either(helm: &Helm) {
-    for released in releases() {
-        let folder = TempDir::new().unwrap();
-        let release = Release {
-            chart: chart_with_values(folder.path(), &released.path("values.yaml")),
-            ..Release::usual()
-        };
-        let [_, policy] = image_and_policy(helm, &release, &json!({}));
-        assert_eq!(policy, "Never", "{released:?}");
-    }
+    let folder = TempDir::new().unwrap();
+    let release = Release {
+        chart: chart_with_values(folder.path(), &Interface::last().path("values.yaml")),
+        ..Release::usual()
+    };
+    let [_, policy] = image_and_policy(helm, &release, &json!({}));
+    assert_eq!(policy, "Never");
 }
 
 fn other_images_keep_their_pull_policy(helm: &Helm) {

@@ -1,4 +1,6 @@
-//! What each release offered on a cluster: see `tests/released/README.md`.
+//! The last release's checks and metrics, and the Lease of each: see `tests/released/README.md`.
+
+use std::path::PathBuf;
 
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
@@ -6,9 +8,8 @@ use kube::api::{Api, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 use zonewise_hints::cluster::metadata::annotations::CALLERS;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
-use zonewise_test_support::released::{
-    Released, assert_kept, json_keys, recording, releases, series,
-};
+use zonewise_test_support::released::{Interface, json_keys, recording, series, store, stored};
+use zonewise_test_support::text_of;
 
 use crate::certificates::env::{CertEnv, number};
 use crate::support::builders::Build as _;
@@ -31,15 +32,16 @@ fn released_metrics_and_checks_are_reported() {
         env.is_healthy(&[&replica]).await;
         env.webhook_is_called().await;
         let weights = weights_of_a_caller(&env).await;
-        if let Some(release) = recording() {
-            record(&env, &release, weights).await;
+        if let Some(version) = recording() {
+            record(&env, &version, weights).await;
         }
 
         let report = check(&env).await;
         let checks = report["checks"].as_array().expect("there are checks");
         let mut facts = json_keys(&report);
         facts.extend(checks.iter().map(|it| format!("check {}", it["name"])));
-        assert_kept("check.txt", &["check -o json"], |_, _| facts.clone());
+        let release = Interface::last();
+        release.assert_kept("check.txt", &["check -o json"], |_| facts.clone());
 
         create_borrower(&env).await;
         let metrics = eventually("the metrics cover the Services", async || {
@@ -50,7 +52,7 @@ fn released_metrics_and_checks_are_reported() {
             is_complete.then(|| series(&text)).ok_or(text)
         });
         let metrics = metrics.await;
-        assert_kept("metrics.txt", &["/metrics"], |_, _| metrics.clone());
+        release.assert_kept("metrics.txt", &["/metrics"], |_| metrics.clone());
     });
 }
 
@@ -109,7 +111,7 @@ async fn weights_of_a_caller(env: &CertEnv) -> String {
     .await
 }
 
-async fn record(env: &CertEnv, release: &Released, weights: String) {
+async fn record(env: &CertEnv, version: &str, weights: String) {
     let secret = env.secret().await.expect("there is a Secret");
     let leases = env.api::<Lease>().list(&ListParams::default()).await;
     let lease = &leases.expect("there is a Lease").items[0];
@@ -124,32 +126,31 @@ async fn record(env: &CertEnv, release: &Released, weights: String) {
         ] {
             metadata.remove(key);
         }
-        release.write(file, &format!("{object:#}\n"));
+        store(version, file, &format!("{object:#}\n"));
     }
-    release.write("weights.txt", &(weights + "\n"));
+    store(version, "weights.txt", &(weights + "\n"));
 }
 
 #[test]
 fn a_released_lease_is_taken_over() {
-    let take_over = async |(index, release): (usize, Released)| {
+    let take_over = async |(index, path): (usize, PathBuf)| {
+        let file = path.display();
         let env = CertEnv::start(&format!("released_lease_{index}")).await;
-        let lease: Value = serde_json::from_str(&release.read("lease.json")).expect("it is JSON");
+        let lease: Value = serde_json::from_str(&text_of(&path)).expect("it is JSON");
         env.create::<Lease>(&from_json(lease.clone())).await;
         let replica = env.replica("successor");
         env.install(replica.webhook_port).await;
         replica.start().await;
-        assert!(
-            number(&replica, "zonewise_leader", &[]) > 0.5,
-            "{release:?}"
-        );
+        assert!(number(&replica, "zonewise_leader", &[]) > 0.5, "{file}");
         let taken = env.api::<Lease>().get("zonewise").await;
         let taken = json!(taken.expect("the Lease exists").spec);
         let transitions = lease["spec"]["leaseTransitions"]
             .as_u64()
             .unwrap_or_default();
-        assert_eq!(taken["leaseTransitions"], transitions + 1, "{release:?}");
+        assert_eq!(taken["leaseTransitions"], transitions + 1, "{file}");
     };
     crate::run(async {
-        futures::future::join_all(releases().into_iter().enumerate().map(take_over)).await;
+        let leases = stored("lease.json").into_iter().enumerate();
+        futures::future::join_all(leases.map(take_over)).await;
     });
 }

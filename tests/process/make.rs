@@ -1,4 +1,4 @@
-//! The exit code of `make test`, and the commands of `make image`.
+//! The exit code of `make test`, the commands of `make image`, and the list of `make help`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -55,4 +55,33 @@ fn make_image_pushes_with_the_credentials_of_the_build() {
         let push = format!("\npush {credentials} shop:1 docker://shop:1\n");
         assert!(stdout(&output).contains(&push), "{output:?}");
     }
+}
+
+/// The Makefile, and the files that it includes.
+fn whole_makefile() -> String {
+    let mut text = fs::read_to_string("Makefile").unwrap();
+    for file in fs::read_dir("make").unwrap() {
+        let path = file.unwrap().path();
+        if path.extension().is_some_and(|it| it == "mk") {
+            text += &fs::read_to_string(path).unwrap();
+        }
+    }
+    text
+}
+
+#[test]
+fn make_help_lists_each_described_target_once() {
+    let makefile = whole_makefile();
+    let rules = makefile.lines().filter(|line| line.contains(" ## "));
+    let rules = rules.filter_map(|line| line.split_once(':'));
+    let mut described: Vec<&str> = rules.map(|(target, _)| target).collect();
+    described.sort_unstable();
+
+    let help = Command::new("make").arg("help").output();
+    let help = help.unwrap();
+    let (groups, _) = stdout(&help).split_once("Variables").unwrap();
+    let rows = groups.lines().filter_map(|line| line.strip_prefix("  "));
+    let mut listed: Vec<&str> = rows.filter_map(|row| row.split(' ').next()).collect();
+    listed.sort_unstable();
+    assert_eq!(listed, described);
 }

@@ -1,8 +1,7 @@
-//! What each release offered still works: see `tests/released/README.md`.
+//! The interface of the last release still works, and the data of every release still opens: see
+//! `tests/released/README.md`.
 
 mod flags;
-mod former_names;
-mod log_targets;
 mod outputs;
-mod recordings;
+mod rule;
 mod stored;

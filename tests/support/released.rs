@@ -1,21 +1,17 @@
-//! Reads and records what each release offered. `tests/released/README.md` describes the files.
+//! Reads and records the interface of the last release, and the data that each release stored.
+//! `tests/released/README.md` describes the files.
 //!
-//! The folder of a release holds only what differs from the release before it in `order.txt`. A file that it lacks is
-//! unchanged. Each of the [`LISTS`] has blocks of subjects, followed by the facts that all of them gain or lose:
+//! A list has blocks of subjects, each followed by the facts that all of them have:
 //!
 //! ```text
 //! explain
 //! serve
-//!   accepts --new-flag
-//! - accepts --flag-that-is-hidden-now
+//!   accepts --mode=Off
 //! ```
-//!
-//! A lost fact is still checked, for the releases that had it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -29,90 +25,71 @@ pub type Facts = BTreeSet<String>;
 /// The facts of each subject.
 pub type List = BTreeMap<String, Facts>;
 
-/// The files that hold a [`List`]. Any other file is stored whole.
-const LISTS: [&str; 10] = [
-    "alerts.txt",
-    "calls.txt",
-    "check.txt",
-    "flags.txt",
-    "links.txt",
-    "logs.txt",
-    "make-targets.txt",
-    "metrics.txt",
-    "rejections.txt",
-    "routes.txt",
-];
-const GAINED: &str = "  ";
-const LOST: &str = "- ";
-
-/// A release, with those before it.
-#[derive(Clone)]
-pub struct Released {
-    pub name: String,
-    previous: Option<Box<Released>>,
-}
-
-impl fmt::Debug for Released {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "release {}", self.name)
-    }
-}
+const STORED: &str = "stored";
+const INDENT: &str = "  ";
 
 fn recordings() -> PathBuf {
     super::root().join("tests/released")
 }
 
-/// The release that `make record-release` is recording, if any.
-pub fn recording() -> Option<Released> {
-    let name = std::env::var("ZONEWISE_RECORD_RELEASE").ok()?;
-    let previous = releases().pop().map(Box::new);
-    Some(Released { name, previous })
+fn folders_in(parent: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(parent).expect("the folder exists");
+    let paths = entries.map(|entry| entry.expect("it can be listed").path());
+    let mut folders: Vec<PathBuf> = paths.filter(|path| path.is_dir()).collect();
+    folders.sort();
+    folders
 }
 
-/// All releases, the oldest first.
-pub fn releases() -> Vec<Released> {
-    let mut releases: Vec<Released> = Vec::new();
-    for name in text_of(recordings().join("order.txt")).split_whitespace() {
-        let release = Released {
-            name: name.to_owned(),
-            previous: releases.last().cloned().map(Box::new),
-        };
-        assert!(release.own_folder().is_dir(), "{release:?} has no folder");
-        releases.push(release);
-    }
-    assert!(!releases.is_empty(), "tests/released has no release");
-    releases
+/// The version that `make record-release` is recording, if any.
+pub fn recording() -> Option<String> {
+    std::env::var("ZONEWISE_RECORD_RELEASE").ok()
 }
 
-impl Released {
-    fn own_folder(&self) -> PathBuf {
-        recordings().join(&self.name)
-    }
+/// This `file` of every release that has stored one.
+pub fn stored(file: &str) -> Vec<PathBuf> {
+    let folders = folders_in(&recordings().join(STORED));
+    let mut paths: Vec<PathBuf> = folders.iter().map(|it| it.join(file)).collect();
+    paths.retain(|path| path.exists());
+    assert!(!paths.is_empty(), "no release has stored {file}");
+    paths
+}
 
-    /// Where this release's version of `file` is stored, if it has one.
-    pub fn find(&self, file: &str) -> Option<PathBuf> {
-        assert!(!LISTS.contains(&file), "read {file} with `facts`");
-        let own = self.own_folder().join(file);
-        if own.exists() {
-            return Some(own);
+/// Records data that a version has stored.
+pub fn store(version: &str, file: &str, text: &str) {
+    let path = recordings().join(STORED).join(version).join(file);
+    fs::write(path, text).expect("the file can be written");
+}
+
+/// What a release offers to its users.
+pub struct Interface {
+    version: String,
+}
+
+impl Interface {
+    /// That of the last release, or of the one that is being recorded.
+    pub fn last() -> Self {
+        if let Some(version) = recording() {
+            return Self { version };
         }
-        self.previous.as_ref()?.find(file)
+        let mut folders = folders_in(&recordings());
+        folders.retain(|path| !path.ends_with(STORED));
+        let [folder] = &folders[..] else {
+            panic!("tests/released must have the interface of one release: {folders:?}");
+        };
+        let name = folder.file_name().expect("a folder has a name");
+        let version = name.display().to_string();
+        Self { version }
     }
 
     pub fn path(&self, file: &str) -> PathBuf {
-        let path = self.find(file);
-        path.unwrap_or_else(|| panic!("{self:?} has no {file}"))
+        recordings().join(&self.version).join(file)
     }
 
     pub fn read(&self, file: &str) -> String {
         text_of(self.path(file))
     }
 
-    pub fn write(&self, file: &str, text: &str) {
-        fs::write(self.own_folder().join(file), text).expect("the file can be written");
-    }
-
-    /// A temporary folder with the files that the release's calls read.
+    /// A temporary folder with the files that the recorded calls read.
     pub fn inputs(&self) -> TempDir {
         let inputs = folder();
         for file in [
@@ -121,98 +98,92 @@ impl Released {
             "demo.yaml",
             "trace.jsonl",
         ] {
-            if let Some(path) = self.find(file) {
-                fs::copy(path, inputs.path().join(file)).expect("the file can be copied");
-            }
+            fs::copy(self.path(file), inputs.path().join(file)).expect("the file can be copied");
         }
         inputs
     }
 
-    /// All that the release had in the list `file`.
     pub fn facts(&self, file: &str) -> List {
-        let list = self.changed(self.previous_facts(file), file);
-        assert!(!list.is_empty(), "{self:?} has nothing in {file}");
+        let list = parse(&self.read(file));
+        assert!(!list.is_empty(), "{file} is empty");
         list
     }
 
-    /// The facts of a list that has one subject.
-    pub fn names(&self, file: &str) -> Facts {
-        self.facts(file).into_values().flatten().collect()
-    }
-
-    fn previous_facts(&self, file: &str) -> List {
-        let previous = self.previous.as_ref();
-        previous.map(|it| it.facts(file)).unwrap_or_default()
-    }
-
-    /// Applies the changes in the release's own `file`.
-    fn changed(&self, mut list: List, file: &str) -> List {
-        let path = self.own_folder().join(file);
-        if path.exists() {
-            apply(&text_of(path), &mut list);
-        }
-        list
-    }
-
-    /// Writes a whole list. It omits subjects without facts.
-    pub fn write_facts(
+    /// Asserts that `observe` finds every fact in the list `file`, except those that have an
+    /// upgrade step. A recording writes the facts of `subjects` instead.
+    pub fn assert_kept(
         &self,
         file: &str,
         subjects: &[&str],
         mut observe: impl FnMut(&str) -> Facts,
     ) {
-        let list = subjects.iter().map(|it| ((*it).to_owned(), observe(it)));
-        self.write(file, &changes(&List::new(), &list.collect()));
+        if recording().is_some() {
+            let list = subjects.iter().map(|it| ((*it).to_owned(), observe(it)));
+            fs::write(self.path(file), print(&list.collect())).expect("the file can be written");
+            return;
+        }
+        let list = self.facts(file);
+        let mut lost = Vec::new();
+        for (subject, facts) in &list {
+            let found = observe(subject);
+            let missing = facts.iter().filter(|fact| !found.contains(*fact));
+            lost.extend(missing.map(|fact| (subject.as_str(), fact.as_str())));
+        }
+        self.assert_announced(lost);
     }
 
-    /// Ends a recording, in which every file is whole: removes all that the previous release has too.
-    pub fn remove_repeats(&self) {
-        for file in LISTS {
-            let whole = self.changed(List::new(), file);
-            assert!(!whole.is_empty(), "{self:?} has nothing in {file}");
-            self.write(file, &changes(&self.previous_facts(file), &whole));
-        }
-        for file in self.own_files() {
-            if self.smallest_form(&file).is_empty() {
-                fs::remove_file(self.own_folder().join(file)).expect("the file can be removed");
+    /// Asserts that the changelog has an upgrade step for each subject's `lost` fact.
+    pub fn assert_announced<'a>(&self, lost: impl IntoIterator<Item = (&'a str, &'a str)>) {
+        let version = &self.version;
+        let changelog = text_of("CHANGELOG.md");
+        let mut problems = Vec::new();
+        for (subject, fact) in lost {
+            let name = name_of(subject, fact);
+            if !has_upgrade_step(&changelog, version, &name) {
+                problems.push(format!("`{name}` ({subject}: {fact})"));
             }
         }
-    }
-
-    /// The files in the release's folder that hold more than its changes.
-    pub fn repeats(&self) -> Vec<String> {
-        let mut files = self.own_files();
-        files.retain(|file| text_of(self.own_folder().join(file)) != self.smallest_form(file));
-        files
-    }
-
-    fn own_files(&self) -> Vec<String> {
-        let entries = fs::read_dir(self.own_folder()).expect("the folder exists");
-        let names = entries.map(|entry| entry.expect("it can be listed").file_name());
-        names.map(|name| name.display().to_string()).collect()
-    }
-
-    /// What the folder must store of `file`. It is empty if the previous release has the same.
-    fn smallest_form(&self, file: &str) -> String {
-        if LISTS.contains(&file) {
-            return changes(&self.previous_facts(file), &self.facts(file));
-        }
-        let text = self.read(file);
-        let previous = self.previous.as_ref().and_then(|it| it.find(file));
-        if previous.is_some_and(|path| text_of(path) == text) {
-            return String::new();
-        }
-        text
+        assert!(
+            problems.is_empty(),
+            "{version} offered these. Keep them, or name them in CHANGELOG.md under \
+             \"Upgrade from {version}\":\n{}",
+            problems.join("\n")
+        );
     }
 }
 
-/// Applies the text of [`changes`] to a list.
-fn apply(text: &str, list: &mut List) {
+/// Whether the section "Upgrade from `version`" has the `name` alone in backticks.
+pub fn has_upgrade_step(changelog: &str, version: &str, name: &str) -> bool {
+    let heading = format!("### Upgrade from {version}");
+    let lines = changelog.lines().skip_while(|line| *line != heading);
+    let is_next_section = |line: &str| line.starts_with("## ") || line.starts_with("### ");
+    let mut section = lines.skip(1).take_while(|line| !is_next_section(line));
+    section.any(|line| line.contains(&format!("`{name}`")))
+}
+
+/// The name by which users know what a fact describes.
+pub fn name_of(subject: &str, fact: &str) -> String {
+    let words: Vec<&str> = fact.split(' ').collect();
+    let name = match words[..] {
+        ["exit", "code", _] => Some(subject),
+        ["status", _] => subject.rsplit(' ').next(),
+        ["accepts" | "default" | "reads", setting] => setting.split('=').next(),
+        ["check", name] => Some(name.trim_matches('"')),
+        [path, ..] if path.starts_with('.') => path.trim_end_matches("[]").rsplit('.').next(),
+        [family, "counter"] => return format!("{family}_total"),
+        // Another metric, an alert or a chart value.
+        _ => fact.split([' ', '{']).next(),
+    };
+    name.unwrap_or(fact).to_owned()
+}
+
+/// Reads the text of a list.
+pub fn parse(text: &str) -> List {
+    let mut list = List::new();
     let mut block = Vec::new();
     let mut follows_fact = false;
     for line in text.lines() {
-        let gained = line.strip_prefix(GAINED);
-        let Some(fact) = gained.or(line.strip_prefix(LOST)) else {
+        let Some(fact) = line.strip_prefix(INDENT) else {
             if follows_fact {
                 block.clear();
             }
@@ -224,59 +195,33 @@ fn apply(text: &str, list: &mut List) {
         assert!(!block.is_empty(), "{line:?} has no subject");
         for &subject in &block {
             let facts = list.entry(subject.to_owned()).or_default();
-            if gained.is_some() {
-                facts.insert(fact.to_owned());
-            } else {
-                facts.remove(fact);
-            }
+            facts.insert(fact.to_owned());
         }
     }
-    list.retain(|_, facts| !facts.is_empty());
+    list
 }
 
-/// The text that turns one list into another. Each change is in it once, below all subjects that it applies to.
-fn changes(before: &List, after: &List) -> String {
+/// The text of a list. Each fact is in it once, below all subjects that have it.
+pub fn print(list: &List) -> String {
     let mut subjects_of: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for (mark, list, other) in [(GAINED, after, before), (LOST, before, after)] {
-        for (subject, facts) in list {
-            for fact in facts.difference(other.get(subject).unwrap_or(&Facts::new())) {
-                let subjects = subjects_of.entry(format!("{mark}{fact}")).or_default();
-                subjects.push(subject);
-            }
+    for (subject, facts) in list {
+        for fact in facts {
+            let subjects = subjects_of.entry(format!("{INDENT}{fact}")).or_default();
+            subjects.push(subject);
         }
     }
     let mut blocks: BTreeMap<&[&str], Vec<&str>> = BTreeMap::new();
-    for (change, subjects) in &subjects_of {
-        blocks.entry(subjects).or_default().push(change);
+    for (fact, subjects) in &subjects_of {
+        blocks.entry(subjects).or_default().push(fact);
     }
     let mut text = String::new();
-    for (subjects, changes) in &blocks {
-        for line in subjects.iter().chain(changes) {
+    for (subjects, facts) in &blocks {
+        for line in subjects.iter().chain(facts) {
             text.push_str(line);
             text.push('\n');
         }
     }
     text
-}
-
-/// Asserts that `observe` finds every fact that a release has in `file`. A recording writes the facts of `subjects`.
-pub fn assert_kept(
-    file: &str,
-    subjects: &[&str],
-    mut observe: impl FnMut(&Released, &str) -> Facts,
-) {
-    if let Some(release) = recording() {
-        return release.write_facts(file, subjects, |subject| observe(&release, subject));
-    }
-    let mut lost = Vec::new();
-    for release in releases() {
-        for (subject, facts) in release.facts(file) {
-            let found = observe(&release, &subject);
-            let missing = facts.difference(&found).filter(|it| !it.starts_with(DATA));
-            lost.extend(missing.map(|fact| format!("{release:?}, {file}: {subject}: {fact}")));
-        }
-    }
-    assert!(lost.is_empty(), "a release offered:\n{}", lost.join("\n"));
 }
 
 /// The keys under this path are data: the annotations that `recommend` sets for a given input.

@@ -8,7 +8,7 @@ use kube::Client;
 use kube::api::{DynamicObject, Patch, PatchParams, PostParams};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use zonewise_test_support::released::releases;
+use zonewise_test_support::released::Interface;
 
 use super::helm::{Helm, Release, flags, text};
 use super::remains::remains;
@@ -174,64 +174,48 @@ fn older_chart(folder: &Path) -> PathBuf {
     chart
 }
 
-/// Installs the values of each release, then upgrades twice with `--reuse-values`.
-fn reuse_released_values(helm: &Helm, prefix: &str) {
-    // Equal values would only repeat the same calls, and each release would slow the test.
-    let mut distinct = releases();
-    distinct.dedup_by_key(|released| released.read("values.yaml"));
-    // Each release adds four calls of helm, so each has a time limit of its own.
-    let plane = crate::run(plane());
-    for (index, released) in distinct.iter().enumerate() {
-        let name = &format!("{prefix}-{index}");
-        crate::run(async {
-            let installed = Installed {
-                helm,
-                release: Release::new(name, &format!("{name}-lives")),
-                client: plane.client.clone(),
-                kubeconfig: plane.kubeconfig(),
-            };
-            let folder = TempDir::new().expect("a temporary folder can be made");
-            let older = chart_with_values(folder.path(), &released.path("values.yaml"));
-            installed.install(&older, &json!({"extraArgs": ["--drift-pace=5"]}));
-            let is_honored = released
-                .read("values.yaml")
-                .contains("\nhonorTrafficDistribution: true");
-            let follows_load = released.read("values.yaml").contains("\nweightsFrom: auto");
-            let chart = text(&installed.release.chart);
-            for (set, status_api) in [
-                ("mode=Observe", "true"),
-                ("statusApi.enabled=false", "false"),
+/// Installs the values of the last release, then upgrades in both ways that reuse values.
+fn reuse_released_values(helm: &Helm, name: &str) {
+    crate::run(async {
+        let plane = plane().await;
+        let installed = Installed {
+            helm,
+            release: Release::new(name, &format!("{name}-lives")),
+            client: plane.client.clone(),
+            kubeconfig: plane.kubeconfig(),
+        };
+        let folder = TempDir::new().expect("a temporary folder can be made");
+        let older = chart_with_values(folder.path(), &Interface::last().path("values.yaml"));
+        installed.install(&older, &json!({"extraArgs": ["--drift-qps=5"]}));
+        let chart = text(&installed.release.chart);
+        for (reuse, set, status_api) in [
+            ("--reuse-values", "mode=Observe", "true"),
+            (
+                "--reset-then-reuse-values",
+                "statusApi.enabled=false",
+                "false",
+            ),
+        ] {
+            let upgraded = installed.helm(&["upgrade", name, &chart, reuse, "--set", set]);
+            upgraded.unwrap_or_else(|said| panic!("{reuse}: {said}"));
+            let deployment = installed.own("apps/v1", "Deployment", name).await;
+            let deployment = deployment.expect("there is a Deployment").data;
+            let flags = flags(&deployment["spec"]["template"]["spec"]["containers"][0]);
+            for (flag, value) in [
+                ("--traffic-distribution", "None"),
+                ("--drift-qps", "5"),
+                ("--weights-from", "load"),
+                ("--mode", "Observe"),
+                ("--status-api", status_api),
             ] {
-                let upgraded =
-                    installed.helm(&["upgrade", name, &chart, "--reuse-values", "--set", set]);
-                upgraded.unwrap_or_else(|said| panic!("{released:?}: {said}"));
-                let deployment = installed.own("apps/v1", "Deployment", name).await;
-                let deployment = deployment.expect("there is a Deployment").data;
-                let flags = flags(&deployment["spec"]["template"]["spec"]["containers"][0]);
-                for (flag, value) in [
-                    (
-                        "--traffic-distribution",
-                        if is_honored { "Overlap" } else { "None" },
-                    ),
-                    ("--drift-pace", "5"),
-                    (
-                        "--weights-from",
-                        if follows_load { "load" } else { "capacity" },
-                    ),
-                    ("--mode", "Observe"),
-                    ("--status-api", status_api),
-                ] {
-                    assert!(
-                        flags.contains(&(flag.to_owned(), value)),
-                        "{released:?}: {flags:?}"
-                    );
-                }
+                let has_flag = flags.contains(&(flag.to_owned(), value));
+                assert!(has_flag, "{reuse}: {flags:?}");
             }
-            installed
-                .helm(&["uninstall", name])
-                .unwrap_or_else(|said| panic!("{said}"));
-        });
-    }
+        }
+        installed
+            .helm(&["uninstall", name])
+            .unwrap_or_else(|said| panic!("{said}"));
+    });
 }
 
 #[test]

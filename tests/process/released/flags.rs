@@ -1,15 +1,14 @@
-//! The flags, defaults and variables of each release.
+//! The flags, defaults and variables of the last release.
 
-use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
-use zonewise_test_support::released::{Facts, recording, releases};
+use zonewise_test_support::released::{Facts, Interface, recording};
 
 use crate::binary::{kubeconfig, replace, run, stderr, stdout};
 use crate::port::Port;
 use crate::program::{folder, zonewise};
 
-const COMMANDS: [&str; 12] = [
+const COMMANDS: [&str; 11] = [
     "serve",
     "demo",
     "recommend",
@@ -18,7 +17,6 @@ const COMMANDS: [&str; 12] = [
     "check",
     "isolate",
     "strip",
-    "cleanup",
     "simulate",
     "certs generate",
     "version",
@@ -26,30 +24,21 @@ const COMMANDS: [&str; 12] = [
 
 #[test]
 fn released_flags_and_variables_are_accepted() {
-    if let Some(release) = recording() {
-        return release.write_facts("flags.txt", &COMMANDS, facts_to_record);
-    }
-    let mut all = BTreeSet::new();
-    for (command, facts) in releases().iter().flat_map(|it| it.facts("flags.txt")) {
-        let offered = offered_in_help(&command);
-        for fact in facts
-            .iter()
-            .filter(|fact| all.insert(format!("{command} {fact}")))
-        {
-            let holds = match fact.split_once(' ').unwrap() {
-                ("accepts", flag) => accepts(&command, flag),
-                ("reads", variable) => reads(&command, variable),
-                // The help has no default for a hidden alias.
-                ("default", flag) => {
-                    let name = flag.split_inclusive('=').next().unwrap();
-                    let is_visible = |it: &String| it.starts_with(&format!("accepts {name}"));
-                    offered.contains(fact) || !offered.iter().any(is_visible)
-                }
-                _ => panic!("unknown kind of fact: {fact}"),
-            };
-            assert!(holds, "a release offered: zonewise {command}: {fact}");
+    let release = Interface::last();
+    release.assert_kept("flags.txt", &COMMANDS, |command| {
+        if recording().is_some() {
+            return facts_to_record(command);
         }
-    }
+        let offered = offered_in_help(command);
+        let mut facts = release.facts("flags.txt")[command].clone();
+        facts.retain(|fact| match fact.split_once(' ').unwrap() {
+            ("accepts", flag) => accepts(command, flag),
+            ("reads", variable) => reads(command, variable),
+            ("default", _) => offered.contains(fact),
+            _ => panic!("unknown kind of fact: {fact}"),
+        });
+        facts
+    });
 }
 
 #[test]
@@ -85,7 +74,7 @@ fn reads(command: &str, variable: &str) -> bool {
     })
 }
 
-/// A made-up value can be invalid, and every later version would then have to accept it. So each is tried first.
+/// A made-up value can be invalid, and the next version would then have to accept it. So each is tried first.
 fn facts_to_record(command: &str) -> Facts {
     let facts = offered_in_help(command);
     for flag in facts.iter().filter_map(|it| it.strip_prefix("accepts ")) {

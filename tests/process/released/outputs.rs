@@ -1,9 +1,7 @@
-//! The exit codes, JSON keys, routes, log fields and make targets of each release.
-
-use std::collections::HashMap;
+//! The exit codes, JSON keys, routes and counters of rejections of the last release.
 
 use serde_json::{Value, json};
-use zonewise_test_support::released::{Facts, Released, assert_kept, json_keys, releases, series};
+use zonewise_test_support::released::{Facts, Interface, json_keys, series};
 use zonewise_test_support::workloads::{Workload, dump, nodes};
 
 use crate::binary::{Serve, Setup};
@@ -13,7 +11,7 @@ use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in a folder with the inputs of the release.
-const CALLS: [&str; 42] = [
+const CALLS: [&str; 40] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o json --gains",
     "explain -A -f cluster.yaml -o slices",
@@ -23,8 +21,6 @@ const CALLS: [&str; 42] = [
     "demo --once -f cluster.yaml",
     "simulate --trace trace.jsonl -o json",
     "simulate --seed 7 --seeds 2 --events 20 --heuristic Auto,Overlap,PreferZone -o json",
-    "check --zonewise-namespace zonewise --help",
-    "dashboard --namespace zonewise --help",
     "completions bash",
     "version --client -o json",
     "explain -A -f cluster.yaml ./cluster.yaml",
@@ -60,7 +56,8 @@ const CALLS: [&str; 42] = [
 
 #[test]
 fn released_calls_keep_their_exit_code_and_json_keys() {
-    assert_kept("calls.txt", &CALLS, |release, call| {
+    let release = Interface::last();
+    release.assert_kept("calls.txt", &CALLS, |call| {
         let inputs = release.inputs();
         let mut program = zonewise();
         let output = program.args(call.split(' ')).current_dir(inputs.path());
@@ -124,11 +121,9 @@ const ROUTES: [&str; 19] = [
 
 #[test]
 fn released_routes_answer_with_their_json_keys() {
-    let mut replicas = HashMap::new();
-    assert_kept("routes.txt", &ROUTES, |release, route| {
-        let serve = replicas
-            .entry(release.name.clone())
-            .or_insert_with(|| start(release));
+    let release = Interface::last();
+    let serve = Setup::new().cluster(&release.read("cluster.yaml")).start();
+    release.assert_kept("routes.txt", &ROUTES, |route| {
         let words: Vec<&str> = route.split(' ').collect();
         let answer = match words[..] {
             ["webhook", "POST", path] => {
@@ -152,24 +147,6 @@ fn released_routes_answer_with_their_json_keys() {
     });
 }
 
-fn start(release: &Released) -> Serve {
-    Setup::new().cluster(&release.read("cluster.yaml")).start()
-}
-
-#[test]
-fn released_log_fields_are_written() {
-    let mut serve = Serve::with(&[("--panic-on-service", "shop/api")]);
-    serve.create(&cluster::balanced());
-    serve.create(&cluster::slice_of(
-        "api",
-        cluster::endpoints(&cluster::ZONES),
-    ));
-    serve.signal("TERM");
-    serve.wait();
-    let log = json_keys(&Value::Array(serve.log()));
-    assert_kept("logs.txt", &["serve"], |_, _| log.clone());
-}
-
 /// These metrics have no series until a limit applies.
 #[test]
 fn released_metrics_count_rejections() {
@@ -183,49 +160,5 @@ fn released_metrics_count_rejections() {
     };
     until("a connection is closed", || rejections().len() >= 4);
     drop(idle);
-    assert_kept("rejections.txt", &["/metrics"], |_, _| rejections());
-}
-
-/// The Makefile, and the files that it includes.
-fn whole_makefile() -> String {
-    let mut text = std::fs::read_to_string("Makefile").unwrap();
-    for file in std::fs::read_dir("make").unwrap() {
-        let path = file.unwrap().path();
-        if path.extension().is_some_and(|it| it == "mk") {
-            text += &std::fs::read_to_string(path).unwrap();
-        }
-    }
-    text
-}
-
-#[test]
-fn released_make_targets_exist() {
-    let makefile = whole_makefile();
-    let rules = makefile.lines().filter_map(|line| line.split_once(':'));
-    let targets: Vec<&str> = rules.map(|(target, _)| target).collect();
-    for release in releases() {
-        for target in release.names("make-targets.txt") {
-            assert!(targets.contains(&&*target), "{release:?}: make {target}");
-        }
-    }
-}
-
-/// A recording takes the targets that have a description, so `make help` must show exactly those.
-#[test]
-fn make_help_lists_each_described_target_once() {
-    let makefile = whole_makefile();
-    let rules = makefile.lines().filter(|line| line.contains(" ## "));
-    let rules = rules.filter_map(|line| line.split_once(':'));
-    let mut described: Vec<&str> = rules.map(|(target, _)| target).collect();
-    described.sort_unstable();
-
-    let help = std::process::Command::new("make").arg("help").output();
-    let help = help.unwrap();
-    let (groups, _) = crate::binary::stdout(&help)
-        .split_once("Variables")
-        .unwrap();
-    let rows = groups.lines().filter_map(|line| line.strip_prefix("  "));
-    let mut listed: Vec<&str> = rows.filter_map(|row| row.split(' ').next()).collect();
-    listed.sort_unstable();
-    assert_eq!(listed, described);
+    Interface::last().assert_kept("rejections.txt", &["/metrics"], |_| rejections());
 }

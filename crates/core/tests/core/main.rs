@@ -20,6 +20,7 @@ mod opt_in;
 mod properties;
 mod quantity_vectors;
 mod regions;
+mod released_paths;
 mod replica_table;
 mod reports;
 mod rewrites;
