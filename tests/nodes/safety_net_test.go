@@ -23,10 +23,9 @@ func theSafetyNetSurvivesAnUpgradeAndARollback(t *testing.T) {
 	learn(t, unevenRates, "zone-a")
 	expectNoFailedRequest(t)
 
-	// The upgrade keeps the switch. Then the two values of 0.1.5, which also select the net, replace it.
+	// The upgrade keeps the switch.
 	for _, arguments := range [][]string{
 		{"upgrade", "zonewise", chart, "--reset-then-reuse-values", "--set", "image.tag=," + currentImage()},
-		{"upgrade", "zonewise", chart, "--reuse-values", "--set", "safetyNet.enabled=false,trafficDistribution=Overlap,targetCpuUtilization=80%"},
 		{"rollback", "zonewise", "1"},
 	} {
 		run(t, append([]string{"helm", "-n", "zonewise"}, arguments...)...)

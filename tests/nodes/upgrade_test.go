@@ -70,7 +70,6 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	// The changelog advises this spread for a Service with a slow pod.
 	createService(t, "even", kube.Overlap)
 	run(t, "kubectl", "-n", shop, "annotate", "service", "even", "zonewise.dev/spread=100%")
-	run(t, "kubectl", "-n", shop, "annotate", "service", "web", "cpu.zonewise.dev/threads=several")
 	helm("rollback", "zonewise", "1")
 	check(t, hasStartingSpread(t, "starting"))
 	if image := runningImage(t); image != oldImage {
@@ -80,8 +79,6 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	run(t, "kubectl", "-n", shop, "rollout", "restart", "deployment/web")
 	run(t, "kubectl", "-n", shop, "rollout", "status", "deployment/web", "--timeout", patience.String())
 	awaitStoredWeights(t, movedTo)
-	// The release has hinted web beside that key. Its validation has no objection to the key either.
-	run(t, "kubectl", "-n", shop, "annotate", "--warnings-as-errors", "--overwrite", "service", "web", "cpu.zonewise.dev/threads=auto")
 	expectOtherFormsToWork(t)
 	awaitSpreadOfUnevenStep(t)
 	expectEvenLoad(t, movedRates)
@@ -127,7 +124,7 @@ func awaitNarrowedStart(t *testing.T, service string) {
 // otherForms names a Service for each stored form that the clients of this test do not bring about.
 var otherForms = map[string]struct{ weights, tuning, hints string }{
 	"confirmed": {"zone-a=0.01,zone-b=0.01,zone-c=0.01", "", inZone},
-	"needed":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "threshold=100,need=3", inZone},
+	"needed":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=0,need=3", inZone},
 	"spared":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=100,except=zone-c", "a:ab,ab b:ab,ab c:c,c"},
 	"uneven":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=83,cause=start,hints=test", "a:ab,abc b:abc,bc c:abc,ac"},
 }

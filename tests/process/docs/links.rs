@@ -158,13 +158,6 @@ fn pages_that_the_sources_name_exist() {
 }
 
 #[test]
-fn released_links_resolve() {
-    let recordings = files(&["tests/released"]).into_iter();
-    let lists = recordings.filter(|path| path.ends_with("links.txt"));
-    assert_resolve(lists, mentions);
-}
-
-#[test]
 fn anchors_come_from_headings_and_ids() {
     let page =
         "# Who can `strip`?\n## A [b](c.md)\n## A b\n```\n# comment\n```\n<a id=\"Old\"></a>\n#1";

@@ -30,15 +30,11 @@ fn plain(text: &str) -> String {
     parts.join("`")
 }
 
-/// The names that follow `prefix` in the Rust code of both crates, outside comments and tests.
+/// The names that follow `prefix` in the Rust code of all crates, outside comments and tests.
 fn names_in_code(prefix: &str) -> BTreeSet<String> {
     let is_test = |path: &Path| path.iter().any(|it| it == "tests" || it == "tests.rs");
-    let mut paths = files(&[
-        "src",
-        "crates/client/src",
-        "crates/core/src",
-        "crates/server/src",
-    ]);
+    let mut paths = files(&["src", "crates"]);
+    paths.retain(|path| path.iter().any(|it| it == "src"));
     paths.retain(|path| path.extension().is_some_and(|it| it == "rs") && !is_test(path));
     let mut names = BTreeSet::new();
     for text in paths.iter().map(read) {

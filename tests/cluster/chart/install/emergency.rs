@@ -295,22 +295,14 @@ pub async fn the_emergency_stop_finds_a_release_of_any_name() {
     let env = InstallEnv::start().await;
     let renamed =
         r"nameOverride=hints,webhook.labels.zonewise\.dev/part=a,commonLabels.zonewise\.dev/part=b";
-    for (release, values) in [
-        ("zonewise-zonewise", "mode=Active"),
-        ("prod", renamed),
-        ("old", "nameOverride=hints"),
-    ] {
+    for (release, values) in [("zonewise-zonewise", "mode=Active"), ("prod", renamed)] {
         let install = format!(
             "-nzonewise install {release} charts/zonewise --create-namespace --set {values}"
         );
         env.helm(&install.split(' ').collect::<Vec<_>>());
     }
-    // This is how the chart of 0.1.5 leaves them.
-    let unlabel =
-        format!("kubectl label {KINDS} -l app.kubernetes.io/instance=old zonewise.dev/part-");
-    run(&env, &[unlabel]).await;
 
-    let [_, stop, _, find] = commands("upgrading.md", "Stop in an emergency");
+    let [_, stop] = commands("upgrading.md", "Stop in an emergency");
     let printed = run(&env, &stop[..1]).await;
     assert!(
         printed.starts_with("mutatingwebhookconfiguration"),
@@ -318,10 +310,6 @@ pub async fn the_emergency_stop_finds_a_release_of_any_name() {
     );
     assert_eq!(printed.matches(" deleted").count(), 4, "{printed}");
     assert_eq!(run(&env, &stop[..1]).await.trim(), "No resources found");
-
-    let found = run(&env, &find).await;
-    let name = found.split_whitespace().next().expect("a name");
-    run(&env, &[stop[0].replace(BY_LABEL, name)]).await;
     assert_eq!(
         run(&env, &[format!("kubectl get {KINDS} -o name")]).await,
         ""

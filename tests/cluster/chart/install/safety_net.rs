@@ -77,7 +77,7 @@ pub async fn a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled() {
 pub async fn the_chart_value_lends_until_it_is_undone_or_uninstalled() {
     let mut env =
         start(&json!({"trafficDistribution": "Overlap", "targetCpuUtilization": "80%"})).await;
-    let [from_two_values] = commands("upgrading.md", "From 0.1.5");
+    let [from_two_values] = commands("../CHANGELOG.md", "Turn on the safety net by its own value");
     let [undo] = commands("safety-net.md", "Undo");
     let [_, enable] = commands("safety-net.md", "Pilot");
     for (lines, hints) in [
