@@ -100,8 +100,8 @@ const KEYS: &[[&str; 4]] = &[
     [
         TUNING,
         "EndpointSlice",
-        "`2026-01-01T00:00:00Z spread=65` or `spread=0,need=2.5`",
-        "The load loop's spread in percent, and the required pod count. A `threshold` in percent applies only without that count. `cause=start` marks a safe start, whose first value has a time in 1970 if the webhook writes it. `hints=test` marks the uneven first step from a spread of 100 %. The annotation counts only beside weights of the same time",
+        "`2026-01-01T00:00:00Z spread=65` or `threshold=100,need=2.5`",
+        "The load loop's spread, the required pod count, and the threshold that it allowed. The spread and the threshold are in percent. `cause=start` marks a safe start, whose first value has a time in 1970 if the webhook writes it. `hints=test` marks the uneven first step from a spread of 100 %. The annotation counts only beside weights of the same time",
     ],
     [
         "recommend.zonewise.dev/starting-spread",
