@@ -7,7 +7,6 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read, Seek as _};
 use std::path::Path;
 
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::read::MultiGzDecoder;
 
@@ -15,7 +14,7 @@ use flate2::read::MultiGzDecoder;
 pub const STANDARD_INPUT: &str = "-";
 
 /// The most bytes that a file may have, before and after decompression.
-pub const MAX_BYTES: u64 = 1 << 30;
+const MAX_BYTES: u64 = 1 << 30;
 
 /// A text may have this many list items, and one more for every [`BYTES_PER_ITEM`] bytes.
 const FREE_ITEMS: usize = 500_000;
@@ -109,35 +108,61 @@ pub fn open(path: &Path) -> io::Result<impl BufRead + use<>> {
         }
         Box::new(file)
     };
-    decode(bytes, MAX_BYTES).map(BufReader::new)
+    unpack(bytes, MAX_BYTES).map(BufReader::new)
 }
 
-/// Removes the byte order marks at the start of a line. Each part of a concatenated file can have one.
-pub fn without_marks(mut line: &[u8]) -> &[u8] {
-    while let Some(rest) = line.strip_prefix("\u{feff}".as_bytes()) {
-        line = rest;
-    }
-    line
-}
-
-/// Unpacks gzip and converts UTF-16, as the first bytes require. `limit` applies before and after decompression.
-fn decode(bytes: Box<dyn Read>, limit: u64) -> io::Result<Box<dyn Read>> {
+/// Unpacks gzip and decodes the text. `limit` applies before and after decompression.
+fn unpack(bytes: Box<dyn Read>, limit: u64) -> io::Result<Box<dyn Read>> {
     const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
 
-    let (mut head, mut bytes) = peek(Limited { bytes, left: limit })?;
+    let (head, mut bytes) = peek(Limited { bytes, left: limit })?;
     if head.starts_with(GZIP_MAGIC) {
-        (head, bytes) = peek(decompress(bytes, limit)?)?;
+        bytes = Box::new(decompress(bytes, limit)?);
     }
-    let Some(encoding) = utf16(&head)? else {
-        return Ok(bytes);
-    };
-    let mut builder = DecodeReaderBytesBuilder::new();
-    Ok(Box::new(builder.encoding(Some(encoding)).build(bytes)))
+    let (head, text) = peek(to_utf8(bytes)?)?;
+    if head.contains(&0) {
+        return Err(invalid(
+            "this is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8, \
+             or extract it if it is an archive",
+        ));
+    }
+    Ok(text)
+}
+
+/// Converts UTF-16 that has a byte order mark, and removes the mark of UTF-8. Invalid input stays
+/// invalid, so that the caller can refuse it and name the line.
+///
+/// # Errors
+/// If the first bytes can't be read.
+pub fn to_utf8(bytes: impl Read + 'static) -> io::Result<Box<dyn Read>> {
+    let (head, bytes) = peek(bytes)?;
+    let text = DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(bytes);
+    // Valid UTF-8 may contain U+FFFD, as a pod's termination message can. It never has these bytes.
+    if matches!(head[..], [0xfe | 0xff, ..]) {
+        return Ok(Box::new(BufReader::new(Unrepaired(text))));
+    }
+    Ok(Box::new(text))
+}
+
+/// The decoder has no strict mode: it replaces invalid UTF-16 by U+FFFD. This turns that character
+/// into invalid UTF-8. Read it through a buffer, because a tiny read can split a character.
+struct Unrepaired<R>(R);
+
+impl<R: Read> Read for Unrepaired<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
+        while let Some(at) = memchr::memmem::find(&buffer[..count], "\u{fffd}".as_bytes()) {
+            buffer[at] = 0xff;
+        }
+        Ok(count)
+    }
 }
 
 /// Returns the first bytes, and a reader that still starts with them.
 fn peek(mut bytes: impl Read + 'static) -> io::Result<(Vec<u8>, Box<dyn Read>)> {
-    /// One block of a tar archive.
     const HEAD_BYTES: u64 = 512;
     let mut head = Vec::new();
     bytes.by_ref().take(HEAD_BYTES).read_to_end(&mut head)?;
@@ -157,31 +182,6 @@ fn decompress(mut bytes: impl Read, limit: u64) -> io::Result<impl Read> {
             "the gzip data is damaged or cut off; copy the file again",
         )),
     }
-}
-
-/// The byte order if the text is UTF-16, and `None` for UTF-8. Archives, UTF-32 and binary data are errors.
-fn utf16(head: &[u8]) -> io::Result<Option<&'static Encoding>> {
-    const TAR_MAGIC: std::ops::Range<usize> = 257..262;
-    const EXTRACT: &str = "extract it, and name the folder";
-    let problem = match head {
-        // A text can have `ustar` at this offset by chance, but it has no zero byte.
-        _ if head.contains(&0) && head.get(TAR_MAGIC) == Some(b"ustar") => {
-            format!("this is a tar archive; {EXTRACT}")
-        }
-        [b'P', b'K', 3, 4, ..] => format!("this is a zip archive; {EXTRACT}"),
-        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
-            "this is UTF-32 text; save it as UTF-8".to_owned()
-        }
-        // Without a mark, the zero bytes of ASCII characters show the order.
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, 1..=0x7f, 0, ..] => return Ok(Some(UTF_16LE)),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, 0, 1..=0x7f, ..] => return Ok(Some(UTF_16BE)),
-        _ if head.contains(&0) => {
-            "this is not text; zonewise reads UTF-8 and UTF-16, plain or compressed with gzip"
-                .to_owned()
-        }
-        _ => return Ok(None),
-    };
-    Err(invalid(problem))
 }
 
 /// Fails after `left` bytes, where [`Read::take`] would cut the input silently.
@@ -224,22 +224,36 @@ mod tests {
     }
 
     fn text(bytes: &[u8], limit: u64) -> Result<String, ErrorKind> {
-        let decoded = decode(Box::new(Cursor::new(bytes.to_vec())), limit);
+        let decoded = unpack(Box::new(Cursor::new(bytes.to_vec())), limit);
         let text = decoded.and_then(io::read_to_string);
         text.map_err(|error| error.kind())
     }
 
     #[test]
-    fn utf16_is_read_in_both_orders_with_and_without_a_mark() {
+    fn utf16_is_read_in_both_orders_but_only_with_a_mark() {
         let plain = "name: zürich-🌍\n";
         for order in [u16::to_le_bytes, u16::to_be_bytes] {
-            for mark in ["", "\u{feff}"] {
-                let marked = format!("{mark}{plain}");
-                let bytes: Vec<u8> = marked.encode_utf16().flat_map(order).collect();
-                assert_eq!(text(&bytes, 100).as_deref(), Ok(plain));
-                assert_eq!(text(&gzip(&bytes), 100).as_deref(), Ok(plain));
-            }
+            let marked = format!("\u{feff}{plain}");
+            let bytes: Vec<u8> = marked.encode_utf16().flat_map(order).collect();
+            assert_eq!(text(&bytes, 100).as_deref(), Ok(plain));
+            assert_eq!(text(&gzip(&bytes), 100).as_deref(), Ok(plain));
+            assert_eq!(text(&bytes[2..], 100), Err(ErrorKind::InvalidData));
         }
+    }
+
+    #[test]
+    fn invalid_bytes_are_not_replaced() {
+        let half_a_pair = b"\xff\xfea\0\x00\xd8b\0";
+        let half_a_unit = b"\xff\xfea\0b";
+        for bytes in [
+            &b"a\xfc"[..],
+            b"\xef\xbb\xbfa\xfc",
+            half_a_pair,
+            half_a_unit,
+        ] {
+            assert_eq!(text(bytes, 100), Err(ErrorKind::InvalidData), "{bytes:?}");
+        }
+        assert_eq!(text("\u{fffd}".as_bytes(), 100).as_deref(), Ok("\u{fffd}"));
     }
 
     #[test]
@@ -268,7 +282,11 @@ mod tests {
     #[test]
     fn cut_off_gzip_and_binary_data_are_refused() {
         let compressed = gzip(b"kind: List\n");
-        for bytes in [&compressed[..compressed.len() - 1], &[0; 8], b"PK\x03\x04"] {
+        for bytes in [
+            &compressed[..compressed.len() - 1],
+            &[0; 8],
+            b"PK\x03\x04\x14\0",
+        ] {
             assert_eq!(text(bytes, 100), Err(ErrorKind::InvalidData));
         }
     }

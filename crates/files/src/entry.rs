@@ -236,7 +236,7 @@ impl<T: FromObject> Entry<T> {
                 _ => Self::WithoutKind(Packed::of(&others)),
             };
         };
-        let kind = &*repair::narrow(written_kind);
+        let kind = written_kind.trim();
         if let Some(typo) = typo_in_list(kind, api_version, &items, &others) {
             return Self::Invalid(typo);
         }
@@ -281,6 +281,11 @@ impl<T: FromObject> Entry<T> {
         let Some(&(resource, known_kind, known_version)) = known else {
             return match unread(written_kind, api_version, &others) {
                 Some(warning) => Self::Skipped(warning.into()),
+                // No kind has such letters, and they can look like those of a kind that is read.
+                None if !kind.is_ascii() => {
+                    let kind = excerpt(kind);
+                    Self::Invalid(format!("the kind {kind:?} is not ASCII; type it again"))
+                }
                 // The files of Kustomize only name the manifests, so they must not pass for one.
                 None if matches!(kind, "Kustomization" | "Component") => Self::Empty,
                 None => Self::Other,
@@ -398,7 +403,7 @@ fn unread(kind: &str, api_version: Option<&str>, fields: &Map<String, Value>) ->
         return Some(Warning::new(Problem::FailedRequest, excerpt(message)));
     }
 
-    let (meant, group) = meant_for_advice(&repair::narrow(kind), api_version)?;
+    let (meant, group) = meant_for_advice(kind.trim(), api_version)?;
     let name = fields.get("metadata").and_then(|it| it["name"].as_str());
     let name = excerpt(name.unwrap_or("an object"));
     let found = match api_version {

@@ -11,10 +11,13 @@ pub(super) const MAX_DEPTH: usize = 127;
 
 pub(super) const NOTHING_FOUND: &str = "no Node, Service or EndpointSlice found";
 
+/// Joining files that Windows has saved leaves such a mark. Editors do not show it.
+pub const INNER_MARK: &str = "a byte order mark is allowed only at the start of a file; remove it";
+
 /// Why objects could not be read from files.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// An I/O error, or a file that can't be [decoded](super::decode).
+    /// An I/O error, or a file that can't be decoded.
     #[error("{}: {source}", label(path))]
     Read {
         /// The file.
@@ -87,8 +90,18 @@ impl ContentError {
     }
 }
 
+/// The error names the line of the first byte that is not UTF-8.
+pub(super) fn as_text(bytes: &[u8]) -> Result<&str, ContentError> {
+    str::from_utf8(bytes).map_err(|invalid| {
+        let before = String::from_utf8_lossy(&bytes[..invalid.valid_up_to()]);
+        let line = before.matches('\n').count() as u64 + 1;
+        let problem = "not UTF-8 or UTF-16 text; save the whole file as UTF-8";
+        ContentError::at(&before, line, problem.to_owned())
+    })
+}
+
 /// Whether a line starts a YAML document.
-pub(super) fn is_separator(line: &str) -> bool {
+fn is_separator(line: &str) -> bool {
     line.trim_end() == "---" || line.starts_with("--- ")
 }
 
@@ -103,7 +116,7 @@ pub(super) fn excerpt(text: &str) -> String {
 }
 
 /// The line with this `number`, starting at 1. It is empty if the text has no such line.
-pub(super) fn line_at(text: &str, number: u64) -> &str {
+fn line_at(text: &str, number: u64) -> &str {
     match text.lines().zip(1..).find(|(_, at)| *at == number) {
         Some((line, _)) => line,
         None => "",

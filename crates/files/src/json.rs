@@ -1,65 +1,49 @@
 //! Reads JSON documents, one after the other, as `kubectl get -o json` writes them.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufReader, Read};
+use std::path::Path;
 
 use serde::Deserialize;
 use serde_json::Deserializer;
 use serde_json::value::RawValue;
 
-use super::decode::{DensityChecked, without_marks};
+use super::decode::DensityChecked;
 use super::entry::{Contents, Entry, EntryError, FromObject};
-use super::error::{ContentError, quoting, too_deep};
+use super::error::{ContentError, FileError, INNER_MARK, as_text, quoting, too_deep, unreadable};
+use super::source::Source;
 
-pub(super) enum JsonError {
-    /// The text may still be YAML.
-    Syntax(ContentError),
-    Other(ContentError),
-}
-
-/// Reads all documents of `text`. `item_kind` is the kind of array items that have none; it may be empty.
-pub(super) fn read<T: FromObject>(text: &str, item_kind: &str) -> Result<Contents<T>, JsonError> {
+/// Parses the documents while the `stream` of `source` arrives. Only an error needs the whole text.
+/// `item_kind` is the kind of array items that have none; it may be empty.
+pub(super) fn read<T: FromObject>(
+    path: &Path,
+    stream: impl Read,
+    source: Source<'_>,
+    item_kind: &str,
+) -> Result<Contents<T>, FileError> {
+    let stream = BufReader::new(DensityChecked::new(stream));
+    let mut entries = Deserializer::from_reader(stream).into_iter::<Entry<T>>();
     let mut contents = Contents::default();
-    let mut rest = text;
     for document in 1.. {
-        // Each part of a concatenated file can start with a byte order mark.
-        rest = rest.trim_start_matches([' ', '\t', '\r', '\n', '\u{feff}']);
-        let mut entries = Deserializer::from_str(rest).into_iter::<Entry<T>>();
-        let Some(entry) = entries.next() else {
-            break;
+        let start = entries.byte_offset();
+        let entry = match entries.next() {
+            None => break,
+            Some(Ok(entry)) => entry,
+            Some(Err(error)) if error.is_io() => return Err(unreadable(path, error.into())),
+            Some(Err(error)) => {
+                let text = source.whole().map_err(|error| unreadable(path, error))?;
+                return Err(syntax_error(&text, document, &error).in_file(path));
+            }
         };
-        let entry = entry.map_err(|error| syntax_error(text, rest, document, &error))?;
-
-        let added = contents.add(entry, item_kind, |invalid| ContentError {
-            line: line_of(text, item(rest, &invalid.items).unwrap_or(rest)),
+        let locate = |invalid: EntryError| ContentError {
+            // If the file has changed since, the problem still matters more than its line.
+            line: line_of_item(source, start, &invalid.items).unwrap_or(1),
             document,
             problem: invalid.problem,
-        });
-        added.map_err(JsonError::Other)?;
-        rest = &rest[entries.byte_offset()..];
+        };
+        let added = contents.add(entry, item_kind, locate);
+        added.map_err(|error| error.in_file(path))?;
     }
     Ok(contents)
-}
-
-/// Reads the documents while their text arrives, so that it is never in memory. `None` unless the text is JSON with only
-/// valid objects: it takes the whole text to skip other lines, to try YAML, or to locate an error.
-pub(super) fn stream<T: FromObject>(
-    mut text: impl BufRead,
-    item_kind: &str,
-) -> Option<Contents<T>> {
-    let head = text.fill_buf().ok()?;
-    let marks = head.len() - without_marks(head).len();
-    text.consume(marks);
-
-    let mut contents = Contents::default();
-    let text = BufReader::new(DensityChecked::new(text));
-    for entry in Deserializer::from_reader(text).into_iter::<Entry<T>>() {
-        let unlocated = |invalid: EntryError| ContentError::at("", 1, invalid.problem);
-        contents.add(entry.ok()?, item_kind, unlocated).ok()?;
-        if contents.unrelated.is_some() {
-            return None;
-        }
-    }
-    Some(contents)
 }
 
 /// The cause of a syntax error, without its position.
@@ -91,38 +75,49 @@ fn is_too_deep(error: &serde_json::Error) -> bool {
     serde_cause(error) == "recursion limit exceeded"
 }
 
-/// Whether `serde_json` stopped at the start of a comment.
-fn is_at_comment(document: &str, error: &serde_json::Error) -> bool {
-    let Some(line) = document.lines().nth(error.line().saturating_sub(1)) else {
-        return false;
-    };
-    let at_error = line.get(error.column().saturating_sub(1)..);
-    at_error.is_some_and(|text| text.starts_with("//") || text.starts_with("/*"))
+/// The text from the character at which `serde_json` stopped to the end of its line.
+fn text_at<'a>(text: &'a str, error: &serde_json::Error) -> Option<&'a str> {
+    let line = text.lines().nth(error.line().saturating_sub(1))?;
+    line.get(error.column().saturating_sub(1)..)
 }
 
-/// `rest` is the end of `text`, from the start of the document.
-fn syntax_error(text: &str, rest: &str, document: usize, error: &serde_json::Error) -> JsonError {
-    let is_comment = is_at_comment(rest, error);
-    let problem = if is_comment {
-        "JSON has no comments; remove it".to_owned()
-    } else {
-        json_problem(error)
+fn syntax_error(bytes: &[u8], document: usize, error: &serde_json::Error) -> ContentError {
+    let text = match as_text(bytes) {
+        Ok(text) => text,
+        Err(invalid) => {
+            return ContentError {
+                document,
+                ..invalid
+            };
+        }
     };
     let line = error.line().max(1) as u64;
-    let column = error.column() as u64;
-    let located = ContentError {
-        line: line_of(text, rest) + line - 1,
-        document,
-        problem: quoting(&problem, rest, (line, column)),
-    };
-
-    // These are not tried as YAML. It would take a comment for a part of the next key or value, and it can't read a text
-    // that is cut off or too deep either.
-    if is_comment || error.is_eof() || is_too_deep(error) {
-        JsonError::Other(located)
+    let quoted = |problem: &str| quoting(problem, text, (line, error.column() as u64));
+    let found = text_at(text, error).unwrap_or_default();
+    let problem = if found.starts_with("//") || found.starts_with("/*") {
+        quoted("JSON has no comments; remove it")
+    } else if found.starts_with('\u{feff}') {
+        INNER_MARK.to_owned()
+    } else if error.is_eof() || is_too_deep(error) {
+        quoted(&json_problem(error))
     } else {
-        JsonError::Syntax(located)
+        let problem = quoted(&json_problem(error));
+        format!("{problem}; if this is YAML that starts with a bracket, add a first line `---`")
+    };
+    ContentError {
+        line,
+        document,
+        problem,
     }
+}
+
+/// The first line of an object of the document that follows the byte `start`.
+fn line_of_item(source: Source<'_>, start: usize, indexes: &[usize]) -> Option<u64> {
+    let bytes = source.whole().ok()?;
+    // Invalid bytes in a later document must not hide the line.
+    let text = bytes.utf8_chunks().next()?.valid();
+    let document = text.get(start..)?.trim_start();
+    Some(line_of(text, item(document, indexes).unwrap_or(document)))
 }
 
 /// Finds an object in a document, given its index in each nested list. `serde_json` only reports where it stopped.

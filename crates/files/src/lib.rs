@@ -1,14 +1,16 @@
 //! Nodes, Namespaces, Services, EndpointSlices, Pods and PodMetrics from files: YAML or JSON documents, `List`s and arrays.
 //!
 //! ```text
-//! folder ─ paths ─ decode ─ bytes ─ transcript ─ text ─ json, yaml ─ entry ─ names, repair ─ objects
+//!                                  ┌─ { or [ ─ json ─┐
+//! folder ─ paths ─ decode ─ source ┤                 ├ entry ─ names, repair ─ objects
+//!                                  └─ other ── yaml ─┘
 //! ```
 //!
-//! `reader` runs these steps, and `reduced` says what stays of each object. [`Input`] has the result with its warnings.
+//! `reader` runs these steps, and chooses the parser by the first character. `reduced` says what
+//! stays of each object. [`Input`] has the result with its warnings.
 
-mod concatenated;
 mod data_plane;
-pub mod decode;
+mod decode;
 mod entry;
 mod error;
 mod folder;
@@ -22,7 +24,7 @@ mod reader;
 mod reduced;
 mod repair;
 mod shared;
-mod transcript;
+mod source;
 mod warning;
 mod yaml;
 
@@ -38,9 +40,9 @@ use zonewise_hints::cluster::store::{Resource, ServiceUpdate, SliceUpdate, Store
 use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
 
 pub use self::data_plane::{CILIUM_CONFIG, DataPlaneObjects};
-pub use self::decode::STANDARD_INPUT;
+pub use self::decode::{STANDARD_INPUT, check_density, label, open, to_utf8};
 use self::entry::FromObject;
-pub use self::error::FileError;
+pub use self::error::{FileError, INNER_MARK};
 pub use self::folder::{expand, reachable};
 pub use self::input::{DataPlaneEvidence, Input};
 pub use self::json::json_problem;
@@ -80,7 +82,7 @@ impl Objects {
     /// # Errors
     /// [`FileError::Content`].
     pub fn add_text(&mut self, path: &Path, text: &str) -> Result<(), FileError> {
-        let contents = reader::read_bytes(path, text.into())?;
+        let contents = reader::read_text(path, text)?;
         for (resource, mut object) in reader::only_objects(contents, path)?.objects {
             names::default_namespace(resource, &mut object, DEFAULT_NAMESPACE);
             self.add(resource, object);
@@ -341,7 +343,8 @@ mod tests {
             error(
                 "{\"kind\":\"Node\",\n \"metadata\":{\"name\":\"n1\"}}\n{\"kind\":\n \"Node\",,}"
             ),
-            "cluster.yaml:4: document 2: invalid JSON: key must be a string: `\"Node\",,}`"
+            "cluster.yaml:4: document 2: invalid JSON: key must be a string: `\"Node\",,}`; \
+             if this is YAML that starts with a bracket, add a first line `---`"
         );
     }
 

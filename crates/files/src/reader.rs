@@ -1,6 +1,6 @@
 //! Reads the files and folders that a user names, and records what it skips.
 
-use std::io::Read as _;
+use std::io::{self, BufRead, Cursor, Read as _};
 use std::path::{Path, PathBuf};
 
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
@@ -9,13 +9,13 @@ use zonewise_hints::words::{count, short_list};
 
 use super::data_plane::DataPlaneObjects;
 use super::entry::{Contents, FromObject};
-use super::error::{ContentError, FileError, NOTHING_FOUND, is_separator, unreadable};
+use super::error::{FileError, NOTHING_FOUND, as_text, unreadable};
 use super::folder::{self, Level, is_folder};
-use super::json::{self, JsonError};
 use super::metrics::PodUsage;
 use super::pods::PodCpu;
+use super::source::{Source, read_whole};
 use super::warning::{Problem, Warning};
-use super::{decode, transcript, yaml};
+use super::{decode, json, yaml};
 
 /// How to read folders.
 #[derive(Debug, Clone, Copy, Default)]
@@ -120,7 +120,7 @@ impl<T: FromObject> Reading<T> {
     /// `path` only appears in errors.
     pub fn of_text(path: &Path, text: &str) -> Result<Self, FileError> {
         let mut reading = Self::empty();
-        reading.add(only_objects(read_bytes(path, text.into())?, path)?);
+        reading.add(only_objects(read_text(path, text)?, path)?);
         reading.finish(&[path], false)
     }
 
@@ -243,51 +243,48 @@ pub(super) fn only_objects<T>(
 }
 
 fn read_file<T: FromObject>(path: &Path) -> Result<Contents<T>, FileError> {
-    // Unlike a pipe, a file can be read again if it is not plain JSON.
     if path != Path::new(decode::STANDARD_INPUT) && path.is_file() {
-        let text = decode::open(path).map_err(|source| unreadable(path, source))?;
-        if let Some(contents) = json::stream(text, array_kind(path)) {
-            return Ok(contents);
+        return parse(path, Source::File(path));
+    }
+    // A pipe can't be read again to locate an error, so its text is kept.
+    let text = read_whole(path).map_err(|error| unreadable(path, error))?;
+    parse(path, Source::Memory(&text))
+}
+
+/// `path` only appears in errors.
+pub(super) fn read_text<T: FromObject>(path: &Path, text: &str) -> Result<Contents<T>, FileError> {
+    parse(path, Source::Memory(text.as_bytes()))
+}
+
+/// Text that starts with a bracket is JSON, and any other is YAML.
+fn parse<T: FromObject>(path: &Path, source: Source<'_>) -> Result<Contents<T>, FileError> {
+    let failed = |error| unreadable(path, error);
+    let mut stream = source.stream().map_err(failed)?;
+    let start = through_first_character(&mut stream).map_err(failed)?;
+    if matches!(start.last(), Some(b'{' | b'[')) {
+        let stream = Cursor::new(start).chain(stream);
+        return json::read(path, stream, source, array_kind(path));
+    }
+    // The stream of a gzip file holds all compressed bytes.
+    drop(stream);
+
+    let bytes = source.whole().map_err(failed)?;
+    decode::check_density(&bytes).map_err(failed)?;
+    let contents = as_text(&bytes).and_then(|text| yaml::read(text, array_kind(path)));
+    contents.map_err(|error| error.in_file(path))
+}
+
+/// Reads the leading white space, and one more byte.
+fn through_first_character(text: impl BufRead) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    for byte in text.bytes() {
+        let byte = byte?;
+        start.push(byte);
+        if !byte.is_ascii_whitespace() {
+            break;
         }
     }
-    let bytes = decoded_bytes(path).map_err(|source| unreadable(path, source))?;
-    read_bytes(path, bytes)
-}
-
-fn decoded_bytes(path: &Path) -> std::io::Result<Vec<u8>> {
-    let mut text = decode::open(path)?;
-    // A buffer that grows would take up to twice the memory.
-    let size = path.metadata().map_or(0, |metadata| metadata.len());
-    let mut bytes = Vec::new();
-    bytes.try_reserve_exact(usize::try_from(size).unwrap_or(0))?;
-    text.read_to_end(&mut bytes)?;
-    Ok(bytes)
-}
-
-pub(super) fn read_bytes<T: FromObject>(
-    path: &Path,
-    bytes: Vec<u8>,
-) -> Result<Contents<T>, FileError> {
-    decode::check_density(&bytes).map_err(|source| unreadable(path, source))?;
-    let text = transcript::documents(bytes).map_err(|error| error.in_file(path))?;
-    parse(&text, array_kind(path)).map_err(|error| error.in_file(path))
-}
-
-/// Text that starts with a bracket can be JSON or YAML.
-fn parse<T: FromObject>(text: &str, array_kind: &str) -> Result<Contents<T>, ContentError> {
-    if !text.trim_start().starts_with(['{', '[']) {
-        return yaml::read(text, array_kind);
-    }
-    match json::read(text, array_kind) {
-        Ok(contents) => Ok(contents),
-        Err(JsonError::Other(error)) => Err(error),
-        Err(JsonError::Syntax(json)) => yaml::read(text, array_kind).map_err(|yaml| {
-            // Both parsers failed. The useful error is that of the format that the author meant.
-            let first_key = text.trim_start_matches(['{', '[', ' ', '\t', '\r', '\n']);
-            let is_json = first_key.starts_with('"') && !text.lines().any(is_separator);
-            if is_json { json } else { yaml }
-        }),
-    }
+    Ok(start)
 }
 
 /// Support bundles of troubleshoot.sh can have arrays of objects without a kind. The path then gives the kind.

@@ -1,7 +1,6 @@
 //! Handles values that occur in files, but never come from an API server: masked addresses, and values with too few
 //! or too many quotes.
 
-use std::borrow::Cow;
 use std::net::IpAddr;
 
 use serde_json::Value;
@@ -97,7 +96,7 @@ fn read_port(field: Option<&mut Value>) {
         return;
     };
     let text = match &*field {
-        Value::String(text) => narrow(text).into_owned(),
+        Value::String(text) => text.trim().to_owned(),
         Value::Number(number) if number.is_f64() => number.to_string(),
         _ => return,
     };
@@ -114,21 +113,6 @@ fn read_boolean(field: Option<&mut Value>) {
     {
         *field = boolean.into();
     }
-}
-
-/// `text` without surrounding space, and with ASCII in place of the full-width forms that East Asian keyboards type.
-pub(super) fn narrow(text: &str) -> Cow<'_, str> {
-    /// The distance from U+FF01 to `!`.
-    const OFFSET: u32 = 0xfee0;
-    let text = text.trim();
-    if text.is_ascii() {
-        return text.into();
-    }
-    let letters = text.chars().map(|letter| match letter {
-        '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(letter) - OFFSET).unwrap_or(letter),
-        _ => letter,
-    });
-    letters.collect()
 }
 
 /// The items of a list. Any other value has none.

@@ -5,9 +5,8 @@ use serde_saphyr::granit_parser::ErrorKind;
 use serde_saphyr::localizer::ExternalMessageSource;
 use serde_saphyr::{Error, NonFiniteFloatPolicy, Spanned};
 
-use super::concatenated::Separated;
 use super::entry::{Contents, Entry, FromObject};
-use super::error::{ContentError, MAX_DEPTH, line_at, quoting, too_deep};
+use super::error::{ContentError, INNER_MARK, MAX_DEPTH, quoting, too_deep};
 
 /// How many values aliases may add to a file.
 const MAX_ALIAS_VALUES: usize = 1_000_000;
@@ -21,29 +20,13 @@ pub(super) fn read<T: FromObject>(
     text: &str,
     item_kind: &str,
 ) -> Result<Contents<T>, ContentError> {
-    let parsed = parse(text);
-
-    // A repeated key can mean that objects follow each other without `---`.
-    if matches!(parsed, Err(Error::DuplicateMappingKey { .. }))
-        && let Some(separated) = Separated::of(text)
-    {
-        return read_separated(&separated, item_kind);
+    let mut contents = Contents::default();
+    for document in parse(text).map_err(|error| describe(&error, text))? {
+        let first_line = document.referenced.line();
+        contents.add(document.value, item_kind, |invalid| {
+            ContentError::at(text, invalid.line.unwrap_or(first_line), invalid.problem)
+        })?;
     }
-    collect(parsed, text, item_kind)
-}
-
-/// Errors name the lines of the original text, which lacks the separators.
-fn read_separated<T: FromObject>(
-    separated: &Separated,
-    item_kind: &str,
-) -> Result<Contents<T>, ContentError> {
-    let in_original = |error: ContentError| ContentError {
-        line: separated.original_line(error.line),
-        ..error
-    };
-    let parsed = parse(&separated.text);
-    let mut contents = collect(parsed, &separated.text, item_kind).map_err(in_original)?;
-    contents.unrelated = contents.unrelated.map(in_original);
     Ok(contents)
 }
 
@@ -74,33 +57,17 @@ fn parse<T: FromObject>(text: &str) -> Result<Documents<T>, Error> {
     serde_saphyr::from_multiple_with_options(text, options)
 }
 
-fn collect<T: FromObject>(
-    parsed: Result<Documents<T>, Error>,
-    text: &str,
-    item_kind: &str,
-) -> Result<Contents<T>, ContentError> {
-    let mut contents = Contents::default();
-    for document in parsed.map_err(|error| describe(&error, text))? {
-        let first_line = document.referenced.line();
-        contents.add(document.value, item_kind, |invalid| {
-            ContentError::at(text, invalid.line.unwrap_or(first_line), invalid.problem)
-        })?;
-    }
-    Ok(contents)
-}
-
 /// Turns the parser's error into advice with a line. Only a syntax error quotes that line.
 fn describe(error: &Error, text: &str) -> ContentError {
     let position = error.location().map(|at| (at.line(), at.column()));
     let (line, column) = position.unwrap_or((1, 1));
-    let (problem, position) = match cause(error) {
-        YamlFault::Limit(problem) => return ContentError::at(text, line, problem),
-        YamlFault::Syntax(problem) => match paste_mistake(text, line) {
-            Some((problem, line)) => (problem.to_owned(), (line, 1)),
-            None => (format!("invalid YAML: {problem}"), (line, column)),
-        },
+    let problem = match cause(error) {
+        YamlFault::Limit(problem) => problem,
+        YamlFault::Syntax(problem) => {
+            quoting(&format!("invalid YAML: {problem}"), text, (line, column))
+        }
     };
-    ContentError::at(text, position.0, quoting(&problem, text, position))
+    ContentError::at(text, line, problem)
 }
 
 enum YamlFault {
@@ -108,7 +75,7 @@ enum YamlFault {
     Syntax(&'static str),
 }
 
-const UNKNOWN_CAUSE: &str = "check the indentation, colons and quotes";
+const UNKNOWN_CAUSE: &str = "check the indentation, colons and quotes of this line and those above";
 
 fn cause(error: &Error) -> YamlFault {
     YamlFault::Syntax(match error {
@@ -129,6 +96,10 @@ fn cause(error: &Error) -> YamlFault {
             ExternalMessageSource::Parser(error) => return syntax_cause(error.kind()),
             _ => UNKNOWN_CAUSE,
         },
+        // Two objects always share a key, so `kubectl get -o yaml >> FILE` ends here.
+        Error::DuplicateMappingKey { location, .. } if location.column() == 1 => {
+            "a key appears twice; start each appended object with a line `---`, or remove one key"
+        }
         Error::DuplicateMappingKey { .. } => "a key appears twice; remove one",
         Error::UnknownAnchor { .. } => {
             "an alias has no anchor; put text that starts with * in quotes"
@@ -154,59 +125,18 @@ fn syntax_cause(kind: &ErrorKind) -> YamlFault {
             "a comma or a closing bracket is missing"
         }
         ErrorKind::UnknownQuotedScalarEscape => "in double quotes, write a backslash twice",
+        ErrorKind::TabNotAllowed
+        | ErrorKind::TabInBlockIndentation
+        | ErrorKind::TabInIndentation => "indent with spaces, not tabs",
+        // The parser names the line of the value that the tab follows.
+        ErrorKind::TabInPlainScalar => "indent the next line with spaces, not tabs",
+        // A line without a key continues in the next one, so the parser fails only there.
+        ErrorKind::MappingValueNotAllowed => {
+            "a key can't start here; check the indentation and quotes, and that the line above \
+             is YAML with a plain space after its colon"
+        }
+        ErrorKind::BomInsideDocument => INNER_MARK,
         ErrorKind::UnexpectedCharacter { .. } => "this character is not allowed here",
         _ => UNKNOWN_CAUSE,
     })
-}
-
-/// Finds the usual mistakes of copying and pasting, near the line on which the parser `failed`. Returns the advice and its
-/// line.
-fn paste_mistake(text: &str, failed: u64) -> Option<(&'static str, u64)> {
-    let stray = stray_line(text, failed);
-
-    let first_suspect = stray.unwrap_or(failed);
-    if line_at(text, first_suspect).contains('\u{a0}') {
-        return Some(("replace the no-break spaces by plain spaces", first_suspect));
-    }
-    if line_at(text, failed).contains("{{") {
-        return Some(("this is a template; render it first", failed));
-    }
-    if let Some(stray) = stray {
-        return Some(("this line is not YAML or JSON; remove it", stray));
-    }
-    for number in [failed, failed + 1] {
-        if line_at(text, number)
-            .trim_start_matches(' ')
-            .starts_with('\t')
-        {
-            return Some(("indent with spaces, not tabs", number));
-        }
-    }
-    None
-}
-
-/// Finds text such as a shell prompt. The parser takes it for the start of a key, and fails on a later line.
-fn stray_line(text: &str, failed: u64) -> Option<u64> {
-    let mut first = None;
-    for (line, number) in text.lines().zip(1..=failed) {
-        // Only a line at the top level can be told from valid content by its looks.
-        let may_be_content = line.trim().is_empty()
-            || line == "["
-            || line.starts_with(|c| " \t#{}]\"'&!?.".contains(c));
-        if may_be_content {
-            continue;
-        }
-
-        let is_entry =
-            line.starts_with('-') || line.contains(": ") || line.trim_end().ends_with(':');
-        if is_entry {
-            // The parser got past this key or item, so no earlier line is the cause.
-            if number < failed {
-                first = None;
-            }
-        } else if first.is_none() {
-            first = Some(number);
-        }
-    }
-    first
 }

@@ -7,7 +7,7 @@ use std::io::{self, BufRead, Read as _, Write};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use zonewise_files::{decode, json_problem};
+use zonewise_files::{INNER_MARK, check_density, json_problem};
 
 use super::event::Event;
 use super::topology::{FieldError, Topology, invalid};
@@ -63,8 +63,7 @@ pub fn read(file: &str, mut lines: impl BufRead) -> Result<Vec<Trace>, TraceErro
                 if index > 0 {
                     number += 1;
                 }
-                // Any line may begin with a byte order mark, because files can be concatenated.
-                reader.read_line(part.trim_start_matches('\u{feff}'))?;
+                reader.read_line(part)?;
             }
         }
         reader.finish()
@@ -93,7 +92,7 @@ fn next_line(lines: &mut impl BufRead, number: &mut usize) -> Result<Option<Stri
         }
         Ok(_) => match String::from_utf8(line) {
             Ok(line) => Ok(Some(line)),
-            Err(_) => invalid("", "can't be read: it is not UTF-8"),
+            Err(_) => invalid("", "can't be read: it is not UTF-8 or UTF-16"),
         },
         Err(error) => invalid("", format!("can't be read: {error}")),
     }
@@ -112,7 +111,7 @@ impl TraceReader {
             return Ok(());
         }
         // A line of many tiny values would take far more memory than its length, so it is refused before it is parsed.
-        if let Err(error) = decode::check_density(line.as_bytes()) {
+        if let Err(error) = check_density(line.as_bytes()) {
             return invalid("", format!("can't be read: {error}"));
         }
         let value: serde_json::Value = match serde_json::from_str(line) {
@@ -122,6 +121,7 @@ impl TraceReader {
                 let problem = json_problem(&error);
                 return invalid("", format!("{problem}; write each event on one line"));
             }
+            Err(_) if line.starts_with('\u{feff}') => return invalid("", INNER_MARK),
             Err(error) => {
                 let problem = json_problem(&error);
                 let column = error.column();
@@ -268,7 +268,7 @@ mod tests {
     fn every_kind_of_line_end_gives_the_same_trace_and_line_numbers() {
         let clean = read("a.jsonl", [HEADER, START].join("\n").as_bytes()).unwrap();
         for end in ["\r", "\r\n", "\r\r\n"] {
-            let text = format!("{HEADER}{end}\u{feff}{START}{end}");
+            let text = format!("{HEADER}{end}{START}{end}");
             assert_eq!(read("a.jsonl", text.as_bytes()).unwrap(), clean, "{end:?}");
             let error = read("a.jsonl", (text + "{").as_bytes()).unwrap_err();
             assert_eq!(error.line, 3, "{end:?}");

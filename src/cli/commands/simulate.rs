@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
-use zonewise_files::decode;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::words;
 use zonewise_simulator as simulate;
@@ -247,11 +246,11 @@ impl Traces {
 }
 
 fn read(path: &Path) -> Result<Vec<Trace>, Failure> {
-    let name = decode::label(path);
-    if path.as_os_str() != decode::STANDARD_INPUT && path.is_dir() {
+    let name = zonewise_files::label(path);
+    if path.as_os_str() != zonewise_files::STANDARD_INPUT && path.is_dir() {
         return Err(Failure::usage(format!("{name} is a folder; name a file")));
     }
-    let file = decode::open(path)
+    let file = zonewise_files::open(path)
         .map_err(|error| Failure::usage(format!("can't read {name}: {error}")))?;
     Ok(trace::read(&name, file)?)
 }

@@ -1,6 +1,6 @@
 //! The headers and credentials of a query. Files are read for each query, so they can be rotated.
 
-use std::io::Read as _;
+use std::io::{self, Cursor, Read as _};
 use std::path::{Path, PathBuf};
 
 use hyper::HeaderMap;
@@ -158,21 +158,10 @@ fn text_of(path: &Path) -> Result<String, BoxError> {
         return Err("it is larger than 1 MiB".into());
     }
 
-    // These two bytes are the byte order mark of little-endian UTF-16.
-    let text = match bytes.strip_prefix(b"\xff\xfe") {
-        Some(rest) => {
-            let units = rest
-                .as_chunks()
-                .0
-                .iter()
-                .map(|pair| u16::from_le_bytes(*pair));
-            String::from_utf16(&units.collect::<Vec<_>>()).ok()
-        }
-        None => String::from_utf8(bytes).ok(),
-    };
-    let text = text.ok_or("it is not text")?;
-    match text.trim_start_matches('\u{feff}') {
-        text if text.trim().is_empty() => Err("it is empty".into()),
-        text => Ok(text.to_owned()),
+    let text = zonewise_files::to_utf8(Cursor::new(bytes)).and_then(io::read_to_string);
+    let text = text.map_err(|_| "it is not text")?;
+    if text.trim().is_empty() {
+        return Err("it is empty".into());
     }
+    Ok(text)
 }

@@ -6,31 +6,30 @@ use zonewise_files::{FileError, Problem, Warning};
 use super::{assert_clean, read_file, report, try_read_file};
 use crate::builders::Build as _;
 use crate::cluster::{ZONES, endpoints, slice_of};
-use crate::dumps::{documents, gzip, list, objects, utf16, without, yaml};
+use crate::dumps::{documents, gzip, list, objects, utf16, yaml};
 
 #[test]
 fn every_form_gives_the_same_report() {
     let all = objects();
     let plain = documents(&all);
     let each = |write: &dyn Fn(&Value) -> String| all.iter().map(write).collect::<String>();
-    let listed = |object: &Value| list("List", std::slice::from_ref(object));
-    let reversed: String = all.iter().rev().map(yaml).collect();
     let merges = "- {<<: *first, name: other}\n".repeat(20_000);
     let comments = "  # - old\n".repeat(100);
     let texts = [
         ("array", format!("{:#}", json!(all))),
         ("YAML array", yaml(&json!(all))),
         ("JSON lines", each(&|it| format!("{it}\n"))),
-        ("JSON with marks", each(&|it| format!("\u{feff}{it:#}"))),
-        ("JSON with ---", each(&|it| format!("{it:#}\n---\n"))),
+        ("appended JSON", each(&|it| format!("\n{it:#}"))),
         (
-            "YAML with marks",
-            each(&|it| format!("\u{feff}{}", yaml(it))),
+            "JSON with a mark",
+            format!("\u{feff}{}", each(&Value::to_string)),
         ),
-        ("appended objects", each(&yaml)),
-        ("appended objects, reversed", reversed),
-        ("appended Lists", each(&|it| yaml(&listed(it)))),
-        ("flow first", format!("{{kind: Pod}}\n---\n{plain}")),
+        ("YAML with a mark", format!("\u{feff}{plain}")),
+        ("JSON after ---", each(&|it| format!("---\n{it:#}\n"))),
+        (
+            "KYAML",
+            format!("---\n{{\n  kind: \"Pod\",\n}}\n---\n{plain}"),
+        ),
         (
             "null items",
             format!("{plain}---\nitems: null\nkind: NodeList\n"),
@@ -39,7 +38,6 @@ fn every_form_gives_the_same_report() {
             "not a list",
             format!("{plain}---\nkind: AllowList\nitems: [a]\n"),
         ),
-        ("warning", format!("Warning: a: b\n{}", list("List", &all))),
         ("unquoted status", plain.replace("\"True\"", "True")),
         ("lowercase status", plain.replace("\"True\"", "\"true\"")),
         ("each object twice", format!("{plain}---\n{plain}")),
@@ -60,8 +58,8 @@ fn every_form_gives_the_same_report() {
         ("UTF-16", utf16(&plain)),
         ("gzip", gzip(&plain)),
         (
-            "two UTF-16 files",
-            [utf16(&yaml(&listed(&all[0]))), utf16(&documents(&all[1..]))].concat(),
+            "JSON in UTF-16 and gzip",
+            gzip(utf16(&each(&Value::to_string))),
         ),
     ];
     let texts = texts.map(|(name, text)| (name, text.into_bytes()));
@@ -70,25 +68,46 @@ fn every_form_gives_the_same_report() {
     }
 }
 
+/// The line and the problem of a file that is refused.
+#[track_caller]
+fn refusal(bytes: impl AsRef<[u8]>) -> (u64, String) {
+    match try_read_file(bytes).unwrap_err() {
+        FileError::Content { line, problem, .. } => (line, problem),
+        error => panic!("{error}"),
+    }
+}
+
 #[test]
-fn the_logs_of_a_dump_are_left_out() {
-    let all = objects();
-    let items = without(&all, &["kind", "apiVersion"]);
-    let lists = [
-        list("NodeList", &items[..3]),
-        list("ServiceList", &items[3..4]),
-        list("List", &all[4..]),
-    ];
-    let log: &[u8] =
-        b"==== START logs for container a of pod b/c ====\n{\"kind\": \"Node\"}\n\xff\n\
-                       no newline==== END logs for container a of pod b/c ====\n";
-    let as_json = lists.each_ref().map(|list| format!("{list:#}\n"));
-    let as_yaml = lists.each_ref().map(|list| format!("---\n{}", yaml(list)));
-    for parts in [as_json, as_yaml] {
-        let dump = parts.map(String::into_bytes).join(log);
-        assert_clean(&read_file(&dump), "dump");
-        let cut = [&dump, &log[..60]].concat();
-        assert!(try_read_file(cut).is_err());
+fn yaml_that_starts_with_a_bracket_needs_a_first_separator() {
+    let node = r#"{"kind": "Node", "metadata": {"name": "a"}}"#;
+    for (text, line) in [
+        ("{kind: Node, metadata: {name: a}}".to_owned(), 1),
+        ("\n[{kind: Node, metadata: {name: a}}]".to_owned(), 2),
+        (format!("{node}\n---\n{node}"), 2),
+    ] {
+        let (found, problem) = refusal(&text);
+        assert_eq!(found, line, "{problem}");
+        assert!(problem.contains("first line `---`"), "{problem}");
+        assert_eq!(read_file(format!("---\n{text}")).objects.nodes.len(), 1);
+    }
+}
+
+#[test]
+fn invalid_text_is_refused_with_its_line() {
+    let as_yaml = "kind: Node\nmetadata: {name: a, labels: {zone: '?'}}\n";
+    let as_json = "{\"kind\": \"Node\",\n\"metadata\": {\"name\": \"a\", \"uid\": \"?\"}}";
+    for text in [as_yaml, as_json] {
+        // The high byte of `?` becomes that of a surrogate, which lacks its pair.
+        let mut wide = utf16(text);
+        let at = wide.iter().position(|byte| *byte == b'?').unwrap();
+        wide[at + 1] = 0xd8;
+        let mut latin = text.as_bytes().to_vec();
+        latin[text.find('?').unwrap()] = 0xfc;
+        for bytes in [wide, latin] {
+            let (line, problem) = refusal(bytes);
+            assert_eq!(line, 2, "{problem}");
+            assert!(problem.contains("UTF-8"), "{problem}");
+        }
     }
 }
 
@@ -97,15 +116,24 @@ fn an_error_names_its_line_and_quotes_a_part_of_it() {
     let long = "x".repeat(10_000);
     let node = "kind: Node\nmetadata: {name: a}\n";
     for (text, line, quoted) in [
-        (format!("$ kubectl get nodes\n{node}"), 1, "$ kubectl"),
+        (format!("$ kubectl get nodes\n{node}"), 2, "line above"),
         (
-            "$ kubectl get nodes\n{\n \"kind\": \"Node\"\n}\n".to_owned(),
-            1,
-            "$ kubectl",
+            "kind:\u{a0}Node\nmetadata: {}\n".to_owned(),
+            2,
+            "plain space",
         ),
         (format!("{node}me@host:~$ exit\n{node}"), 3, "me@host"),
-        (format!("{node}{node}spec: {{}}\nspec: {{}}\n"), 6, "spec"),
-        (format!("{node}{node}kind: Node\n"), 5, ""),
+        (format!("Warning: a: b\n{node}"), 1, "Warning"),
+        (
+            "{}\n==== START logs for a ====\n".to_owned(),
+            2,
+            "START logs",
+        ),
+        (format!("{node}\u{feff}spec: {{}}\n"), 3, "byte order mark"),
+        ("{}\n\u{feff}{}".to_owned(), 2, "byte order mark"),
+        (format!("{node}spec:\n  a: 1\n  a: 2\n"), 5, "twice"),
+        (format!("{node}---\nkind: Ｓｅｒｖｉｃｅ\n"), 4, "ASCII"),
+        ("kind: Ｌｉｓｔ\nitems: []\n".to_owned(), 1, "ASCII"),
         (format!("{node}spec:\n- ***HIDDEN***\n"), 4, "HIDDEN"),
         (format!("{node}spec: {{{{ .Values.spec }}}}\n"), 3, "Values"),
         (
@@ -118,8 +146,7 @@ fn an_error_names_its_line_and_quotes_a_part_of_it() {
             1,
             "xxx",
         ),
-        (format!("{node}spec:\n- a: b\n\tc: d\n"), 5, "tabs"),
-        ("kind:\u{a0}Node\nmetadata: {}\n".to_owned(), 1, "no-break"),
+        (format!("{node}spec:\n- a: b\n\tc: d\n"), 4, "next line"),
         (
             "{\"a\": 1,\n// old\n\"kind\": \"Pod\"}".to_owned(),
             2,
@@ -137,15 +164,7 @@ fn an_error_names_its_line_and_quotes_a_part_of_it() {
             "",
         ),
     ] {
-        let error = try_read_file(text).unwrap_err();
-        let FileError::Content {
-            line: found,
-            problem,
-            ..
-        } = error
-        else {
-            panic!("{error}");
-        };
+        let (found, problem) = refusal(text);
         assert_eq!(found, line, "{problem}");
         assert!(problem.contains(quoted), "{problem}");
         assert!(
@@ -186,12 +205,7 @@ fn an_unquoted_annotation_is_named_and_quotes_fix_it() {
 
 #[test]
 fn numbers_and_booleans_are_read_however_they_are_quoted() {
-    for port in [
-        json!("8080"),
-        json!(8080.0),
-        json!(" 8080.0"),
-        json!("８０８０"),
-    ] {
+    for port in [json!("8080"), json!(8080.0), json!(" 8080.0")] {
         let mut all = objects();
         all[3]["spec"]["ports"] = json!([{"nodePort": "0"}]);
         all[4]["ports"][0]["port"] = port.clone();
@@ -202,7 +216,12 @@ fn numbers_and_booleans_are_read_however_they_are_quoted() {
 
 #[test]
 fn a_port_that_is_no_number_is_named() {
-    for port in [json!("http"), json!(80.5), json!("8,080")] {
+    for port in [
+        json!("http"),
+        json!(80.5),
+        json!("8,080"),
+        json!("８０８０"),
+    ] {
         let mut all = objects();
         all[4]["ports"][0]["port"] = port;
         let sentences = Warning::sentences(&read_file(json!(all).to_string()).warnings);
@@ -215,13 +234,8 @@ fn a_port_that_is_no_number_is_named() {
 
 #[test]
 fn a_kind_in_other_letters_is_not_skipped_silently() {
-    // The third starts with a Cyrillic letter.
-    for kind in [
-        "Ｓｅｒｖｉｃｅ",
-        "Ｓｅｒｖｃｉｅ",
-        "Ѕervice",
-        "Service\u{3000}",
-    ] {
+    // The first starts with a Cyrillic letter.
+    for kind in ["Ѕervice", "Service\u{3000}"] {
         let mut all = objects();
         all.push(
             all[3]
@@ -229,7 +243,7 @@ fn a_kind_in_other_letters_is_not_skipped_silently() {
                 .with("/metadata/name", "api")
                 .with("/kind", kind),
         );
-        let input = read_file(list("Ｌｉｓｔ", &all).to_string());
+        let input = read_file(list("List", &all).to_string());
         let problems: Vec<_> = input.warnings.iter().map(|it| it.problem).collect();
         assert_eq!(problems, [Problem::OtherVersion], "{kind}");
     }

@@ -14,7 +14,6 @@ fn pod_metrics_are_read_in_each_form_and_position() {
     let forms = [
         yaml(&list("List", &items)).into_bytes(),
         list("List", &items).to_string().into_bytes(),
-        items.iter().map(yaml).collect::<String>().into_bytes(),
         documents(&repeated).into_bytes(),
         utf16(&documents(&items)),
         gzip(raw(&items).to_string()),
