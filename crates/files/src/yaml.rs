@@ -96,9 +96,11 @@ fn cause(error: &Error) -> YamlFault {
             ExternalMessageSource::Parser(error) => return syntax_cause(error.kind()),
             _ => UNKNOWN_CAUSE,
         },
-        // Two objects always share a key, so `kubectl get -o yaml >> FILE` ends here.
+        // Two objects always share a key, so `kubectl get -o yaml >> FILE` ends here. A slice's
+        // first keys can come before the shared one, and it is useless without them.
         Error::DuplicateMappingKey { location, .. } if location.column() == 1 => {
-            "a key appears twice; start each appended object with a line `---`, or remove one key"
+            "a key appears twice; start each appended object with a line `---` (a slice starts \
+             at addressType), or remove one key"
         }
         Error::DuplicateMappingKey { .. } => "a key appears twice; remove one",
         Error::UnknownAnchor { .. } => {

@@ -112,7 +112,7 @@ fn a_patch_is_merged_into_its_service_in_any_order() {
         .collect();
     for _ in 0..2 {
         documents.reverse();
-        let input = documents.join("---\n");
+        let input = format!("---\n{}", documents.join("---\n"));
         let list = run_with_input(&["explain", "-f", "-"], &input);
         assert!(stdout(&list).contains("→ 75%"), "{}", stdout(&list));
         let output = run_with_input(&["explain", "--fail-on=invalid", "-f", "-"], &input);
