@@ -345,9 +345,15 @@ mod tests {
     use super::*;
 
     fn finding(changes: &Value) -> Option<Finding> {
-        let mut summary =
-            json!({"state": "Ok", "services": 3, "measured": 2, "overloaded": [], "holds": []});
+        let mut summary = json!({"state": "Ok", "services": 3, "measured": 2, "learned": 0, "overloaded": [], "holds": [],
+            "failingZones": [], "withSlowSamples": 0, "slowCpuTargets": [], "withoutCapacity": 0,
+            "busy": [], "stayingSpreads": []});
         json_patch::merge(&mut summary, changes);
+        for service in summary["overloaded"].as_array_mut().unwrap() {
+            for key in ["uneven", "followsLoad"] {
+                service[key] = json!(service[key] == true);
+            }
+        }
         check(&serde_json::from_value(summary).unwrap())
     }
 

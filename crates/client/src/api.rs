@@ -1,4 +1,4 @@
-//! Calls to the API server, with timeouts and a common error type. Also lets kube's `Api` use the core crate's wire
+//! Calls to the API server, with timeouts and a common error type. Also lets kube's `Api` use zonewise's wire
 //! types, which mirror Kubernetes' JSON.
 
 mod list;
@@ -206,7 +206,7 @@ pub fn objects<W: Wire>(client: &Client, namespace: Option<&str>) -> Api<WireObj
     }
 }
 
-/// A wire type of the core crate, plus the metadata that kube's `Api` requires. Works with both `Api::all` and
+/// A wire type, plus the metadata that kube's `Api` requires. Works with both `Api::all` and
 /// `Api::namespaced_with`.
 #[derive(Debug, Clone)]
 pub struct WireObject<W> {

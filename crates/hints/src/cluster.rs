@@ -1,7 +1,7 @@
 //! The cached state of the cluster.
 //!
-//! Objects come from the API server or from [`files`]. They are parsed into [`wire`] types, which
-//! have only the fields that zonewise needs. Modules such as [`node`] and [`mod@slice`] convert
+//! Objects come from the API server or from files. They are parsed into [`parse::wire`] types, which
+//! have only the fields that zonewise needs. The modules of [`records`] convert
 //! them to compact records. The [`store`] holds the records, and requests read the store without a
 //! lock.
 //!

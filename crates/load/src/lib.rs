@@ -11,6 +11,8 @@
 //!    spread or a need. `state` names the reasons.
 //!
 //! [`NamespaceLoad`] runs step 1, and a [`Tracker`] adds the others. `driver` says when it does.
+//! `published` has what the reports learn of it, and `rescues` follows each borrowing.
+//!
 //! Nothing here reads a clock. The rules of the safety net are in `learning/net.rs`.
 //!
 //! | term | meaning |

@@ -88,5 +88,3 @@ pub use self::trials::regions::{RegionReport, RegionalReport};
 pub use self::trials::routing::{PortGroupReport, RoutingReport, ZoneFlow};
 pub use self::trials::summary::port_list;
 pub use self::trials::{summary, trial};
-
-// The parts of the records, and what only zonewise's own programs need.

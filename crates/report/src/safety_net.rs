@@ -4,7 +4,7 @@
 //! The first state that applies wins:
 //!
 //! 1. `Unprotected`: an `obstacle` keeps the net from helping.
-//! 2. `Borrowing`: the stored hints let a zone use the pods of another (`borrowing`).
+//! 2. `Borrowing`: the stored hints let a zone use the pods of another.
 //! 3. `Unknown`: whoever reports can't tell, the leader has not prepared the help yet, or the
 //!    `placement` of the pods keeps it from some of them.
 //! 4. `Watching`: a lost pod would get help now.

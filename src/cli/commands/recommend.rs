@@ -1,4 +1,4 @@
-//! `zonewise recommend`. The core's `report/recommend.rs` chooses the actions.
+//! `zonewise recommend`. `zonewise-report` chooses the actions.
 
 mod caveats;
 mod chart_values;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args as _, FromArgMatches as _};
-use zonewise_hints::cluster::metadata::cpu_annotations::CpuTarget;
+use zonewise_hints::cluster::metadata::annotations::CpuTarget;
 use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::cluster::records::node::{CONTROL_PLANE_LABELS, NodeRules};
 use zonewise_hints::cluster::store::ClusterOptions;

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 use zonewise_client::duration::HumanDuration;
 use zonewise_client::prometheus::load_query;
-use zonewise_hints::cluster::metadata::cpu_annotations::CpuTarget;
+use zonewise_hints::cluster::metadata::annotations::CpuTarget;
 use zonewise_hints::cluster::parse::selector;
 use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::planner::allocation::Threshold;

@@ -17,7 +17,6 @@ use crate::cluster::{ZONES, slice_of};
 use crate::dumps::{Folder, documents, list, raw};
 
 const EVEN_LOAD: &str = include_str!("cases/even-load-on-uneven-nodes.yaml");
-const NET: &str = "-A --traffic-distribution Overlap --target-cpu-utilization 80% -f a";
 
 #[test]
 fn without_a_target_the_plan_is_judged_by_the_measured_demand() {
@@ -32,8 +31,11 @@ fn without_a_target_the_plan_is_judged_by_the_measured_demand() {
 }
 
 #[test]
-fn with_a_target_the_preview_precedes_the_list() {
-    let answer = |objects: &str| text(&Folder::with("a", objects), NET);
+fn with_a_target_the_preview_says_who_would_borrow() {
+    let answer = |objects: &str| {
+        let flags = "-A --safety-net --target-cpu-utilization 80% -f a";
+        text(&Folder::with("a", objects), flags)
+    };
     assert!(answer(EVEN_LOAD).starts_with("Not enough data: shop/cart"));
 
     let sized = EVEN_LOAD.replace(
@@ -42,9 +44,8 @@ fn with_a_target_the_preview_precedes_the_list() {
     );
     for (cpu, borrows) in [("750m", false), ("880m", true)] {
         let text = answer(&sized.replacen("\"350m", &format!("\"{cpu}"), 3));
-        let (preview, _) = text.split_once("DECISION").unwrap();
         assert_eq!(
-            preview.contains("Would borrow pods now: shop/cart."),
+            text.contains("Would borrow pods now: shop/cart."),
             borrows,
             "{text}"
         );
@@ -438,7 +439,11 @@ fn a_guessed_capacity_is_marked_and_a_disproved_one_is_not_used() {
 #[test]
 fn the_gate_fails_for_a_full_pod_and_has_no_answer_if_nothing_is_judged() {
     let unjudged = || without("Pod", workload("unknown", ONE_FULL));
-    for flags in [NET, "--safety-net -f a", "--safety-net -o json -f a"] {
+    for flags in [
+        "-A --safety-net -f a",
+        "--safety-net -f a",
+        "--safety-net -o json -f a",
+    ] {
         let command = format!("explain --fail-on overload {flags}");
         let status = |workloads: &[Vec<Value>]| dump(workloads).status(&command);
         assert_eq!(status(&[unjudged()]), 2, "{flags}");

@@ -289,7 +289,7 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
     report(&api, EVEN, "one");
     let flags = [
         ("--weights-from", "load"),
-        ("--traffic-distribution", "Overlap"),
+        ("--safety-net", "true"),
         ("--target-cpu-utilization", "80%"),
     ];
     let serve = start(&api, &flags).await;

@@ -228,7 +228,7 @@ async fn under_a_cpu_target_a_cluster_without_a_metrics_api_is_unprotected_too()
     api.set_metrics(|_| Fault::status(404, "NotFound"));
     let flags = [
         ("--weights-from", "load"),
-        ("--traffic-distribution", "Overlap"),
+        ("--safety-net", "true"),
         ("--target-cpu-utilization", "80%"),
     ];
     has_state(&start(&api, &flags).await, "Unprotected").await;

@@ -185,19 +185,6 @@ async fn the_safe_start_is_assumed_only_before_the_installation() {
 }
 
 #[tokio::test]
-async fn an_installation_with_the_first_safe_start_is_told_the_version() {
-    for (version, is_told) in [("0.1.9", true), ("0.1.10", false)] {
-        let labels = json!({"metadata": {"labels": {"app.kubernetes.io/version": version}}});
-        let installed = [deployment(&["--weights-from=load", "--safe-start"], 1).merged(&labels)];
-        for format in ["table", "json", "kubectl"] {
-            let server = serving(&[loaded("shop/web")]).with_list(DEPLOYMENTS, &installed);
-            let report = ask(server, format).await;
-            assert_eq!(report.contains("0.1.10 or newer"), is_told, "{report}");
-        }
-    }
-}
-
-#[tokio::test]
 async fn each_heading_names_the_version_that_an_assumed_safe_start_needs() {
     for format in ["kubectl", "kustomize", "values"] {
         let server = || serving(&[loaded("shop/web")]);

@@ -2,7 +2,6 @@
 
 pub mod annotations;
 pub(crate) mod callers;
-pub mod cpu_annotations;
 pub mod isolation;
 pub mod need;
 pub mod tuning;

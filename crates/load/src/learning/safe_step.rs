@@ -5,7 +5,7 @@
 //!
 //! Any pod can get the busiest hints once others come and go. So the check gives those hints to the
 //! *weakest* pod, which the same traffic fills most, because it is slow or small
-//! (`load/judge/weakness.rs`).
+//! (`judge/weakness.rs`).
 //!
 //! Example: six pods at 72 % serve all zones, so any demand fits. Each zone may be left with five
 //! pods, which all clients would take to 86 %. Four would be at 108 %.

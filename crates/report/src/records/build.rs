@@ -19,7 +19,7 @@ impl Survey<'_> {
     pub fn rows(&self, service: &str, depth: Depth) -> Vec<ServiceRow> {
         // A row has no trade-offs, so a higher depth would add nothing.
         let depth = depth.min(Depth::Remedies);
-        self.by_address_type(service, |run| self.analyze(run, depth).into_row(run))
+        self.by_address_type(service, |run| self.analyze(run, depth).row)
     }
 
     /// Like [`Self::rows`], with full records. `lasts` if the measured overload has lasted.

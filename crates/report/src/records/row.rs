@@ -45,11 +45,10 @@ pub struct ServiceRow {
     /// `None` if the Service has no measured bytes.
     #[serde(default)]
     pub traffic: Option<Arc<TrafficReport>>,
-    /// `None` if the objects are sound, or if the row's reason names what is wrong. Only lists
-    /// have it.
+    /// `None` if the objects are sound, or if the row's reason names what is wrong.
     #[serde(default, rename = "flaw", skip_serializing_if = "Option::is_none")]
     pub fault: Option<ObjectFault>,
-    /// `None` if no hint changes and Overlap is not tried. Only lists have it.
+    /// `None` if no hint changes and Overlap is not tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub added_rewrites: Option<AddedRewrites>,
     /// `None` unless the safety net covers the Service.
@@ -225,6 +224,8 @@ impl ServiceRow {
         };
         let mut row = Self {
             measured: measured.map(Arc::new),
+            fault: ObjectFault::of(run, category),
+            added_rewrites: AddedRewrites::of(run, advice),
             safety_net: net.map(Box::new),
             uneven: is_overloaded && run.cpu.pods.is_some_and(has_headroom),
             recommended: advice.recommended.cloned().map(Box::new),
@@ -431,7 +432,6 @@ impl ServiceRow {
 
 /// The state, the problem and the advice, each in a few words.
 fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize) -> String {
-    let fault = ObjectFault::of(run, row.category);
     let net = row.safety_net.as_ref().map(|net| net.brief());
     let mut parts = Vec::from_iter(net.as_deref());
     if !run.is_settled {
@@ -449,7 +449,7 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
     let reason = run.overall.reason.as_ref().map(brief_reason);
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
-        Category::Idle if fault.is_some() => {}
+        Category::Idle if row.fault.is_some() => {}
         Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
             parts.push(row.category.label());
         }
@@ -460,7 +460,7 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
         _ => parts.extend(reason.as_deref()),
     }
 
-    parts.extend(fault.map(ObjectFault::brief));
+    parts.extend(row.fault.map(ObjectFault::brief));
     let dead = count(dead_pods, "dead pod");
     if dead_pods > 0 {
         parts.push(&dead);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
 use zonewise_hints::planner::heuristic::Heuristic;
@@ -10,7 +10,6 @@ use zonewise_hints::planner::reason::Reason;
 use zonewise_load::Fit;
 
 use super::category::Category;
-use super::facts::{AddedRewrites, ObjectFault};
 use super::patch::{ServicePatch, own_opt_in};
 use super::row::ServiceRow;
 use super::spread::SpreadReport;
@@ -37,7 +36,7 @@ use crate::trials::{gaps, summary};
 #[serde(rename_all = "camelCase")]
 pub struct ServiceReport {
     /// The fields that a list shows.
-    #[serde(flatten)]
+    #[serde(flatten, serialize_with = "without_keys_of_lists")]
     pub row: ServiceRow,
     /// The overload threshold, as a fraction.
     pub threshold: f64,
@@ -102,6 +101,16 @@ pub struct ServiceReport {
     pub omits_threshold: bool,
 }
 
+/// A record has its message and its slices in place of these two summaries.
+fn without_keys_of_lists<S: Serializer>(row: &ServiceRow, json: S) -> Result<S::Ok, S::Error> {
+    let row = ServiceRow {
+        fault: None,
+        added_rewrites: None,
+        ..row.clone()
+    };
+    row.serialize(json)
+}
+
 const NO_PORT: &str = "Endpoints are ready, but their EndpointSlices have no port number, so kube-proxy sends them no traffic. Check \
                        that the Service's targetPort names a port of its pods, or set ports[].port in slices that you write.";
 
@@ -162,15 +171,6 @@ impl<'a> ServiceAnalysis<'a> {
         }
     }
 
-    /// The row as a list has it.
-    pub fn into_row(self, run: &DryRun<'_>) -> ServiceRow {
-        ServiceRow {
-            fault: ObjectFault::of(run, self.row.category),
-            added_rewrites: AddedRewrites::of(run, &self.advice),
-            ..self.row
-        }
-    }
-
     /// The row, with the annotations that give its gain or answer its problem.
     pub fn into_patch(mut self, run: &DryRun<'_>) -> ServicePatch {
         // Only the steps answer a measured overload, and a row does not have them.
@@ -182,7 +182,7 @@ impl<'a> ServiceAnalysis<'a> {
         ServicePatch {
             own_opt_in: own.unwrap_or_default(),
             step: self.advice.patch_step(has_problem),
-            row: self.into_row(run),
+            row: self.row,
         }
     }
 

@@ -66,8 +66,9 @@ mod tests {
     use super::*;
 
     fn load(state: &str, count: Option<Value>) -> LoadSummary {
-        let mut load =
-            json!({"state": state, "services": 2, "measured": 2, "overloaded": [], "holds": []});
+        let mut load = json!({"state": state, "services": 2, "measured": 2, "learned": 0, "overloaded": [], "holds": [],
+            "failingZones": [], "withSlowSamples": 0, "slowCpuTargets": [], "withoutCapacity": 0,
+            "busy": [], "stayingSpreads": []});
         if let Some(count) = count {
             load["neededHelp"] = count;
         }

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use clap::builder::RangedU64ValueParser;
 use serde::Serialize;
-use zonewise_hints::cluster::metadata::cpu_annotations::CpuTarget;
+use zonewise_hints::cluster::metadata::annotations::CpuTarget;
 use zonewise_hints::words;
 use zonewise_simulator::ReplayConfig;
 use zonewise_simulator::demand::{Model, Outcome, Scenario, compare, zone_cpu};

@@ -127,20 +127,16 @@ fn the_switch_and_an_exclusion_override_the_flag_for_traffic_distributions() {
 }
 
 #[test]
-fn without_the_switch_a_target_selects_the_net_unless_the_owner_asks_for_a_plan() {
-    const TARGET: &str = "zonewise.dev/target-cpu-utilization";
-    for (own, is_planned) in [
-        (json!({}), false),
-        (json!({"zonewise.dev/overload-threshold": "20%"}), true),
-        (json!({"zonewise.dev/zone-weights": "a=3,b=2,c=1"}), true),
-        (json!({TARGET: "none"}), true),
-    ] {
-        let mut env = net(&own, &json!({TARGET: "80%"}));
-        env.options.safety_net = false;
-        env.settings.traffic_distribution = Some(Heuristic::Overlap);
-        env.settings.weights_from = WeightsFrom::Load;
-        assert_eq!(env.changes_hints(EVEN), is_planned, "{own}");
-    }
+fn without_the_switch_a_target_does_not_select_the_net() {
+    let mut env = net(
+        &json!({}),
+        &json!({"zonewise.dev/target-cpu-utilization": "80%"}),
+    );
+    env.options.safety_net = false;
+    env.settings.traffic_distribution = Some(Heuristic::Overlap);
+    env.settings.weights_from = WeightsFrom::Load;
+    assert_eq!(env.cover(), None);
+    assert!(env.changes_hints(EVEN));
 }
 
 #[test]

@@ -1,11 +1,13 @@
 //! Parses the annotations that configure zonewise on a Service or a Namespace.
 
+mod cpu;
+
 use std::sync::Arc;
 
+pub(in crate::cluster) use self::cpu::read_spread;
+pub use self::cpu::{CpuCapacity, CpuTarget};
+use self::cpu::{read_capacity, read_safety_net, read_target, read_threads};
 use super::callers::Callers;
-use super::cpu_annotations::{
-    CpuCapacity, CpuTarget, read_capacity, read_safety_net, read_spread, read_target, read_threads,
-};
 use crate::cluster::parse::loose::{Pairs, WireText};
 use crate::cluster::parse::wire::Metadata;
 use crate::planner::allocation::Threshold;

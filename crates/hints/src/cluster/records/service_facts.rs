@@ -5,9 +5,8 @@ use super::service::has_node_port;
 use super::slice::SliceRecord;
 use crate::cluster::metadata::annotations::{
     FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS,
-    TOPOLOGY_MODE,
+    TOPOLOGY_MODE, read_spread,
 };
-use crate::cluster::metadata::cpu_annotations::read_spread;
 use crate::cluster::parse::loose::Loose;
 use crate::cluster::parse::wire::{Metadata, Service, ServicePort, Wire as _};
 

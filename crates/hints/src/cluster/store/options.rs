@@ -1,6 +1,6 @@
 //! The settings that a cache is created with.
 
-use crate::cluster::metadata::cpu_annotations::CpuTarget;
+use crate::cluster::metadata::annotations::CpuTarget;
 use crate::cluster::records::node::NodeRules;
 
 /// The settings of a [`Cluster`](super::Cluster). Every decision and report has the cluster at hand, and can read them.

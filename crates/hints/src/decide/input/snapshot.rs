@@ -2,8 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use crate::cluster::metadata::annotations::{Annotations, ParseResult};
-use crate::cluster::metadata::cpu_annotations::CpuTarget;
+use crate::cluster::metadata::annotations::{Annotations, CpuTarget, ParseResult};
 use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::parse::name_hash::NameHash;

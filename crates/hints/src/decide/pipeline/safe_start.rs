@@ -3,7 +3,7 @@
 //!
 //! The webhook stores that spread in the same write as the hints, as if the load loop had set it.
 //! The value needs no clock, so all replicas write the same one, and any value of the leader
-//! replaces it. `load/learning/opt_in/start.rs` says when the loop narrows it.
+//! replaces it. `learning/opt_in/start.rs` in `zonewise-load` says when the loop narrows it.
 //!
 //! A Service gets a start if no weights say where its clients are, and:
 //!

@@ -1,9 +1,7 @@
 //! Parses the annotations that say how much CPU a Service's pods can take, how much of it they may
 //! use, how far their load must be spread, and whether the safety net watches them.
 
-use super::annotations::{
-    CPU_CAPACITY, ParseResult, SAFETY_NET, SPREAD, TARGET_CPU, THREADS, invalid,
-};
+use super::{CPU_CAPACITY, ParseResult, SAFETY_NET, SPREAD, TARGET_CPU, THREADS, invalid};
 use crate::planner::counts::ratio;
 use crate::planner::decimal;
 use crate::planner::quantity::{NANOCORES, parse_nanocores};
