@@ -122,9 +122,9 @@ impl Interface {
             fs::write(self.path(file), print(&list.collect())).expect("the file can be written");
             return;
         }
-        let list = self.facts(file);
+        let recorded = self.facts(file);
         let mut lost = Vec::new();
-        for (subject, facts) in &list {
+        for (subject, facts) in &recorded {
             let found = observe(subject);
             let missing = facts.iter().filter(|fact| !found.contains(*fact));
             lost.extend(missing.map(|fact| (subject.as_str(), fact.as_str())));

@@ -8,6 +8,14 @@
 //!
 //! `reader` runs these steps, and chooses the parser by the first character. `reduced` says what
 //! stays of each object. [`Input`] has the result with its warnings.
+//!
+//! This crate is internal to zonewise, and its API can change in any release. `zonewise-core` is
+//! the library.
+#![allow(
+    clippy::missing_errors_doc,
+    rustdoc::private_intra_doc_links,
+    reason = "this crate's documentation is for contributors"
+)]
 
 mod data_plane;
 mod decode;

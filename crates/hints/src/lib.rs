@@ -5,6 +5,14 @@
 //! ```text
 //! webhook ─ patch ─ decide ─ cluster ─ planner
 //! ```
+//!
+//! This crate is internal to zonewise, and its API can change in any release. `zonewise-core` is
+//! the library.
+#![allow(
+    clippy::missing_errors_doc,
+    rustdoc::private_intra_doc_links,
+    reason = "this crate's documentation is for contributors"
+)]
 
 pub mod cluster;
 pub mod decide;

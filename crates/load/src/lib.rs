@@ -27,6 +27,14 @@
 //! | `Hold` | why learned weights stay as they are |
 //! | `Stance` | the loop's state for a Service |
 //! | `Silence` | why a load was not measured |
+//!
+//! This crate is internal to zonewise, and its API can change in any release. `zonewise-core` is
+//! the library.
+#![allow(
+    clippy::missing_errors_doc,
+    rustdoc::private_intra_doc_links,
+    reason = "this crate's documentation is for contributors"
+)]
 
 mod driver;
 mod judge;

@@ -19,6 +19,14 @@
 //! | `preview` | what the safety net would do |
 //! | `recommend` | one action for each Service |
 //! | `reporter` | the library's entry point |
+//!
+//! This crate is internal to zonewise, and its API can change in any release. `zonewise-core` is
+//! the library.
+#![allow(
+    clippy::missing_errors_doc,
+    rustdoc::private_intra_doc_links,
+    reason = "this crate's documentation is for contributors"
+)]
 
 mod advice;
 mod cost;

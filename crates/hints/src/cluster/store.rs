@@ -192,6 +192,7 @@ impl Cluster {
 
     /// A copy for a question of "what if", in which these Services have other states. It shares the
     /// cache, but no other reader sees the changes.
+    #[must_use]
     pub fn assuming(
         &self,
         changes: impl IntoIterator<Item = (Arc<str>, Arc<ServiceState>)>,

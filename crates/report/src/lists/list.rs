@@ -274,5 +274,5 @@ fn combined<'a>(
 /// The `namespace/name` of the Services whose load is only uneven.
 pub fn uneven_services<'a>(rows: impl IntoIterator<Item = &'a ServiceRow>) -> BTreeSet<String> {
     let uneven = rows.into_iter().filter(|row| row.uneven);
-    uneven.map(|row| row.key()).collect()
+    uneven.map(ServiceRow::key).collect()
 }

@@ -10,7 +10,7 @@ use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::records::rewrites::rewritten;
 use zonewise_hints::cluster::records::service::ServiceRecord;
-use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
+use zonewise_hints::cluster::records::slice::{AddressType, EndpointRecord, SliceRecord};
 use zonewise_hints::cluster::records::slices::Slices;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::input::same_zone::{is_hinted_elsewhere, with_kubernetes_hints};
@@ -355,7 +355,7 @@ impl<'a> DryRun<'a> {
     pub fn lacks_ports(&self) -> bool {
         let mut has_ready = false;
         for slice in &self.before {
-            if slice.endpoints.iter().any(|endpoint| endpoint.is_ready()) {
+            if slice.endpoints.iter().any(EndpointRecord::is_ready) {
                 // The port of a malformed slice may only be unreadable.
                 if !slice.ports.is_empty() || slice.malformed_field.is_some() {
                     return false;

@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
-use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
+use zonewise_hints::cluster::records::slice::{AddressType, EndpointRecord, SliceRecord};
 use zonewise_hints::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
 use zonewise_hints::decide::input::callers::CallerCounts;
 use zonewise_hints::decide::input::same_zone::has_kubernetes_hints;
@@ -280,7 +280,9 @@ impl ServiceEvaluation {
 
     pub(crate) fn has_ready_endpoints(&self, address_type: AddressType) -> bool {
         let slices = self.slices().filter(|it| it.address_type == address_type);
-        slices.flat_map(|it| &it.endpoints).any(|it| it.is_ready())
+        slices
+            .flat_map(|it| &it.endpoints)
+            .any(EndpointRecord::is_ready)
     }
 
     /// Whether any slice lacks the decided hints.

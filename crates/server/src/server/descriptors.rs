@@ -3,8 +3,6 @@
 #[cfg(unix)]
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-#[cfg(unix)]
-
 /// Raises the soft limit of open files to the hard limit. The soft limit is often 1,024, for programs that use
 /// `select`. Returns the resulting limit, or `None` if unlimited.
 #[cfg(unix)]

@@ -176,7 +176,7 @@ impl ExplainArgs {
 
         // Standard output is the patch file, so all explanations go to standard error.
         let rows: Vec<ServiceRow> = report.services.iter().map(|it| it.row.clone()).collect();
-        let has_no_gain = !file.has_steps() && !rows.iter().any(|row| row.would_gain());
+        let has_no_gain = !file.has_steps() && !rows.iter().any(ServiceRow::would_gain);
         // For a named Service without `--gains`, `if_empty` would wrongly say that nothing matches.
         if has_no_gain && (filter.gains || rows.is_empty()) {
             anstream::eprintln!("{}", words::printable(if_empty));

@@ -66,7 +66,7 @@ impl Run<'_> {
         self.log.push(format!("{index}: {reason} {hints:?}"));
         if decision.verdict() == Verdict::Hints {
             self.check_ceiling(index);
-            self.check_own_zones(index, |endpoint| endpoint.is_ready());
+            self.check_own_zones(index, EndpointRecord::is_ready);
         }
         decision.differs(sent)
     }

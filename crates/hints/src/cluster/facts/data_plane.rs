@@ -58,6 +58,7 @@ impl Requirement {
     }
 
     /// What the annotations must still meet, given the Service's `trafficDistribution`. No advice changes that field.
+    #[must_use]
     pub fn for_annotations(self, state: &ServiceState) -> Self {
         let field = state
             .service

@@ -41,6 +41,7 @@ impl ProxiedServices {
     }
 
     /// Puts the backends of routes without a namespace into `default`.
+    #[must_use]
     pub fn in_namespace(mut self, default: &str) -> Self {
         let mut all = HashMap::new();
         for ((mut namespace, name), bypass) in std::mem::take(&mut self.bypasses) {

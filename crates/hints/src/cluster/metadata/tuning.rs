@@ -69,6 +69,7 @@ impl Tuning {
         Some(tuning)
     }
 
+    #[must_use]
     pub fn without_spread(self) -> Self {
         Self {
             spread: 0,

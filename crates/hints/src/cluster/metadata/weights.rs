@@ -107,6 +107,7 @@ impl StoredWeights {
     }
 
     /// Only a spread can be a start, or have an unlent zone. The weights must name that zone.
+    #[must_use]
     pub fn with_tuning(self, mut tuning: Tuning) -> Self {
         if tuning.spread == 0 {
             tuning = tuning.without_spread();

@@ -443,7 +443,7 @@ mod tests {
             slice
                 .endpoints
                 .iter()
-                .map(|e| e.is_ready())
+                .map(EndpointRecord::is_ready)
                 .collect::<Vec<_>>(),
             [true, false]
         );

@@ -5,6 +5,7 @@ use crate::cluster::records::node::NodeRules;
 
 /// The settings of a [`Cluster`](super::Cluster). Every decision and report has the cluster at hand, and can read them.
 #[derive(Debug, Clone, Default)]
+#[non_exhaustive]
 pub struct ClusterOptions {
     /// How capacity is computed.
     pub store: StoreRules,

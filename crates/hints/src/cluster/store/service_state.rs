@@ -88,11 +88,13 @@ impl ServiceState {
     }
 
     /// The same Service with the annotation that turns the safety net on.
+    #[must_use]
     pub fn with_safety_net(&self) -> Self {
         self.annotated(|it| it.safety_net = Some(Ok(true)))
     }
 
     /// The same Service with the statement that its pods have several threads.
+    #[must_use]
     pub fn with_threads(&self) -> Self {
         self.annotated(|it| it.has_threads = Some(Ok(true)))
     }
@@ -106,6 +108,7 @@ impl ServiceState {
     }
 
     /// The same Service with these weights on its slices.
+    #[must_use]
     pub fn with_weights(&self, weights: &StoredWeights) -> Self {
         let with_weights = |slice: &Arc<SliceRecord>| {
             Arc::new(SliceRecord {
@@ -118,6 +121,7 @@ impl ServiceState {
     }
 
     /// The same Service with the annotation that overrules the guesses about its traffic.
+    #[must_use]
     pub fn following_hints(&self) -> Self {
         let mut state = self.clone();
         Arc::make_mut(&mut state.facts).follows_hints = true;

@@ -8,6 +8,7 @@
 
 use std::cell::OnceCell;
 
+use crate::cluster::records::slice::EndpointRecord;
 use crate::decide::input::endpoint_set::Backend;
 use crate::decide::input::snapshot::EndpointZone;
 use crate::decide::merge::merged::{Merged, Port};
@@ -48,7 +49,7 @@ impl<'a> ServedByPort<'a> {
         } = self.merged;
         let slice = self.merged.slices[index];
         // A slice without ports carries no traffic, so its unready endpoints need no hint.
-        if slice.ports.is_empty() || slice.endpoints.iter().all(|endpoint| endpoint.is_ready()) {
+        if slice.ports.is_empty() || slice.endpoints.iter().all(EndpointRecord::is_ready) {
             return;
         }
 

@@ -48,6 +48,7 @@ impl<'a> Snapshot<'a> {
     }
 
     /// Returns a snapshot in which these weights are stored.
+    #[must_use]
     pub fn with_stored(&self, weights: Option<StoredWeights>) -> Self {
         Self {
             weights,

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::records::slice::SliceRecord;
+use crate::cluster::records::slice::{EndpointRecord, SliceRecord};
 use crate::decide::heuristics::strategy;
 use crate::decide::input::ports::{self, Links};
 use crate::planner::heuristic::Heuristic;
@@ -40,7 +40,7 @@ pub(in crate::decide) fn split<'a>(
     let mut has_traffic = vec![false; slices.len()];
     for (slice, &root) in slices.iter().zip(&roots) {
         has_traffic[root] |=
-            !slice.ports.is_empty() && slice.endpoints.iter().any(|endpoint| endpoint.is_ready());
+            !slice.ports.is_empty() && slice.endpoints.iter().any(EndpointRecord::is_ready);
     }
     let mut by_port = ports.iter().map(|port| roots[port.slices[0]]);
     let first = by_port.find(|root| has_traffic[*root]).unwrap_or(0);

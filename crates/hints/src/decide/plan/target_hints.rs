@@ -8,7 +8,7 @@
 //! stored hints while they are within both margins of `planner::keep`, and otherwise the fresh plan.
 
 use super::sequence::{Start, plan};
-use crate::cluster::records::slice::{HintSet, SliceRecord};
+use crate::cluster::records::slice::{EndpointRecord, HintSet, SliceRecord};
 use crate::decide::heuristics::strategy;
 use crate::decide::input::endpoint_set::Backend;
 use crate::decide::merge::merged::{Merged, Port};
@@ -139,7 +139,7 @@ fn unfinished_fresh_plan(merged: &Merged<'_>) -> Option<Vec<ZoneSet>> {
 /// Whether some slices have hints, and others that need them have none.
 fn is_half_written(merged: &Merged<'_>) -> bool {
     let is_waiting = |slice: &&SliceRecord| {
-        !slice.has_zone_hints() && slice.endpoints.iter().any(|endpoint| endpoint.is_ready())
+        !slice.has_zone_hints() && slice.endpoints.iter().any(EndpointRecord::is_ready)
     };
     let slices = || merged.slices.iter();
     slices().any(is_waiting) && slices().any(|slice| slice.has_zone_hints())

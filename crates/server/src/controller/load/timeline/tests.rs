@@ -31,8 +31,10 @@ fn timeline() -> Timeline {
 }
 
 fn change(minute: i64, cause: ChangeCause, percent: u8) -> LoopChange {
-    let mut after = Tuning::default();
-    after.spread = percent;
+    let after = Tuning {
+        spread: percent,
+        ..Tuning::default()
+    };
     LoopChange::new(at(minute), cause, [Tuning::default(), after])
 }
 
@@ -207,9 +209,11 @@ fn weights_are_rounded_and_named_only_if_a_share_moves_by_a_point() {
 
 #[test]
 fn a_return_of_everything_repeats_no_phrase() {
-    let mut before = Tuning::default();
-    before.spread = 50;
-    before.threshold = 10;
+    let before = Tuning {
+        spread: 50,
+        threshold: 10,
+        ..Tuning::default()
+    };
     let mut record = LoopChange::new(at(1), ChangeCause::Calm, [before, Tuning::default()]);
     let weights = Change {
         before: ZoneWeights::parse("p=80,q=20").unwrap(),
