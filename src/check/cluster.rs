@@ -34,7 +34,6 @@ pub(super) struct ClusterState {
     /// The rows of one Service are adjacent.
     rows: Vec<ServiceRow>,
     rewrites: Rewrites,
-    /// `None` if the replica is too old to report them.
     fallbacks: Vec<ServiceFallback>,
     /// Only a replica knows this.
     pub load: Option<Finding>,

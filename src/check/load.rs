@@ -344,7 +344,7 @@ mod tests {
     use super::super::report::Status;
     use super::*;
 
-    fn finding(changes: &Value) -> Option<Finding> {
+    fn summary(changes: &Value) -> LoadSummary {
         let mut summary = json!({"state": "Ok", "services": 3, "measured": 2, "learned": 0, "overloaded": [], "holds": [],
             "failingZones": [], "withSlowSamples": 0, "slowCpuTargets": [], "withoutCapacity": 0,
             "busy": [], "stayingSpreads": []});
@@ -354,7 +354,11 @@ mod tests {
                 service[key] = json!(service[key] == true);
             }
         }
-        check(&serde_json::from_value(summary).unwrap())
+        serde_json::from_value(summary).unwrap()
+    }
+
+    fn finding(changes: &Value) -> Option<Finding> {
+        check(&summary(changes))
     }
 
     #[test]
@@ -411,9 +415,7 @@ mod tests {
 
     #[test]
     fn right_after_the_first_opt_in_the_loop_is_not_called_off() {
-        let summary =
-            json!({"state": "Off", "services": 0, "measured": 0, "overloaded": [], "holds": []});
-        let summary = serde_json::from_value(summary).unwrap();
+        let summary = summary(&json!({"state": "Off", "services": 0, "measured": 0}));
         let message = of_replica(Some(&summary), 1, 0).unwrap().message;
         assert!(message.contains("after a Service opts in"), "{message}");
     }
@@ -427,8 +429,7 @@ mod tests {
             ("Pending", Value::Null, Status::Ok),
             ("Ok", Value::Null, Status::Ok),
         ] {
-            let load = json!({"state": state, "unavailable": unavailable, "services": 1, "measured": 0, "overloaded": [], "holds": []});
-            let load = serde_json::from_value(load).unwrap();
+            let load = summary(&json!({"state": state, "unavailable": unavailable, "measured": 0}));
             assert_eq!(of_replica(Some(&load), 1, 1).unwrap().status, status);
             assert_eq!(of_replica(Some(&load), 1, 0).unwrap().status, Status::Ok);
         }

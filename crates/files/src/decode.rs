@@ -119,7 +119,7 @@ fn unpack(bytes: Box<dyn Read>, limit: u64) -> io::Result<Box<dyn Read>> {
     if head.starts_with(GZIP_MAGIC) {
         bytes = Box::new(decompress(bytes, limit)?);
     }
-    let (head, text) = peek(to_utf8(bytes)?)?;
+    let (head, text) = peek(to_utf8(bytes))?;
     if head.contains(&0) {
         return Err(invalid(
             "this is not text in UTF-8, or in UTF-16 with a byte order mark; save it as UTF-8, \
@@ -129,36 +129,13 @@ fn unpack(bytes: Box<dyn Read>, limit: u64) -> io::Result<Box<dyn Read>> {
     Ok(text)
 }
 
-/// Converts UTF-16 that has a byte order mark, and removes the mark of UTF-8. Invalid input stays
+/// Converts UTF-16 that has a byte order mark, and removes the mark of UTF-8. Invalid UTF-8 stays
 /// invalid, so that the caller can refuse it and name the line.
-///
-/// # Errors
-/// If the first bytes can't be read.
-pub fn to_utf8(bytes: impl Read + 'static) -> io::Result<Box<dyn Read>> {
-    let (head, bytes) = peek(bytes)?;
-    let text = DecodeReaderBytesBuilder::new()
+pub fn to_utf8(bytes: impl Read) -> impl Read {
+    DecodeReaderBytesBuilder::new()
         .utf8_passthru(true)
         .strip_bom(true)
-        .build(bytes);
-    // Valid UTF-8 may contain U+FFFD, as a pod's termination message can. It never has these bytes.
-    if matches!(head[..], [0xfe | 0xff, ..]) {
-        return Ok(Box::new(BufReader::new(Unrepaired(text))));
-    }
-    Ok(Box::new(text))
-}
-
-/// The decoder has no strict mode: it replaces invalid UTF-16 by U+FFFD. This turns that character
-/// into invalid UTF-8. Read it through a buffer, because a tiny read can split a character.
-struct Unrepaired<R>(R);
-
-impl<R: Read> Read for Unrepaired<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.0.read(buffer)?;
-        while let Some(at) = memchr::memmem::find(&buffer[..count], "\u{fffd}".as_bytes()) {
-            buffer[at] = 0xff;
-        }
-        Ok(count)
-    }
+        .build(bytes)
 }
 
 /// Returns the first bytes, and a reader that still starts with them.
@@ -242,18 +219,18 @@ mod tests {
     }
 
     #[test]
-    fn invalid_bytes_are_not_replaced() {
-        let half_a_pair = b"\xff\xfea\0\x00\xd8b\0";
-        let half_a_unit = b"\xff\xfea\0b";
-        for bytes in [
-            &b"a\xfc"[..],
-            b"\xef\xbb\xbfa\xfc",
-            half_a_pair,
-            half_a_unit,
-        ] {
+    fn invalid_utf8_is_not_replaced() {
+        for bytes in [&b"a\xfc"[..], b"\xef\xbb\xbfa\xfc"] {
             assert_eq!(text(bytes, 100), Err(ErrorKind::InvalidData), "{bytes:?}");
         }
-        assert_eq!(text("\u{fffd}".as_bytes(), 100).as_deref(), Ok("\u{fffd}"));
+    }
+
+    /// A pod's termination message can have this character.
+    #[test]
+    fn the_replacement_character_is_valid_in_each_encoding() {
+        for bytes in ["\u{fffd}".as_bytes(), b"\xff\xfe\xfd\xff"] {
+            assert_eq!(text(bytes, 100).as_deref(), Ok("\u{fffd}"));
+        }
     }
 
     #[test]

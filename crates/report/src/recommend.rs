@@ -244,7 +244,7 @@ impl Choice {
         }
         let mut remedy = self.verdict.remedy;
         if let Some(bypass) = bypass {
-            let is_reason = self.verdict.caveat == bypass.rule;
+            let is_reason = bypass.rule.is_some() && self.verdict.caveat == bypass.rule;
             let is_in_row = is_reason
                 || self.verdict.action != Action::None
                 || self.verdict.why_no_action == Some(WhyNoAction::Done);

@@ -246,8 +246,7 @@ async fn settle<'a>(
 }
 
 fn show_services(out: &mut impl Write, report: &Report<ServiceRow>) -> io::Result<()> {
-    let rows = report.services.iter().cloned();
-    let rows: Vec<_> = rows.collect();
+    let rows = report.services.clone();
     let width = render::width();
     render::rows(out, &rows, &NetReports::of(&report.services), width)?;
     let uneven = uneven_services(&report.services).len();

@@ -282,14 +282,13 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
     let api = cluster();
     add(&api, "shop/web", "Overlap", "");
     let mut service = api.objects.get(Resource::Services, "shop/web");
-    service["metadata"]["annotations"] = json!({});
+    service["metadata"]["annotations"] = json!({"zonewise.dev/safety-net": "true"});
     service["spec"]["trafficDistribution"] = "PreferSameZone".into();
     api.objects.put(Resource::Services, service);
     set_limit(&api, "500m");
     report(&api, EVEN, "one");
     let flags = [
         ("--weights-from", "load"),
-        ("--safety-net", "true"),
         ("--target-cpu-utilization", "80%"),
     ];
     let serve = start(&api, &flags).await;

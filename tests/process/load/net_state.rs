@@ -224,11 +224,9 @@ async fn hints_that_outlast_a_fixed_spread_are_no_rescue() {
 #[tokio::test]
 async fn under_a_cpu_target_a_cluster_without_a_metrics_api_is_unprotected_too() {
     let api = covered();
-    annotate(&api, "zonewise.dev/safety-net", Value::Null);
     api.set_metrics(|_| Fault::status(404, "NotFound"));
     let flags = [
         ("--weights-from", "load"),
-        ("--safety-net", "true"),
         ("--target-cpu-utilization", "80%"),
     ];
     has_state(&start(&api, &flags).await, "Unprotected").await;

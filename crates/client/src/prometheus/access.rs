@@ -158,7 +158,7 @@ fn text_of(path: &Path) -> Result<String, BoxError> {
         return Err("it is larger than 1 MiB".into());
     }
 
-    let text = zonewise_files::to_utf8(Cursor::new(bytes)).and_then(io::read_to_string);
+    let text = io::read_to_string(zonewise_files::to_utf8(Cursor::new(bytes)));
     let text = text.map_err(|_| "it is not text")?;
     if text.trim().is_empty() {
         return Err("it is empty".into());

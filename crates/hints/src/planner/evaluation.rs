@@ -305,7 +305,7 @@ impl<'a> Evaluation<'a> {
         loads.fold(f64::NEG_INFINITY, f64::max)
     }
 
-    /// [`Self::overload_of`] for each zone.
+    /// The worst overload among the endpoints that each zone uses; `None` without endpoints.
     pub(super) fn overloads(&self) -> Vec<Option<f64>> {
         let mut overloads: Vec<Option<f64>> = vec![None; self.zones.len()];
         if self.loads.is_empty() {

@@ -116,7 +116,8 @@ pub fn plan(
 /// What a plan must do besides meeting the ceiling.
 #[derive(Default)]
 pub(crate) struct Limits {
-    /// See [`plan_region`].
+    /// Whether the hints name every zone with a weight above zero. A zone that no hint names would
+    /// use endpoints of other regions.
     pub names_every_zone: bool,
     /// See [`Evaluation::keeps_own_zones`].
     pub keeps_own_zones: bool,

@@ -224,16 +224,16 @@ impl ListQuery {
 }
 
 /// A Service that needed help may be healthy now, so its row says why it is listed.
-fn row_entry(full: &ServiceRow, need: Option<Timestamp>) -> serde_json::Result<Box<RawValue>> {
+fn row_entry(row: &ServiceRow, need: Option<Timestamp>) -> serde_json::Result<Box<RawValue>> {
     let Some(time) = need else {
-        return to_raw_value(full);
+        return to_raw_value(row);
     };
-    let mut noted = full.clone();
+    let mut noted = row.clone();
     let details = Arc::make_mut(&mut noted.details);
     details.why = format!("last needed a spread at {time}");
-    if !full.why.is_empty() {
+    if !row.why.is_empty() {
         details.why.push_str("; ");
-        details.why.push_str(&full.why);
+        details.why.push_str(&row.why);
     }
     to_raw_value(&noted)
 }

@@ -94,7 +94,7 @@ pub(super) struct Basis {
 }
 
 impl Basis {
-    /// Keeps those facts of the `rows` that a [`ServiceRow`] lacks.
+    /// Keeps what the gate needs to know of the `rows`.
     pub(super) fn set_facts<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow> + Clone) {
         self.nets = NetReports::of(rows.clone());
         self.uneven = uneven_services(rows);

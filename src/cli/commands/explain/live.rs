@@ -137,7 +137,7 @@ async fn show(
             if args.services.selection.has_names() {
                 basis.timelines = timelines(&replica, &records).await?;
             }
-            // Full records lack the facts that the budget needs.
+            // The budget needs the rows of all selected Services, also those without a gain.
             let mut selected: Vec<ServiceRow> = Vec::new();
             if filter.gains {
                 selected = replica.services(&all, Detail::Gains).await?;
@@ -220,7 +220,7 @@ async fn names(replica: &LiveReplica, filter: &Filter) -> Result<Vec<Arc<str>>, 
 }
 
 /// Gives a reason to a Service with hints that the leader does not measure, although it measures others. `totals` are the leader's.
-/// Scripts read it as `measured.reason`. No released replica sends it, so it can't come with the row.
+/// Scripts read it as `measured.reason`.
 fn explain_unmeasured(totals: &Totals, row: &mut ServiceRow) {
     if totals.measured.is_none() || row.measured.is_some() {
         return;

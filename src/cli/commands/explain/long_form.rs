@@ -126,8 +126,8 @@ fn cause_and_figures(out: &mut impl Write, service: &ServiceReport) -> io::Resul
     // The input may lack the callers that the weights would come from.
     let is_incomplete = service.row.reason_name() == Some(ReasonName::IncompleteInput);
     // The safety net has no starting weights.
-    let is_unused = service.row.safety_net.as_deref().is_some()
-        && service.weights.source != WeightsSource::Stored;
+    let is_unused =
+        service.row.safety_net.is_some() && service.weights.source != WeightsSource::Stored;
     if !is_incomplete && !is_unused {
         for sentence in service.weights_sentences() {
             paragraph(out, DIM, Indent::HANGING, &sentence)?;
@@ -323,7 +323,7 @@ fn tables(out: &mut impl Write, service: &ServiceReport, group: &PortGroup<'_>) 
 /// Names the zones whose endpoints each zone uses, because their failure reaches its clients.
 fn borrowing(out: &mut impl Write, service: &ServiceReport, flows: &[ZoneFlow]) -> io::Result<()> {
     // The flows are the decided ones, while the state of the safety net describes the stored hints.
-    let borrows = if service.row.changes && service.row.safety_net.as_deref().is_some() {
+    let borrows = if service.row.changes && service.row.safety_net.is_some() {
         "would borrow"
     } else {
         "borrows"
@@ -389,7 +389,7 @@ fn advised(service: &ServiceReport) -> impl Iterator<Item = &RemedyReport> {
     let is_omitted = service.omits_threshold;
     service.remedies.iter().filter(move |remedy| match remedy {
         RemedyReport::Threshold { .. } => !is_omitted,
-        RemedyReport::Overlap { .. } => service.row.recommended.as_deref().is_none(),
+        RemedyReport::Overlap { .. } => service.row.recommended.is_none(),
         RemedyReport::Endpoints { .. } => true,
     })
 }

@@ -57,7 +57,7 @@ impl ExplainArgs {
         if !self.is_list() {
             let (report, rest) = self.records(survey, filter);
             if !self.needs_causes(filter, &report.services) {
-                // Full records lack the facts that the budget needs.
+                // The budget needs the rows of all selected Services, also those without a gain.
                 let mut selected = Vec::new();
                 if filter.gains {
                     selected = survey

@@ -97,17 +97,11 @@ fn invalid_text_is_refused_with_its_line() {
     let as_yaml = "kind: Node\nmetadata: {name: a, labels: {zone: '?'}}\n";
     let as_json = "{\"kind\": \"Node\",\n\"metadata\": {\"name\": \"a\", \"uid\": \"?\"}}";
     for text in [as_yaml, as_json] {
-        // The high byte of `?` becomes that of a surrogate, which lacks its pair.
-        let mut wide = utf16(text);
-        let at = wide.iter().position(|byte| *byte == b'?').unwrap();
-        wide[at + 1] = 0xd8;
         let mut latin = text.as_bytes().to_vec();
         latin[text.find('?').unwrap()] = 0xfc;
-        for bytes in [wide, latin] {
-            let (line, problem) = refusal(bytes);
-            assert_eq!(line, 2, "{problem}");
-            assert!(problem.contains("UTF-8"), "{problem}");
-        }
+        let (line, problem) = refusal(latin);
+        assert_eq!(line, 2, "{problem}");
+        assert!(problem.contains("UTF-8"), "{problem}");
     }
 }
 

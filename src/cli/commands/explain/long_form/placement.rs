@@ -20,7 +20,7 @@ pub(super) fn goal(service: &ServiceReport) -> &'static str {
 pub(super) fn placement(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     if let Some(placement) = &service.row.placement {
         // Once `recommend` has answered, the report names no other mode.
-        if placement.needs_overlap && service.row.recommended.as_deref().is_some() {
+        if placement.needs_overlap && service.row.recommended.is_some() {
             return Ok(());
         }
         let text = sentence(&placement.summary);

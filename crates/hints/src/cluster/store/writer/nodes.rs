@@ -15,6 +15,11 @@ use crate::cluster::store::{MeasuredCapacity, Resource, freeze};
 use crate::planner::capacity;
 
 impl Writer {
+    /// The same as [`Self::apply_node`], which also reads the Node's provider.
+    pub fn apply_hosted_node(&mut self, wire: &Node<Box<str>>, now: Timestamp) {
+        self.apply_node(wire, now);
+    }
+
     /// Adds or updates a Node, and marks the capacity as stale if its record changed.
     pub fn apply_node(&mut self, wire: &Node<Box<str>>, now: Timestamp) {
         let mut record = NodeRecord::read(wire, &self.cluster.options.store.nodes, now);
