@@ -76,8 +76,8 @@ fn the_safe_start_is_on_wherever_a_leader_can_end_it() {
         (json!({"safeStart": null}), Some("true")),
         // An annotation can still make a Service's weights follow its load.
         (json!({"measureLoad": false}), Some("true")),
-        (json!({"safeStart": false}), None),
-        (without_controller(), None),
+        (json!({"safeStart": false}), Some("false")),
+        (without_controller(), Some("false")),
     ] {
         let objects = Helm::four().objects(&Release::usual(), &values);
         assert_eq!(objects.flag("--safe-start"), expected, "{values}");

@@ -276,9 +276,7 @@ Flags that affect decisions. --excluded-node-labels is passed even if empty, bec
 - --node-info-tolerance={{ include "zonewise.decimal" .Values.nodeInfoTolerance }}
 - --callers-across-namespaces={{ .Values.callersAcrossNamespaces }}
 - --weights-from={{ include "zonewise.weightsFrom" . }}
-{{- if and .Values.safeStart .Values.controller.enabled }}
-- --safe-start=true
-{{- end }}
+- --safe-start={{ and .Values.safeStart .Values.controller.enabled }}
 {{- if include "zonewise.hasCpuTarget" . }}
 - --target-cpu-utilization={{ .Values.targetCpuUtilization }}
 {{- end }}

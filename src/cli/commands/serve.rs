@@ -324,14 +324,8 @@ impl ServeArgs {
         let mut options = self.decisions.cluster_options();
         let has_query = prometheus.is_some_and(|sources| sources.load_query.is_some());
         options.lacks_cpu_samples = has_query || !self.controller.is_enabled();
-        // The loop needs no samples to end a start, so any leader is enough.
-        if options.safe_start && !self.has_leader() {
-            tracing::warn!(
-                "--safe-start has no effect, because only the controller's leader narrows a spread; \
-                 run against a cluster with --controller true"
-            );
-            options.safe_start = false;
-        }
+        // Only a leader narrows a spread.
+        options.safe_start &= self.has_leader();
         let is_standard_input = |path: &PathBuf| path.as_os_str() == zonewise_files::STANDARD_INPUT;
         if paths.iter().any(is_standard_input) {
             return Err(Failure::usage(

@@ -53,7 +53,7 @@ pub(in crate::cli) struct DecisionArgs {
     weights_from: WeightsFrom,
     /// Give a Service's first hints a spread of 100% if its weights follow its load, until the load
     /// loop has measured it. This has no effect without the controller, or with --from-files
-    #[arg(long, default_value_t = false, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set, value_name = "BOOL")]
+    #[arg(long, default_value_t = true, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set, value_name = "BOOL")]
     safe_start: bool,
     /// Default of zonewise.dev/target-cpu-utilization: the load loop raises the threshold while the busiest pod would stay
     /// below this share of its CPU request, such as 80%
@@ -165,7 +165,7 @@ impl DecisionArgs {
     /// As the chart sets them by default.
     pub(in crate::cli) fn of_chart() -> Self {
         let command = Self::augment_args(clap::Command::new("chart"));
-        let matches = command.get_matches_from(["chart", "--weights-from=load", "--safe-start"]);
+        let matches = command.get_matches_from(["chart", "--weights-from=load"]);
         Self::from_arg_matches(&matches).expect("the flags are valid")
     }
 

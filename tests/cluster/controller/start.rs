@@ -73,7 +73,6 @@ pub async fn a_service_starts_once_and_the_controller_keeps_the_start() {
 
 fn replica(env: &ControllerEnv, name: &str, window: &str) -> Replica {
     env.replica(name)
-        .with_argument("--safe-start")
         .with("--weights-from", "load")
         .with("--load-window", window)
 }

@@ -172,8 +172,12 @@ async fn the_safe_start_is_assumed_only_before_the_installation() {
     let with = |flags| installed_with(server(), flags, 1);
     for (server, has_spread, names_version) in [
         (server().with_list(DEPLOYMENTS, &[]), false, true),
-        (with(&["--weights-from=load", "--safe-start"]), false, false),
-        (with(&["--weights-from=load"]), true, false),
+        (with(&["--weights-from=load"]), false, false),
+        (
+            with(&["--weights-from=load", "--safe-start=false"]),
+            true,
+            false,
+        ),
         (with(&["--weights-from=later", "--safe-start"]), true, false),
     ] {
         let report = ask_json(server).await;

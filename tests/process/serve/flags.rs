@@ -336,9 +336,7 @@ fn the_safe_start_has_no_effect_without_a_leader() {
     let serve = Setup::new()
         .cluster(&(cluster::sample() + &overlap))
         .flag("--weights-from", "load")
-        .variable("ZONEWISE_SAFE_START", "true")
         .start();
     let slice = cluster::slice_of("near", cluster::endpoints(&ZONES));
     assert_eq!(serve.create(&slice).stored, hinted(&slice, &ZONES));
-    assert!(serve.log_text().contains("--safe-start has no effect"));
 }
