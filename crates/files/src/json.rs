@@ -94,11 +94,13 @@ fn syntax_error(bytes: &[u8], document: usize, error: &serde_json::Error) -> Con
     let line = error.line().max(1) as u64;
     let quoted = |problem: &str| quoting(problem, text, (line, error.column() as u64));
     let found = text_at(text, error).unwrap_or_default();
+    // An earlier document was JSON, and no YAML separator follows it.
+    let is_known_as_json = document > 1 && !text.contains("\n---");
     let problem = if found.starts_with("//") || found.starts_with("/*") {
         quoted("JSON has no comments; remove it")
     } else if found.starts_with('\u{feff}') {
         INNER_MARK.to_owned()
-    } else if error.is_eof() || is_too_deep(error) {
+    } else if error.is_eof() || is_too_deep(error) || is_known_as_json {
         quoted(&json_problem(error))
     } else {
         let problem = quoted(&json_problem(error));

@@ -351,8 +351,7 @@ mod tests {
             error(
                 "{\"kind\":\"Node\",\n \"metadata\":{\"name\":\"n1\"}}\n{\"kind\":\n \"Node\",,}"
             ),
-            "cluster.yaml:4: document 2: invalid JSON: key must be a string: `\"Node\",,}`; \
-             if this is YAML that starts with a bracket, add a first line `---`"
+            "cluster.yaml:4: document 2: invalid JSON: key must be a string: `\"Node\",,}`"
         );
     }
 
