@@ -79,13 +79,20 @@ pub fn report(api: &LeaderApi, millicores: [u32; 3]) {
     api.set_metrics(move |namespace| usage(namespace, millicores, Duration::ZERO));
 }
 
-/// Calls to the process block the thread of the scripted server, but none of them waits for that server.
 pub async fn start(api: &LeaderApi, flags: &[(&str, &str)]) -> Serve {
+    synced(setup(api, flags)).await
+}
+
+fn setup(api: &LeaderApi, flags: &[(&str, &str)]) -> Setup {
     let usual = [("--controller", "true"), ("--load-window", "1s")];
     let setup = Setup::on_api_server(api.objects.port());
     let flags = usual.iter().chain(flags);
-    let serve = flags.fold(setup, |setup, (name, value)| setup.flag(name, *value));
-    let serve = serve.spawn();
+    flags.fold(setup, |setup, (name, value)| setup.flag(name, *value))
+}
+
+/// Calls to the process block the thread of the scripted server, but none of them waits for that server.
+async fn synced(setup: Setup) -> Serve {
+    let serve = setup.spawn();
     eventually("zonewise answers", async || serve.try_get("/healthz")).await;
     shows(&serve, "summary", "/synced", json!(true)).await;
     serve
@@ -287,7 +294,8 @@ async fn a_pause_says_why_and_until_when() {
     slice["endpoints"][2]["hints"] = json!({"forZones": [{"name": "a"}]});
     api.objects.put(Resource::EndpointSlices, slice);
     report(&api, [150, 150, 10]);
-    let serve = start(&api, &[]).await;
+    // These hints would begin a safe start, but the scripted server calls no webhook.
+    let serve = synced(setup(&api, &[]).variable("ZONEWISE_SAFE_START", "false")).await;
     for path in ["services", "services/shop/web"] {
         shows(
             &serve,

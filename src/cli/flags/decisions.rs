@@ -59,8 +59,9 @@ pub(in crate::cli) struct DecisionArgs {
     /// below this share of its CPU request, such as 80%
     #[arg(long, default_value = "none", value_parser = values::cpu_target, allow_negative_numbers = true, value_name = "PERCENT|none")]
     target_cpu_utilization: CpuTarget,
-    /// Allow zonewise.dev/callers to name Services in other Namespaces. If false, such callers are ignored
-    #[arg(long, default_value_t = true, action = clap::ArgAction::Set, value_name = "BOOL")]
+    /// Allow zonewise.dev/callers to name Services in other Namespaces. The weights then reveal
+    /// their pod counts. If false, a Service that names one uses none of its callers
+    #[arg(long, default_value_t = false, action = clap::ArgAction::Set, value_name = "BOOL")]
     callers_across_namespaces: bool,
     #[command(flatten)]
     opt_in: OptInArgs,

@@ -77,7 +77,7 @@ pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
     assert_eq!(web["services"][0]["decision"], "Hints", "{web:#}");
     assert_eq!(web["input"]["complete"], true);
 
-    let called = report(&tenant, "tenant/called").await;
+    let called = report(&tenant, "tenant/called --callers-across-namespaces=true").await;
     assert_eq!(called["services"][0]["reason"], "IncompleteInput");
     assert_eq!(called["input"]["complete"], false);
     assert_eq!(called["services"][0]["weights"]["callers"], json!([]));
@@ -89,6 +89,7 @@ pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
         ("-l no=match", 0, "no Service matches"),
     ] {
         let mut arguments = vec!["explain", "-ntenant", "--kubeconfig", file];
+        arguments.push("--callers-across-namespaces=true");
         arguments.extend(flags.split(' '));
         let output = run(&arguments).await;
         let text = format!("{}{}", output.out, output.err);
@@ -96,8 +97,7 @@ pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
         assert!(text.contains(named) && !text.contains(" -A "), "{text}");
         assert!(!text.contains("no caller has"), "{text}");
     }
-    let without_callers = "tenant/called --callers-across-namespaces=false";
-    let called = report(&tenant, without_callers).await;
+    let called = report(&tenant, "tenant/called").await;
     assert_eq!(called["input"]["complete"], true);
 
     for several in ["-A", "tenant/web other/front"] {

@@ -280,11 +280,7 @@ async fn without_the_permission_the_loop_learns_as_usual_and_asks_ever_more_rare
 async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu_and_falls_with_load()
  {
     let api = cluster();
-    add(&api, "shop/web", "Overlap", "");
-    let mut service = api.objects.get(Resource::Services, "shop/web");
-    service["metadata"]["annotations"] = json!({"zonewise.dev/safety-net": "true"});
-    service["spec"]["trafficDistribution"] = "PreferSameZone".into();
-    api.objects.put(Resource::Services, service);
+    super::net_state::cover(&api, "shop/web");
     set_limit(&api, "500m");
     report(&api, EVEN, "one");
     let flags = [

@@ -28,7 +28,7 @@ fn covered() -> Arc<LeaderApi> {
 }
 
 /// Adds a Service that is under the safety net.
-fn cover(api: &LeaderApi, name: &str) {
+pub fn cover(api: &LeaderApi, name: &str) {
     add(api, name, "Overlap", "");
     let mut service = api.objects.get(Resource::Services, name);
     service["metadata"]["annotations"] = json!({"zonewise.dev/safety-net": "true"});

@@ -107,6 +107,15 @@ impl WeightsReport {
             WeightsSource::ZoneWeights
         };
         let mut callers: Vec<CallerReport> = counts.iter().flat_map(CallerReport::all).collect();
+        // An excluded caller explains why the load alone sets the weights.
+        if params.is_some_and(|it| it.ignores_callers)
+            && let Some(Ok(named)) = &run.snapshot.annotations().callers
+        {
+            let is_excluded = |it: &CallerReport| it.problem == Some(CallerProblem::OtherNamespace);
+            callers = CallerReport::all(&count(named))
+                .filter(is_excluded)
+                .collect();
+        }
         // A caller that was not read would pass for one that does not exist.
         if run.lacks_other_namespaces {
             callers.retain(|caller| split(&caller.name).0 == split(run.service).0);

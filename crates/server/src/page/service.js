@@ -20,7 +20,7 @@ const WEIGHTS = {
 };
 
 const CALLER_PROBLEMS = {
-  OtherNamespace: "Excluded by --callers-across-namespaces=false",
+  OtherNamespace: "Needs callersAcrossNamespaces=true",
   NotFound: "This Service does not exist",
   NoReadyEndpoints: "No ready endpoints",
 };

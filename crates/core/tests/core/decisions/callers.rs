@@ -11,7 +11,9 @@ use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 use zonewise_hints::cluster::records::slice::{MANAGED_BY_LABEL, TRIGGER_TIME};
 use zonewise_hints::cluster::store::changes::Subscriber;
 use zonewise_hints::cluster::store::{Cluster, Writer};
-use zonewise_hints::settings::{Mode, Settings};
+use zonewise_hints::decide::repair::drift::SliceWrite;
+use zonewise_hints::decide::{Snapshot, decide_all};
+use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
 use zonewise_hints::webhook::mutate::mutate;
 use zonewise_report::weights::WeightsReport;
 use zonewise_report::{Filter, Report};
@@ -153,11 +155,10 @@ fn huge_weights_are_scaled_and_none_becomes_zero() {
 
 #[test]
 fn explain_says_why_a_caller_weighs_nothing() {
-    let mut env = called_by("batch/worker, gone, idle");
+    let mut env = called_by("gone, idle");
     env.add(caller_slice("shop/gone", "a", 1));
-    env.settings.callers_in_namespace_only = true;
     let mut sentences = explained(&env).sentences();
-    let gone = sentences.remove(2);
+    let gone = sentences.remove(1);
     assert!(
         gone.contains("shop/gone") && gone.contains("exist"),
         "{gone}"
@@ -166,7 +167,6 @@ fn explain_says_why_a_caller_weighs_nothing() {
         sentences,
         [
             "Shares follow capacity, because no caller has a ready endpoint in a zone with capacity.",
-            "Caller batch/worker weighs nothing because of --callers-across-namespaces=false.",
             "Caller shop/idle has no ready endpoint and weighs nothing.",
         ]
     );
@@ -319,6 +319,84 @@ fn a_changed_spread_affects_the_callees_and_no_other_service() {
     assert_eq!(changed(&writer), "late web");
     writer.remove_service("shop/idle");
     assert_eq!(changed(&writer), "idle");
+}
+
+/// The callers of [`called_by`] with the default of the flag, and a slice of three pods that has the
+/// hints and the counts from when they all counted.
+fn with_an_excluded_caller(heuristic: &str) -> (Fixture, Value) {
+    let mut env = called_by("front, batch/worker");
+    annotate(&mut env.objects.services[0], HEURISTIC, heuristic);
+    env.settings.callers_in_namespace_only = true;
+    env.settings.weights_from = WeightsFrom::Load;
+    env.options.safe_start = true;
+    let mut stored = hinted(weighted("2026-01-01T00:00:00Z a=2,b=1,c=1"), "a b c");
+    for (index, endpoint) in stored["endpoints"]
+        .as_array_mut()
+        .unwrap()
+        .iter_mut()
+        .enumerate()
+    {
+        endpoint["targetRef"] = json!({"name": format!("web-{index}")});
+    }
+    (env, stored)
+}
+
+fn shares_all_pods(slice: &Value) -> bool {
+    let mut endpoints = slice["endpoints"].as_array().unwrap().iter();
+    endpoints.all(|it| it["hints"]["forZones"].as_array().map(Vec::len) == Some(3))
+}
+
+#[test]
+fn under_overlap_an_excluded_caller_begins_a_safe_start_that_replaces_its_counts() {
+    let (mut env, stored) = with_an_excluded_caller("Overlap");
+    env.add(stored.clone());
+    // The leader's write removes the counts, even if it would change no hint.
+    let cluster = env.writer().cluster();
+    let snapshot = Snapshot::take(&cluster, Some("shop/web"));
+    let decision = &decide_all(&snapshot, Some("shop/web"), &env.settings)[0];
+    let write = SliceWrite::needed(
+        &snapshot,
+        decision,
+        snapshot.slices().next().unwrap(),
+        false,
+    );
+    assert!(
+        matches!(write, Some(SliceWrite::Weights(None))),
+        "{write:?}"
+    );
+
+    let sent = stored.clone().with("/metadata/annotations", json!({}));
+    let written = admitted(&env, &sent, &stored);
+    assert!(shares_all_pods(&written), "{written}");
+    let annotation = |key: &str| written["metadata"]["annotations"][key].as_str().unwrap();
+    assert!(annotation(WEIGHTS).ends_with(" a=33.333333,b=33.333333,c=33.333333"));
+    assert!(annotation("zonewise.dev/tuning").ends_with(" spread=100,cause=start"));
+
+    let callers = explained(&env).callers;
+    assert_eq!(
+        json!(
+            callers
+                .iter()
+                .map(|it| (&it.name, it.problem))
+                .collect::<Vec<_>>()
+        ),
+        json!([["batch/worker", "OtherNamespace"]])
+    );
+}
+
+#[test]
+fn without_a_load_loop_an_excluded_caller_evens_the_load_and_drops_its_counts() {
+    for (heuristic, weights_from) in [
+        ("Auto", WeightsFrom::Load),
+        ("Overlap", WeightsFrom::Capacity),
+    ] {
+        let (mut env, stored) = with_an_excluded_caller(heuristic);
+        env.settings.weights_from = weights_from;
+        env.add(stored.clone());
+        let written = admitted(&env, &stored, &stored);
+        assert!(shares_all_pods(&written), "{written}");
+        assert_eq!(written["metadata"]["annotations"][WEIGHTS], Value::Null);
+    }
 }
 
 #[test]

@@ -192,6 +192,11 @@ impl StoredWeights {
         (1..ONE).contains(&total)
     }
 
+    /// Whether the value has the pod counts of callers.
+    pub fn has_counts(&self) -> bool {
+        self.zones().next().is_some() && !self.is_learned() && !self.is_confirmed()
+    }
+
     /// Like [`Self::after`] for the zones' capacity, so that [`Self::is_confirmed`] holds: 16, 16 and 32 cores become 0.16,
     /// 0.16 and 0.32. Unlike percentages, these have the exact proportions, and so the same plan.
     pub fn confirmed(

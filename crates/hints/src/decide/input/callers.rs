@@ -56,7 +56,9 @@ impl CallerProblem {
     /// A clause that follows the caller's name.
     pub fn message(self) -> &'static str {
         match self {
-            Self::OtherNamespace => "weighs nothing because of --callers-across-namespaces=false",
+            Self::OtherNamespace => {
+                "is in another Namespace, so no caller counts without callersAcrossNamespaces=true"
+            }
             Self::NotFound => {
                 "does not exist and weighs nothing; create the Service or correct the name"
             }
@@ -105,6 +107,30 @@ pub fn resolve(
         !is_excluded(service, caller, settings)
             && state.is_some_and(|state| state.service.is_some())
     })
+}
+
+/// The first caller of `service` that the settings exclude. The others alone would not show where
+/// the clients are, so no caller counts then.
+pub fn excluded_caller(
+    snapshot: &Snapshot<'_>,
+    service: &str,
+    settings: &Settings,
+) -> Option<String> {
+    let own = snapshot.annotations();
+    // The Service's own weights override its callers.
+    if !settings.callers_in_namespace_only || own.zone_weights.is_some() {
+        return None;
+    }
+    let callers = resolve(
+        snapshot,
+        service,
+        own.callers.as_ref()?.as_ref().ok()?,
+        settings,
+    );
+    let excluded = callers
+        .names()
+        .find(|it| is_excluded(service, it, settings));
+    excluded.map(str::to_owned)
 }
 
 fn is_excluded(service: &str, caller: &str, settings: &Settings) -> bool {

@@ -8,8 +8,9 @@
 //! A Service gets a start if no weights say where its clients are, and:
 //!
 //! - it has no hints, as after an opt-in or a scale from zero;
-//! - its slices store nothing, and Overlap would change which pods it lends; or
-//! - its stored weights name only zones without nodes.
+//! - its slices store nothing, and Overlap would change which pods it lends;
+//! - its stored weights name only zones without nodes; or
+//! - its stored weights are the pod counts of callers that the settings exclude.
 //!
 //! The weights of removed callers stay, and count as learned.
 
@@ -20,6 +21,7 @@ use super::slice::{decide, decide_all};
 use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::records::slice::SliceRecord;
+use crate::decide::input::callers::excluded_caller;
 use crate::decide::input::same_zone::{is_hinted_elsewhere, lends};
 use crate::decide::input::siblings::is_ignored;
 use crate::decide::input::snapshot::Snapshot;
@@ -51,7 +53,9 @@ pub fn decide_write(
 /// Whether the Service `name` gets a safe start once its cached slices pass the webhook.
 pub fn would_start(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
     // These checks spare most Services the plan below.
-    if !snapshot.cluster.options().safe_start || has_started(snapshot, cached(snapshot), settings) {
+    if !snapshot.cluster.options().safe_start
+        || has_started(snapshot, name, cached(snapshot), settings)
+    {
         return false;
     }
     let mut decided = cached(snapshot).zip(decide_all(snapshot, Some(name), settings));
@@ -73,7 +77,9 @@ fn starts(
     let Some(params) = &decision.params else {
         return false;
     };
-    let is_guess = params.zone_weights.is_none() && params.callers.is_none();
+    let has_weights =
+        params.zone_weights.is_some() && !has_foreign_weights(snapshot, name, settings);
+    let is_guess = !has_weights && params.callers.is_none();
     let is_planned = decision.mode == Mode::Active && decision.verdict() == Verdict::Hints;
     if !snapshot.cluster.options().safe_start || !params.learns() || !is_guess || !is_planned {
         return false;
@@ -81,7 +87,7 @@ fn starts(
 
     // 2. The cache can lag behind the stored slice, so the hints of both count.
     let before = stored.apply_to(sent);
-    if has_started(snapshot, cached(snapshot).chain([&*before]), settings) {
+    if has_started(snapshot, name, cached(snapshot).chain([&*before]), settings) {
         return false;
     }
 
@@ -95,7 +101,7 @@ fn starts(
     // would keep them. The cached pods decide that, so that a lost pod begins no start.
     let mut slices = cached(snapshot).filter(|it| !is_ignored(it, settings));
     let has_hints = before.has_zone_hints() || slices.any(SliceRecord::has_zone_hints);
-    if !has_hints || has_foreign_weights(snapshot) {
+    if !has_hints || has_foreign_weights(snapshot, name, settings) {
         return true;
     }
     let involves_lending = cached(snapshot).any(lends) || lends(&decision.apply(sent));
@@ -111,10 +117,11 @@ fn cached<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a SliceRecor
 /// Under a `trafficDistribution`, hints that lend no pod may be Kubernetes' own.
 fn has_started<'a>(
     snapshot: &Snapshot<'_>,
+    name: &str,
     slices: impl Iterator<Item = &'a SliceRecord>,
     settings: &Settings,
 ) -> bool {
-    if snapshot.weights.is_none() || has_foreign_weights(snapshot) {
+    if snapshot.weights.is_none() || has_foreign_weights(snapshot, name, settings) {
         return false;
     }
     let service = snapshot.service().and_then(|it| it.service.as_deref());
@@ -126,11 +133,14 @@ fn has_started<'a>(
 }
 
 /// Whether the stored weights name only zones without nodes, as after a restore from another
-/// cluster.
-fn has_foreign_weights(snapshot: &Snapshot<'_>) -> bool {
+/// cluster, or count the pods of a caller that the Service may not see.
+fn has_foreign_weights(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
     let Some(stored) = &snapshot.weights else {
         return false;
     };
+    if stored.has_counts() && excluded_caller(snapshot, name, settings).is_some() {
+        return true;
+    }
     let zones = &snapshot.capacity().capacity.zones;
     let has_nodes = |name| zones.iter().any(|it| it.nodes > 0 && &*it.name == name);
     stored.zones().next().is_some() && !stored.zones().any(|(name, _)| has_nodes(name))

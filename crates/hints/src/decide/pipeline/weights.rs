@@ -24,6 +24,14 @@ impl<'a> WeightsAction<'a> {
             .params
             .as_ref()
             .is_some_and(PlanParams::stores_weights);
+        let ignores_callers = decision
+            .params
+            .as_ref()
+            .is_some_and(|it| it.ignores_callers);
+        let has_counts = snapshot
+            .weights
+            .as_ref()
+            .is_some_and(StoredWeights::has_counts);
         match decision.reason {
             // zonewise does not manage these slices, so it leaves their weights alone too.
             Some(
@@ -33,6 +41,9 @@ impl<'a> WeightsAction<'a> {
                 | Reason::IgnoredManager { .. }
                 | Reason::ReservedService,
             ) => Self::Leave,
+            // The counts reveal pods in another Namespace. The write that removes them begins a
+            // safe start.
+            _ if ignores_callers && has_counts => Self::Set(None),
             _ if stores_weights || decision.verdict() == Verdict::Kept => {
                 Self::Set(snapshot.weights.as_ref())
             }

@@ -133,7 +133,9 @@ impl Policy {
         let mut policy = Self { params, ..policy };
         let spread = snapshot.fixed_spread();
         let invalid = policy.invalid_annotation(snapshot, name, settings);
-        if spread == EVEN || (invalid.is_some() && invalid::forbids_keeping(snapshot, settings)) {
+        if spread == EVEN
+            || (invalid.is_some() && invalid::forbids_keeping(snapshot, name, settings))
+        {
             policy.overridden = invalid;
             return policy.evened(snapshot, name, settings);
         }

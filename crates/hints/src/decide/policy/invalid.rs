@@ -10,6 +10,7 @@ use super::opt_in::OptInSource;
 use super::params::PlanParams;
 use super::precedence::{AnnotationError, Owner, configured_threshold, first_set};
 use crate::cluster::records::slice::{AddressType, SliceRecord};
+use crate::decide::input::callers::excluded_caller;
 use crate::decide::input::dead_pods::DeadPods;
 use crate::decide::input::siblings::{has_partial_hints, is_ignored};
 use crate::decide::input::snapshot::Snapshot;
@@ -41,11 +42,15 @@ pub(super) fn check_cpu_annotations(
 
 /// Whether the hints of the snapshot's slices may defeat an isolation, lend a dead pod or exceed
 /// the ceiling. Partial hints count too, because evening several slices can pass through them.
-pub(super) fn forbids_keeping(snapshot: &Snapshot<'_>, settings: &Settings) -> bool {
+pub(super) fn forbids_keeping(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
     let Some(state) = snapshot.service() else {
         return false;
     };
     if !snapshot.capacity().isolation.is_empty() || has_partial_hints(state, settings) {
+        return true;
+    }
+    // The hints would outlast every move of the callers.
+    if excluded_caller(snapshot, name, settings).is_some() {
         return true;
     }
 
@@ -100,6 +105,7 @@ pub(super) fn default_params(
         threshold: configured_threshold(snapshot, settings),
         zone_weights: None,
         callers: None,
+        ignores_callers: false,
         names_every_zone: service.is_some_and(|it| it.annotations.says_auto()),
         weights_from,
     }

@@ -115,6 +115,7 @@ pub(super) fn params(
         threshold: read_threshold(service, namespace, settings).unwrap_or(settings.threshold),
         zone_weights: None,
         callers: None,
+        ignores_callers: false,
         names_every_zone: false,
         weights_from: WeightsFrom::Load,
     }

@@ -30,6 +30,8 @@ pub struct PlanParams {
     pub zone_weights: Option<(Owner, Arc<ZoneWeights>)>,
     /// The callers, unless the Service's own `zone-weights` override them.
     pub callers: Option<Callers>,
+    /// Whether the Service names a caller that the settings exclude, so that it has no `callers`.
+    pub ignores_callers: bool,
     /// The Service's own annotation says `Auto`, so some data planes use only the endpoints that name their zone.
     pub names_every_zone: bool,
     /// `Load` if `zonewise.dev/weights-from` says so, unless the Service's own `zone-weights` override it. The default
@@ -130,6 +132,7 @@ pub(super) fn merge_params(
         threshold,
         zone_weights: zone_weights.map(|(owner, weights)| (owner, weights.clone())),
         callers: callers.map(|(_, callers)| callers.clone()),
+        ignores_callers: false,
         names_every_zone: own.says_auto(),
         weights_from,
     })

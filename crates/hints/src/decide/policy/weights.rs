@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::params::PlanParams;
 use super::precedence::{Owner, invalid_annotation};
-use crate::cluster::metadata::annotations::{self, InvalidValue, ZONE_WEIGHTS};
+use crate::cluster::metadata::annotations::{self, CALLERS, InvalidValue, ZONE_WEIGHTS};
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::parse::name_hash::NameHash;
-use crate::decide::input::callers::CallerCounts;
+use crate::decide::input::callers::{CallerCounts, CallerProblem, excluded_caller};
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::zones::Zones;
 use crate::decide::verdict::NoPlan;
@@ -20,13 +20,26 @@ use crate::words;
 /// Gives `params` the stored weights, or else those of the callers.
 ///
 /// # Errors
-/// Neither applies, and `zone-weights` names an unknown zone.
+/// Neither applies, and `zone-weights` names an unknown zone. Or a caller is excluded, and no
+/// measured load can take the place of the callers.
 pub(super) fn with_current_weights(
     mut params: PlanParams,
     snapshot: &Snapshot<'_>,
     name: &str,
     settings: &Settings,
 ) -> Result<PlanParams, NoPlan> {
+    if params.callers.is_some()
+        && let Some(caller) = excluded_caller(snapshot, name, settings)
+    {
+        if !params.learns() {
+            let problem = format!("it {}", CallerProblem::OtherNamespace.message());
+            let invalid = annotations::invalid(CALLERS, &caller, problem);
+            return Err(invalid_annotation(name, Owner::Service, &invalid));
+        }
+        params.callers = None;
+        params.ignores_callers = true;
+    }
+
     let weights: ZoneWeights = if let Some(stored) = &snapshot.weights
         && uses_stored(&params, stored, snapshot)
     {
