@@ -56,8 +56,8 @@ trafficDistribution: None
 # @section -- Behavior
 defaultMode: None
 
-# -- How far an endpoint's load may exceed the average: 0.2 is 20%. A higher threshold allows hints with fewer
-# endpoints.
+# -- How far an endpoint's load may exceed the average: `0.2` or `20%`. A higher threshold allows hints with fewer
+# endpoints. From `200%` on, write a percentage.
 # @section -- Behavior
 overloadThreshold: 0.2
 

@@ -200,8 +200,9 @@ fn edges() -> Vec<Value> {
     ));
     edges.extend(each(
         "overloadThreshold",
-        [0.0, 0.000_001, 0.001, 0.123_456, 9.999_999, 10.0],
+        [0.0, 0.000_001, 0.001, 0.123_456, 1.0, 9.999_999],
     ));
+    edges.extend(each("overloadThreshold", ["10%", "200%", "1000%"]));
     edges.extend(each(
         "trafficDistribution",
         ["None", "Auto", "Overlap", "PreferZone"],

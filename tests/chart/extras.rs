@@ -109,6 +109,13 @@ fn invalid_extras_are_refused(helm: &Helm) {
             json!({"create": false, "viewerRole": true}),
             "rbac.viewerRole true rbac.create false",
         ),
+        (
+            "overloadThreshold",
+            json!(10),
+            "overloadThreshold 10% 1000%",
+        ),
+        ("overloadThreshold", json!("2"), "overloadThreshold 2% 200%"),
+        ("overloadThreshold", json!(2.0), "overloadThreshold 2% 200%"),
         ("cleanup.timeout", json!(120), "cleanup.timeout \"120\""),
         ("cleanup.timeout", json!("19s"), "cleanup.timeout 20s"),
     ] {

@@ -3,7 +3,8 @@ Checks that values.schema.json can't express with a useful message. Each check i
 Formats are checked first, because the other checks assume well-formed values.
 */}}
 {{- define "zonewise.validate" -}}
-{{- include "zonewise.refuse" (list "These values are malformed" (include "zonewise.validate.formats" .)) -}}
+{{- $malformed := print (include "zonewise.validate.formats" .) (include "zonewise.validate.threshold" .) -}}
+{{- include "zonewise.refuse" (list "These values are malformed" $malformed) -}}
 {{- $messages := "" -}}
 {{- range list "failurePolicy" "image" "ports" "certificates" "clientAuthentication" "lifetimes" "arguments" "environment" "volumes" "containers" "matchConditions" "disruptionBudget" "viewerRole" "cleanup" "extraRules" "shutdown" "strategy" "scraping" "hostNetwork" "ipFamilies" "serviceAccount" "pullSecrets" "dns" "alerts" "prometheus" -}}
 {{- $messages = printf "%s\n%s" $messages (include (printf "zonewise.validate.%s" .) $) -}}
@@ -44,6 +45,16 @@ Fails if there are errors. Takes a heading and the errors, one per line.
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+
+{{/*
+Whoever writes 10 probably means 10%, but it would be 1000%. YAML turns 10.0 into 10, so the remedy is a percentage.
+*/}}
+{{- define "zonewise.validate.threshold" -}}
+{{- $text := include "zonewise.decimal" .Values.overloadThreshold -}}
+{{- if regexMatch "^([2-9]|10)$" $text }}
+overloadThreshold is {{ $text }}, which is ambiguous: set it to {{ $text }}% or to {{ $text }}00%.
+{{- end }}
 {{- end -}}
 
 {{- define "zonewise.validate.failurePolicy" -}}
