@@ -102,9 +102,10 @@ capacityNodeSelector: ""
 # @section -- Behavior
 nodeInfoTolerance: 0
 
-# -- Count callers that `zonewise.dev/callers` names in other Namespaces. With `false` they weigh nothing.
+# -- Count callers that `zonewise.dev/callers` names in other Namespaces. Whoever may annotate a Service can then learn how many
+# ready endpoints any other Service has in each zone. With `false` they weigh nothing.
 # @section -- Behavior
-callersAcrossNamespaces: true
+callersAcrossNamespaces: false
 
 # -- How long a caller's ready endpoints by zone must stay unchanged before they change the weights; at most 600.
 # @section -- Behavior

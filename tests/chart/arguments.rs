@@ -144,6 +144,19 @@ fn the_cleanup_job_logs_a_failure_and_succeeds_before_its_deadline() {
 }
 
 #[test]
+fn callers_in_other_namespaces_count_only_on_request() {
+    for (values, expected) in [
+        (json!({}), "false"),
+        (json!({"callersAcrossNamespaces": null}), "false"),
+        (json!({"callersAcrossNamespaces": true}), "true"),
+    ] {
+        let objects = Helm::four().objects(&Release::usual(), &values);
+        let flag = objects.flag("--callers-across-namespaces");
+        assert_eq!(flag, Some(expected), "{values}");
+    }
+}
+
+#[test]
 fn an_unknown_flag_is_detected() {
     let pod = Pod::new();
     let objects = Helm::four().objects(&Release::usual(), &certificates("provided"));
@@ -223,7 +236,7 @@ fn edges() -> Vec<Value> {
             "pool in ()",
         ],
     ));
-    edges.extend(each("callersAcrossNamespaces", [false]));
+    edges.extend(each("callersAcrossNamespaces", [true]));
     edges.extend(each("callersSettleSeconds", [0, 600]));
     edges.extend(each("measureLoad", [false]));
     edges.extend(each("targetCpuUtilization", ["1%", "100%", "0.01", "None"]));

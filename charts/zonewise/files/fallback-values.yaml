@@ -3,7 +3,7 @@
 # What a missing value becomes, for templates/_normalize.tpl. A value is missing if the user leaves its key empty, or if
 # `helm upgrade --reuse-values` replaces values.yaml with that of an older chart.
 affinity: {}
-callersAcrossNamespaces: true
+callersAcrossNamespaces: false
 callersSettleSeconds: 60
 capacity: cpu
 capacityNodeSelector: ""

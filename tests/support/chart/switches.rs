@@ -134,7 +134,7 @@ fn decisions() -> Vec<Switch> {
             json!("pool=web,tier in (a,b),!spot"),
         ),
         switch("nodeInfoTolerance", json!(0.05)),
-        switch("callersAcrossNamespaces", json!(false)),
+        switch("callersAcrossNamespaces", json!(true)),
         switch("callersSettleSeconds", json!(30)),
         // Reused values have other defaults for these two.
         given(
