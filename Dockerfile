@@ -26,6 +26,8 @@ RUN set -eu; \
 # .dockerignore selects the sources.
 COPY . .
 ARG REVISION
+# A published release sets this, so that messages link to its manual (crates/client/build.rs).
+ARG ADDRESS_OF_ZONEWISE
 # The caches keep the compiled dependencies. Touch the sources: cargo would skip those that are older than a cached build.
 # One lock guards both caches. buildah 1.28 releases only that of the last mount, so a second platform would wait without end.
 RUN --mount=type=cache,id=zonewise-target,target=/target \

@@ -135,6 +135,8 @@ jobs:
         env:
           # In a container, git refuses the checkout because another user owns it.
           COMMIT_OF_ZONEWISE: ${{ github.sha }}
+          # Only the messages of a release link to an address.
+          ADDRESS_OF_ZONEWISE: ${{ github.ref_type == 'tag' && format('{0}/{1}/blob/{2}', github.server_url, github.repository, github.ref_name) || '' }}
       - run: target/dist/"$BINARY" explain -A -f examples/cluster.yaml
       - name: Check that the binary runs with glibc 2.35
         if: runner.os == 'Linux'

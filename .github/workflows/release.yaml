@@ -59,6 +59,8 @@ jobs:
     needs: [ci, release-check]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    env:
+      ADDRESS_OF_ZONEWISE: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}
     permissions:
       contents: read
       packages: write
@@ -88,6 +90,7 @@ jobs:
           IMAGE_ARGS: --push --sbom=true --provenance=mode=max --metadata-file=image.json
         run: |
           export IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}"
+          export IMAGE_ARGS="$IMAGE_ARGS --build-arg=ADDRESS_OF_ZONEWISE=$ADDRESS_OF_ZONEWISE"
           make image
           digest=$(jq -r '."containerimage.digest"' image.json)
           cosign sign --yes "$IMAGE@$digest"
@@ -95,7 +98,7 @@ jobs:
       - name: Push and sign the chart
         run: |
           charts="ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
-          .ci/package-chart "$PUBLISHED_IMAGE" .
+          .ci/package-chart "$PUBLISHED_IMAGE" . "$ADDRESS_OF_ZONEWISE"
           helm push "zonewise-${GITHUB_REF_NAME#v}.tgz" "oci://$charts" 2>&1 | tee push.log
           cosign sign --yes "$charts/zonewise@$(sed -n 's/^Digest: //p' push.log)"
 

@@ -12,22 +12,10 @@ keywords:
   - endpointslice
   - admission-webhook
   - cross-zone-traffic
-home: https://github.com/zonewise/zonewise
-icon: https://github.com/zonewise/zonewise/raw/main/charts/zonewise/icon.svg
-sources:
-  - https://github.com/zonewise/zonewise
 maintainers:
   - name: zonewise
-    url: https://github.com/zonewise/zonewise
-# A release appends its image to these (.ci/package-chart), so they stay the last key.
+# A release appends its image and its addresses (.ci/package-chart), so these stay the last key.
 annotations:
   artifacthub.io/category: networking
   artifacthub.io/license: Apache-2.0
   artifacthub.io/prerelease: "true"
-  artifacthub.io/links: |
-    - name: Installation
-      url: https://github.com/zonewise/zonewise/blob/main/docs/installation.md
-    - name: Security
-      url: https://github.com/zonewise/zonewise/blob/main/docs/security.md
-    - name: Alerts
-      url: https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#alerts

@@ -681,9 +681,10 @@ prometheusRule:
   # -- Labels on each of the chart's own alerts.
   # @section -- Monitoring
   alertLabels: {}
-  # -- URL of the runbook. Each alert appends its name as an anchor.
+  # -- URL of the runbook. Each alert appends its name as an anchor, and the dashboard links to it.
+  # @default -- `docs/troubleshooting.md`, in a published chart with its address
   # @section -- Monitoring
-  runbookUrl: https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md
+  runbookUrl: ""
   # -- Alert if a certificate expires within this many hours. Must be less than a third of the certificate's lifetime.
   # For a lifetime of 3 hours or less, disable ZonewiseCertificateExpiresSoon.
   # @section -- Monitoring

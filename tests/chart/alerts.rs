@@ -120,9 +120,7 @@ fn each_alert_has_a_runbook() {
     for rule in rules(&json!({})) {
         let name = rule["alert"].as_str().expect("it has a name");
         let anchor = name.to_lowercase();
-        let url = format!(
-            "https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#{anchor}"
-        );
+        let url = format!("docs/troubleshooting.md#{anchor}");
         assert_eq!(rule["annotations"]["runbook_url"], url);
         let (_, section) = page
             .split_once(&format!("### {name}\n"))

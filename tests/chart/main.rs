@@ -32,6 +32,7 @@ mod extras;
 mod generated;
 mod gitops;
 mod image;
+mod links;
 mod load;
 mod names;
 mod notes;

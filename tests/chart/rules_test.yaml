@@ -77,7 +77,7 @@ tests:
             exp_annotations:
               summary: 'Prometheus scrapes no replica of zonewise.'
               description: 'Prometheus has no metrics of zonewise. If no replica runs, EndpointSlices are written without its hints, and stored hints can exceed the ceiling.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisedown'
+              runbook_url: 'docs/troubleshooting.md#zonewisedown'
 
   - name: nodes can't be listed
     interval: 1m
@@ -98,7 +98,7 @@ tests:
             exp_annotations:
               summary: 'a has not listed all nodes yet.'
               description: 'a is not ready, since it could not list nodes for five minutes: a permission is missing, or the API server does not answer.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisenotsynced'
+              runbook_url: 'docs/troubleshooting.md#zonewisenotsynced'
 
   - name: a watch has fallen silent, and another never began
     interval: 1m
@@ -119,7 +119,7 @@ tests:
             exp_annotations:
               summary: 'a has received no watch event about services for 39m 59s.'
               description: 'The watch keeps failing, or has been silent for longer than a quiet cluster explains. a may use stale data about services.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisewatchstale'
+              runbook_url: 'docs/troubleshooting.md#zonewisewatchstale'
 
   - name: a quiet cluster sends a bookmark after 24 minutes, and a watch fails once
     interval: 1m
@@ -159,7 +159,7 @@ tests:
             exp_annotations:
               summary: 'a has received no watch event about services for 15m 59s.'
               description: 'The watch keeps failing, or has been silent for longer than a quiet cluster explains. a may use stale data about services.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisewatchstale'
+              runbook_url: 'docs/troubleshooting.md#zonewisewatchstale'
       - eval_time: 32m
         alertname: ZonewiseWatchStale
         exp_alerts:
@@ -171,7 +171,7 @@ tests:
             exp_annotations:
               summary: 'a has received no watch event about services for 31m 59s.'
               description: 'The watch keeps failing, or has been silent for longer than a quiet cluster explains. a may use stale data about services.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisewatchstale'
+              runbook_url: 'docs/troubleshooting.md#zonewisewatchstale'
 
   - name: no leader
     interval: 1m
@@ -189,7 +189,7 @@ tests:
             exp_annotations:
               summary: 'zonewise has no leader.'
               description: 'No replica holds the Lease. Drifted slices are not resubmitted, events are not posted, and self-managed certificates are not renewed.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisenoleader'
+              runbook_url: 'docs/troubleshooting.md#zonewisenoleader'
 
   - name: one replica serves an untrusted certificate
     interval: 1m
@@ -209,7 +209,7 @@ tests:
             exp_annotations:
               summary: 'The API server does not trust the certificate of a.'
               description: 'The CA bundle in the webhook configuration does not verify the certificate that a serves, so the API server''s calls fail and slices are written without zonewise''s hints.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisecertificatenottrusted'
+              runbook_url: 'docs/troubleshooting.md#zonewisecertificatenottrusted'
 
   - name: a certificate that is not renewed
     interval: 1m
@@ -230,7 +230,7 @@ tests:
             exp_annotations:
               summary: 'A certificate of a (serving) expires in 6d 23h 0m 0s.'
               description: 'Its renewal is overdue. When it expires, the API server''s calls fail and slices are written without zonewise''s hints.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisecertificateexpiressoon'
+              runbook_url: 'docs/troubleshooting.md#zonewisecertificateexpiressoon'
 
   - name: a certificate is refused again and again
     interval: 1m
@@ -249,7 +249,7 @@ tests:
             exp_annotations:
               summary: 'a can''t load a new certificate.'
               description: 'The new certificate is invalid or unreadable; the log says why. The replica serves the previous certificate while it is valid.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisecertificateunreadable'
+              runbook_url: 'docs/troubleshooting.md#zonewisecertificateunreadable'
 
   - name: API servers get no answer
     interval: 1m
@@ -267,7 +267,7 @@ tests:
             exp_annotations:
               summary: 'The API server writes EndpointSlices without zonewise''s answer.'
               description: '20 writes in ten minutes bypassed the webhook because the call failed or timed out: the API server can''t reach zonewise, does not trust it, or zonewise is too slow.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisefailopen'
+              runbook_url: 'docs/troubleshooting.md#zonewisefailopen'
 
   - name: a patch is refused
     interval: 1m
@@ -285,7 +285,7 @@ tests:
             exp_annotations:
               summary: 'The API server refuses writes of EndpointSlices because of zonewise (status 422).'
               description: 'zonewise allows every write, so its patch must be invalid. Use the emergency stop, which the runbook links, and report the bug with the slice.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiserejectswrites'
+              runbook_url: 'docs/troubleshooting.md#zonewiserejectswrites'
 
   - name: the first patch ever is refused, which creates the series
     interval: 1m
@@ -304,7 +304,7 @@ tests:
             exp_annotations:
               summary: 'The API server refuses writes of EndpointSlices because of zonewise (status 500).'
               description: 'zonewise allows every write, so its patch must be invalid. Use the emergency stop, which the runbook links, and report the bug with the slice.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiserejectswrites'
+              runbook_url: 'docs/troubleshooting.md#zonewiserejectswrites'
       - eval_time: 40m
         alertname: ZonewiseRejectsWrites
 
@@ -333,7 +333,7 @@ tests:
             exp_annotations:
               summary: 'Slices are stored without the hints that zonewise would have given.'
               description: '15 slices in fifteen minutes bypassed the webhook. The leader resubmits them, but until then traffic can leave its zone or exceed the ceiling.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisewritesbypassed'
+              runbook_url: 'docs/troubleshooting.md#zonewisewritesbypassed'
 
   - name: nodes without a zone
     interval: 1m
@@ -352,7 +352,7 @@ tests:
             exp_annotations:
               summary: '2 nodes lack a zone or CPU, so no opted-in Service gets hints.'
               description: 'zonewise can''t know the zones'' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All hints of opted-in Services are removed as slices are written.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisenodesinsufficient'
+              runbook_url: 'docs/troubleshooting.md#zonewisenodesinsufficient'
 
   - name: a long freeze
     interval: 1m
@@ -370,7 +370,7 @@ tests:
             exp_annotations:
               summary: 'Capacity is frozen because too many nodes are NotReady.'
               description: 'The fraction of NotReady nodes has exceeded freezeNotReady for 30 minutes. Hints follow the capacity from before the freeze.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisefrozen'
+              runbook_url: 'docs/troubleshooting.md#zonewisefrozen'
 
   - name: another writer reverts hints
     interval: 1m
@@ -389,7 +389,7 @@ tests:
             exp_annotations:
               summary: '3 EndpointSlices still drift after the leader''s repairs.'
               description: 'The leader resubmitted them, but they did not change or the write failed. Another webhook or controller undoes the hints, or the API server does not call zonewise for them.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseslicesparked'
+              runbook_url: 'docs/troubleshooting.md#zonewiseslicesparked'
 
   - name: short breaches follow each other, then one lasts until it is repaired
     interval: 1m
@@ -410,7 +410,7 @@ tests:
             exp_annotations:
               summary: 'The stored hints of a Service have been in breach for 3m 0s.'
               description: 'They exceed the ceiling, leave a zone without an endpoint, or ignore an isolation. The leader''s log names the Service.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisebreachlasts'
+              runbook_url: 'docs/troubleshooting.md#zonewisebreachlasts'
       - eval_time: 16m
         alertname: ZonewiseBreachLasts
 
@@ -432,7 +432,7 @@ tests:
             exp_annotations:
               summary: 'The stored hints of a Service have been in breach for 8m 0s.'
               description: 'They exceed the ceiling, leave a zone without an endpoint, or ignore an isolation. The leader''s log names the Service.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisebreachlasts'
+              runbook_url: 'docs/troubleshooting.md#zonewisebreachlasts'
 
   - name: a repair waits for the rate limit for over ten minutes
     interval: 1m
@@ -451,7 +451,7 @@ tests:
             exp_annotations:
               summary: 'The stored hints of a Service have been in breach for 11m 0s.'
               description: 'They exceed the ceiling, leave a zone without an endpoint, or ignore an isolation. The leader''s log names the Service.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisebreachlasts'
+              runbook_url: 'docs/troubleshooting.md#zonewisebreachlasts'
 
   - name: requests over a limit; the metrics port does not count
     interval: 1m
@@ -472,7 +472,7 @@ tests:
             exp_annotations:
               summary: 'a rejects requests (in-flight-bytes).'
               description: '20 requests or connections in ten minutes exceeded a limit, and the slices were written without zonewise''s hints.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseshedsload'
+              runbook_url: 'docs/troubleshooting.md#zonewiseshedsload'
 
   - name: slow answers
     interval: 1m
@@ -492,7 +492,7 @@ tests:
             exp_annotations:
               summary: '1% of zonewise''s responses take 409.6ms or more.'
               description: 'A response usually takes less than a millisecond, and the API server waits for a second at most. Replicas lack CPU, or a Service is very large.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseslow'
+              runbook_url: 'docs/troubleshooting.md#zonewiseslow'
 
   - name: a Service has no hints for 80 minutes, while one replica restarts
     interval: 1m
@@ -513,7 +513,7 @@ tests:
             exp_annotations:
               summary: 'An opted-in Service has had no hints for 1h 10m 0s.'
               description: 'Its traffic crosses zones. zonewise explain -A --live --problems shows the Service and the reason.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseservicewithouthints'
+              runbook_url: 'docs/troubleshooting.md#zonewiseservicewithouthints'
       - eval_time: 85m
         alertname: ZonewiseServiceWithoutHints
 
@@ -545,7 +545,7 @@ tests:
             exp_annotations:
               summary: 'The busiest pods of shop/web measure 80% above the average.'
               description: 'Either the zone weights do not match the demand, or the load does not follow the hints. zonewise explain --live says which.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisemeasuredoverload'
+              runbook_url: 'docs/troubleshooting.md#zonewisemeasuredoverload'
 
   - name: a failing zone hides no overload
     interval: 1m
@@ -565,7 +565,7 @@ tests:
             exp_annotations:
               summary: 'The load of many Services has collapsed in zone-c.'
               description: 'Either the pods there fail, or their clients have left. Weights that follow the load send no more traffic into zone-c. If the zone is failing, zonewise isolate zone-c keeps the other zones away from it.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisezonefailing'
+              runbook_url: 'docs/troubleshooting.md#zonewisezonefailing'
       - eval_time: 50m
         alertname: ZonewiseZoneFailing
       - eval_time: 25m
@@ -579,7 +579,7 @@ tests:
             exp_annotations:
               summary: 'The busiest pods of shop/web measure 50% above the average.'
               description: 'Either the zone weights do not match the demand, or the load does not follow the hints. zonewise explain --live says which.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisemeasuredoverload'
+              runbook_url: 'docs/troubleshooting.md#zonewisemeasuredoverload'
 
   - name: pods are busy for a moment, and later for long, while those of another Service are all full
     interval: 1m
@@ -598,7 +598,7 @@ tests:
             exp_annotations:
               summary: 'In 2 Services, some pods stay busy while others have headroom.'
               description: 'These pods are nearly out of CPU or fail their probes, so requests may be slow or fail. zonewise check names the Services.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewisepodsbusy'
+              runbook_url: 'docs/troubleshooting.md#zonewisepodsbusy'
 
   - name: a new Service lacks samples for ten minutes, and later two stay unprotected while the leader changes
     interval: 1m
@@ -623,7 +623,7 @@ tests:
             exp_annotations:
               summary: "The safety net can't protect 2 Services."
               description: 'A zone of these Services might not borrow pods when it runs short of CPU. zonewise check names a Service, the reason and the remedy.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseservicesunprotected'
+              runbook_url: 'docs/troubleshooting.md#zonewiseservicesunprotected'
       - eval_time: 85m
         alertname: ZonewiseServicesUnprotected
 
@@ -646,4 +646,4 @@ tests:
             exp_annotations:
               summary: "zonewise can't measure load (Forbidden)."
               description: 'The metrics API or the load query gives no usable samples for some Services, so their weights stay and an overload goes unnoticed. zonewise check shows the cause.'
-              runbook_url: 'https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#zonewiseloadsourcefailing'
+              runbook_url: 'docs/troubleshooting.md#zonewiseloadsourcefailing'

@@ -162,7 +162,7 @@ async fn cilium_beside_kube_proxy_is_a_warning_until_its_service_topology_is_on(
             "status": "warning",
             "message": message,
             "advice": advice,
-            "docs": "https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#check-data-plane",
+            "docs": "docs/troubleshooting.md#check-data-plane",
         })
     );
     for (text, value) in [

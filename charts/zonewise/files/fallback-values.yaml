@@ -133,7 +133,7 @@ prometheusRule:
   extraRules: []
   labels: {}
   namespace: ""
-  runbookUrl: https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md
+  runbookUrl: ""
   selector: ""
 rbac:
   create: true

@@ -114,7 +114,7 @@
   pattern: '^[1-9][0-9]*[smh]$'
   remedy: set it to a duration of one unit, such as 30s or 1m.
 - values: [prometheusRule.runbookUrl]
-  pattern: '^https?://\S+$'
+  pattern: '^(https?://\S+)?$'
   remedy: set it to a URL, https://….
 - values: [cleanup.timeout]
   pattern: '^(([2-9][0-9]|[1-9][0-9]{2,4})s|[1-9][0-9]{0,3}[mh])?$'

@@ -439,6 +439,19 @@ maxUnavailable and maxSurge. With hostNetwork, the old pod must release its port
 {{- toYaml $rollingUpdate -}}
 {{- end -}}
 
+{{/*
+The page that explains the alerts. Only a published chart has an address of its own. Reused values can hold a former default
+under github.com/zonewise, which the project does not own, so that counts as no value.
+*/}}
+{{- define "zonewise.runbook" -}}
+{{- $url := .Values.prometheusRule.runbookUrl -}}
+{{- if and $url (ne $url "https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md") -}}
+{{- $url -}}
+{{- else -}}
+{{- with index .Chart.Annotations "zonewise.dev/address" }}{{ . }}/{{ end }}docs/troubleshooting.md
+{{- end -}}
+{{- end -}}
+
 {{- define "zonewise.metricsSelector" -}}
 {{- .Values.prometheusRule.selector | default (printf "namespace=%q,job=%q" (include "zonewise.namespace" .) (include "zonewise.fullname" .)) -}}
 {{- end -}}

@@ -7,7 +7,7 @@
 {{- $off := or (has .alert $.Values.prometheusRule.disabled) (and .controller (not $.Values.controller.enabled)) }}
 {{- if not $off }}
 {{- $expr := .expr | replace "SELECTOR" (include "zonewise.metricsSelector" $) | replace "EXPIRY_SECONDS" $seconds | replace "TOLERANCE" (toString $.Values.nodeInfoTolerance) }}
-{{- $runbook := printf "%s#%s" $.Values.prometheusRule.runbookUrl (lower .alert) }}
+{{- $runbook := printf "%s#%s" (include "zonewise.runbook" $) (lower .alert) }}
 {{- $annotations := merge (dict "runbook_url" $runbook) .annotations }}
 {{- $labels := merge dict $.Values.prometheusRule.alertLabels .labels }}
 {{- $rules = append $rules (dict "alert" .alert "expr" $expr "for" .for "labels" $labels "annotations" $annotations) }}

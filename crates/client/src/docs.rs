@@ -1,18 +1,22 @@
 //! How messages refer to the manual.
+//!
+//! The project owns no address, and anyone could register one that it named. So a link is the
+//! page's path in the checkout. Only a published release has an address, which `build.rs` reads.
 
-/// The published address of a page under `docs/`, with an optional anchor. It is for fields that hold only a URL.
+include!(concat!(env!("OUT_DIR"), "/doc_prefix.rs"));
+
+/// A page under `docs/`, with an optional anchor, as one word: its address in a published release,
+/// or else its path in the checkout.
 #[macro_export]
 macro_rules! doc_url {
     ($page:literal) => {
-        concat!(
-            "https://github.com/zonewise/zonewise/blob/main/docs/",
-            $page
-        )
+        concat!($crate::doc_prefix!(), "docs/", $page)
     };
 }
 
-/// For messages: the page in a checkout, and then its published address. It is a macro so that `concat!` and `format!`
-/// accept it.
+/// For messages: the page in a checkout, and then its published address. It is a macro so that
+/// `concat!` and `format!` accept it.
+#[cfg(published)]
 #[macro_export]
 macro_rules! doc_link {
     ($page:literal) => {
@@ -20,13 +24,13 @@ macro_rules! doc_link {
     };
 }
 
-pub use {doc_link, doc_url};
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn the_chart_has_the_same_base_address() {
-        let chart = std::fs::read_to_string("../../charts/zonewise/Chart.yaml").unwrap();
-        assert!(chart.contains(doc_url!("installation.md")));
-    }
+/// For messages: the page in a checkout. It is a macro so that `concat!` and `format!` accept it.
+#[cfg(not(published))]
+#[macro_export]
+macro_rules! doc_link {
+    ($page:literal) => {
+        concat!("docs/", $page)
+    };
 }
+
+pub use {doc_link, doc_url};

@@ -96,7 +96,7 @@ pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
     let probe = report.line("probe");
     assert_eq!(
         probe["docs"],
-        "https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md#check-probe"
+        "docs/troubleshooting.md#check-probe"
     );
     assert_eq!(probe["advice"], Value::Null);
     // A holder identity is the replica's name, `_` and a unique suffix.

@@ -5,8 +5,6 @@ use std::path::{Path, PathBuf};
 
 use super::repository::{files, read, word};
 
-const PUBLISHED: &str = "https://github.com/zonewise/zonewise/blob/main/";
-
 /// The folders and files that may hold pages, or name them.
 const PLACES: [&str; 17] = [
     ".ci",
@@ -87,7 +85,8 @@ fn links(page: &str) -> Vec<String> {
 
 /// The pages under `docs/` that code or a comment names, each with its anchor.
 fn mentions(text: &str) -> Vec<String> {
-    let text = text.replace(PUBLISHED, " ");
+    // The script that packages a release puts its address before the pages.
+    let text = text.replace("$address/", " ");
     let mut found = Vec::new();
     for start in ["docs/", "doc_url!(", "doc_link!("] {
         for (at, _) in text.match_indices(start) {
@@ -113,9 +112,6 @@ fn is_page(path: &Path) -> bool {
 
 /// Whether a link resolves. It is relative to the file `from`. Links to other sites are not checked.
 fn resolves(from: &Path, link: &str) -> bool {
-    if let Some(link) = link.strip_prefix(PUBLISHED) {
-        return resolves(Path::new("README.md"), link);
-    }
     let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
     let path = match file {
         "" => from.to_owned(),
@@ -157,6 +153,16 @@ fn pages_that_the_sources_name_exist() {
     assert_resolve(files(&PLACES).into_iter().filter(is_source), mentions);
 }
 
+/// Anyone could register that name. The chart has it only to recognize it in reused values.
+#[test]
+fn nothing_that_users_get_links_to_an_address_that_the_project_does_not_own() {
+    for path in files(&["Dockerfile", "README.md", "charts", "crates", "docs", "src"]) {
+        let has_address = read(&path).contains("://github.com/zonewise");
+        let is_expected = path.ends_with("templates/_helpers.tpl");
+        assert_eq!(has_address, is_expected, "{}", path.display());
+    }
+}
+
 #[test]
 fn anchors_come_from_headings_and_ids() {
     let page =
@@ -173,11 +179,9 @@ fn code_has_no_links() {
 
 #[test]
 fn sources_name_pages_by_path_address_or_macro() {
-    let text = format!(
-        "docs/a.md#x. {PUBLISHED}docs/b.md ../docs/c.md#y-{{z}} other/docs/d.md doc_url!(\n \"e.md#z\")"
-    );
+    let text = "docs/a.md#x. $address/docs/b.md ../docs/c.md#y-{z} other/docs/d.md doc_url!(\n \"e.md#z\")";
     let expected = ["docs/a.md#x", "docs/b.md", "docs/c.md", "docs/e.md#z"];
-    assert_eq!(mentions(&text), expected);
+    assert_eq!(mentions(text), expected);
 }
 
 #[test]
@@ -185,5 +189,4 @@ fn a_missing_file_or_anchor_does_not_resolve() {
     let resolves = |link: &str| resolves(Path::new("tests/released/README.md"), link);
     assert!(resolves("#releases") && resolves("record") && resolves("README.md#releases"));
     assert!(!resolves("#nothing") && !resolves("nothing.md") && !resolves("README.md#nothing"));
-    assert!(!resolves(&format!("{PUBLISHED}README.md#nothing")));
 }

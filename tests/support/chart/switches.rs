@@ -404,7 +404,7 @@ fn monitoring() -> Vec<Switch> {
         switch("prometheusRule.alertLabels", json!({"team": "net"})),
         switch(
             "prometheusRule.runbookUrl",
-            json!("https://github.com/zonewise/zonewise/wiki"),
+            json!("https://wiki.example.com/zonewise"),
         ),
         switch("prometheusRule.certificateExpiryHours", json!(24)),
         switch("grafanaDashboard.enabled", json!(true)),
