@@ -720,10 +720,10 @@ helmTest:
   nodeName: ""
 
 cleanup:
-  # -- Remove the stored hints in a Job before `helm uninstall`. An error in the Job does not stop the uninstall. A pod
-  # that can't start does; then pass `--no-hooks`. Leave it off with Flux, Argo CD or rendered manifests (docs/upgrading.md#remove).
+  # -- Remove the stored hints in a Job at the end of `helm uninstall` (docs/upgrading.md#remove): `true`, `false` or `auto`. `auto` omits
+  # the Job if the chart is rendered without a cluster, as by `helm template` and Argo CD, or if the Job would have no ServiceAccount.
   # @section -- Uninstall
-  enabled: false
+  enabled: auto
   # -- Deadline of the Job, at least `20s`. zonewise stops after three quarters of it. From `5m` on, raise Helm's
   # `--timeout` too.
   # @section -- Uninstall

@@ -33,6 +33,8 @@ pub(crate) struct Claim {
     pub installed: Option<InstalledClaim>,
     /// Whether to remove all hints that Kubernetes did not ask for.
     pub leftovers: bool,
+    /// Whether the slices of Services in mode Observe stay as they are.
+    pub spares_observed: bool,
 }
 
 /// The installation's settings apply only to the slices that its webhook got.
@@ -115,6 +117,14 @@ impl OptIns {
         )
     }
 
+    fn is_observed(&self, slice: &Candidate) -> bool {
+        let mode = match self.listed(&slice.service) {
+            Some(service) => self.policy(slice, &service, self.flags()).mode,
+            None => self.settings().mode,
+        };
+        mode == Mode::Observe
+    }
+
     /// Those of `names` that no listed Service has, in any namespace.
     pub(crate) fn unknown<'a>(&self, names: &'a [String]) -> Vec<&'a String> {
         let listed = self.cluster.service_names();
@@ -193,6 +203,9 @@ impl OptIns {
     /// They are the installation's if its webhook certainly got the slice. They are the command's own if that is unknown,
     /// or if a flag overrides the selector that excludes the slice. Otherwise there are none.
     fn flags_for(&self, slice: &Candidate) -> Option<&OptInFlags> {
+        if self.claim.spares_observed && self.is_observed(slice) {
+            return None;
+        }
         let Some(installed) = &self.claim.installed else {
             return Some(&self.claim.flags);
         };

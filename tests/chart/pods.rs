@@ -12,7 +12,7 @@ each_helm!(
     hooks_get_nothing_that_keeps_them_from_completing,
     hooks_ask_for_no_sidecar,
     a_named_node_replaces_the_scheduling_rules_of_the_test_alone,
-    the_job_checks_that_helm_created_it_unless_its_account_is_the_users,
+    by_default_a_rendered_manifest_has_no_job,
     the_job_knows_of_the_safety_net,
     openshift_gets_no_default_ids,
     rendered_hooks_have_a_new_name_if_their_pod_changes,
@@ -143,18 +143,11 @@ fn arguments_of_the_job(helm: &Helm, api: &str, values: &Value) -> String {
     job["spec"]["containers"][0]["args"].to_string()
 }
 
-fn the_job_checks_that_helm_created_it_unless_its_account_is_the_users(helm: &Helm) {
-    // Only a cluster serves `v1/Pod`. Helm never runs a Job that was rendered without one.
-    for (api, account, checks) in [
-        ("v1/Pod", "", true),
-        ("v1/Pod", "own", false),
-        ("v1", "", true),
-        ("v1", "own", true),
-    ] {
-        let values = at("cleanup.serviceAccountName", json!(account));
-        let arguments = arguments_of_the_job(helm, api, &values);
-        let has_flag = arguments.contains("--helm-hook=zonewise-cleanup");
-        assert_eq!(has_flag, checks, "{api} {account}: {arguments}");
+fn by_default_a_rendered_manifest_has_no_job(helm: &Helm) {
+    // Argo CD passes the cluster's kinds, such as `v1/Pod`.
+    for api in ["v1", "v1/Pod"] {
+        let objects = render(helm, &Release::usual(), api, &json!({}));
+        assert!(objects.0.iter().all(|it| it["kind"] != "Job"), "{api}");
     }
 }
 

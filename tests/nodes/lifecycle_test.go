@@ -111,7 +111,7 @@ func theEmergencyStopTakesTheHintsOutOfEffect(t *testing.T) {
 }
 
 func anUninstallLeavesNoHintsAndNoObjects(t *testing.T) {
-	install(t, chart, currentImage(), "cleanup.enabled=true")
+	install(t, chart, currentImage())
 	createWeb(t, 0)
 	// With these weights, zone-a borrows pods. So zonewise's hints differ from Kubernetes' own.
 	const weights = ", zonewise.dev/zone-weights: 'zone-a=4,zone-b=1,zone-c=1'"
@@ -134,6 +134,10 @@ func anUninstallLeavesNoHintsAndNoObjects(t *testing.T) {
 	check(t, hasHints(t, "starting", unhinted))
 	if stored := slicesOf(t, "starting")[0].Weights() + storedTuning(t, "starting"); stored != "" {
 		t.Errorf("the uninstall has left %q of the start", stored)
+	}
+	annotations := run(t, "kubectl", "get", "endpointslices", "-A", "-o", "jsonpath={.items[*].metadata.annotations}")
+	if strings.Contains(annotations, "zonewise.dev/") {
+		t.Errorf("the uninstall has left annotations on slices: %s", annotations)
 	}
 	awaitCrossing(t, "web", evenRates, 0.5, 0.8)
 	// topology-mode stays, so Kubernetes hints this Service.

@@ -21,7 +21,7 @@ certificates:
     caLifetime: 8760h
     certificateLifetime: 2160h
 cleanup:
-  enabled: false
+  enabled: auto
   serviceAccountName: ""
   timeout: 120s
 clientAuthentication:

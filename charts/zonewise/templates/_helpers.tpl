@@ -335,6 +335,20 @@ Whether to render the helm test. It needs permissions, from the chart or from an
 {{- if and .Values.helmTest.enabled $permitted (include "zonewise.isOn" .) }}true{{ end -}}
 {{- end -}}
 
+{{/*
+Whether to render the cleanup Job. With auto, Helm itself must be installing the chart: other tools apply a hook at once, or can
+wait for it without end. Argo CD passes the cluster's kinds to `helm template`, so only a lookup tells. It returns a list, even
+an empty one, only from a cluster.
+*/}}
+{{- define "zonewise.hasCleanup" -}}
+{{- $setting := toString .Values.cleanup.enabled -}}
+{{- if eq $setting "true" -}}
+true
+{{- else if and (eq $setting "auto") (or .Values.rbac.create .Values.cleanup.serviceAccountName) -}}
+{{- if lookup "v1" "Service" (include "zonewise.namespace" .) "" }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "zonewise.weightsFrom" -}}
 {{- if eq .Values.weightsFrom "auto" -}}
 {{- and .Values.measureLoad .Values.controller.enabled | ternary "load" "capacity" -}}

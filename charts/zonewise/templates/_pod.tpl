@@ -1,6 +1,6 @@
 {{/*
 The fields that the specs of all pods share: the replicas, the helm test and the cleanup Job. A policy that admits the replicas must
-also admit the Job, or the uninstall blocks.
+also admit the Job, or the hints stay after an uninstall.
 */}}
 {{- define "zonewise.podSpec" -}}
 automountServiceAccountToken: true

@@ -323,7 +323,7 @@ rbac.viewerRole is true, but rbac.create is false: set rbac.create=true, or crea
 {{- end -}}
 
 {{- define "zonewise.validate.cleanup" -}}
-{{- if and .Values.cleanup.enabled (not .Values.rbac.create) (not .Values.cleanup.serviceAccountName) }}
+{{- if and (eq (toString .Values.cleanup.enabled) "true") (not .Values.rbac.create) (not .Values.cleanup.serviceAccountName) }}
 cleanup.enabled is true, but rbac.create is false: set cleanup.serviceAccountName to a ServiceAccount with the permissions in docs/security.md.
 {{- end }}
 {{- end -}}

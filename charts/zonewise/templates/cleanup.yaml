@@ -1,8 +1,9 @@
 {{- include "zonewise.normalizeValues" . -}}
-{{- if .Values.cleanup.enabled }}
-{{- $hook := dict "context" . "command" "cleanup" "event" "pre-delete" "account" .Values.cleanup.serviceAccountName }}
+{{- if include "zonewise.hasCleanup" . }}
+{{- /* A pre-delete hook that fails keeps the release. After a post-delete hook, Helm removes it in any case. */}}
+{{- $hook := dict "context" . "command" "cleanup" "event" "post-delete" "account" .Values.cleanup.serviceAccountName }}
 {{- /* Do not add helm.sh/hook-output-log-policy: it makes Flux's helm-controller panic (fluxcd/helm-controller#1562). */}}
-{{- $annotations := dict "helm.sh/hook" "pre-delete" "helm.sh/hook-delete-policy" "before-hook-creation" }}
+{{- $annotations := dict "helm.sh/hook" "post-delete" "helm.sh/hook-delete-policy" "before-hook-creation" }}
 {{- $_ := set $hook "name" (include "zonewise.hookName" $hook) }}
 {{- include "zonewise.hookAccount" $hook }}
 apiVersion: batch/v1
@@ -28,17 +29,12 @@ spec:
 {{- $fullname := include "zonewise.fullname" .context -}}
 args:
   - cleanup
-  {{- /*
-  kubectl and Kustomize apply a hook like any other object, so zonewise checks that Helm created the
-  Job. The user's own account need not be able to read the Job (docs/security.md#the-cleanup-job),
-  so it gets that check only in a manifest that was rendered without a cluster.
-  */}}
-  {{- if or (include "zonewise.isOffline" .context) (not .account) }}
-  - --helm-hook={{ .name }}
-  {{- end }}
-  - --webhook-configuration={{ include "zonewise.clusterScopedName" .context }}
   - --deployment={{ $fullname }}
-  # A Job that reaches its deadline fails the uninstall. A quarter of the time is left for the pod to start.
+  - {{ printf "--replica-selector=%s" (include "zonewise.selectorText" (dict "matchLabels" (include "zonewise.selectorLabels" .context | fromYaml))) | quote }}
+  {{- if eq (include "zonewise.mode" .context) "Observe" }}
+  - --observed
+  {{- end }}
+  # Helm reports an error if the Job reaches its deadline. A quarter of the time is left for the pod to start.
   - --timeout={{ div (mul (include "zonewise.cleanup.seconds" .context) 3) 4 }}s
   - --all-namespaces
   - --yes
@@ -61,10 +57,10 @@ args:
 
 {{- define "zonewise.cleanup.ClusterRole" -}}
 rules:
+  # Do nothing while any zonewise is installed.
   - apiGroups: [admissionregistration.k8s.io]
-    resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
-    resourceNames: [{{ include "zonewise.clusterScopedName" .context | quote }}]
-    verbs: [delete]
+    resources: [mutatingwebhookconfigurations]
+    verbs: [list]
   # Find the opted-in Services, and read each again before a write.
   - apiGroups: [""]
     resources: [namespaces]
@@ -80,15 +76,14 @@ rules:
 
 {{- define "zonewise.cleanup.Role" -}}
 rules:
+  # Check that this installation is gone, and wait for its replicas.
   - apiGroups: [apps]
-    resources: [deployments/scale]
+    resources: [deployments]
     resourceNames: [{{ include "zonewise.fullname" .context | quote }}]
-    verbs: [patch]
-  # Check that Helm created the Job.
-  - apiGroups: [batch]
-    resources: [jobs]
-    resourceNames: [{{ .name | quote }}]
     verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
 {{- end }}
 
 {{- /* A label selector in kubectl's syntax. */}}

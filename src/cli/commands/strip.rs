@@ -10,6 +10,7 @@ use std::io::Write as _;
 use kube::Client;
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_link;
+use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 
 use self::run::StripRun;
@@ -108,11 +109,17 @@ pub(super) fn run(args: &StripArgs) -> Result<(), Failure> {
     if !args.dry_run && !args.yes {
         interaction::require_terminal("what would be stripped")?;
     }
-    crate::cli::support::block_on(strip(args, true))
+    crate::cli::support::block_on(strip(args, Caller::User))
 }
 
-/// The cleanup Job has all settings as flags, so it does not set `reads_installation`.
-async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure> {
+#[derive(Clone, Copy)]
+enum Caller {
+    User,
+    /// The installation is gone, so the Job has all settings as flags. This was the cluster's mode.
+    CleanupJob(Mode),
+}
+
+async fn strip(args: &StripArgs, caller: Caller) -> Result<(), Failure> {
     let connected = args.cluster.connect_to_write().await?;
     let client = connected.client;
     let namespace = args.namespace.clone().unwrap_or(connected.namespace);
@@ -128,7 +135,7 @@ async fn strip(args: &StripArgs, reads_installation: bool) -> Result<(), Failure
     };
     // 1. Find the slices to strip.
     let unreadable = |error: ApiError| unreadable(&error, &scope);
-    let services = opt_ins(args, &client, &scope, reads_installation).await;
+    let services = opt_ins(args, &client, &scope, caller).await;
     let (services, decisions, discovery) = services.map_err(unreadable)?;
     refuse_unknown(&scope, &services)?;
     let plan = StripPlan::list(&client, &scope, &services);
@@ -197,15 +204,18 @@ async fn opt_ins(
     args: &StripArgs,
     client: &Client,
     scope: &Selection,
-    reads_installation: bool,
+    caller: Caller,
 ) -> Result<(OptIns, Option<DecisionArgs>, Discovery<OptInArgs>), ApiError> {
     let mut claim = Claim {
         flags: args.opt_in.flags(),
         installed: None,
         leftovers: args.leftovers,
+        spares_observed: false,
     };
     let namespace = scope.namespace.as_deref();
-    if !reads_installation {
+    if let Caller::CleanupJob(mode) = caller {
+        claim.flags.settings.mode = mode;
+        claim.spares_observed = true;
         let services = OptIns::list(client, namespace, claim).await?;
         return Ok((services, None, Discovery::absent()));
     }

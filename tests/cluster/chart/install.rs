@@ -46,7 +46,10 @@ tests![
     rendered::applying_the_manifest_twice_leaves_zonewise_hinting(),
     rendered::the_job_does_nothing_after_a_move_from_helm_to_manifests(),
     rendered::helm_uninstalls_what_kubectl_has_applied(),
-    rendered::cleanup_says_what_it_did_not_find(),
+    cleanup::the_job_waits_for_the_replicas_and_spares_observed_services(),
+    cleanup::the_job_does_nothing_while_any_zonewise_is_installed(),
+    cleanup::a_job_that_never_starts_does_not_keep_the_release(),
+    cleanup::a_release_without_an_account_for_the_job_has_none(),
     rendered::the_manual_applies_no_hook_and_removes_everything(),
 ];
 

@@ -1,6 +1,6 @@
 //! Install, upgrade, rollback, disable and uninstall, with the real helm and a real API server.
 //!
-//! No pods run here. The test makes the writes that zonewise's leader would make.
+//! No pods run here, so uninstalls skip the cleanup Job. The test makes the writes that zonewise's leader would make.
 
 use std::path::{Path, PathBuf};
 
@@ -213,7 +213,7 @@ fn reuse_released_values(helm: &Helm, name: &str) {
             }
         }
         installed
-            .helm(&["uninstall", name])
+            .helm(&["uninstall", name, "--no-hooks"])
             .unwrap_or_else(|said| panic!("{said}"));
     });
 }
@@ -313,7 +313,7 @@ async fn run_lifecycle(helm: &Helm, name: &str) {
     assert_eq!(installed.certificates().await, certificates);
 
     installed
-        .helm(&["uninstall", name])
+        .helm(&["uninstall", name, "--no-hooks"])
         .unwrap_or_else(|said| panic!("{said}"));
     eventually("nothing is left", async || {
         let remains = remains(&installed.client, &installed.release).await;
@@ -519,7 +519,7 @@ fn helm_4_upgrades_a_namespace_selector_beside_the_enforcer_of_aks() {
         upgraded.expect("Helm takes the selector back");
         enforce().await;
         installed.upgrade(&values);
-        let uninstalled = installed.helm(&["uninstall", "zonewise-aks"]);
+        let uninstalled = installed.helm(&["uninstall", "zonewise-aks", "--no-hooks"]);
         uninstalled.expect("it is uninstalled");
     });
 }

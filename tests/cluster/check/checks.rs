@@ -94,10 +94,7 @@ pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
     assert_eq!(report.json["version"], VERSION);
     assert_eq!(report.json["status"], "ok");
     let probe = report.line("probe");
-    assert_eq!(
-        probe["docs"],
-        "docs/troubleshooting.md#check-probe"
-    );
+    assert_eq!(probe["docs"], "docs/troubleshooting.md#check-probe");
     assert_eq!(probe["advice"], Value::Null);
     // A holder identity is the replica's name, `_` and a unique suffix.
     let (leader, _) = report.message("lease").split_once('_').expect("a holder");

@@ -1,52 +1,54 @@
-//! `zonewise cleanup`: the command of the chart's pre-delete Job. The image has no shell and no kubectl.
+//! `zonewise cleanup`: the command of the chart's post-delete Job. The image has no shell and no kubectl.
 
 use std::time::Duration;
 
-use tokio::time::sleep;
-use zonewise_client::api::ApiError;
+use kube::Client;
+use tokio::time::{Instant, sleep};
 use zonewise_client::docs::doc_link;
 use zonewise_client::duration::HumanDuration;
+use zonewise_hints::settings::Mode;
 
-use super::{StripArgs, print, strip};
+use super::{Caller, StripArgs, print, strip};
 use crate::cli::flags::values;
 use crate::cli::support::{Failure, Signals, block_on};
-use crate::strip::helm_hook;
-use crate::strip::switch_off::switch_off;
+use crate::strip::uninstall::{find_installation, has_replicas};
 
 /// An API server still calls a webhook for a moment after its configuration is deleted, so the first attempt can fail.
 const ATTEMPTS: usize = 5;
 const RETRY_DELAY: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Switch zonewise off and remove its hints, for the chart's pre-delete Job
+/// Remove the hints of an uninstalled zonewise, for the chart's post-delete Job
 ///
-/// Deletes both webhook configurations, scales the Deployment to 0, and runs zonewise strip.
+/// Waits until the replicas are gone, and runs zonewise strip. Does nothing while the Deployment or
+/// any mutating webhook of zonewise exists.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "The exit status is 0 even if a step fails, because a failed Job would stop helm uninstall."
+    after_help = "The exit status is 0 even if a step fails, because Kubernetes would start a failed Job again while helm uninstall waits."
 )]
 // One request that hangs must leave time for the other steps.
 #[command(mut_arg("request_timeout", |arg| arg.default_value("10s")))]
 pub(in crate::cli) struct CleanupArgs {
-    /// Name of the mutating and the validating webhook configuration
-    #[arg(long, value_name = "NAME")]
-    webhook_configuration: String,
     /// zonewise's Deployment, in the namespace of the pod or the kubeconfig context
     #[arg(long, value_name = "NAME")]
     deployment: String,
+    /// Label selector for the pods of that Deployment
+    #[arg(long, value_name = "SELECTOR")]
+    replica_selector: String,
     /// Stop after this time
     #[arg(long, value_parser = values::duration, value_name = "DURATION")]
     timeout: Duration,
-    /// Do nothing unless Helm created this Job. Other tools also start a hook at an install
-    #[arg(long, value_name = "JOB")]
-    helm_hook: Option<String>,
+    /// The installation's mode was Observe, so strip only in Namespaces whose own mode is Active
+    #[arg(long)]
+    observed: bool,
     #[command(flatten)]
     strip: StripArgs,
 }
 
 enum Outcome {
     Removed,
-    /// The Job may have been started by an install.
-    Skipped,
+    /// The named object shows that zonewise is installed.
+    Skipped(String),
 }
 
 pub(in crate::cli) fn run(args: &CleanupArgs) -> Result<(), Failure> {
@@ -57,9 +59,9 @@ pub(in crate::cli) fn run(args: &CleanupArgs) -> Result<(), Failure> {
     }
     match block_on(until_deadline(args)) {
         Ok(Outcome::Removed) => print("cleanup succeeded"),
-        Ok(Outcome::Skipped) => print(concat!(
-            "cleanup skipped: Helm did not create this Job, so this may be an install\n",
-            "If you are removing zonewise, run zonewise strip -A afterwards: ",
+        Ok(Outcome::Skipped(object)) => print(&format!(
+            "cleanup skipped: {object} exists, so a zonewise is still installed\n\
+             To remove the hints that it does not manage, run zonewise strip: {}",
             doc_link!("upgrading.md#remove")
         )),
         Err(why) => print(&format!(
@@ -79,55 +81,56 @@ async fn until_deadline(args: &CleanupArgs) -> Result<Outcome, Failure> {
 }
 
 async fn with_retries(args: &CleanupArgs) -> Result<Outcome, Failure> {
+    // A pod on a dead node never ends, so most of the time is kept for the slices.
+    let end_of_wait = Instant::now() + args.timeout / 3;
     // The last attempt follows the loop, because its failure is the result and needs no pause.
     for _ in 1..ATTEMPTS {
-        match attempt(args).await {
+        match attempt(args, end_of_wait).await {
             Ok(outcome) => return Ok(outcome),
             Err(why) => print(&format!("{why}; retrying"))?,
         }
         sleep(RETRY_DELAY).await;
     }
-    attempt(args).await
+    attempt(args, end_of_wait).await
 }
 
-/// Runs every step, even after a failure.
-async fn attempt(args: &CleanupArgs) -> Result<Outcome, Failure> {
+async fn attempt(args: &CleanupArgs, end_of_wait: Instant) -> Result<Outcome, Failure> {
     let client = args.strip.cluster.connect_to_write().await?.client;
-    if let Some(job) = &args.helm_hook {
-        let is_created_by_helm = helm_hook::is_created_by_helm(client.clone(), job).await;
-        let is_created_by_helm = is_created_by_helm.map_err(|error| {
-            let step = format!("get Job {job}");
-            Failure::failed(format!("can't {step}: {}", error.with_remedy(&step)))
+    // Each round looks for an installation again, because a new one can begin during the wait.
+    loop {
+        let found = find_installation(&client, &args.deployment).await;
+        let found = found.map_err(|error| {
+            let step = "list mutatingwebhookconfigurations and get deployments";
+            Failure::failed(format!("can't {step}: {}", error.with_remedy(step)))
         })?;
-        if !is_created_by_helm {
-            return Ok(Outcome::Skipped);
+        if let Some(object) = found {
+            return Ok(Outcome::Skipped(object));
         }
+        if are_replicas_gone(args, &client).await? {
+            break;
+        }
+        if Instant::now() >= end_of_wait {
+            print("some replicas have not ended, but no webhook calls them; stripping now")?;
+            break;
+        }
+        sleep(POLL_INTERVAL).await;
     }
 
-    let mut results = Vec::new();
-    let record = |step: &str, result| results.push(log_step(step, result));
-    switch_off(
-        client,
-        &args.webhook_configuration,
-        &args.deployment,
-        record,
-    )
-    .await;
-    results.push(strip(&args.strip, false).await);
-    for result in results {
-        result?;
-    }
+    let mode = if args.observed {
+        Mode::Observe
+    } else {
+        Mode::Active
+    };
+    strip(&args.strip, Caller::CleanupJob(mode)).await?;
     Ok(Outcome::Removed)
 }
 
-fn log_step(step: &str, result: Result<(), ApiError>) -> Result<(), Failure> {
-    match result {
-        Ok(()) => print(&format!("{step}: done")),
-        // This is no failure: mode Off has no webhook configurations.
-        Err(ApiError::NotFound(_)) => print(&format!("{step}: not found")),
+async fn are_replicas_gone(args: &CleanupArgs, client: &Client) -> Result<bool, Failure> {
+    match has_replicas(client, &args.replica_selector).await {
+        Ok(has_replicas) => Ok(!has_replicas),
         Err(error) => {
-            print(&format!("{step}: {}", error.with_remedy(step)))?;
-            Err(Failure::failed(format!("can't {step}")))
+            let why = error.with_remedy("list pods");
+            Err(Failure::failed(format!("can't list pods: {why}")))
         }
     }
 }

@@ -269,8 +269,8 @@ pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
     roll_out(&mut env).await;
     are_all_hinted(&env).await;
 
-    // After an uninstall, nothing knows the default mode.
-    let stripped = run(&env, &["helm -n zonewise uninstall zonewise"]).await;
+    // After an uninstall without the cleanup Job, nothing knows the default mode.
+    let stripped = run(&env, &["helm -n zonewise uninstall zonewise --no-hooks"]).await;
     env.pods.end();
     env.pods.ended().await;
     assert!(stripped.contains("uninstalled"), "{stripped}");

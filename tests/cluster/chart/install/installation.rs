@@ -21,10 +21,10 @@ pub fn command(begins: &str) -> String {
     found.expect("it has the command").to_owned()
 }
 
-/// Installs as in docs/installation.md, but with the cleanup Job.
+/// Installs as in docs/installation.md.
 /// Then starts the Deployment's replicas, and waits for hints.
 pub async fn installs(env: &mut InstallEnv) {
-    let install = command("helm install ") + " --set cleanup.enabled=true";
+    let install = command("helm install ");
     let words: Vec<&str> = install.split_whitespace().skip(1).collect();
     env.helm(&words);
     env.call(&env.url()).await;

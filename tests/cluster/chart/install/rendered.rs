@@ -128,17 +128,6 @@ pub async fn helm_uninstalls_what_kubectl_has_applied() {
     }
 }
 
-pub async fn cleanup_says_what_it_did_not_find() {
-    let env = InstallEnv::start().await;
-    let cleanup = "zonewise cleanup --webhook-configuration a --deployment b --timeout 1m -A --yes";
-    let log = run(&env, &[cleanup]).await;
-    assert!(
-        log.contains("scale Deployment b to 0: not found\n"),
-        "{log}"
-    );
-    assert!(!log.contains(": done"), "{log}");
-}
-
 pub async fn the_manual_applies_no_hook_and_removes_everything() {
     let mut env = start().await;
     let page = text_of("docs/serving.md").replace("\\\n", " ");

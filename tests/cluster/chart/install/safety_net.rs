@@ -22,7 +22,7 @@ enum Hints {
 
 async fn start(values: &Value) -> InstallEnv {
     let env = InstallEnv::start().await;
-    let usual = json!({"shutdownDelaySeconds": 0, "webhook": {"timeoutSeconds": 20}, "cleanup": {"enabled": true}});
+    let usual = json!({"shutdownDelaySeconds": 0, "webhook": {"timeoutSeconds": 20}});
     install(&env, &usual.merged(values));
     for node in ["node-a", "node-b", "node-c"] {
         add_pods(&env, "web", node, 2).await;

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use zonewise_hints::cluster::metadata::annotations::TOPOLOGY_AWARE_HINTS;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
+use super::cleanup::uninstall;
 use super::emergency::{commands, install, run};
 use super::env::InstallEnv;
 use super::hints::{add_pods, is_starting};
@@ -189,14 +190,11 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     run(&env, &start).await;
     roll_out(&mut env).await;
     let version = opt_in(&env, &mut proxy).await;
-    let [preview, mut removal] = commands("upgrading.md", "Remove");
+    let [preview, removal] = commands("upgrading.md", "Remove");
     remove_fallbacks(&env, &preview).await;
-    for line in &mut removal {
-        if line.starts_with("zonewise strip") {
-            line.push_str(" --yes");
-        }
-    }
-    run(&env, &removal).await;
+    assert_eq!(removal[0], "helm -n zonewise uninstall zonewise");
+    uninstall(&env).await;
+    run(&env, &removal[1..]).await;
     env.pods.end();
     env.pods.ended().await;
     end_without_harm(&env, &mut proxy, &all, &version).await;
