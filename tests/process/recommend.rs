@@ -3,6 +3,7 @@
 mod actions;
 mod advisor;
 mod bypass;
+mod fargate;
 mod first_step;
 mod grpc;
 mod installed;

@@ -1,7 +1,7 @@
 //! How much CPU a pod can take, by its requests and limits.
 //!
 //! Each container and native sidecar has a capacity of its own: its limit, or else its request. It can't use another's.
-//! Pod-level resources are a capacity that all of them share.
+//! Pod-level resources are a capacity that all of them share. So is the size that Fargate gives a pod.
 
 use serde_json::Value;
 
@@ -26,6 +26,7 @@ pub struct PodResources {
     requested: f64,
     /// The pod-level figure, or else the sum of those of the containers.
     whole: Option<(f64, Basis)>,
+    /// Whether the containers share `whole`.
     has_pod_level: bool,
     /// Whether a container, or the pod level, has a request and a limit above one core.
     pub asks_for_several_cores: bool,
@@ -170,16 +171,22 @@ impl PodResources {
 
         // The status of a pod without pod-level resources can have the sum of its containers.
         let mut pod_level = Figures::read(spec, &Value::Null);
-        let has_pod_level = pod_level != Figures::default();
+        let mut has_pod_level = pod_level != Figures::default();
         if has_pod_level {
             pod_level = Figures::read(spec, status);
         }
-        let whole = Figures {
+        let mut whole = Figures {
             request: pod_level
                 .request
                 .or_else(|| sum(|it| it.limit.or(it.request))),
             limit: pod_level.limit.or_else(|| sum(|it| it.limit)),
         };
+        if let Some(provisioned) = fargate_cores(pod)
+            && whole.limit.is_none_or(|limit| provisioned < limit)
+        {
+            whole.limit = Some(provisioned);
+            has_pod_level = true;
+        }
 
         let mut containers = Vec::new();
         for (name, figures) in &all {
@@ -216,7 +223,7 @@ impl PodResources {
         self.request
     }
 
-    /// The pod's CPU limit; `None` if a container has none.
+    /// The pod's CPU limit, or its size on Fargate; `None` if nothing limits one of its containers.
     pub fn limit(&self) -> Option<f64> {
         match self.whole? {
             (cores, Basis::Limit) => Some(cores),
@@ -286,6 +293,15 @@ fn list(value: &Value) -> impl Iterator<Item = &Value> {
 
 fn cores(resources: &Value) -> Option<f64> {
     let cores = parse_cores(resources["cpu"].as_str()?).ok()?;
+    if cores > 0.0 { Some(cores) } else { None }
+}
+
+/// What Fargate has given the pod, from an annotation such as `0.25vCPU 0.5GB`. The pod's node can
+/// report more, see <https://docs.aws.amazon.com/eks/latest/userguide/fargate-pod-configuration.html>.
+fn fargate_cores(pod: &Value) -> Option<f64> {
+    let provisioned = pod["metadata"]["annotations"]["CapacityProvisioned"].as_str()?;
+    let (number, _memory) = provisioned.split_once("vCPU")?;
+    let cores = parse_cores(number.trim()).ok()?;
     if cores > 0.0 { Some(cores) } else { None }
 }
 
@@ -359,6 +375,30 @@ mod tests {
         for (limit, share) in [(Some("1"), 1.0), (None, 0.5)] {
             pod["status"] = json!({"containerStatuses": [container("app", None, limit)]});
             assert_eq!(shares(&pod, 1.0, 0.0), [(share, Basis::Limit)]);
+        }
+    }
+
+    #[test]
+    fn the_containers_share_what_fargate_has_provisioned() {
+        for (provisioned, limit, expected) in [
+            ("0.25vCPU 0.5GB", None, Some(0.25)),
+            ("0.25vCPU 0.5GB", Some("1"), Some(0.25)),
+            ("2vCPU 4GB", Some("250m"), Some(0.5)),
+            ("0vCPU 0GB", None, None),
+            ("much", None, None),
+        ] {
+            let containers = ["app", "proxy"].map(|name| container(name, Some("100m"), limit));
+            let resources = PodResources::read(&json!({
+                "metadata": {"annotations": {"CapacityProvisioned": provisioned}},
+                "spec": {"containers": containers},
+            }));
+            assert_eq!(resources.limit(), expected, "{provisioned}");
+            assert!(!resources.asks_for_several_cores);
+
+            let used = ["app", "proxy"].map(|name| (NameHash::of(name), 0.125));
+            let usages = resources.usages_or_guesses(0.25, used.into_iter());
+            let fullest = usages.iter().map(Usage::fullness).reduce(f64::max);
+            assert_eq!(fullest, Some(expected.map_or(0.125, |cores| 0.25 / cores)));
         }
     }
 
