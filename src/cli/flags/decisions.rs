@@ -96,7 +96,7 @@ pub(in crate::cli) struct OptInArgs {
 #[command(next_help_heading = "Decisions")]
 pub(in crate::cli) struct PlanArgs {
     /// Maximum load of an endpoint above the average: 0.2 is 20%
-    #[arg(long, default_value = "0.2", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
+    #[arg(long, default_value = "0.2", value_parser = values::overload_threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
     overload_threshold: Threshold,
     /// Maximum average load of a region above the cluster's average: 1 is 100%; above it, a Service gets no hints
     #[arg(long, default_value = "1", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]

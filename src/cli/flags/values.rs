@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 use zonewise_client::duration::HumanDuration;
 use zonewise_client::prometheus::load_query;
-use zonewise_hints::cluster::metadata::annotations::CpuTarget;
+use zonewise_hints::cluster::metadata::annotations::{CpuTarget, parse_overload_threshold};
 use zonewise_hints::cluster::parse::selector;
 use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::planner::allocation::Threshold;
@@ -257,6 +257,10 @@ pub(in crate::cli) fn tolerance(text: &str) -> Result<u32> {
 
 pub(in crate::cli) fn threshold(text: &str) -> Result<Threshold> {
     Threshold::parse(text).with_context(|| format!("{text:?} is not a {}", Threshold::FORM))
+}
+
+pub(in crate::cli) fn overload_threshold(text: &str) -> Result<Threshold> {
+    parse_overload_threshold(text).map_err(|problem| anyhow!("{text:?} is {problem}"))
 }
 
 pub(in crate::cli) fn cpu_target(text: &str) -> Result<CpuTarget> {

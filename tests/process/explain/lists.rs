@@ -46,40 +46,22 @@ fn record(name: &str, changed: &Value) -> Value {
 }
 
 #[test]
-fn a_list_doubts_a_threshold_that_lacks_its_percent_sign() {
-    for (threshold, is_doubted) in [("10", true), ("2", true), ("1.99", false), ("10%", false)] {
-        // Sticky clients are another doubt.
-        let blog = with_threshold("blog", threshold).with("/spec/sessionAffinity", "ClientIP");
-        let doubt = &record("shop/blog", &blog)["doubts"][0];
-        assert_eq!(doubt["kind"] == "HighThreshold", is_doubted, "{doubt}");
-        let summary = doubt["summary"].as_str().unwrap();
-        assert!(row(&explain(&["-A"], &blog), "shop/blog").contains(summary));
-    }
-}
-
-#[test]
-fn a_high_threshold_has_one_note_with_or_without_ready_endpoints() {
-    let mut idle = slice_of("blog");
-    for endpoint in idle["endpoints"].as_array_mut().unwrap() {
-        endpoint["conditions"] = json!({"ready": false});
-    }
-    for slice in [slice_of("blog"), idle] {
-        let notes = &record("shop/blog", &json!([with_threshold("blog", "10"), slice]))["notes"];
-        assert_eq!(notes.to_string().matches("1000%").count(), 1, "{notes}");
-    }
-}
-
-#[test]
-fn an_opt_in_that_relies_on_a_high_threshold_is_doubted() {
-    let blog = service("blog", &json!({"zonewise.dev/overload-threshold": "10"}));
-    let doubt = &record("shop/blog", &blog)["doubts"][0];
-    assert_eq!(doubt["kind"], "HighThreshold");
-    for output in ["-otable", "-opatch"] {
-        let gains = explain(&["-A", "--gains", output], &blog);
-        assert!(
-            gains.contains(doubt["summary"].as_str().unwrap()),
-            "{gains}"
-        );
+fn a_whole_threshold_from_two_needs_a_percent_sign_or_a_point() {
+    for (threshold, offer) in [
+        ("10", Some("10% or 1000%")),
+        (" +02 ", Some("2% or 200%")),
+        ("0", None),
+        ("1", None),
+        ("2.0", None),
+        ("10%", None),
+        ("1000%", None),
+    ] {
+        let record = record("shop/blog", &with_threshold("blog", threshold));
+        let is_invalid = record["reason"] == "InvalidAnnotation";
+        assert_eq!(is_invalid, offer.is_some(), "{threshold}: {record}");
+        if let Some(offer) = offer {
+            assert!(record.to_string().contains(offer), "{record}");
+        }
     }
 }
 

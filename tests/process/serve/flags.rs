@@ -111,6 +111,7 @@ fn a_value_out_of_range_is_refused_with_the_bounds() {
         ("--drift-quiet-period", "11m", ["0s", "10m"]),
         ("--freeze-not-ready", "55", ["0", "1"]),
         ("--overload-threshold", "-1", ["0", "10"]),
+        ("--overload-threshold", "10", ["10%", "1000%"]),
     ] {
         let output = fail(flag, value);
         assert_refused(&output, 2, &[flag, value]);

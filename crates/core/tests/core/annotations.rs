@@ -43,12 +43,13 @@ fn a_caller_may_be_named_as_in_kubectl() {
 }
 
 #[test]
-fn a_threshold_of_ten_stays_ten_and_its_note_says_how_to_write_a_tenth() {
+fn a_threshold_of_ten_is_invalid_and_both_offered_forms_are_valid() {
     let input = case("threshold-10");
     let web = explained(&input);
-    assert_eq!(web["threshold"], 10.0);
-    assert!(web["notes"][0].as_str().unwrap().contains("write 10%"));
-    let web = explained(&input.replace("'10'", "'10%'"));
-    assert_eq!(web["threshold"], 0.1);
-    assert!(!web["notes"].to_string().contains("10%"), "{web}");
+    assert_eq!(web["reason"], "InvalidAnnotation");
+    assert!(web.to_string().contains("10% or 1000%"), "{web}");
+    for (offered, threshold) in [("10%", 0.1), ("1000%", 10.0)] {
+        let web = explained(&input.replace("'10'", offered));
+        assert_eq!(web["threshold"], threshold);
+    }
 }

@@ -31,7 +31,7 @@
 //! | `TargetWithSlowSamples` | the Service has a CPU target, and its samples come seldom | none |
 //! | `LoopOff` | the installation's load loop is off | none |
 //! | `UnmeasuredThreshold` | no measurement supports a higher threshold | only the JSON suggests that threshold |
-//! | `StickyClients`, `PodsOnUnselectedNodes`, `HighThreshold` | new hints move clients with `sessionAffinity`; clients may run on nodes that do not count; a threshold of 200 % or more may lack its `%` | none |
+//! | `StickyClients`, `PodsOnUnselectedNodes` | new hints move clients with `sessionAffinity`; clients may run on nodes that do not count | none |
 //!
 //! `PodTargets` comes from the Service's annotations for AWS and GKE load balancers, or from the load balancer class of EKS
 //! Auto Mode. `RouteBackend` comes from the routes that the user may list; `cluster/facts/signs/routes.rs` has their kinds.
@@ -57,10 +57,9 @@ use zonewise_hints::cluster::records::service_facts::ServiceFacts;
 use zonewise_hints::cluster::store::Bypass as Sign;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::decide::policy::OptInSource;
-use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
-use zonewise_hints::planner::reason::{Reason, percent};
+use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::words::{busiest, share};
 use zonewise_load::is_overload;
@@ -221,7 +220,6 @@ pub(super) static RULES: &[Rule] = {
     rule(Caveat, "InvalidSpread", "zonewise.dev/spread is invalid", spread::invalid),
     rule(Caveat, "UnusedSpread", "only Overlap follows a spread below 100%", spread::unused),
     rule(Caveat, "TargetWithSlowSamples", "the samples are too slow for a CPU target", cpu::target_with_slow_samples),
-    rule(Caveat, "HighThreshold", "the threshold is 200% or more", high_threshold),
     rule(Caveat, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::busy_pods),
     rule(Objection, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
     rule(Objection, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_with_demand),
@@ -266,7 +264,6 @@ pub(super) static RULES: &[Rule] = {
     rule(Note, "Unsettled", "", |advice| notes::unsettled(advice.run)),
     rule(Note, "Excluded", "", excluded),
     rule(Note, "IgnoredSlices", "", |advice| notes::ignored(&advice.run.before, advice.run.settings)),
-    rule(Note, "HighThreshold", "", high_threshold_without_endpoints),
     rule(Note, "Cilium", "", |advice| notes::cilium(advice.run)),
     ]
 };
@@ -492,28 +489,6 @@ fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
 }
 
 /// A Service without a ready endpoint has no caveats, so it gets this finding as a note.
-fn high_threshold_without_endpoints(advice: &Advice<'_>) -> Option<String> {
-    if advice.ready > 0 {
-        return None;
-    }
-    high_threshold(advice)
-}
-
-/// Reports a threshold that may be a percentage without its sign.
-fn high_threshold(advice: &Advice<'_>) -> Option<String> {
-    // This is 200%, which an annotation with the value `2` sets.
-    const DOUBTFUL: Threshold = Threshold::from_millionths(2_000_000);
-    let threshold = advice.run.threshold();
-    if advice.run.has_raised_threshold() || threshold < DOUBTFUL {
-        return None;
-    }
-    let number = threshold.as_fraction();
-    Some(format!(
-        "The overload threshold {number} allows {} above the average load. If you mean {number} percent, write {number}%.",
-        percent(threshold)
-    ))
-}
-
 /// Whether the nodes allow hints. If they do not, that is the cause to name, and not the pods.
 fn allows_hints(advice: &Advice<'_>) -> bool {
     advice.run.snapshot.capacity().capacity.obstacle().is_none()

@@ -34,7 +34,7 @@ const KEYS: &[[&str; 4]] = &[
     [
         OVERLOAD_THRESHOLD,
         VALIDATED,
-        "0 to 10 (1000%), with at most six decimal places",
+        "0% to 1000%, or a decimal with at most six places, such as `0.35`. A whole number from 2 needs `%` or a point",
         "Replaces `--overload-threshold`",
     ],
     [

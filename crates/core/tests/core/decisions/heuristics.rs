@@ -166,6 +166,7 @@ fn weights_replace_cpu_and_unweighted_zones_use_all_endpoints() {
 fn an_invalid_annotation_keeps_harmless_hints_and_is_reported() {
     for (key, value, expected) in [
         ("zonewise.dev/overload-threshold", "20", "\"20\""),
+        ("zonewise.dev/overload-threshold", "10", "10% or 1000%"),
         ("zonewise.dev/zone-weights", "a:3", "ZONE=WEIGHT"),
         ("zonewise.dev/zone-weights", "a=1,nowhere=2", "a, b, c"),
         (

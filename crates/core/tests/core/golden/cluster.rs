@@ -206,7 +206,9 @@ fn annotations(dice: &mut Dice, opt_in_eighths: usize) -> Value {
         annotations[TOPOLOGY_AWARE_HINTS] = json!(topology_mode(dice));
     }
     if dice.one_in(5) {
-        let values = ["0", "0.1", "0.2", "0.35", "0.5", "1", "3", "10", "0.333333"];
+        let values = [
+            "0", "0.1", "0.2", "0.35", "0.5", "1", "300%", "10.0", "0.333333",
+        ];
         let invalid = ["0,2", "-1", "", "11", "much", "1e1", "0.3333333333"];
         let values: &[&str] = if dice.one_in(10) { &invalid } else { &values };
         annotations[THRESHOLD] = json!(dice.pick(values));

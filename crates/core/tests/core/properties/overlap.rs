@@ -476,7 +476,7 @@ fn objects_of(regions: &[Service], threshold: u32) -> Objects {
     annotate(
         service,
         THRESHOLD,
-        &(f64::from(threshold) / 1e6).to_string(),
+        &format!("{:.6}", f64::from(threshold) / 1e6),
     );
     objects
 }

@@ -202,7 +202,11 @@ fn applied(remedy: &RemedyReport, service: &ServiceReport, mut objects: Objects)
             }
         }
         RemedyReport::Threshold { threshold, .. } => {
-            annotate(&mut objects.services[0], THRESHOLD, &threshold.to_string());
+            annotate(
+                &mut objects.services[0],
+                THRESHOLD,
+                &format!("{threshold:.6}"),
+            );
         }
         RemedyReport::Overlap { command, .. } => {
             apply_arguments(&mut objects.services[0], command.split(' ').skip(7));

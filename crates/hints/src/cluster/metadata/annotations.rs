@@ -23,7 +23,8 @@ pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 /// zonewise's own annotation that opts in and selects the heuristic. It takes precedence over [`TOPOLOGY_MODE`], unless
 /// that is `Disabled`.
 pub const HEURISTIC: &str = "zonewise.dev/heuristic";
-/// The overload threshold, a decimal between 0 and 10 or a percentage.
+/// The overload threshold, a decimal between 0 and 10 or a percentage. A whole number from 2 needs
+/// a percent sign or a decimal point.
 pub const OVERLOAD_THRESHOLD: &str = "zonewise.dev/overload-threshold";
 /// Zone weights, which replace the shares derived from capacity.
 pub const ZONE_WEIGHTS: &str = "zonewise.dev/zone-weights";
@@ -383,8 +384,23 @@ fn read_heuristic(value: &str) -> ParseResult<Heuristic> {
 }
 
 fn read_threshold(value: &str) -> ParseResult<Threshold> {
-    let problem = || format!("not a {}", Threshold::FORM);
-    Threshold::parse(value).ok_or_else(|| invalid(OVERLOAD_THRESHOLD, value, problem()).into())
+    parse_overload_threshold(value)
+        .map_err(|problem| invalid(OVERLOAD_THRESHOLD, value, problem).into())
+}
+
+/// Reads [`OVERLOAD_THRESHOLD`] or its flag. The error says what the value is, such as "not a …".
+///
+/// Whoever writes `10` probably means 10 %, and 1000 % would let pods fill. So a whole number from
+/// 2 needs a percent sign or a decimal point.
+pub fn parse_overload_threshold(value: &str) -> Result<Threshold, String> {
+    let Some(threshold) = Threshold::parse(value) else {
+        return Err(format!("not a {}", Threshold::FORM));
+    };
+    let number = threshold.millionths() / 1_000_000;
+    if number >= 2 && !value.contains(['%', '.']) {
+        return Err(format!("ambiguous; write {number}% or {number}00%"));
+    }
+    Ok(threshold)
 }
 
 fn read_zone_weights(value: &str) -> ParseResult<Arc<ZoneWeights>> {
