@@ -27,6 +27,7 @@ use crate::binary::{stderr, stdout};
 use crate::builders::Build as _;
 use crate::dumps::Folder;
 
+const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
 const EQUAL_ZONES: [u32; 3] = [8, 8, 8];
 const TWO_EACH: [usize; 3] = [2, 2, 2];
 

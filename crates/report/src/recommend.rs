@@ -8,7 +8,7 @@
 //! | `choice.rs` | the rules that choose the action for one Service |
 //! | `choice/opt_in.rs` | those among them that give Overlap |
 //! | `verdict.rs` | their result |
-//! | `guess.rs` | what a name overrules |
+//! | `guess.rs` | the refusals that an annotation overrules |
 //! | `overlap.rs` | the plan under Overlap, and its safe start or starting spread |
 //! | `change.rs` | the field and the annotations of an action, and its undo |
 //! | `threads.rs` | what the statement of several threads would add |
@@ -86,8 +86,8 @@ pub struct ServiceAction {
     pub threads_gain: Option<ThreadsGain>,
     /// What the action sets and removes.
     pub change: ServiceChange,
-    /// The guesses and the owner that its name has overruled, each in a few words.
-    pub overruled: Vec<Keyword>,
+    /// Always empty. Readers of the JSON may expect the key.
+    overruled: [Keyword; 0],
     /// Why it has no action, if the report needs that.
     #[serde(skip)]
     pub why_no_action: Option<WhyNoAction>,
@@ -100,9 +100,6 @@ pub struct ServiceAction {
     /// What could lead to a gain although no action does, in a few words.
     #[serde(skip)]
     pub remedy: Option<&'static str>,
-    /// Whether only a guess or an owner keeps it from an action.
-    #[serde(skip)]
-    pub can_be_overruled: bool,
     /// Whether the gain of its action is unknown, because its pods have just changed.
     #[serde(skip)]
     pub lacks_forecast: bool,
@@ -170,20 +167,10 @@ impl Recommendation {
         self.changed().next().is_some()
     }
 
-    /// For the Services of the `filter`. Its names overrule guesses and owners.
-    pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
-        Self::choose_all(survey, filter, !filter.names.is_empty())
-    }
-
-    /// Like [`Self::new`], but the names only select.
-    pub fn overruling_nothing(survey: &Survey<'_>, filter: &Filter) -> Self {
-        Self::choose_all(survey, filter, false)
-    }
-
-    /// The actions of [`Self::overruling_nothing`], for other reports.
+    /// The actions for other reports.
     pub fn for_reports(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
         let mut all = RecommendedActions::new();
-        for service in Self::overruling_nothing(survey, filter).services {
+        for service in Self::new(survey, filter).services {
             let key = service.key();
             let recommended = Recommended {
                 action: service.action,
@@ -197,7 +184,8 @@ impl Recommendation {
         all
     }
 
-    fn choose_all(survey: &Survey<'_>, filter: &Filter, may_overrule: bool) -> Self {
+    /// For the Services of the `filter`.
+    pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
         let mut survey = *survey;
         // An unknown data plane is a caveat of the whole report, and stops no action.
         if survey.data_plane.ignoring == IgnoringNodes::Unknown {
@@ -207,7 +195,7 @@ impl Recommendation {
         // 1. Choose for each Service by itself.
         let mut choices = Vec::new();
         for name in filter.services(survey.cluster) {
-            choices.extend(choose(&survey, &name, may_overrule));
+            choices.extend(choose(&survey, &name));
         }
 
         // 2. Put the largest first, because those get the rewrites that the limit allows.
@@ -219,7 +207,7 @@ impl Recommendation {
 
         // 3. Find out what only the guess of one thread withholds.
         for choice in &mut choices {
-            choice.threads_gain = threads_gain(&survey, choice, may_overrule);
+            choice.threads_gain = threads_gain(&survey, choice);
         }
 
         Self {
@@ -237,11 +225,8 @@ impl Choice {
         let (namespace, name) = split(&self.service);
         let bypass = bypass_caveat(&self.row);
         let is_of_owner = self.verdict.why_no_action == Some(WhyNoAction::OtherOwner);
+        let can_be_overruled = self.if_overruled.is_some() || is_of_owner;
         let mut message = self.verdict.message.clone();
-        if !self.verdict.overruled.is_empty() {
-            let overruled = self.verdict.overruled.join("; ");
-            message = format!("{message} Caveat: {overruled}. Its name has overruled that.");
-        }
         let mut remedy = self.verdict.remedy;
         if let Some(bypass) = bypass {
             let is_reason = bypass.rule.is_some() && self.verdict.caveat == bypass.rule;
@@ -255,17 +240,22 @@ impl Choice {
                 let summary = &bypass.summary;
                 message = format!("{message} The totals count no gain: {summary}.");
             }
-            // A name would not change the action, so it would write no annotation.
-            if bypass.is_guess() && self.if_overruled.is_none() {
+            // The annotation would change only the totals.
+            if bypass.is_guess() && !can_be_overruled {
                 message =
                     format!("{message} If clients use its cluster IP, set {FOLLOWS_HINTS}=true.");
             }
         }
+        if can_be_overruled {
+            message = format!(
+                "{message} If you know better, annotate the Service with {FOLLOWS_HINTS}=true, and \
+                 ask again."
+            );
+        }
         ServiceAction {
             bypass: bypass.map(|it| it.summary.clone()),
-            can_be_overruled: self.if_overruled.is_some() || is_of_owner,
             lacks_forecast: self.verdict.lacks_forecast,
-            overruled: self.verdict.overruled.clone(),
+            overruled: [],
             remedy,
             is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
             has_upper_estimate: self.upper_bytes(survey).is_some(),
@@ -303,7 +293,6 @@ fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
             );
             choice.verdict = ActionVerdict {
                 assumes_one_thread: choice.verdict.assumes_one_thread,
-                overruled: choice.verdict.overruled.clone(),
                 ..ActionVerdict::held_back(WhyNoAction::RewriteLimit, "limit on rewrites", message)
             };
         } else {

@@ -14,7 +14,7 @@ use serde::Serialize;
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_files::Retention;
 use zonewise_hints::words;
-use zonewise_report::{Filter, Recommendation, SCHEMA_VERSION, ServiceAction, WhyNoAction};
+use zonewise_report::{Action, Filter, Recommendation, SCHEMA_VERSION, ServiceAction, WhyNoAction};
 
 use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
@@ -43,9 +43,7 @@ use crate::survey::metrics::Purpose;
 /// Overlap usually takes one step, because zonewise starts the Service with an even load. A
 /// Service without that safe start gets a fixed spread, which a later run removes.
 ///
-/// With a name, the report gives the Service's reason in full. In the other formats and for
-/// --fail-on, a name also overrules a guess that hints can't help, and the rule that leaves out the
-/// Services in kube-system and those that a controller owns.
+/// A name only selects a Service, and the report then gives its reason in full.
 ///
 /// Reads all namespaces of a cluster, or files, and changes nothing. It needs no installation.
 #[derive(Debug, clap::Args)]
@@ -146,13 +144,9 @@ struct Answer {
 impl Answer {
     /// How many Services have no action for this reason.
     fn count(&self, why: WhyNoAction) -> usize {
-        count(&self.recommendation, why)
+        let services = self.recommendation.services.iter();
+        services.filter(|it| it.why_no_action == Some(why)).count()
     }
-}
-
-fn count(recommendation: &Recommendation, why: WhyNoAction) -> usize {
-    let services = recommendation.services.iter();
-    services.filter(|it| it.why_no_action == Some(why)).count()
 }
 
 pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result<(), Failure> {
@@ -171,6 +165,12 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
     }
     if args.output == RecommendOutput::Values {
         chart_values::check_one_change(&answer.recommendation)?;
+    } else if args.output.is_for_applying() && args.selection.has_names() {
+        // The file has no word about these Services, although the user has asked for them.
+        let services = answer.recommendation.services.iter();
+        for service in services.filter(|it| it.action == Action::None) {
+            warn(&caveats::of_refusal(service));
+        }
     }
     let out = &mut anstream::stdout().lock();
     print(out, &args, &answer).or_else(ignore_closed_pipe)?;
@@ -182,21 +182,10 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
 
 /// A scheduled job must not pass only because it can't see the Services or their load.
 fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
-    // The status is the same in every format, so a name overrules here too.
-    let view = &answer.view;
-    let overruled;
-    let mut recommendation = &answer.recommendation;
-    if !answer.filter.names.is_empty() {
-        overruled =
-            Recommendation::new(&view.surveyor.survey(Some(&view.source())), &answer.filter);
-        recommendation = &overruled;
-    }
-    let pending: Vec<_> = recommendation.changed().map(ServiceAction::key).collect();
+    let changed = answer.recommendation.changed();
+    let pending: Vec<_> = changed.map(ServiceAction::key).collect();
     if !pending.is_empty() {
-        let mut message = format!("an action is pending for {}", words::short_list(&pending));
-        if pending.len() > answer.recommendation.changed().count() {
-            message.push_str("; for --fail-on, a name overrules a guess or an owner");
-        }
+        let message = format!("an action is pending for {}", words::short_list(&pending));
         return Err(Failure::failed(message));
     }
     if answer.input.as_ref().is_some_and(|it| !it.complete) {
@@ -204,7 +193,7 @@ fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
             "--fail-on could miss an action, because the input is incomplete; see the warnings above",
         ));
     }
-    if view.surveyor.sampling.is_none() && count(recommendation, WhyNoAction::NoData) > 0 {
+    if answer.view.surveyor.sampling.is_none() && answer.count(WhyNoAction::NoData) > 0 {
         return Err(Failure::usage(
             "--fail-on could miss an action, because no pod has metrics",
         ));
@@ -266,11 +255,7 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
     view.surveyor.measure(&filter);
 
     // 3. Choose the actions.
-    let choose = match args.output {
-        RecommendOutput::Table => Recommendation::overruling_nothing,
-        _ => Recommendation::new,
-    };
-    let recommendation = choose(&view.surveyor.survey(Some(&view.source())), &filter);
+    let recommendation = Recommendation::new(&view.surveyor.survey(Some(&view.source())), &filter);
     Ok(Answer {
         view,
         filter,

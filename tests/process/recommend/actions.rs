@@ -186,7 +186,7 @@ fn files_without_the_namespace_get_a_caveat() {
 }
 
 #[test]
-fn a_service_with_another_owner_is_left_out_unless_it_is_named() {
+fn a_service_with_another_owner_is_left_out_unless_it_is_annotated() {
     let owned_by = |is_controller: bool| {
         let owner = json!({"kind": "Collector", "name": "logs", "controller": is_controller});
         json!({"metadata": {"ownerReferences": [owner]}})
@@ -201,9 +201,10 @@ fn a_service_with_another_owner_is_left_out_unless_it_is_named() {
         outcomes(&recommend(&folder, "")),
         "dns=in kube-system, logs=a controller owns it, web=a controller owns it"
     );
+    let annotated = workloads.map(|it| it.annotated(FOLLOWS_HINTS, "true"));
     assert_eq!(
-        outcomes(&recommend(&folder, "kube-system/dns logs")),
-        "dns=PreferSameZone, logs=PreferSameZone"
+        outcomes(&recommend(&cluster(&[], &annotated), "")),
+        "dns=PreferSameZone, logs=PreferSameZone, web=PreferSameZone"
     );
 }
 
@@ -462,15 +463,14 @@ fn a_starting_spread_that_an_undo_has_left_leads_to_overlap_again() {
 }
 
 #[test]
-fn a_later_file_keeps_the_field_of_a_named_service_with_another_owner() {
-    let dns = quiet("kube-system/dns");
-    let pilot = namespace(SAFETY_NET, "true").with("/metadata/name", "kube-system");
-    let folder = cluster(&[pilot], std::slice::from_ref(&dns));
-    let change = recommend(&folder, "dns")["services"][0]["change"].take();
-    let changed = dns
-        .in_same_zone()
-        .merged(&json!({"metadata": {"annotations": change["annotations"]}}));
-    assert!(output(&cluster(&[], &[changed]), "-o kustomize").contains("PreferSameZone"));
+fn a_later_file_keeps_the_field_of_an_annotated_service_with_another_owner() {
+    let dns = quiet("kube-system/dns").in_same_zone();
+    let pilot = [namespace(SAFETY_NET, "true").with("/metadata/name", "kube-system")];
+    for (value, is_kept) in [("true", true), ("false", false)] {
+        let folder = cluster(&pilot, &[dns.clone().annotated(FOLLOWS_HINTS, value)]);
+        let file = output(&folder, "-o kustomize");
+        assert_eq!(file.contains("PreferSameZone"), is_kept, "{file}");
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Traffic that may bypass hints, pods that CPU does not limit, and what a name overrules.
+//! Traffic that may bypass hints, pods that CPU does not limit, and what an annotation overrules.
 
 use zonewise_hints::cluster::facts::signs::routes::ROUTES;
 use zonewise_test_support::documented;
@@ -7,8 +7,6 @@ use zonewise_test_support::dumps::list;
 use super::installed::{ask_json, serving_objects};
 use super::*;
 use crate::builders::service;
-
-const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
 
 pub(super) fn ingress(service: &str) -> Value {
     json!({
@@ -141,21 +139,25 @@ fn a_sign_counts_as_no_hints_in_both_commands_whatever_the_service_has() {
 }
 
 #[test]
-fn a_name_overrules_a_guess_and_its_annotation_makes_the_traffic_count() {
+fn only_the_annotation_overrules_a_guess_and_makes_the_traffic_count() {
     let web = quiet("shop/web");
     for (sign, objects) in guessed(&web) {
-        let folder = cluster(&objects, &[]);
-        let unnamed = recommend(&folder, "");
-        assert_eq!(entry(&unnamed, "web")["action"], "None", "{sign}");
-        let followed = steps(&unnamed["totals"]["inZoneIfFollowed"]);
+        let report = recommend(&cluster(&objects, &[]), "shop/web");
+        let advice = entry(&report, "web");
+        assert_eq!(advice["action"], "None", "{sign}");
+        assert!(
+            advice["message"].to_string().contains(FOLLOWS_HINTS),
+            "{advice}"
+        );
+        let followed = steps(&report["totals"]["inZoneIfFollowed"]);
         assert_eq!(followed, ["33", "100", "100"], "{sign}");
+    }
 
-        let named = recommend(&folder, "shop/web");
-        let advice = entry(&named, "web");
-        assert_eq!(advice["action"], "PreferSameZone", "{sign}");
-        assert_eq!(advice["change"]["annotations"][FOLLOWS_HINTS], "true");
-        assert!(advice["message"].to_string().contains("Caveat"), "{advice}");
-        assert_eq!(steps(&named["totals"]["inZone"]), followed, "{sign}");
+    for (sign, objects) in guessed(&web.clone().annotated(FOLLOWS_HINTS, "true")) {
+        let report = recommend(&cluster(&objects, &[]), "shop/web");
+        assert_eq!(entry(&report, "web")["action"], "PreferSameZone", "{sign}");
+        let in_zone = steps(&report["totals"]["inZone"]);
+        assert_eq!(in_zone, ["33", "100", "100"], "{sign}");
     }
 
     let applied = web.in_same_zone().annotated(FOLLOWS_HINTS, "true");
@@ -172,19 +174,15 @@ fn a_name_overrules_a_guess_and_its_annotation_makes_the_traffic_count() {
 }
 
 #[test]
-fn a_name_overrules_a_port_and_a_claim() {
-    let web = quiet("shop/web");
+fn only_the_annotation_overrules_a_port_and_a_claim() {
     let claim = json!({"spec": {"resourceClaims": [{"name": "device"}]}});
     let redis = json!({"spec": {"ports": [{"name": "redis", "port": 80}]}});
-    for objects in [
-        patched(&web, "Pod", &claim),
-        patched(&web, "Service", &redis),
-    ] {
-        let folder = cluster(&objects, &[]);
-        assert_eq!(recommend(&folder, "")["services"][0]["action"], "None");
-        let named = &recommend(&folder, "shop/web")["services"][0];
-        assert_eq!(named["action"], "PreferSameZone");
-        assert_eq!(named["change"]["annotations"][FOLLOWS_HINTS], "true");
+    for (kind, patch) in [("Pod", claim), ("Service", redis)] {
+        for (value, action) in [("false", "None"), ("true", "PreferSameZone")] {
+            let web = quiet("shop/web").annotated(FOLLOWS_HINTS, value);
+            let report = recommend(&cluster(&patched(&web, kind, &patch), &[]), "shop/web");
+            assert_eq!(report["services"][0]["action"], action, "{patch}");
+        }
     }
 }
 

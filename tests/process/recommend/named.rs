@@ -1,4 +1,4 @@
-//! In the report for people, a name explains, and overrules nothing.
+//! A name selects and explains. It overrules nothing, in any format.
 
 use super::report::{commands, paste};
 use super::*;
@@ -26,72 +26,56 @@ fn a_name_gets_the_figures_behind_its_action() {
 }
 
 #[test]
-fn a_guess_or_an_owner_ends_with_the_command_that_overrules_it() {
-    let folder = mixed();
-    for name in ["data/kafka", "kube-system/dns"] {
-        let report = output(&folder, name);
-        assert!(
-            report.starts_with(&format!("{name}: no change")),
-            "{report}"
-        );
-        let command = format!("zonewise recommend -f a {name} -o kubectl");
-        assert_eq!(commands(&report), [command.as_str()]);
-        assert!(report.trim_end().ends_with(&command), "{report}");
-        let script = paste(&folder, &command);
-        assert!(stdout(&script).contains(&format!("PreferSameZone: {name}")));
-    }
-}
-
-#[test]
-fn the_json_differs_from_the_report_only_where_it_names_what_was_overruled() {
-    let folder = mixed();
-    for (name, action, overruled) in [
-        ("shop/web", "PreferSameZone", None),
-        ("data/kafka", "PreferSameZone", Some("may be Kafka")),
-        ("kube-system/dns", "PreferSameZone", Some("in kube-system")),
-        ("data/single", "None", None),
-    ] {
-        let service = recommend(&folder, name)["services"][0].take();
-        assert_eq!(service["action"], action);
-        let report = output(&folder, name);
-        let reason = service["reason"].as_str().unwrap();
-        let title = format!("{name}: {} ({reason})", action.replace("None", "no change"));
-        assert_eq!(report.starts_with(&title), overruled.is_none(), "{report}");
-        assert_eq!(report.contains("-o json"), overruled.is_some(), "{report}");
-        match overruled {
-            Some(sign) => assert!(service["overruled"].to_string().contains(sign), "{service}"),
-            None => assert_eq!(service["overruled"], json!([])),
+fn every_format_refuses_a_named_service_and_offers_the_annotation() {
+    let with_port = |name: &str, port: u16| {
+        let ports = json!({"spec": {"ports": [{"name": name, "port": port}]}});
+        loaded(&format!("shop/{name}")).merged(&ports)
+    };
+    let workloads = [
+        with_port("grpc", 9000),
+        with_port("postgres", 5432),
+        loaded("shop/blog"),
+        loaded("kube-system/dns"),
+    ];
+    let ingress = [super::bypass::ingress("blog")];
+    let folder = cluster(&ingress, &workloads);
+    let annotated = cluster(
+        &ingress,
+        &workloads.map(|it| it.annotated(FOLLOWS_HINTS, "true")),
+    );
+    for name in ["grpc", "postgres", "blog", "dns"] {
+        for format in ["table", "json", "kubectl", "kustomize", "values"] {
+            let arguments = format!("{name} -o {format}");
+            let refusal = folder.run(&format!("recommend -f a {arguments}"));
+            assert_eq!(refusal.status.success(), format != "values", "{refusal:?}");
+            assert!(!stdout(&refusal).contains("Overlap"), "{refusal:?}");
+            let text = [stdout(&refusal), stderr(&refusal)].concat();
+            assert!(text.contains(&format!("{FOLLOWS_HINTS}=true")), "{text}");
+            assert!(
+                output(&annotated, &arguments).contains("Overlap"),
+                "{arguments}"
+            );
         }
     }
-    for service in recommend(&folder, "")["services"].as_array().unwrap() {
-        assert_eq!(service["overruled"], json!([]));
-    }
 }
 
 #[test]
-fn the_json_also_names_an_overruled_guess_that_changes_only_the_reason() {
-    let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
-    let mut objects = quiet("data/kafka").merged(&kafka).objects();
-    objects.retain(|it| it["kind"] != "PodMetrics");
-    let folder = cluster(&objects, &[]);
-    let report = output(&folder, "data/kafka");
-    assert!(
-        report.starts_with("data/kafka: no change (may be Kafka"),
-        "{report}"
-    );
-    let service = recommend(&folder, "data/kafka")["services"][0].take();
-    assert_eq!(service["action"], "None");
-    assert_eq!(outcome(&service), "not enough data");
-    assert!(
-        service["overruled"].to_string().contains("Kafka"),
-        "{service}"
-    );
+fn a_name_changes_neither_the_action_nor_its_reason() {
+    let folder = mixed();
+    for service in recommend(&folder, "")["services"].as_array().unwrap() {
+        let named = recommend(&folder, service["name"].as_str().unwrap());
+        for key in ["action", "reason", "message", "change"] {
+            assert_eq!(named["services"][0][key], service[key]);
+        }
+    }
 }
 
 #[test]
 fn a_guess_offers_neither_a_command_nor_a_remedy_if_another_obstacle_remains() {
     let folder = mixed();
     assert_eq!(commands(&output(&folder, "data/single")), [""; 0]);
+    let advice = recommend(&folder, "data/single")["services"][0].to_string();
+    assert!(!advice.contains("know better"), "{advice}");
     let report = output(&folder, "-n data");
     let row = report.lines().find(|it| it.starts_with("data/single"));
     assert!(row.unwrap().ends_with("too few pods in a zone"), "{report}");
@@ -113,7 +97,7 @@ fn the_script_for_several_names_has_only_the_changes_that_the_report_shows() {
 #[test]
 fn fail_on_judges_a_name_alike_in_every_format() {
     let folder = mixed();
-    for (name, status) in [("kafka", 1), ("dns", 1), ("single", 0)] {
+    for (name, status) in [("web", 1), ("kafka", 0), ("dns", 0), ("single", 0)] {
         for format in ["table", "json"] {
             let line = format!("recommend -f a {name} --fail-on actions -o {format}");
             assert_eq!(folder.status(&line), status, "{line}");
@@ -122,21 +106,16 @@ fn fail_on_judges_a_name_alike_in_every_format() {
 }
 
 #[test]
-fn the_report_and_the_script_name_all_that_a_name_overrules() {
+fn a_refusal_names_all_that_the_annotation_would_overrule() {
     let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
     let owned = json!({"metadata": {"ownerReferences": [{"controller": true}]}});
     let web = quiet("shop/web").merged(&kafka).merged(&owned);
     let folder = cluster(&[super::bypass::ingress("web")], &[web]);
     let report = output(&folder, "web").replace("\n ", "");
     let script = folder.run("recommend -f a web -o kubectl");
-    for (in_report, in_warning) in [
-        ("Ingress", "may pick pods itself"),
-        ("may be Kafka", "may be Kafka"),
-        ("revert a change", "a controller owns it"),
-    ] {
-        assert!(report.contains(in_report), "{report}");
-        assert!(stderr(&script).contains(in_warning), "{script:?}");
-        assert!(stdout(&script).contains(in_warning), "{script:?}");
+    for sign in ["Ingress", "may be Kafka", "revert a change"] {
+        assert!(report.contains(sign), "{report}");
+        assert!(stderr(&script).contains(sign), "{script:?}");
     }
 }
 

@@ -77,9 +77,10 @@ fn released_calls_keep_their_exit_code_and_json_keys() {
 fn the_annotations_of_the_actions_keep_their_names() {
     let loaded = |key| Workload::new(key, [2; 3], 450);
     let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
+    let guess = Workload::new("shop/guess", [2; 3], 100).merged(&kafka);
     let workloads = [
         loaded("shop/spread").annotated("zonewise.dev/weights-from", "capacity"),
-        Workload::new("shop/guess", [2; 3], 100).merged(&kafka),
+        guess.annotated("recommend.zonewise.dev/follows-hints", "true"),
     ];
     let folder = Folder::with("a", dump(&nodes([8; 3]), &workloads));
     let output = folder.run("recommend spread guess -o json -f a");
@@ -89,10 +90,7 @@ fn the_annotations_of_the_actions_keep_their_names() {
         "zonewise.dev/spread": "66%",
         "recommend.zonewise.dev/starting-spread": "66%",
     });
-    let of_guess = json!({
-        "zonewise.dev/safety-net": "true",
-        "recommend.zonewise.dev/follows-hints": "true",
-    });
+    let of_guess = json!({"zonewise.dev/safety-net": "true"});
     assert_eq!(report["services"][0]["change"]["annotations"], of_spread);
     assert_eq!(report["services"][1]["change"]["annotations"], of_guess);
 }

@@ -75,11 +75,6 @@ impl ServiceChange {
         }
     }
 
-    pub(super) fn follow_hints(&mut self) {
-        self.annotations
-            .insert(FOLLOWS_HINTS, Some("true".to_owned()));
-    }
-
     /// The commands for the Service `namespace/name`.
     pub fn commands(&self, cluster: &Cluster, name: &str) -> ChangeCommands {
         let state = cluster.service(name).unwrap_or_default();
@@ -107,9 +102,12 @@ impl ServiceChange {
     }
 }
 
-/// Who would revert a change to the Service, as a reason.
+/// Who would revert a change to the Service, as a reason. An owner that has left
+/// [`FOLLOWS_HINTS`] in place would probably leave a change too.
 pub(super) fn other_owner(name: &str, state: &ServiceState) -> Option<&'static str> {
-    if split(name).0 == "kube-system" {
+    if state.facts.follows_hints {
+        None
+    } else if split(name).0 == "kube-system" {
         Some("in kube-system")
     } else if state.facts.has_owner {
         Some("a controller owns it")

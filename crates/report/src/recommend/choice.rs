@@ -60,16 +60,16 @@ const UNPROTECTED: &str = "the net can't protect it";
 const BORROWS: &str = "it borrows pods";
 
 /// `None` if only slices of the Service `namespace/name` exist.
-pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>, may_overrule: bool) -> Option<Choice> {
+pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
     let state = survey.cluster.service(name)?;
     let mut choice = judge(survey, name)?;
     let guesses = guesses(&choice.row, &state);
     if choice.verdict.action == Action::None && !guesses.is_empty() {
         let overruled = survey.assuming(name, ServiceState::following_hints, |it| judge(it, name));
-        choice = choice.or_overruled(overruled.flatten()?, &guesses, may_overrule);
+        choice = choice.noting_guesses(overruled.flatten()?, &guesses);
     }
     if let Some(owner) = other_owner(name, &state) {
-        choice = choice.respecting(owner, may_overrule);
+        choice = choice.respecting(owner);
     }
     Some(choice)
 }
@@ -600,10 +600,7 @@ impl Subject<'_> {
                 share(Some(self.in_one_pod(&load)))
             );
         }
-        // On a Service that is left out by default, the annotation tells a later file to keep the
-        // field.
-        let adds_net = NetSwitch::of(self.snapshot) != NetSwitch::On
-            || other_owner(self.name, self.state).is_some();
+        let adds_net = NetSwitch::of(self.snapshot) != NetSwitch::On;
         let change = ServiceChange::same_zone(Some(field), adds_net);
         Some(ActionVerdict {
             load: Some(load),

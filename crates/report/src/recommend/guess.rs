@@ -1,8 +1,8 @@
-//! In a script, a file or JSON, a name overrules a guess or an owner, but no fact.
+//! A guess or an owner keeps a Service from an action, until an annotation overrules that.
 //!
-//! A route, a headless twin, a port or a resource claim only suggests that hints can't help. The
-//! owner knows better, so a named Service gets the action that it would have without those signs.
-//! That action records the decision in an annotation, and later reports drop the guesses.
+//! A route, a headless twin, a port or a resource claim only suggests that hints can't help. Whoever
+//! knows better sets `recommend.zonewise.dev/follows-hints`, and all reports then drop the guesses.
+//! That annotation overrules no fact, so a refusal offers it only if it would lead to an action.
 
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::words::Keyword;
@@ -26,12 +26,7 @@ pub(super) fn guesses(row: &ServiceRow, state: &ServiceState) -> Vec<Keyword> {
 
 impl Choice {
     /// This choice has no action, and `overruled` is the choice without the `guesses`.
-    pub(super) fn or_overruled(
-        mut self,
-        mut overruled: Self,
-        guesses: &[Keyword],
-        may_overrule: bool,
-    ) -> Self {
+    pub(super) fn noting_guesses(mut self, overruled: Self, guesses: &[Keyword]) -> Self {
         if overruled.verdict.action == Action::None {
             // A remedy for the guess would not help, so the other obstacle counts.
             let why = overruled.verdict.why_no_action;
@@ -41,34 +36,24 @@ impl Choice {
             let has_own_remedy = self.row.caveat(KAFKA).is_some() && !is_futile;
             if is_obstacle && !has_own_remedy {
                 self.verdict = overruled.verdict;
-            } else if may_overrule && overruled.verdict.reason != self.verdict.reason {
-                self.verdict = overruled.verdict;
-                self.verdict.overruled = guesses.to_vec();
             }
             return self;
         }
-        if !may_overrule {
-            self.if_overruled = overruled.in_zone();
-            let message = &mut self.verdict.message;
-            message.push_str(" zonewise only guesses that hints are useless or unsafe here.");
-            // The reason names one guess, but a name would overrule all of them.
-            if guesses.len() > 1 {
-                *message = format!("{message} Its signs: {}.", guesses.join("; "));
-            }
-            return self;
+        self.if_overruled = overruled.in_zone();
+        let message = &mut self.verdict.message;
+        message.push_str(" zonewise only guesses that hints are useless or unsafe here.");
+        // The reason names one guess, but the annotation would overrule all of them.
+        if guesses.len() > 1 {
+            *message = format!("{message} Its signs: {}.", guesses.join("; "));
         }
-        overruled.verdict.change.follow_hints();
-        overruled.verdict.overruled = guesses.to_vec();
-        overruled
+        self
     }
 
-    /// The `owner` would revert an action, unless a name overrules that.
-    pub(super) fn respecting(mut self, owner: &'static str, may_overrule: bool) -> Self {
+    /// The `owner` would revert an action.
+    pub(super) fn respecting(mut self, owner: &'static str) -> Self {
         const REVERTS: &str = "Whatever manages this Service would probably revert a change.";
         if self.if_overruled.is_some() {
             self.verdict.message = format!("{} {REVERTS}", self.verdict.message);
-        } else if self.verdict.action != Action::None && may_overrule {
-            self.verdict.overruled.push(owner.into());
         } else if self.verdict.action != Action::None {
             self.verdict = ActionVerdict::held_back(WhyNoAction::OtherOwner, owner, REVERTS);
         }

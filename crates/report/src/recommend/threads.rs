@@ -10,11 +10,7 @@ use crate::input::survey::Survey;
 use crate::preview::PeakLoad;
 
 /// `None` unless the Service of the `choice` would keep clearly more in zone.
-pub(super) fn threads_gain(
-    survey: &Survey<'_>,
-    choice: &Choice,
-    may_overrule: bool,
-) -> Option<ThreadsGain> {
+pub(super) fn threads_gain(survey: &Survey<'_>, choice: &Choice) -> Option<ThreadsGain> {
     let name = &choice.service;
     let in_zone = choice.in_zone()?.end;
     // These two conditions only spare a second choice.
@@ -27,7 +23,7 @@ pub(super) fn threads_gain(
         return None;
     }
 
-    let choose = |survey: &Survey<'_>| choose(survey, name, may_overrule);
+    let choose = |survey: &Survey<'_>| choose(survey, name);
     let stated = survey.assuming(name, ServiceState::with_threads, choose)??;
     let is_over_limit = choice.verdict.why_no_action == Some(WhyNoAction::RewriteLimit);
     if is_over_limit && stated.verdict.added_rewrites > 0 {

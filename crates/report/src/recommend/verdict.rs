@@ -53,7 +53,6 @@ pub(super) struct ActionVerdict {
     pub load: Option<PeakLoad>,
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
-    pub overruled: Vec<Keyword>,
     pub lacks_forecast: bool,
     /// The traffic in zone after the first step and in the end. `None` stands for the decided
     /// hints.

@@ -45,14 +45,14 @@ pub(super) fn comment(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
     Ok(())
 }
 
-/// Says above a change which action it is, and what the Service's name has overruled.
+/// Says above a change which action it is.
 pub(super) fn comment_action(out: &mut impl Write, service: &ServiceAction) -> io::Result<()> {
-    render::comment(out, &format!("{}: {}", service.action, service.key()))?;
-    if !service.overruled.is_empty() {
-        let overruled = service.overruled.join("; ");
-        render::comment(out, &format!("Its name has overruled this: {overruled}."))?;
-    }
-    Ok(())
+    render::comment(out, &format!("{}: {}", service.action, service.key()))
+}
+
+/// For a Service without an action, whose change the user has asked for.
+pub(super) fn of_refusal(service: &ServiceAction) -> String {
+    format!("{} has no change. {}", service.key(), service.message)
 }
 
 /// For the outputs without the report's rows and next step. Each is one or more sentences.
@@ -122,16 +122,6 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
         caveats.push(format!(
             "Set a spread before zonewise runs, or its first hints could fill a pod of {names}. \
              The Service's reason has the spread."
-        ));
-    }
-    for service in recommendation
-        .changed()
-        .filter(|it| !it.overruled.is_empty())
-    {
-        caveats.push(format!(
-            "Naming {} has overruled this: {}. Apply the change only if you know better.",
-            service.key(),
-            service.overruled.join("; ")
         ));
     }
     let of_data_plane = view

@@ -18,11 +18,10 @@ const HEADING: &str = "\
 /// Values name no Service, so they can have the change of only one. Without a change this fails
 /// too, because an empty file could replace the values of an earlier change.
 pub(super) fn check_one_change(recommendation: &Recommendation) -> Result<(), Failure> {
-    // Only these are offered, because the name of another Service could overrule its reason.
     let changed: Vec<_> = recommendation.changed().map(ServiceAction::key).collect();
     let message = match (&recommendation.services[..], changed.is_empty()) {
         ([_], false) => return Ok(()),
-        ([service], true) => format!("{} has no change. {}", service.key(), service.message),
+        ([service], true) => caveats::of_refusal(service),
         (_, true) => "no selected Service has a change".to_owned(),
         (_, false) => format!(
             "-o values is for one Service, so name one that has a change: {}",

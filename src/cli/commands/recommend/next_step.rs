@@ -41,11 +41,9 @@ impl Answer {
         }
         self.install(out)?;
 
-        let mut steps = Vec::from_iter(self.apply());
-        steps.extend(self.overrule());
-        if steps.is_empty() {
+        let Some(step) = self.apply() else {
             return Ok(());
-        }
+        };
         if let Some(risk) = risk_of_applying(self.input.as_ref(), &self.view.surveyor.peaks) {
             let text = format!("zonewise writes no script yet: {risk}.");
             return render::wrapped(out, render::PLAIN, &text);
@@ -53,11 +51,9 @@ impl Answer {
         if let Some(note) = self.invocation.note() {
             render::wrapped(out, render::YELLOW, &note)?;
         }
-        for step in steps {
-            render::wrapped(out, render::PLAIN, &step.text)?;
-            for line in &step.commands {
-                render::command(out, "  ", line, render::width())?;
-            }
+        render::wrapped(out, render::PLAIN, &step.text)?;
+        for line in &step.commands {
+            render::command(out, "  ", line, render::width())?;
         }
         Ok(())
     }
@@ -135,8 +131,8 @@ impl Answer {
             text.push_str("After ten minutes, this report has any second step. ");
         }
 
-        // In a script or a file for Kustomize, the name of a Service without an action would
-        // overrule its reason. So only the script is offered, which has the right names.
+        // A file for Kustomize replaces the earlier one, so one for a few names would undo the
+        // changes of all other Services.
         let mut names = Vec::new();
         if self.filter.names.is_empty() {
             text.push_str(
@@ -155,24 +151,6 @@ impl Answer {
             format!("sh -e {script}"),
         ];
         Some(Step { text, commands })
-    }
-
-    /// One for each named Service that only a guess or an owner keeps from an action.
-    fn overrule(&self) -> Vec<Step> {
-        if self.filter.names.is_empty() {
-            return Vec::new();
-        }
-        let mut steps = Vec::new();
-        for name in self.recommendation.names(|it| it.can_be_overruled) {
-            steps.push(Step {
-                text: format!(
-                    "With -o json and in a script or a file, the name overrules that reason. If \
-                     you know better, this prints a script that changes {name}:"
-                ),
-                commands: vec![self.script_for(&[name])],
-            });
-        }
-        steps
     }
 
     /// This command with `-o kubectl`, for the Services `names`, or else for the same selection.

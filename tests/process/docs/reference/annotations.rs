@@ -113,7 +113,7 @@ const KEYS: &[[&str; 4]] = &[
         "recommend.zonewise.dev/follows-hints",
         "Service",
         "`true`",
-        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service. It affects only reports. `zonewise recommend` sets it for a Service that you name",
+        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service, or that its owner would revert a change. It affects only reports",
     ],
     [
         "recommend.zonewise.dev/elsewhere",
