@@ -14,6 +14,7 @@ mod random;
 mod readme;
 mod reasons;
 mod report;
+mod resets;
 mod threads;
 mod tools;
 mod undo;

@@ -33,6 +33,9 @@ pub(super) async fn guess(source: Source<'_>, agent: &Agent) -> Option<Guess> {
             };
             guess.drops_lent_pods = guess.ignoring == IgnoringNodes::None;
             guess.broken_connections = broken_connections;
+            if version.is_some() && !is_recent && guess.ignoring == IgnoringNodes::None {
+                guess.remedy_for_resets = Some("run Calico 3.32 or newer");
+            }
             return Some(guess);
         }
         Err(error) => error,

@@ -21,6 +21,13 @@ pub(super) const ANETD: &str = "anetd";
 /// The only version that does not fall back to all endpoints if no hint names a client's zone.
 const WITHOUT_FALLBACK: [u32; 3] = [1, 18, 0];
 
+const USE_SOCKET_BALANCER: &str = "set socketLB.enabled=true,socketLB.hostNamespaceOnly=false in \
+    Cilium's Helm values and restart the agents, unless a service mesh forbids that";
+
+/// No setting gives the clients of a node port the socket balancer.
+const AVOID_NODE_PORTS: &str = "give the clients in the cluster a Service without node ports, \
+    because Cilium's socket balancer does not serve the outside clients of those";
+
 pub(super) async fn guess(source: Source<'_>, agent: &Agent, has_kube_proxy: bool) -> Guess {
     let cilium = Cilium {
         agent,
@@ -137,11 +144,15 @@ fn is_true(value: Option<&str>) -> bool {
 /// Whether Cilium looks up the backend for each packet of a pod, and not once for each socket. `data` is that of its ConfigMap.
 fn balances_by_packet(data: &Value) -> bool {
     let is_on = |key: &str| is_true(text(&data[key]).as_deref());
-    // Replacing kube-proxy turns the socket balancer on (Cilium's `pkg/kpr`). Old versions say `strict` for that.
-    let replaces_kube_proxy =
-        is_on("kube-proxy-replacement") || data["kube-proxy-replacement"] == "strict";
-    let has_socket_balancer = replaces_kube_proxy || is_on("bpf-lb-sock");
+    // Replacing kube-proxy turns the socket balancer on (Cilium's `pkg/kpr`).
+    let has_socket_balancer = replaces_kube_proxy(data) || is_on("bpf-lb-sock");
     !has_socket_balancer || is_on("bpf-lb-sock-hostns-only")
+}
+
+/// Old versions say `strict` for that.
+fn replaces_kube_proxy(data: &Value) -> bool {
+    let value = &data["kube-proxy-replacement"];
+    is_true(text(value).as_deref()) || value == "strict"
 }
 
 fn is_empty(value: &Value) -> bool {
@@ -192,6 +203,8 @@ impl Cilium<'_> {
         let unread = config.as_ref().err().cloned();
         let is_by_packet =
             matches!(&config, Ok(Some(config)) if balances_by_packet(&config["data"]));
+        let serves_node_ports =
+            matches!(&config, Ok(Some(config)) if replaces_kube_proxy(&config["data"]));
         // Without its settings, Cilium may have the default, which is to balance by packet.
         let mut broken_connections = BrokenConnections::All;
         if matches!(config, Ok(Some(_))) && !is_by_packet {
@@ -211,8 +224,15 @@ impl Cilium<'_> {
         };
         let mut guess = self.judge(&setting, &overrides.for_some_nodes);
         guess.broken_connections = broken_connections;
-        if is_by_packet && guess.ignoring != IgnoringNodes::All {
+        let follows_hints = guess.ignoring != IgnoringNodes::All;
+        if follows_hints && is_by_packet {
             guess.finding = guess.finding.and(self.resets());
+            guess.remedy_for_resets = Some(match self.manager() {
+                Some(_) => "ask your cloud's support for Cilium's socket balancer in pods",
+                None => USE_SOCKET_BALANCER,
+            });
+        } else if follows_hints && serves_node_ports {
+            guess.remedy_for_resets = Some(AVOID_NODE_PORTS);
         }
         if unlisted.is_some() {
             guess.unread = unlisted;
@@ -307,8 +327,7 @@ impl Cilium<'_> {
     fn resets(&self) -> Finding {
         let mut advice = "opt in only Services whose clients retry".to_owned();
         if self.manager().is_none() {
-            advice += ", or set socketLB.enabled=true,socketLB.hostNamespaceOnly=false in Cilium's Helm values and restart the \
-                       agents, unless a service mesh forbids that";
+            advice = format!("{advice}, or {USE_SOCKET_BALANCER}");
         }
         warning(
             format!(

@@ -18,6 +18,8 @@ pub(crate) struct Guess {
     /// Whether a node refuses connections if no hint names its zone.
     pub refuses_unnamed_zones: bool,
     pub broken_connections: BrokenConnections,
+    /// How to end those breaks. `None` unless the objects that were read show them.
+    pub remedy_for_resets: Option<&'static str>,
     /// Whether the finding is about another program than kube-proxy.
     pub is_replacement: bool,
     /// A failed read that could have changed the guess.
@@ -40,6 +42,7 @@ impl Guess {
             drops_lent_pods: false,
             refuses_unnamed_zones: false,
             broken_connections: BrokenConnections::None,
+            remedy_for_resets: None,
             is_replacement: false,
             unread: None,
         }

@@ -492,9 +492,7 @@ fn the_largest_services_get_the_rewrites_that_the_limit_allows() {
 
 #[test]
 fn a_zone_without_pods_stops_all_hints_where_its_clients_would_be_refused() {
-    let case = include_str!("../check/cases/overload-of-ignored-hints.yaml");
-    let cilium = case.lines().filter(|line| line.contains("kube-system"));
-    let mut cilium: Vec<Value> = cilium.map(|it| serde_json::from_str(it).unwrap()).collect();
+    let mut cilium = super::resets::cilium(&["bpf-lb-sock"]);
     let image = "/spec/template/spec/containers/0/image";
     *cilium[0].pointer_mut(image).unwrap() = "quay.io/cilium/cilium:v1.18.0".into();
     let workloads = [

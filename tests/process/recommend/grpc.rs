@@ -1,5 +1,6 @@
 //! A gRPC Service gets `PreferSameZone` if its smallest pod could carry all of its traffic.
 
+use super::resets::{RESETS, calico, cilium};
 use super::*;
 
 const OPEN: &str = "open connections";
@@ -101,37 +102,16 @@ fn the_other_conditions_for_a_candidate_still_hold() {
 
 #[test]
 fn no_data_plane_may_break_the_connections() {
-    let agent = |name: &str, container: Value| {
-        json!({
-            "apiVersion": "apps/v1", "kind": "DaemonSet",
-            "metadata": {"name": name, "namespace": "kube-system"},
-            "spec": {"selector": {}, "template": {"spec": {"containers": [container]}}},
-        })
-    };
-    let cilium = |replaces_kube_proxy: &str| {
-        let config = json!({
-            "apiVersion": "v1", "kind": "ConfigMap",
-            "metadata": {"name": "cilium-config", "namespace": "kube-system"},
-            "data": {"enable-service-topology": "true", "kube-proxy-replacement": replaces_kube_proxy},
-        });
-        let container = json!({"name": "cilium-agent", "image": "cilium:v1.20.4"});
-        vec![agent("cilium", container), config]
-    };
-    let calico = |version: &str| {
-        let env = json!([{"name": "FELIX_BPFENABLED", "value": "true"}]);
-        let container =
-            json!({"name": "calico-node", "image": format!("node:v{version}"), "env": env});
-        vec![agent("calico-node", container)]
-    };
+    let replacement = || cilium(&["kube-proxy-replacement"]);
     let node_port =
         json!({"spec": {"type": "NodePort", "ports": [{"name": "grpc", "nodePort": 30000}]}});
     for (data_plane, web, expected) in [
-        (cilium("true"), grpc(100), "PreferSameZone"),
-        (cilium("true"), grpc(100).merged(&node_port), OPEN),
-        (cilium("false"), grpc(100), OPEN),
-        (cilium("true")[..1].to_vec(), grpc(100), OPEN),
-        (calico("3.32.1"), grpc(100), "PreferSameZone"),
-        (calico("3.31.7"), grpc(100), OPEN),
+        (replacement(), grpc(100), "PreferSameZone"),
+        (replacement(), grpc(100).merged(&node_port), RESETS),
+        (cilium(&[]), grpc(100), RESETS),
+        (replacement()[..1].to_vec(), grpc(100), OPEN),
+        (calico("v3.32.1"), grpc(100), "PreferSameZone"),
+        (calico("v3.31.7"), grpc(100), RESETS),
     ] {
         let objects = [data_plane.clone(), web.objects()].concat();
         assert_eq!(outcome_of(&objects), expected, "{data_plane:?}");

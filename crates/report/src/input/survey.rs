@@ -61,6 +61,8 @@ pub struct Platform {
     pub refuses_unnamed_zones: bool,
     /// Which open connections the data plane breaks when hints change.
     pub broken_connections: BrokenConnections,
+    /// How to end that, as a lowercase clause. `None` unless the data plane is known to break them.
+    pub remedy_for_resets: Option<&'static str>,
     /// Whether the objects come from files, which changes the remedy for missing data.
     pub is_from_files: bool,
     /// The installation's `--load-window`.

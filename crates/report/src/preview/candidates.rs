@@ -100,6 +100,14 @@ impl Survey<'_> {
         }
     }
 
+    /// The remedy, if the data plane is known to break this Service's connections.
+    pub(crate) fn remedy_for_resets(&self, state: &ServiceState) -> Option<&'static str> {
+        if !self.breaks_connections(state) {
+            return None;
+        }
+        self.platform.remedy_for_resets
+    }
+
     /// A pod's load under `PreferSameZone` as a multiple of the average, if all clients of the
     /// Service `namespace/name` are in its zone with the fewest pods.
     pub(crate) fn crowding(&self, name: &str) -> Option<f64> {
@@ -133,6 +141,9 @@ impl NetPreview {
             return Ok(());
         }
         let state = survey.cluster.service(name).unwrap_or_default();
+        if survey.remedy_for_resets(&state).is_some() {
+            return Ok(());
+        }
         let is_grpc = keeps_only_grpc(&state);
         let mut outlook = outlook(survey, name);
         if is_grpc && outlook.only_stays_open && !survey.breaks_connections(&state) {

@@ -10,6 +10,7 @@
 //! 6. Any other Service that would gain gets `Overlap`. Unless the webhook gives it a safe start,
 //!    it also gets a spread under which no pod fills.
 //!
+//! No rule gives an action if the data plane is known to reset the Service's connections.
 //! With over eight zones in a region, only rule 5 gives an action. No action takes a Service back,
 //! so whoever follows the actions twice has nothing left to do.
 
@@ -118,6 +119,21 @@ struct Subject<'a> {
 
 impl Subject<'_> {
     fn verdict(&self) -> ActionVerdict {
+        let verdict = self.by_rules();
+        // Each action makes pods stop serving a zone: at once, in steps, or when a borrowing ends.
+        if verdict.action != Action::None
+            && let Some(remedy) = self.survey.remedy_for_resets(self.state)
+        {
+            let message = format!(
+                "The data plane resets a zone's open TCP connections to a pod that stops serving \
+                 that zone, so new hints would break requests. To end the resets, {remedy}."
+            );
+            return ActionVerdict::none("hints would reset connections", message);
+        }
+        verdict
+    }
+
+    fn by_rules(&self) -> ActionVerdict {
         if self.row.reason_name() == Some(ReasonName::IncompleteInput) {
             return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, sentence(&self.row.why));
         }

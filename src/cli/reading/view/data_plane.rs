@@ -34,6 +34,7 @@ impl Detection {
         if let Ok(guess) = &self.0 {
             platform.refuses_unnamed_zones = guess.refuses_unnamed_zones;
             platform.broken_connections = guess.broken_connections;
+            platform.remedy_for_resets = guess.remedy_for_resets;
         } else if self.unread().is_some() {
             platform.broken_connections = BrokenConnections::All;
         }

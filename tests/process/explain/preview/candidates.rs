@@ -152,7 +152,8 @@ fn the_patch_has_the_candidates_and_repeats_present_fields() {
 fn the_value_suits_the_version_and_the_data_plane() {
     let case = include_str!("../../check/cases/overload-of-ignored-hints.yaml");
     let cilium = case.lines().filter(|line| line.contains("kube-system"));
-    let cilium: Vec<Value> = cilium.map(|it| serde_json::from_str(it).unwrap()).collect();
+    let mut cilium: Vec<Value> = cilium.map(|it| serde_json::from_str(it).unwrap()).collect();
+    cilium[1]["data"]["bpf-lb-sock"] = "true".into();
     let kube_proxy = vec![json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "kube-proxy", "namespace": "kube-system"},
     })];

@@ -138,7 +138,9 @@ fn on_cilium_1_18_0_a_candidate_needs_pods_in_every_zone() {
         ("v1.18.0", QUIET, 1),
         ("v1.18.1", TWO_ZONES, 1),
     ] {
-        let objects = [cilium(version), unhinted("web", loads)].concat();
+        let mut cilium = cilium(version);
+        cilium[1]["data"]["bpf-lb-sock"] = "true".into();
+        let objects = [cilium, unhinted("web", loads)].concat();
         assert_eq!(candidates(objects), expected, "{version} {loads:?}");
     }
 }
