@@ -82,7 +82,7 @@ impl Tracker {
         name: &Arc<str>,
         now: Timestamp,
     ) -> Observation {
-        let service = load.service(name, now);
+        let mut service = load.service(name, now);
         let length = match self.last_window {
             Some((ended, _)) => now.duration_since(ended),
             None => DEFAULT_WINDOW,
@@ -92,9 +92,10 @@ impl Tracker {
 
         let window = self.window;
         self.window += 1;
+        self.check_statement(&service, window);
+        self.lift_false_statement(&mut service);
         let shares = self.busy.observe(&service, &self.pods, window);
         self.lasting_pressure = self.busy.end_window(window);
-        self.check_statement(&service, window);
 
         let pod_loads = self.pod_loads(&service);
         if let Ok(pod_loads) = &pod_loads {
@@ -169,8 +170,9 @@ impl Tracker {
         name: &str,
         now: Timestamp,
     ) -> Option<(Change, StoredWeights)> {
-        let service = load.service(name, now);
+        let mut service = load.service(name, now);
         self.look(&service);
+        self.lift_false_statement(&mut service);
         let shares = self.busy.observe(&service, &self.pods, self.window);
 
         let pod_loads = self.pod_loads(&service);
@@ -298,14 +300,22 @@ impl Tracker {
     }
 
     fn check_statement(&mut self, service: &CachedService<'_>, window: usize) {
+        if !service.states_threads {
+            self.statement = StatementCheck::default();
+            return;
+        }
         let mut sampled = Vec::new();
-        if service.states_threads {
-            for (pod, endpoint) in pods(&service.snapshot) {
-                let is_settled = endpoint.is_ready() && !self.pods.is_young(pod);
-                sampled.extend(service.current_sample(pod).map(|it| (it, is_settled)));
-            }
+        for (pod, endpoint) in pods(&service.snapshot) {
+            let is_settled = endpoint.is_ready() && !self.pods.is_young(pod);
+            sampled.extend(service.current_sample(pod).map(|it| (it, is_settled)));
         }
         self.statement.observe(service.samples(), &sampled, window);
+    }
+
+    fn lift_false_statement(&self, service: &mut CachedService<'_>) {
+        if self.statement.pinned_pods.is_some() {
+            service.states_threads = false;
+        }
     }
 
     fn window_length(&self) -> SignedDuration {

@@ -17,7 +17,8 @@
 //! Under the safety net or without a target, no capacity exceeds the allocatable CPU of the pod's
 //! node. For the need and for Overlap's steps, a container that may have one thread (`threads.rs`)
 //! has at most one core. For *busy*, it has so only while it is pinned there. The statement
-//! `cpu.zonewise.dev/threads=several` lifts this guess, except under the safety net.
+//! `cpu.zonewise.dev/threads=several` lifts this guess, except under the safety net, or if it looks
+//! false (`statement_check.rs`).
 
 use zonewise_hints::cluster::records::slice::EndpointRecord;
 use zonewise_hints::cluster::usage::pod_resources::{LEAST_REQUEST, Usage};

@@ -2,7 +2,11 @@
 //!
 //! The statement looks false if a container stays at one core although it has headroom, and the
 //! same container has never used more in any pod of its template. Threads whose traffic needs just
-//! one core look the same. So this finding informs reports, and changes no decision.
+//! one core look the same, but a wrong doubt only costs traffic in zone. So this finding lifts the
+//! statement, and the guess of `threads.rs` applies again.
+//!
+//! Help takes the container below one core, and a rollout seldom adds threads. So the finding lasts
+//! until that container has used more, or the user withdraws the statement.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +26,9 @@ pub(crate) struct StatementCheck {
     proven: BTreeSet<(Revision, NameHash)>,
     /// The first window in a row in which each container was at one core.
     pinned_since: BTreeMap<(PodId, NameHash), usize>,
-    /// The result of the last window.
+    /// The containers that have stayed at one core, and have not used more since.
+    doubted: BTreeSet<NameHash>,
+    /// The last pods in which they did. While it is set, the statement does not apply.
     pub pinned_pods: Option<PinnedPods>,
 }
 
@@ -44,6 +50,10 @@ impl StatementCheck {
             }
         }
 
+        if !pods.is_empty() {
+            self.end_doubts(samples, pods);
+        }
+
         let before = std::mem::take(&mut self.pinned_since);
         let mut names = BTreeSet::new();
         for (sample, is_settled) in pods {
@@ -63,14 +73,29 @@ impl StatementCheck {
                 self.pinned_since.insert((pod, container), since);
                 if window + 1 - since >= PINNED_WINDOWS {
                     names.insert(sample.pod.clone());
+                    self.doubted.insert(container);
                 }
             }
         }
 
-        self.pinned_pods = None;
         if !names.is_empty() {
             let names = names.into_iter().collect();
             self.pinned_pods = Some(PinnedPods { names });
+        } else if self.doubted.is_empty() {
+            self.pinned_pods = None;
+        }
+    }
+
+    /// Keeps only the doubts about containers that some pod runs without a proof.
+    fn end_doubts(&mut self, samples: &Samples, pods: &[(&Sample, bool)]) {
+        let doubted = std::mem::take(&mut self.doubted);
+        for (sample, _) in pods {
+            for (container, _) in samples.containers(PodId::of(&sample.pod)) {
+                let is_proven = self.proven.contains(&(sample.template(), container));
+                if doubted.contains(&container) && !is_proven {
+                    self.doubted.insert(container);
+                }
+            }
         }
     }
 }

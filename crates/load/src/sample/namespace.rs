@@ -65,6 +65,7 @@ pub struct CachedService<'a> {
     pub net: Option<Net>,
     /// Whether its hints are those of the first step from equal hints.
     pub is_in_test: bool,
+    /// Whether the statement of several threads applies. The leader lifts one that looks false.
     pub states_threads: bool,
 }
 

@@ -39,6 +39,8 @@ pub enum SpreadWait {
     Fixed,
     /// The next step would be safe if the pods could use more than one core.
     OneCore,
+    /// The same for pods that are stated to have several threads, but have stayed at one core.
+    StayedAtOneCore,
     /// No step would keep more traffic in its zone.
     NoGain,
     /// The pods are idle.
@@ -84,6 +86,9 @@ impl fmt::Display for SpreadWait {
             ),
             Self::OneCore => f.write_str(
                 "the pods lack headroom if each can use only one core; if they can use several, it narrows once you set cpu.zonewise.dev/threads=several or zonewise.dev/cpu-capacity",
+            ),
+            Self::StayedAtOneCore => f.write_str(
+                "pods have stayed at one core in spite of cpu.zonewise.dev/threads=several, and lack headroom if that is all they can use; if they can use more, it narrows once you set zonewise.dev/cpu-capacity",
             ),
             Self::WeakPod(pod) => write!(
                 f,

@@ -1,11 +1,11 @@
-//! Tests the statement `cpu.zonewise.dev/threads`, and the report of a false one. All loads are in
+//! Tests the statement `cpu.zonewise.dev/threads`, and the end of a false one. All loads are in
 //! cores.
 
 use zonewise_hints::cluster::metadata::annotations::THREADS;
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_load::SpreadWait;
 
-use super::start::{starting, wait};
+use super::start::{fullest, starting, wait};
 use super::world::{Container, SIX, World, annotations};
 
 fn state(world: &mut World, value: &str) {
@@ -125,7 +125,48 @@ fn one_pod_that_stays_at_one_core_is_named_after_five_windows() {
     assert!(message.contains("1 pod (p0)"), "{message}");
 
     world.play(2, &[0.3; 3]);
+    assert_eq!(world.pinned_pods(), Some(message));
+    world.play(1, &[0.7; 3]);
     assert_eq!(world.pinned_pods(), None);
+}
+
+/// The average pod uses 0.87 cores, so the first step takes some to one core.
+const NEAR_ONE_CORE: &[f64] = &[1.8, 0.4, 0.4];
+
+/// A start whose first step has kept pods at one core.
+fn with_lifted_statement() -> World {
+    let mut world = starting(SIX);
+    world.limit = Some(4.0);
+    state(&mut world, "several");
+    let mut windows_full = 0;
+    for _ in 0..20 {
+        if fullest(&mut world, 1, NEAR_ONE_CORE) > 0.95 {
+            windows_full += 1;
+        }
+    }
+    assert!((1..=6).contains(&windows_full), "{windows_full}");
+    world
+}
+
+#[test]
+fn pods_that_stay_at_one_core_lift_the_statement_through_rollouts_and_gaps() {
+    let mut world = with_lifted_statement();
+    assert!(fullest(&mut world, 200, NEAR_ONE_CORE) < 0.9);
+    world.is_sampled = false;
+    world.play(10, NEAR_ONE_CORE);
+    world.is_sampled = true;
+    world.rename_pods(1);
+    world.has_canary = true;
+    assert!(fullest(&mut world, 60, NEAR_ONE_CORE) < 0.9);
+    assert_eq!(wait(&world), SpreadWait::StayedAtOneCore);
+}
+
+#[test]
+fn the_capacity_ends_the_wait_of_a_lifted_statement() {
+    let mut world = with_lifted_statement();
+    annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "4".into();
+    world.play(40, NEAR_ONE_CORE);
+    assert_eq!((world.spread(), world.pinned_pods()), (0, None));
 }
 
 #[test]

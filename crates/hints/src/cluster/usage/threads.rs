@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::cluster::metadata::annotations::{InvalidValue, THREADS};
+use crate::cluster::metadata::annotations::{CPU_CAPACITY, InvalidValue, THREADS};
 use crate::words;
 
 /// One thread, its runtime's helpers and the error of a sample stay below so many cores.
@@ -27,12 +27,13 @@ pub struct PinnedPods {
 }
 
 impl PinnedPods {
-    /// The fact, its risk and the remedy, as sentences.
+    /// The fact, its effect and the remedy, as sentences.
     pub fn message(&self) -> String {
         format!(
-            "{THREADS} says several, but a container stays at one core in {} ({}), and zonewise \
-             has never seen it use more. If it has one thread, it is full although it counts as \
-             having headroom. In that case, set {THREADS}=auto on the Service.",
+            "{THREADS} says several, but a container has stayed at one core in {} ({}), and \
+             zonewise has never seen it use more. So zonewise ignores that annotation. If the \
+             container has one thread, set {THREADS}=auto on the Service. Otherwise, set \
+             {CPU_CAPACITY}.",
             words::count(self.names.len(), "pod"),
             words::short_list(&self.names),
         )

@@ -310,6 +310,9 @@ impl Steps<'_> {
         let of_capacity = reading.busy.utilization.and_then(|it| it.mean_fullness());
         let factor = reading.weakest.map_or(1.0, |it| it.factor);
         if !would_be_busy(factor * of_capacity.unwrap_or(0.0), least_overload) {
+            if reading.service.snapshot.states_threads() && !reading.service.states_threads {
+                return SpreadWait::StayedAtOneCore;
+            }
             return SpreadWait::OneCore;
         }
         // Noise makes some pod the weakest of all, which is no reason to name it.
