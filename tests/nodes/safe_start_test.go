@@ -15,7 +15,7 @@ import (
 const (
 	// startWindow is the resolution of metrics-server, so each window has a new sample.
 	startWindow = 15 * time.Second
-	// lateTraffic is longer than the five windows for which a start without samples lasts.
+	// lateTraffic is longer than the windows that a start with traffic takes to its first step.
 	lateTraffic = 10 * startWindow
 	// halfFull is the usual load of the pods without hints, in percent of their CPU limit.
 	halfFull = 48

@@ -26,7 +26,7 @@ use super::sample::silence::Silence;
 use super::state::cause::ChangeCause;
 use super::state::failing::ZoneWatch;
 use super::state::hold::Hold;
-use super::state::spread::SpreadState;
+use super::state::spread::{SpreadState, SpreadWait};
 use super::state::stance::Stance;
 use crate::judge::statement_check::StatementCheck;
 use crate::published::Utilizations;
@@ -258,6 +258,12 @@ impl Tracker {
     /// The loop's spread and why it stays, once the last change is stored.
     pub fn spread(&self) -> Option<SpreadState> {
         self.learner.as_ref()?.spread.as_deref().cloned()
+    }
+
+    /// Whether a spread stays only because the pods have long had no samples.
+    pub fn waits_for_metrics(&self) -> bool {
+        self.spread()
+            .is_some_and(|it| matches!(it.wait, SpreadWait::Metrics { .. }))
     }
 
     /// Whether the utilization is unknown while pods have just started.

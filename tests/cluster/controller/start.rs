@@ -19,7 +19,7 @@ use crate::support::{rollout, slices};
 
 pub async fn a_service_starts_once_and_the_controller_keeps_the_start() {
     let mut env = ControllerEnv::start([1; 3]).await;
-    // With this window, the start outlasts the first part of the test.
+    // With this window, the leader says nothing during the first part of the test.
     let patient = replica(&env, "z-1", "1h");
     env.launch(&patient).await;
     env.leader(&[&patient]).await;
@@ -45,7 +45,21 @@ pub async fn a_service_starts_once_and_the_controller_keeps_the_start() {
     env.launch(&quick).await;
     env.disconnect(&patient);
     patient.stop().await;
-    eventually("the start ends without samples", async || {
+    eventually("one Event says why the start waits", async || {
+        let events = env.events().await;
+        let all = events.values().flatten();
+        let waits = all.filter(|(reason, _)| reason == "SpreadStays");
+        if waits.count() != 1 {
+            return Err(format!("{events:?}"));
+        }
+        Ok(())
+    })
+    .await;
+    assert_eq!(slices::starting(&env.slices("web").await), Ok(()));
+
+    let by_capacity = json!({}).annotated("zonewise.dev/weights-from", "capacity");
+    env.patch::<Service>("web", &by_capacity).await;
+    eventually("the Event's remedy ends the start", async || {
         has_usual_plan(&env.slices("web").await)
     })
     .await;
@@ -58,16 +72,6 @@ pub async fn a_service_starts_once_and_the_controller_keeps_the_start() {
     for stored in versions_since(&env, &version).await {
         assert_eq!(has_usual_plan(&stored), Ok(()));
     }
-    eventually("one Event marks the end", async || {
-        let events = env.events().await;
-        let all = events.values().flatten();
-        let ends = all.filter(|(reason, _)| reason == "StartEnded");
-        if ends.count() != 1 {
-            return Err(format!("{events:?}"));
-        }
-        Ok(())
-    })
-    .await;
     assert_eq!(env.write_faults(), Vec::<String>::new());
 }
 

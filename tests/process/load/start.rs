@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_hints::cluster::metadata::annotations::SPREAD;
+use zonewise_hints::cluster::metadata::annotations::{SPREAD, WEIGHTS_FROM};
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 use zonewise_load::SpreadWait;
 
 use super::busy::{events, report, report_by_pod, set_limit, tuning};
 use super::{EVEN, ZONES, add, cluster, more_lists, shows, start, status, until};
+use crate::api_server::Fault;
 use crate::api_server::leading::LeaderApi;
 use crate::api_server::watches::Resource;
 use crate::builders::hints;
@@ -127,4 +128,30 @@ async fn a_slow_pod_that_holds_a_start_is_named_by_one_event_and_the_status() {
     };
     assert!(event["note"].as_str().unwrap().contains("web-7"), "{event}");
     assert!(tuning(&api).unwrap().contains("spread=100"));
+}
+
+#[tokio::test]
+async fn without_a_metrics_api_a_start_waits_and_one_event_and_the_status_say_why() {
+    let api = at_start();
+    // Only the flag asks for the load, so the source is optional.
+    let mut service = api.objects.get(Resource::Services, "shop/web");
+    service["metadata"]["annotations"][WEIGHTS_FROM].take();
+    api.objects.put(Resource::Services, service);
+    api.set_metrics(|_| Fault::status(404, "NotFound"));
+
+    let flags = [("--weights-from", "load"), ("--measure-load", "true")];
+    let serve = start(&api, &flags).await;
+    let why = SpreadWait::Metrics { is_start: true }.to_string();
+    let staying = json!([{"service": "shop/web", "why": why}]);
+    shows(&serve, "summary", "/load/stayingSpreads", staying).await;
+    shows(&serve, "summary", "/load/problem/cause", json!("Absent")).await;
+    let web = "services/shop/web";
+    shows(&serve, web, "/timeline/spread/why", json!(why)).await;
+    at_least("an Event", 1, || events(&api, "SpreadStays").len()).await;
+    more_lists(&api, 5).await;
+    let [event] = &events(&api, "SpreadStays")[..] else {
+        panic!("{:?}", events(&api, "SpreadStays"));
+    };
+    assert!(event["note"].as_str().unwrap().contains(&why), "{event}");
+    assert!(tuning(&api).unwrap().contains("spread=100,cause=start"));
 }

@@ -147,3 +147,14 @@ fn a_start_that_is_too_hot_for_its_next_step_says_so() {
         assert_eq!(outcome(&advice), expected);
     }
 }
+
+#[test]
+fn a_start_without_metrics_waits_for_them() {
+    let web = Workload::new("shop/web", TWO_EACH, 200);
+    let mut objects = stored(web, "spread=100,cause=start", 30).objects();
+    objects.retain(|it| it["kind"] != "PodMetrics");
+    let report = recommend(&cluster(&objects, &[]), "");
+    assert_eq!(outcomes(&report), "web=not enough data");
+    let message = report["services"][0]["message"].as_str().unwrap();
+    assert!(message.contains("its spread stays"), "{message}");
+}

@@ -5,7 +5,7 @@ use zonewise_hints::cluster::parse::pod_id::PodId;
 use super::busy::BusyWatch;
 use crate::sample::measurement::PodLoads;
 use crate::sample::namespace::CachedService;
-use crate::sample::pods::PodHistory;
+use crate::sample::pods::{PodHistory, pods};
 use crate::sample::silence::Silence;
 
 /// What one read of the source shows about a Service.
@@ -38,6 +38,19 @@ pub(crate) struct Weakest {
 }
 
 impl<'a> Reading<'a> {
+    /// Whether the source reports too few of the ready pods. Another silence can hide that.
+    pub(crate) fn lacks_samples(self) -> bool {
+        let service = self.service;
+        match self.silence {
+            None | Some(Silence::NoEndpoints) => false,
+            Some(Silence::MissingSamples { .. } | Silence::StaleSamples) => true,
+            Some(_) => {
+                let mut pods = pods(&service.snapshot).into_iter();
+                pods.all(|(pod, _)| service.current_sample(pod).is_none())
+            }
+        }
+    }
+
     /// The loads, if they show the zones' shares.
     pub(crate) fn revealing_loads(self) -> Option<&'a PodLoads<'a>> {
         self.pod_loads.filter(|it| it.fit.reveals_demand)

@@ -3,16 +3,18 @@
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks
 //! their result, and can also happen between two windows (`help.rs`). If nothing else changes, the
 //! Service may keep more traffic in its zone again (`tuning`, `need`), if that is safe
-//! (`safe_step.rs`). All but help waits for evidence (`idle`, `effect.rs`).
+//! (`safe_step.rs`). All but help waits for evidence (`idle`, `outage`, `effect.rs`).
 
 mod confirm;
 mod idle;
 mod need;
+mod outage;
 mod start;
 mod tuning;
 mod weights;
 
 use self::idle::IdleWatch;
+use self::outage::OutageWatch;
 use self::start::StartWatch;
 use self::weights::Streak;
 use super::Reading;
@@ -37,6 +39,7 @@ pub(super) struct OptInMemory {
     weakness: WeaknessWatch,
     pub effect: EffectWatch,
     idle: IdleWatch,
+    outage: OutageWatch,
     pub start: StartWatch,
 }
 
@@ -49,6 +52,7 @@ impl OptInMemory {
             weakness: WeaknessWatch::default(),
             effect: EffectWatch::default(),
             idle: IdleWatch::new(service, window),
+            outage: OutageWatch::default(),
             start: StartWatch::new(window),
         }
     }
@@ -64,6 +68,7 @@ impl OptInMemory {
             self.streak.forget_overload();
         }
         self.idle.observe(reading);
+        self.outage.observe(reading);
         self.effect.follow_steps(service);
         if self.idle.wait().is_none() {
             self.means.observe(reading);
@@ -99,7 +104,6 @@ impl OptInMemory {
         };
         let mut review = shared.add_hold(review, reading);
         let mut wait = None;
-        let is_start = service.tuning().is_start;
         let has_update = matches!(review, Ok(Some(_)));
         if let Some(urgent) = self.react(shared, reading, &shared.demand.shares())
             && !(has_update && urgent.cause.is_bookkeeping())
@@ -116,13 +120,6 @@ impl OptInMemory {
                     review = Ok(Some(step));
                 }
                 Ok(None) => review = Ok(need::lower(shared, reading)),
-                // A leader without samples would end the start, unless a need shows it the load.
-                Err(reason @ (SpreadWait::NoRoom | SpreadWait::WeakPod(_)))
-                    if is_start && service.tuning().need.is_none() =>
-                {
-                    review = Ok(need::raise_for_loss(reading, &service.present));
-                    wait = Some(reason);
-                }
                 Err(reason) => wait = Some(reason),
             }
         }

@@ -44,8 +44,8 @@ const LEAST_SMALL_STEP: u8 = 35;
 /// The calm windows before the first step, by the number of relapses. Later steps take the first of these.
 const WAITS: [usize; 7] = [2, 10, 20, 40, 80, 160, 320];
 
-/// After so many windows, the past says nothing about a step: a spread narrows if its pods never
-/// had samples, and a step that has stood for so long has not failed.
+/// After so many windows, the past says nothing about a step: the net narrows a spread whose
+/// pods show only their headroom, and a step that has stood for so long has not failed.
 pub(crate) const HOUR: usize = 60;
 
 /// Remembers how often more traffic in zone has ended in an overload, and so how long the next attempt must wait.

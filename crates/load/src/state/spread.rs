@@ -29,6 +29,8 @@ pub enum SpreadWait {
     Lag,
     /// There are no new samples.
     Unmeasured,
+    /// The source has reported too few of the pods for five windows.
+    Metrics { is_start: bool },
     /// The next step would make pods busy.
     NoRoom,
     /// The pods of a zone do no work.
@@ -81,6 +83,16 @@ impl fmt::Display for SpreadWait {
                 "the load has not followed the hints yet; it narrows once the clients have reconnected",
             ),
             Self::Unmeasured => f.write_str("there are no usable samples; it narrows once they return"),
+            Self::Metrics { is_start } => {
+                f.write_str(
+                    "the pods have no metrics, so nothing shows where the clients are; it narrows once metrics-server or the load query reports them",
+                )?;
+                // Any other spread may stand for clients that are known to be uneven.
+                if *is_start {
+                    f.write_str("; if the clients are placed like the nodes, zonewise.dev/weights-from=capacity ends it")?;
+                }
+                Ok(())
+            }
             Self::NoRoom => f.write_str(
                 "the pods lack headroom, so the next step could make some busy; it narrows once the load falls or there are more pods",
             ),

@@ -254,6 +254,24 @@ impl Subject<'_> {
         format!("{sentences} In short: {}.", self.row.why)
     }
 
+    /// The verdict on a Service with a spread of the loop, if no sample can narrow it.
+    fn waits_for_metrics(&self) -> Option<ActionVerdict> {
+        let why = self.measure().err()?;
+        let lacks_samples = matches!(
+            why,
+            NoForecast::Load(Silence::MissingSamples { .. } | Silence::StaleSamples)
+        );
+        if !lacks_samples {
+            return None;
+        }
+        let cause = why.cause(self.survey.platform.is_from_files);
+        let message = format!("It has Overlap, and its spread stays while {cause}.");
+        Some(ActionVerdict {
+            remedy: Some("the pods' metrics"),
+            ..ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, message)
+        })
+    }
+
     fn lacks_data(&self, why: &NoForecast) -> ActionVerdict {
         let cause = why.cause(self.survey.platform.is_from_files);
         let message = format!("Its headroom is unknown, because {cause}.");
@@ -517,6 +535,9 @@ impl Subject<'_> {
         let spread = tuning.spread;
         let mut verdict = self.as_it_is();
         if spread > self.snapshot.fixed_spread() && !self.row.changes {
+            if let Some(verdict) = self.waits_for_metrics() {
+                return verdict;
+            }
             let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
                            the pods keep their headroom.";
             let mut why = WhyNoAction::Waits;

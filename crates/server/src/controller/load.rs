@@ -39,7 +39,7 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::settings::{Mode, Settings};
-use zonewise_load::{Hold, ZoneWatch};
+use zonewise_load::{Hold, Tracker, ZoneWatch};
 
 use self::history::{NamespaceHistory, NamespaceRead, ServiceWindow};
 use self::proposals::Proposals;
@@ -90,6 +90,14 @@ struct Term {
     zones: ZoneWatch,
     windows: usize,
     log: ChangeLog,
+}
+
+impl Term {
+    /// Whether a spread has waited for samples for so long that their source counts as failing.
+    fn waits_for_metrics(&self) -> bool {
+        let mut trackers = self.histories.values().flat_map(NamespaceHistory::trackers);
+        trackers.any(Tracker::waits_for_metrics)
+    }
 }
 
 fn lock(term: &Mutex<Term>) -> MutexGuard<'_, Term> {
@@ -144,7 +152,12 @@ impl LoadLoop {
             term.windows += 1;
             term.windows
         };
-        let missing = self.missing_source(targets, window).await;
+        let is_awaited = lock(term).waits_for_metrics();
+        let missing = if is_awaited {
+            None
+        } else {
+            self.missing_source(targets, window).await
+        };
         // The error can differ from one namespace to the next, so only its presence counts as a change.
         let is_new = lock(term)
             .log

@@ -126,11 +126,11 @@ async fn serving(env: &InstallEnv) -> Vec<u8> {
     held(&env.secret().await.expect("there is a Secret"), "tls.crt")
 }
 
-/// This cluster has no metrics API, so a start ends after some windows. Short ones save minutes.
+/// This cluster has no metrics API, so a start ends only if the weights follow the nodes.
 pub async fn ends_the_start(env: &mut InstallEnv) {
     hints::is_starting(env, "near", 9).await;
     let chart = chart_with(env, "0.0.1", &env.url());
-    upgrade(env, &chart, &json!({"loadWindowSeconds": 2}));
+    upgrade(env, &chart, &json!({"weightsFrom": "capacity"}));
     roll_out(env).await;
     env.pods.ended().await;
     hints::all_are_hinted(env, [3, 3, 3]).await;

@@ -214,16 +214,18 @@ fn a_service_whose_bursts_recur_tries_to_return_ever_more_rarely() {
 }
 
 #[test]
-fn without_samples_a_spread_stays_for_an_hour_and_then_ends_also_under_a_new_leader() {
+fn without_samples_a_spread_stays_also_under_a_new_leader() {
     let mut world = loaded(SIX);
     world.play(1, SKEWED);
     assert_eq!(world.spread(), 100);
     world.change_leader();
     world.is_sampled = false;
-    assert_eq!(world.play(59, SKEWED), 0);
-    world.play(10, SKEWED);
-    assert_eq!(world.spread(), 0);
-    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Unmeasured));
+    assert_eq!(world.play(300, SKEWED), 0);
+    let spread = world.tracker.spread().unwrap();
+    assert_eq!(
+        (spread.percent, spread.wait),
+        (100, SpreadWait::Metrics { is_start: false })
+    );
 }
 
 #[test]

@@ -222,14 +222,42 @@ fn the_start_lasts_while_the_pods_are_idle_and_through_a_gap_in_the_samples() {
 }
 
 #[test]
-fn without_any_samples_the_usual_plan_applies_after_five_windows() {
+fn without_any_samples_a_start_waits_under_any_leader_until_they_come() {
     let mut world = starting(SIX);
     world.is_sampled = false;
-    assert_eq!(world.play(5, EVEN), 0);
-    assert_eq!(world.play(60, EVEN), 1);
+    assert_eq!(world.play(5, HALF_IN_A), 0);
+    assert_eq!(wait(&world), SpreadWait::Samples(1));
+    for _ in 0..2 {
+        assert_eq!(world.play(300, HALF_IN_A), 0);
+        assert!(is_starting(&world));
+        assert_eq!(wait(&world), SpreadWait::Metrics { is_start: true });
+        world.change_leader();
+    }
+
+    world.is_sampled = true;
+    assert!(fullest(&mut world, 20, HALF_IN_A) < 0.9);
+    assert_eq!(world.spread(), 0);
+}
+
+#[test]
+fn weights_from_the_capacity_end_a_start_without_samples() {
+    let mut world = starting(SIX);
+    world.is_sampled = false;
+    world.play(10, EVEN);
+    annotations(&mut world.scene.services[0])["zonewise.dev/weights-from"] = "capacity".into();
+    world.play(1, EVEN);
     assert!(world.has_kubernetes_hints());
-    world.publish();
-    assert!(!is_starting(&world));
+}
+
+#[test]
+fn a_new_leader_without_samples_takes_no_step_of_a_start() {
+    for windows in 1..10 {
+        let mut world = starting(SIX);
+        world.play(windows, HALF_IN_A);
+        world.is_sampled = false;
+        world.change_leader();
+        assert_eq!(world.play(170, HALF_IN_A), 0, "{windows}");
+    }
 }
 
 #[test]
@@ -472,6 +500,6 @@ fn a_spread_for_busy_pods_stays_while_their_samples_are_missing() {
     assert_eq!(world.play(200, HALF_IN_A), 0);
     assert_eq!(
         (world.spread(), wait(&world)),
-        (100, SpreadWait::Unmeasured)
+        (100, SpreadWait::Metrics { is_start: false })
     );
 }

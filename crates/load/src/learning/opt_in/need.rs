@@ -115,7 +115,7 @@ fn raise_for_target(
     Some(update)
 }
 
-pub(super) fn raise_for_loss(reading: Reading<'_>, demand: &[f64]) -> Option<WeightsUpdate> {
+fn raise_for_loss(reading: Reading<'_>, demand: &[f64]) -> Option<WeightsUpdate> {
     let service = reading.service;
     let need = grown_need(reading);
     if need == service.tuning().need {

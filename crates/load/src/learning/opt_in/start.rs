@@ -1,7 +1,6 @@
 //! The leader's part in a safe start, which `decide/pipeline/safe_start.rs` usually stores.
 //!
 //! - A start takes a step with a new sample, once the load has followed the last (`effect.rs`).
-//! - It ends after five windows if no pod has ever had a sample.
 //! - An idle Service that stores nothing gets a start if its hints may be Kubernetes' own.
 //! - A lower fixed spread and the end of `zone-weights` begin one, because no test preceded them.
 //! - Weights end after a whole window without endpoints, so that the next pods get a start.
@@ -10,17 +9,16 @@
 //! relapse.
 //!
 //! A start lasts while the pods are idle, because all traffic may arrive at once. It also lasts
-//! while they all run in one zone, because no sample can then show where the clients are.
+//! while they all run in one zone, because no sample can then show where the clients are. And it
+//! lasts while they have no samples (`outage.rs`).
 
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::planner::floor::EVEN;
 
 use super::confirm;
-use crate::judge::lasting::WINDOWS;
 use crate::learning::Reading;
 use crate::learning::change::{Comparison, WeightsUpdate};
 use crate::sample::namespace::CachedService;
-use crate::sample::pods::pods;
 use crate::sample::silence::Silence;
 use crate::state::cause::ChangeCause;
 use crate::state::spread::SpreadWait;
@@ -28,9 +26,6 @@ use crate::state::spread::SpreadWait;
 /// What the leader has seen of a Service's pods.
 #[derive(Debug)]
 pub(crate) struct StartWatch {
-    /// The window from which on a start gives up waiting for samples. `None` once a pod has had
-    /// one, because a source that has worked will probably work again.
-    gives_up_in: Option<usize>,
     /// The last window at whose end the Service had an endpoint, ready or not.
     had_endpoints_in: usize,
     /// The fixed spread in the last window.
@@ -42,7 +37,6 @@ pub(crate) struct StartWatch {
 impl StartWatch {
     pub(super) fn new(window: usize) -> Self {
         Self {
-            gives_up_in: Some(window + WINDOWS),
             had_endpoints_in: window,
             fixed_spread: 0,
             is_due: false,
@@ -52,12 +46,6 @@ impl StartWatch {
     /// Ends a window. Returns the update that begins a start, or prepares the next one.
     pub(super) fn observe(&mut self, reading: Reading<'_>) -> Option<WeightsUpdate> {
         let service = reading.service;
-        let mut pods = pods(&service.snapshot).into_iter();
-        if pods.any(|(pod, _)| service.current_sample(pod).is_some()) {
-            self.gives_up_in = None;
-        } else if service.ready_pods() == 0 && self.gives_up_in.is_some() {
-            self.gives_up_in = Some(reading.window + 1 + WINDOWS);
-        }
         if service.snapshot.slices().any(|it| !it.endpoints.is_empty()) {
             self.had_endpoints_in = reading.window;
         }
@@ -69,7 +57,8 @@ impl StartWatch {
             self.is_due = false;
         }
         let is_start = service.snapshot.cluster.options().safe_start;
-        if self.is_due && self.has_had_samples() {
+        // Without the safe start, the user accepts the nodes' guess until there are samples.
+        if self.is_due && (is_start || !reading.lacks_samples()) {
             let tuning = Tuning {
                 is_start,
                 ..Tuning::START
@@ -90,27 +79,20 @@ impl StartWatch {
         }
         None
     }
+}
 
-    pub(super) fn has_had_samples(&self) -> bool {
-        self.gives_up_in.is_none()
+/// Why the spread of a start may narrow now.
+///
+/// # Errors
+/// What the step waits for.
+pub(super) fn cause_of_step(reading: Reading<'_>) -> Result<ChangeCause, SpreadWait> {
+    if reading.is_new {
+        return Ok(ChangeCause::Start);
     }
-
-    /// Why the spread may narrow now.
-    ///
-    /// # Errors
-    /// What the step waits for.
-    pub(super) fn cause_of_step(&self, reading: Reading<'_>) -> Result<ChangeCause, SpreadWait> {
-        if reading.is_new {
-            return Ok(ChangeCause::Start);
-        }
-        if self.gives_up_in.is_some_and(|it| reading.window >= it) {
-            return Ok(ChangeCause::Unmeasured);
-        }
-        if reading.silence == Some(&Silence::NoEndpoints) {
-            return Err(SpreadWait::Traffic);
-        }
-        Err(SpreadWait::Samples(1))
+    if reading.silence == Some(&Silence::NoEndpoints) {
+        return Err(SpreadWait::Traffic);
     }
+    Err(SpreadWait::Samples(1))
 }
 
 /// Such a Service has hints even if the webhook has missed its first write.

@@ -4,9 +4,9 @@ use zonewise_hints::cluster::metadata::need::Need;
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::planner::counts::ROUNDING;
 
-use super::OptInMemory;
 use super::need::{measured_need, need_for_step};
 use super::weights::has_too_few_pods;
+use super::{OptInMemory, start};
 use crate::judge::fullness::{ABOVE_AVERAGE, would_be_busy};
 use crate::learning::change::{Comparison, WeightsUpdate};
 use crate::learning::safe_step::{is_bearable, is_safe, worst_overload};
@@ -28,6 +28,9 @@ impl OptInMemory {
         reading: Reading<'_>,
     ) -> Result<Option<WeightsUpdate>, SpreadWait> {
         let service = reading.service;
+        if let Some(wait) = self.outage.wait(reading) {
+            return Err(wait);
+        }
         // Slow pods can hide the effect of a test, unless equal hints have shown their costs.
         let pods_differ = reading
             .pod_loads
@@ -45,15 +48,14 @@ impl OptInMemory {
         let tuning = service.tuning();
         let cause = if tuning.is_start {
             shared.count_calm_window(reading)?;
-            self.start.cause_of_step(reading)?
+            start::cause_of_step(reading)?
         } else {
             shared.cause_of_step(reading)?
         };
-        let is_measured = cause != ChangeCause::Unmeasured;
-        if !is_measured && self.start.has_had_samples() {
+        if !reading.is_new {
             return Err(SpreadWait::Unmeasured);
         }
-        if is_measured && self.means.missing_samples() > 0 {
+        if self.means.missing_samples() > 0 {
             return Err(SpreadWait::Samples(self.means.missing_samples()));
         }
         let demand = shared.demand.shares();
@@ -66,7 +68,7 @@ impl OptInMemory {
         let step = steps.next(shared)?;
         // The load may still show the hints before an inherited step, so the steps begin anew. That
         // is worth it only now that one seems possible, and only if the first is safe under any demand.
-        if self.effect.is_inherited() && is_measured {
+        if self.effect.is_inherited() {
             steps.reading.pod_loads = None;
             steps.to_test()?;
             return Ok(measure_again(reading));
@@ -104,10 +106,9 @@ impl Steps<'_> {
         let reading = self.reading;
         let service = reading.service;
         let tuning = service.tuning();
-        let is_measured = self.cause != ChangeCause::Unmeasured;
 
         // Given weights are no guess, so they need no test.
-        if tuning.spread == spread::WIDEST && is_measured && !service.has_given_weights() {
+        if tuning.spread == spread::WIDEST && !service.has_given_weights() {
             // Each turn changes the hints, so a load that swings must not bring a test back soon.
             let windows = shared.patience.gain_left(reading.window);
             if shared.last_cause == Some(ChangeCause::NoSpareCpu) && windows > 0 {
@@ -127,12 +128,8 @@ impl Steps<'_> {
             return Ok(update);
         }
 
-        // No step can reveal the demand of a Service that has no samples.
         let is_revealed = reading.revealing_loads().is_some();
-        let gives_up_start = tuning.is_start && !is_measured;
-        if (is_revealed || gives_up_start)
-            && let Some(update) = self.to_starting_weights()
-        {
+        if is_revealed && let Some(update) = self.to_starting_weights() {
             return Ok(update);
         }
 

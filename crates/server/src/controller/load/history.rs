@@ -62,6 +62,7 @@ struct ServiceHistory {
     /// Event has only asked for more time.
     announced_wait: Option<(u8, bool)>,
     has_named_weak_pod: bool,
+    has_asked_for_metrics: bool,
 }
 
 /// One read of the source, in one namespace.
@@ -362,12 +363,16 @@ impl ServiceHistory {
         let percent = self.tracker.spread().map(|it| it.percent);
         self.announced_wait.take_if(|(it, _)| Some(*it) != percent);
         self.has_named_weak_pod &= percent.is_some();
+        self.has_asked_for_metrics &= percent.is_some();
         let (Some(percent), Some(wait)) = (percent, long_wait) else {
             return false;
         };
         // A weak pod can hold each step in turn, and gets one Event for the whole spread.
         if let SpreadWait::WeakPod(_) = wait {
             return !std::mem::replace(&mut self.has_named_weak_pod, true);
+        }
+        if let SpreadWait::Metrics { .. } = wait {
+            return !std::mem::replace(&mut self.has_asked_for_metrics, true);
         }
         let needs_time = *wait != SpreadWait::NoEffect;
         if let Some((_, has_asked_for_time)) = self.announced_wait
@@ -383,7 +388,10 @@ impl ServiceHistory {
     fn long_wait(&self) -> Option<SpreadWait> {
         let spread = self.tracker.spread()?;
         let is_long = match spread.wait {
-            SpreadWait::NoEffect | SpreadWait::Noisy(_) | SpreadWait::WeakPod(_) => true,
+            SpreadWait::Metrics { .. }
+            | SpreadWait::NoEffect
+            | SpreadWait::Noisy(_)
+            | SpreadWait::WeakPod(_) => true,
             // One sample can bring some evidence by chance.
             SpreadWait::Evidence(_) => self
                 .announced_wait

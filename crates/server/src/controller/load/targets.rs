@@ -86,7 +86,8 @@ fn find_in_namespace(
             .slices
             .iter()
             .filter_map(|slice| slice.weights.as_ref());
-        // The webhook stores a safe start without knowing whether the cluster has a source.
+        // The webhook stores a safe start without knowing whether the cluster has a source. The
+        // start asks for one only once it has waited for some windows.
         let has_learned = stored.any(|it| params.has_learned(it) && !it.tuning().is_start);
         let is_annotated = service.annotations.weights_from.is_some()
             || record
