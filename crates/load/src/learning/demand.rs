@@ -1,5 +1,5 @@
-//! The estimate of the zones' shares that the leader carries from window to window. Samples move it, and without
-//! samples it fades back to the starting weights.
+//! The estimate of the zones' shares that the leader carries from window to window. Samples move it, and with
+//! each it also fades a little toward the starting weights.
 //!
 //! If the samples are close to what the estimate predicts, it moves only a little, which smooths out noise. A large
 //! difference means that the clients have moved, so the estimate follows almost at once.

@@ -44,6 +44,10 @@ impl Shared {
         {
             return Some(update);
         }
+        // Without samples, nothing shows that other weights are safer than no hints.
+        if service.net.is_none() && reading.lacks_samples() {
+            return None;
+        }
         restore_hints(service)
     }
 

@@ -33,7 +33,7 @@ use super::demand::{DemandEstimate, Learning, is_near};
 use super::needs::FALL_WINDOWS;
 use super::safe_step::makes_pods_nearly_busy;
 use super::shared::{Evidence, Shared};
-use super::spread::{self, HOUR};
+use super::spread::{self, LONGEST_OUTAGE};
 use crate::judge::fullness::NEARLY_BUSY;
 use crate::judge::response::effect::EffectWatch;
 use crate::judge::response::lag::Response;
@@ -290,7 +290,7 @@ fn react(shared: &mut Shared, reading: Reading<'_>, estimate: &[f64]) -> Option<
 fn spread_unmeasured(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpdate> {
     let service = reading.service;
     let silent_windows = reading.window - shared.measured_in.max(shared.needs.sampled_in);
-    if silent_windows < 3 * HOUR || service.tuning().spread == spread::WIDEST {
+    if silent_windows < LONGEST_OUTAGE || service.tuning().spread == spread::WIDEST {
         return None;
     }
     let borrows_as_before = service.net == Some(Net::Inherited) && !service.keeps_to_own_zones();

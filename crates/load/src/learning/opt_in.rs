@@ -111,7 +111,9 @@ impl OptInMemory {
             review = Ok(Some(urgent));
         } else if let Err(hold) = &review {
             wait = Some(SpreadWait::Hold(hold.clone()));
-        } else if matches!(review, Ok(None)) {
+        } else if !has_update && let Some(spread) = self.outage.spread(reading) {
+            review = Ok(Some(spread));
+        } else if !has_update {
             match self.narrow(shared, reading) {
                 Ok(Some(step)) => {
                     if let Some(before) = self.load_before_change(shared, reading) {

@@ -48,6 +48,10 @@ const WAITS: [usize; 7] = [2, 10, 20, 40, 80, 160, 320];
 /// pods show only their headroom, and a step that has stood for so long has not failed.
 pub(crate) const HOUR: usize = 60;
 
+/// After so many windows without samples, hints that rest on earlier ones give way to the widest
+/// spread.
+pub(crate) const LONGEST_OUTAGE: usize = 3 * HOUR;
+
 /// Remembers how often more traffic in zone has ended in an overload, and so how long the next attempt must wait.
 #[derive(Debug, Default)]
 pub(crate) struct Patience {

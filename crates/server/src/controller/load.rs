@@ -236,7 +236,7 @@ impl LoadLoop {
     }
 
     /// Spreads the reads evenly over the window. A read covers one namespace, or all if the source can't divide them.
-    /// Without a source, the loop still runs, so that learned weights fade.
+    /// Without a source, the loop still runs, so that it can spread Services with learned weights.
     async fn measure_all(
         &self,
         targets: &[NamespaceTargets],
@@ -290,7 +290,7 @@ impl LoadLoop {
         }
     }
 
-    /// Measures one namespace. `read` is `None` if the cluster has no source: the weights can then still fade, but the
+    /// Measures one namespace. `read` is `None` if the cluster has no source: the hints can then still change, but the
     /// status API gets no measurement.
     async fn measure(
         &self,

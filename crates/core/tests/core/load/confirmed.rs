@@ -37,13 +37,23 @@ fn they_are_left_as_late_as_the_starting_weights() {
 }
 
 #[test]
-fn a_service_without_samples_follows_the_nodes_at_once_or_after_some_hours() {
-    for (mut world, windows) in [(World::new(SIX), 1), (confirmed(), 300)] {
-        world.is_sampled = false;
-        add_large_node(&mut world);
-        world.play(windows, EVEN);
-        assert!(world.shares()[0] > 0.7, "{:?}", world.shares());
-    }
+fn without_samples_they_stay_for_three_hours_and_then_get_a_spread() {
+    let mut world = confirmed();
+    world.is_sampled = false;
+    add_large_node(&mut world);
+    world.play(180, EVEN);
+    assert!(world.in_zone() > 0.999);
+    assert_eq!(world.play(100, EVEN), 1);
+    assert_eq!(world.spread(), 100);
+}
+
+#[test]
+fn a_service_that_never_had_samples_follows_the_nodes_and_gets_no_spread() {
+    let mut world = World::new(SIX);
+    world.is_sampled = false;
+    add_large_node(&mut world);
+    assert_eq!(world.play(300, EVEN), 0);
+    assert!(world.shares()[0] > 0.7, "{:?}", world.shares());
 }
 
 #[test]

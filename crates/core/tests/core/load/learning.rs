@@ -112,12 +112,24 @@ fn a_change_names_the_weights_as_they_are_stored() {
 }
 
 #[test]
-fn without_evidence_learned_weights_stay_for_hours_and_then_end() {
-    let mut world = learned(SKEWED);
-    world.is_sampled = false;
-    assert_eq!(world.play(30, SKEWED), 0);
-    world.play(240, SKEWED);
-    assert_eq!(world.stored(), Some(String::new()));
+fn without_samples_learned_weights_stay_for_three_hours_and_then_get_a_spread() {
+    for changes_leader in [false, true] {
+        let mut world = learned(SKEWED);
+        let before = world.stored();
+        world.is_sampled = false;
+        if changes_leader {
+            world.change_leader();
+        }
+        assert_eq!(world.play(180, SKEWED), 0);
+        assert_eq!(world.stored(), before);
+        assert_eq!(world.play(300, SKEWED), 1);
+        assert_eq!(world.spread(), 100);
+
+        world.is_sampled = true;
+        world.play(40, SKEWED);
+        assert_eq!(world.spread(), 0);
+        assert!(world.overload() <= 0.3, "{}", world.overload());
+    }
 }
 
 #[test]

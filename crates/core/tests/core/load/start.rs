@@ -503,3 +503,28 @@ fn a_spread_for_busy_pods_stays_while_their_samples_are_missing() {
         (100, SpreadWait::Metrics { is_start: false })
     );
 }
+
+#[test]
+fn without_samples_a_fixed_spread_widens_only_if_its_weights_were_learned() {
+    for (demand, spread) in [(HALF_EVEN, 66), (HALF_IN_A, 100)] {
+        let mut world = unhinted(SIX);
+        annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "66%".into();
+        world.publish();
+        world.play(20, demand);
+        assert_eq!(world.spread(), 66);
+        world.is_sampled = false;
+        world.play(200, demand);
+        assert_eq!(world.spread(), spread, "{demand:?}");
+    }
+}
+
+#[test]
+fn the_required_pod_count_outlasts_an_hour_without_samples() {
+    let mut world = starting(SIX);
+    world.play(20, &[0.6; 3]);
+    let tuning = world.stored_annotation(TUNING);
+    assert!(tuning.as_ref().unwrap().contains("need="));
+    world.is_sampled = false;
+    world.play(170, &[0.6; 3]);
+    assert_eq!(world.stored_annotation(TUNING), tuning);
+}

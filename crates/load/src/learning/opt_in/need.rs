@@ -209,7 +209,9 @@ fn lower_need(shared: &Shared, reading: Reading<'_>) -> Option<(Option<Need>, Ch
         return Some((measured_need(reading), ChangeCause::SpareCpu));
     }
     if service.target_share().is_none() {
-        if stored.is_none() || reading.window - shared.needs.sampled_in < HOUR {
+        // A need ends if the samples no longer show the pods' CPU, but not if there are none.
+        let is_recent = reading.window - shared.needs.sampled_in < HOUR;
+        if stored.is_none() || is_recent || !reading.is_new {
             return None;
         }
         return Some((None, ChangeCause::Unmeasured));

@@ -2,7 +2,8 @@
 //!
 //! In each window:
 //!
-//! 1. The estimate of the demand fades toward the starting weights.
+//! 1. With new samples, the estimate of the demand fades toward the starting weights. Without any,
+//!    the weights stay (`outage.rs`), unless callers or `zone-weights` change.
 //! 2. If the load does not follow the hints, the window teaches nothing. `lag.rs` says what happens if that lasts.
 //!    Nor does the estimate move while the pods are idle, or a step has shown no effect.
 //! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
@@ -114,10 +115,14 @@ impl OptInMemory {
         }
         self.is_dropping = false;
 
+        if reading.lacks_samples() && !service.has_given_weights() {
+            return Ok(None);
+        }
+
         // 1. Fade. A spread can hide the demand, and needs the last estimate for its next step.
         let has_spread = service.tuning().spread > 0;
         let lacks_evidence = self.wait_for_evidence().is_some();
-        if !has_spread && !lacks_evidence && !matches!(evidence, Evidence::Repeated) {
+        if !has_spread && !lacks_evidence && reading.is_new {
             shared.demand.fade();
         }
 

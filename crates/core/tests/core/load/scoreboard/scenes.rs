@@ -372,7 +372,7 @@ fn quiet() -> Vec<Scene> {
         break_c(sized("quiet/broken-zone-clients-leave", SIX, 30)).clients(&[1, 1, 0]).watch(150).at_most(Lent, 1200.),
         sized("quiet/zone-dies", SIX, 30).beside(3, 0.3).wait(10).zone_c_dies(true).all_clients(&[1, 1, 0]).watch(60).at_most(Lent, 0.),
         sized("quiet/metrics-stop", SIX, 35).clients(TO_A).wait(20).then(|it| it.is_sampled = false).even_clients().watch(300)
-            .at_least(InZoneEnd, 90.),
+            .at_most(Harm, 0.).at_most(OverloadEnd, 5.),
         sized("quiet/jump-to-empty-zone", NINE, 45).clients(&[48, 48, 4]).wait(30).clients(TO_C).watch(15).at_most(Harm, 60.),
         sized("quiet/jump-to-empty-zone", THIRTY, 45).clients(&[48, 48, 4]).wait(30).clients(&[25, 25, 50]).watch(15).at_most(Harm, 60.),
         sized("quiet/clients-relax", TWELVE, 30).clients(&[80, 10, 10]).wait(30).clients(&[48, 26, 26]).watch(60).at_most(OverloadEnd, 35.),
