@@ -13,6 +13,8 @@
 //! The watches run on the main thread. malloc has an arena for each thread, so a task that moves between threads leaves
 //! holes in each.
 
+mod revision;
+
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
@@ -126,7 +128,19 @@ where
         loop {
             let before = version.clone();
             let started = Instant::now();
-            let result = self.watch(&mut version).await;
+            // The check runs beside each watch, so that a slow list delays no event.
+            let result = tokio::select! {
+                result = self.watch(&mut version) => result,
+                revision = revision::if_behind(&self.api, &before) => {
+                    tracing::warn!(
+                        resource = self.resource.as_str(),
+                        revision,
+                        cached = before,
+                        "the API server is behind the cache, as after a restore of etcd; listing again"
+                    );
+                    return;
+                }
+            };
             let advanced = version != before;
             // Failures at an earlier position no longer count as suspicious. The backoff resets only if the watch ends without an
             // error.

@@ -72,6 +72,8 @@ impl Resource {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Verb {
     List,
+    /// A list of one object, which reads the server's revision.
+    Revision,
     Watch,
 }
 
@@ -287,6 +289,20 @@ impl ApiServer {
         state.snapshots.clear();
     }
 
+    /// Goes back to `version`, as after a restore of etcd. The later objects must all be new ones.
+    pub fn restore(&self, version: u64) {
+        let mut state = self.state();
+        state.version = version;
+        for collection in &mut state.collections {
+            collection.objects.retain(|_, object| {
+                let stored = object["metadata"]["resourceVersion"].as_str();
+                stored.expect("a version").parse::<u64>().expect("a number") <= version
+            });
+            collection.history.retain(|(at, _)| *at <= version);
+            collection.watches.clear();
+        }
+    }
+
     /// Sends a bookmark and returns its version.
     pub fn bookmark(&self, resource: Resource) -> u64 {
         let mut state = self.state();
@@ -370,7 +386,13 @@ async fn serve(state: Arc<Mutex<State>>, request: hyper::Request<Bytes>) -> Answ
     let watches = query
         .get("watch")
         .is_some_and(|watch| watch == "true" || watch == "1");
-    let verb = if watches { Verb::Watch } else { Verb::List };
+    let verb = if watches {
+        Verb::Watch
+    } else if query.get("limit").is_some_and(|limit| limit == "1") {
+        Verb::Revision
+    } else {
+        Verb::List
+    };
     let fault = {
         let mut state = lock(&state);
         state.requests.push(Request {
@@ -382,7 +404,7 @@ async fn serve(state: Arc<Mutex<State>>, request: hyper::Request<Bytes>) -> Answ
         state.collection(resource).next_fault(verb)
     };
     let handle = || match verb {
-        Verb::List => list(&mut lock(&state), resource, &query),
+        Verb::List | Verb::Revision => list(&mut lock(&state), resource, &query),
         Verb::Watch => watch(&mut lock(&state), resource, &query),
     };
     fault.apply(handle).await

@@ -6,6 +6,7 @@
 
 mod busy;
 pub mod objects;
+mod restore;
 mod zonewise;
 
 use std::time::{Duration, Instant};
