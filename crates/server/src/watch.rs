@@ -76,7 +76,8 @@ struct Watches {
 #[derive(Default)]
 struct Failures {
     backoff: Backoff,
-    /// How many of them [the position may have caused](may_be_caused_by_position).
+    /// How many of them [the position may have caused](may_be_caused_by_position), or may hide a
+    /// restore of etcd.
     suspicious: u32,
 }
 
@@ -154,6 +155,11 @@ where
                 // A watch that ends at once without progress would otherwise be reopened in a tight loop.
                 Ok(()) => failures.backoff.wait().await,
                 Err(error) => {
+                    // etcd may be restored during an outage. By the next try, the new revision can
+                    // have passed the cached one, and nothing would show the restore.
+                    if matches!(error, ApiError::Unreachable(_)) {
+                        failures.suspicious += 1;
+                    }
                     let may_repeat = self.back_off("watch", &error, &mut failures).await;
                     if !may_repeat {
                         return;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::objects::{node, service};
+use super::usual;
 use super::zonewise::Zonewise;
-use super::{usual, wait_for_requests};
 use crate::api_server::Fault;
 use crate::api_server::watches::Resource::{self, Nodes, Services};
 use crate::api_server::watches::{ApiServer, Verb};
@@ -76,20 +76,6 @@ async fn throttled_watches_cause_no_relist() {
     api.start();
     let zonewise = Zonewise::start_ready(&api).await;
     api.put(Nodes, node("n-a", "a", 16));
-    zonewise.wait_for_shares("a 67, b 17, c 17").await;
-    assert_eq!(pages(&api, Nodes), ["50 from 0"]);
-}
-
-#[tokio::test]
-async fn refused_connections_cause_no_relist() {
-    let api = usual();
-    api.start();
-    let zonewise = Zonewise::start_ready(&api).await;
-    wait_for_requests(&api, Nodes, Verb::Watch, 1).await;
-    api.stop().await;
-    zonewise.wait_for_errors(Nodes, 3).await;
-    api.put(Nodes, node("n-a", "a", 16));
-    api.start();
     zonewise.wait_for_shares("a 67, b 17, c 17").await;
     assert_eq!(pages(&api, Nodes), ["50 from 0"]);
 }

@@ -60,3 +60,18 @@ async fn a_server_that_lags_delays_no_event_and_is_not_listed_again() {
         assert_eq!(read.parameter("resourceVersion"), "");
     }
 }
+
+#[tokio::test]
+async fn an_outage_ends_with_one_list_because_the_new_revision_may_have_passed_the_cache() {
+    let api = usual();
+    let (zonewise, snapshot) = with_a_later_zone(&api).await;
+    api.stop().await;
+    zonewise.wait_for_errors(Nodes, 4).await;
+    api.restore(snapshot);
+    for name in ["one", "two", "three"] {
+        api.put(Services, service(name));
+    }
+    api.start();
+    zonewise.wait_for_shares(THIRDS).await;
+    assert_eq!(api.requests(Nodes, Verb::List).len(), 2);
+}
