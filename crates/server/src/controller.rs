@@ -12,8 +12,9 @@
 //!
 //! On each change, the leader also checks the stored hints. A breach is evaluated at once and written first.
 //!
-//! Only the webhook sets hints. The leader removes them when an opt-in ends. It also stores weights on the slices once the
-//! callers' endpoint counts *settle*: by default, after 60 s without a change (`decide::settling`).
+//! Only the webhook sets hints. The leader removes them when an opt-in ends, or a Namespace is
+//! switched off. It also stores weights on the slices once the callers' endpoint counts *settle*:
+//! by default, after 60 s without a change (`decide::settling`).
 //!
 //! `lease` elects the leader in its own task, so a slow evaluation can't block it. Evaluations yield every 10 ms, and use
 //! another thread above 1,000 endpoints. If a decision panics, the Service keeps its hints (`Kept`, reason `Panic`).

@@ -7,3 +7,4 @@ pub mod drift;
 pub mod priority;
 pub mod removal;
 pub mod rounds;
+pub mod withdrawal;

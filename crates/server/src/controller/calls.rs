@@ -15,9 +15,11 @@ use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{self, Kind};
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
+use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::split;
 use zonewise_hints::decide::Decision;
 use zonewise_hints::decide::repair::drift::SliceWrite;
+use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::settings::FIELD_MANAGER;
 use zonewise_hints::webhook::probe::{LABEL, Responder};
 
@@ -50,6 +52,13 @@ pub(super) async fn write(
     };
 
     match written {
+        // A webhook has put the hints back, such as that of a replica whose cache lags.
+        Ok(stored)
+            if matches!(write, SliceWrite::Remove(_))
+                && SliceRecord::read(&stored).has_zone_hints() =>
+        {
+            Ok(WriteOutcome::Unchanged)
+        }
         Ok(stored) => {
             let stored = NameHash::of(removal::version_of(&stored));
             // The API server keeps the resourceVersion if a write changes nothing.
@@ -95,10 +104,12 @@ async fn remove_hints(
     if NameHash::of(removal::version_of(&stored)) != version {
         return Err(ApiError::Conflict(slice.to_owned()));
     }
-    match Removal::of(strip, &stored) {
-        Some(removal) => removal.patch(client, namespace, slice, false).await,
-        None => Ok(stored),
-    }
+    let Some(mut removal) = Removal::of(strip, &stored) else {
+        return Ok(stored);
+    };
+    // Weights that stayed would mark the hints of the slice's next writer as zonewise's.
+    removal.weights = strip.reason == Some(Reason::ModeOff);
+    removal.patch(client, namespace, slice, false).await
 }
 
 /// Sets the probe's label on a slice, as a dry run. `None` if the webhook does not answer.

@@ -10,6 +10,7 @@ mod evaluate;
 mod events;
 mod failed_repairs;
 mod isolation;
+mod leftovers;
 mod rescues;
 mod weights;
 mod writes;
@@ -100,8 +101,12 @@ struct DriftController {
     initial: BTreeSet<Arc<str>>,
     /// The last known uid of each Service, to detect that it was deleted or recreated.
     uids: BTreeMap<Arc<str>, Arc<str>>,
-    opted_in: BTreeSet<Arc<str>>,
-    /// Slices that still have hints from a withdrawn opt-in, by Service. These hints are removed once.
+    /// The opted-in Services, each with whether it has been in mode `Active` since its opt-in.
+    opted_in: BTreeMap<Arc<str>, bool>,
+    /// The Services in mode `Off`.
+    switched_off: BTreeSet<Arc<str>>,
+    /// Slices that still have hints from a withdrawn opt-in, or from before mode `Off`, by Service.
+    /// These hints are removed once.
     leftovers: HashMap<Arc<str>, HashSet<Box<str>>>,
     /// The last capacity that was checked for Node Events.
     capacity: Option<Arc<MeasuredCapacity>>,
@@ -184,7 +189,8 @@ impl DriftController {
             labels: Interner::default(),
             initial: names.into_iter().collect(),
             uids: BTreeMap::new(),
-            opted_in: BTreeSet::new(),
+            opted_in: BTreeMap::new(),
+            switched_off: BTreeSet::new(),
             leftovers: HashMap::new(),
             capacity: None,
             isolation: deps.cluster.capacity().isolation.clone(),

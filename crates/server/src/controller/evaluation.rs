@@ -16,6 +16,7 @@ use zonewise_hints::decide::repair::breach::Breach;
 use zonewise_hints::decide::repair::drift::{SliceWrite, sort_writes};
 use zonewise_hints::decide::repair::priority::Priority;
 use zonewise_hints::decide::repair::removal::OptInState;
+use zonewise_hints::decide::repair::withdrawal;
 use zonewise_hints::decide::{Decision, Snapshot, Verdict, decide_all};
 use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::settings::{Mode, Settings};
@@ -79,7 +80,7 @@ pub struct DecisionPanic {
 }
 
 /// Evaluates `service` (`namespace/name`). `leftovers` names the slices that still have hints although the Service is
-/// no longer opted in.
+/// no longer opted in, or is switched off.
 ///
 /// # Errors
 /// If a decision panics.
@@ -130,7 +131,12 @@ fn evaluate_slices(
             continue;
         }
 
-        let write = SliceWrite::needed(snapshot, &decision, slice, leftovers.contains(&slice.name));
+        let is_leftover = leftovers.contains(&slice.name);
+        let write = if decision.mode == Mode::Off {
+            withdrawal::needed_write(snapshot, service, slice, settings, is_leftover)
+        } else {
+            SliceWrite::needed(snapshot, &decision, slice, is_leftover)
+        };
         let is_in_sync = match &write {
             // Only the weights may differ, and they are no hints.
             Some(SliceWrite::Weights(_)) => !decision.differs(slice),
@@ -290,7 +296,12 @@ impl ServiceEvaluation {
         self.address_types.iter().any(|it| !it.is_in_sync)
     }
 
-    /// Whether the mode allows writes.
+    /// Whether the mode allows the planned writes. In mode `Off`, they only withdraw.
+    pub(crate) fn may_write(&self) -> bool {
+        self.mode != Mode::Observe
+    }
+
+    /// Whether the mode allows new hints and weights.
     pub(crate) fn is_active(&self) -> bool {
         self.mode == Mode::Active
     }

@@ -12,7 +12,7 @@
 //! | resubmit a slice without changing its weights | the patch is empty, and the webhook of any replica gives the same answer |
 //! | store the weights of callers | the patch sets only `zonewise.dev/weights` and its tuning. Each value has a timestamp, and the webhook keeps the newest. A leader that sees the other leader's value waits for the callers' counts to settle again |
 //! | store weights from measured load | as for callers, the newest value wins. Both leaders see the same samples, and write only if their estimate finds the present hints wrong |
-//! | remove hints after an opt-in ends | the patch tests the resourceVersion, so the second patch is rejected (422 or 409) |
+//! | remove hints after an opt-in ends, or in mode `Off` | the patch tests the resourceVersion, so the second patch is rejected (422 or 409) |
 //! | create or replace the Secret | the second write conflicts with the first (409), and that replica reads the Secret again |
 //! | set a CA bundle | the write includes the resourceVersion, so the second write is rejected (409). A leader adds CAs at once but removes them only after leading for 30 s, so neither leader drops a CA that the other just added |
 //! | post an Event | both leaders give the Event the same name, so the second Event is rejected (409) |

@@ -25,7 +25,8 @@ pub enum SliceWrite {
     Resubmit,
     /// A merge patch sets or removes `zonewise.dev/weights`. It also resubmits the slice.
     Weights(Option<StoredWeights>),
-    /// A patch removes the hints, because the webhook ignores Services that are not opted in.
+    /// A patch removes the hints, because the webhook ignores Services that are not opted in, or
+    /// switched off. The latter lose their weights in the same patch.
     Remove(Decision),
 }
 

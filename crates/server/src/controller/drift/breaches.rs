@@ -115,7 +115,7 @@ impl DriftController {
         let breaches = &mut self.term.breaches;
         breaches.unchecked.extend(changed);
         if has_new_capacity {
-            breaches.unchecked.extend(self.opted_in.iter().cloned());
+            breaches.unchecked.extend(self.opted_in.keys().cloned());
         }
         if breaches.unchecked.is_empty() || now < breaches.next_check {
             return;

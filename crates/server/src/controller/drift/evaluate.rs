@@ -11,7 +11,6 @@ use zonewise_client::webhook_configuration::scope;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::decide::repair::priority::Priority;
-use zonewise_hints::decide::repair::removal::OptInState;
 use zonewise_hints::settings::Settings;
 
 use super::DriftController;
@@ -61,9 +60,9 @@ impl DriftController {
             let began = Instant::now();
             let mut evaluation = self.evaluate(&name).await;
             if let Ok(first) = &evaluation {
-                let has_lost_opt_in = self.track_opt_in(&name, first);
+                let has_new_leftovers = self.find_leftovers(&name, first);
                 // Only an evaluation that knows the leftover hints plans their removal.
-                if has_lost_opt_in {
+                if has_new_leftovers {
                     evaluation = self.evaluate(&name).await;
                 }
             }
@@ -108,32 +107,6 @@ impl DriftController {
             .unwrap_or_else(|error| resume_unwind(error.into_panic()))
     }
 
-    /// Records whether the Service is opted in. If it lost its opt-in since the last evaluation, marks its hints for
-    /// removal and returns true.
-    ///
-    /// An opt-in can come from a Namespace or a zonewise flag. The EndpointSlice controller watches neither, so it
-    /// would leave the hints in place.
-    fn track_opt_in(&mut self, name: &Arc<str>, evaluation: &ServiceEvaluation) -> bool {
-        let state = evaluation.opt_in();
-        if state == OptInState::Active {
-            self.opted_in.insert(name.clone());
-            return false;
-        }
-        // No decision was possible, so the Service may still be opted in.
-        if state == OptInState::Unknown {
-            return false;
-        }
-        let was_opted_in = self.opted_in.remove(name);
-        // If another setting has replaced the opt-in, such as another implementation's heuristic, the hints may be its own.
-        if !was_opted_in || state == OptInState::Replaced {
-            return false;
-        }
-
-        let names = evaluation.slices().map(|slice| slice.name.clone());
-        self.leftovers.insert(name.clone(), names.collect());
-        true
-    }
-
     /// Acts on an evaluation. `written` names the slices that had foreign writes since the one before.
     fn on_evaluation(
         &mut self,
@@ -150,18 +123,7 @@ impl DriftController {
             self.observe(name, &evaluation);
         }
 
-        // Forget each leftover slice that needs no write, so that hints which someone adds later stay.
-        if let Some(slices) = self.leftovers.get_mut(name) {
-            slices.retain(|slice| {
-                evaluation
-                    .drifted
-                    .iter()
-                    .any(|drifted| drifted.name == *slice)
-            });
-            if slices.is_empty() {
-                self.leftovers.remove(name);
-            }
-        }
+        self.forget_clean_leftovers(name, &evaluation);
 
         // New weights replace the planned writes, so they come before the filter by scope.
         self.store_learned(name, &mut evaluation);
@@ -170,7 +132,7 @@ impl DriftController {
 
         // Until the leader has read the webhook's selectors, the Service may be out of scope.
         let may_repair = self.term.number.is_some() && self.term.configuration.is_some();
-        if !may_repair || !evaluation.is_active() || evaluation.drifted.is_empty() {
+        if !may_repair || !evaluation.may_write() || evaluation.drifted.is_empty() {
             self.term.failed_repairs.forget(name);
         }
         if may_repair {
@@ -193,7 +155,7 @@ impl DriftController {
         }
         self.term.breaches.record(name, breach.as_ref(), now);
 
-        if !evaluation.is_active() {
+        if !evaluation.may_write() {
             evaluation.drifted.clear();
         } else if !priority.is_urgent() {
             // A freeze withholds some writes, but never an urgent one.

@@ -54,6 +54,13 @@ impl FailedRepairs {
         self.tries(service).any(|it| it.unchanged >= FAILING_TRIES)
     }
 
+    /// How many writes of this slice have succeeded without any effect.
+    pub(super) fn unchanged(&self, name: &SliceName) -> u32 {
+        let slices = self.0.get(&name.service);
+        let tries = slices.and_then(|slices| slices.get(&name.slice));
+        tries.map_or(0, |tries| tries.unchanged)
+    }
+
     fn tries(&self, service: &str) -> impl Iterator<Item = &Tries> {
         self.0.get(service).into_iter().flat_map(HashMap::values)
     }

@@ -2,6 +2,7 @@ mod breaches;
 mod bypasses;
 mod events;
 mod order;
+mod switched_off;
 mod weights;
 
 use std::convert::Infallible;
@@ -15,6 +16,7 @@ use kube::client::Body;
 use prometheus_client::registry::Registry;
 use serde_json::{Value, json};
 use zonewise_files::Objects;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::wire::{EndpointSlice, Node, Service};
 use zonewise_hints::cluster::records::slice::{MANAGED_BY_LABEL, Manager};
 use zonewise_hints::cluster::store::{StoreRules, Writer};
@@ -42,6 +44,8 @@ struct FakeStorage {
     slices: Vec<Value>,
     events: Vec<(String, String)>,
     configuration: Option<Value>,
+    /// A webhook undoes this many of the next changes to the endpoints of a slice.
+    undone: u32,
 }
 
 impl ApiServer {
@@ -118,6 +122,7 @@ impl FakeStorage {
             let metadata = json!({"name": name, "namespace": "shop", "resourceVersion": "2"});
             return (200, json!({"metadata": metadata}));
         };
+        let before = slice.clone();
         if patch.is_array() {
             let patch: json_patch::Patch =
                 serde_json::from_value(patch.clone()).expect("it is a JSON patch");
@@ -126,6 +131,13 @@ impl FakeStorage {
             }
         } else {
             json_patch::merge(slice, patch);
+        }
+        if self.undone > 0 {
+            self.undone -= 1;
+            slice["endpoints"] = before["endpoints"].clone();
+            if *slice == before {
+                return (200, before);
+            }
         }
         let version: u64 = text(&slice["metadata"]["resourceVersion"]).parse().unwrap();
         slice["metadata"]["resourceVersion"] = (version + 1).to_string().into();
@@ -412,7 +424,7 @@ async fn only_a_removal_clears_a_leftover_slice() {
     let leftovers = HashSet::from([name.slice.clone()]);
     controller.leftovers.insert(name.service.clone(), leftovers);
     let mut ends = |write: SliceWrite| {
-        let outcome = Ok(WriteOutcome::Unchanged);
+        let outcome = Ok(WriteOutcome::Stored(NameHash::of("2")));
         controller.on_task(Ok(TaskResult::SliceWrite(
             name.clone(),
             Box::new(write),

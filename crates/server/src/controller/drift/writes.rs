@@ -114,11 +114,8 @@ impl DriftController {
             .failed_repairs
             .record_outcome(slice, write, outcome);
 
-        // Leftover hints are removed only once, so that hints which someone adds later stay.
-        let is_removed = matches!(write, SliceWrite::Remove(_))
-            && !matches!(outcome, WriteOutcome::Conflict | WriteOutcome::Failed);
-        if is_removed && let Some(slices) = self.leftovers.get_mut(&slice.service) {
-            slices.remove(&slice.slice);
+        if matches!(write, SliceWrite::Remove(_)) {
+            self.on_removal(slice, outcome);
         }
 
         if let Some(why) = failed {
