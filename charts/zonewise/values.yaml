@@ -66,9 +66,10 @@ overloadThreshold: 0.2
 # @section -- Behavior
 regionLabel: topology.kubernetes.io/region
 
-# -- The maximum average load of a region above the cluster's average; `1` is 100 %. Above it, a Service gets no hints.
+# -- Keeps traffic in its region until that region's load is this far above the average; `1` is 100 %.
+# Above it, a Service gets no hints. With `0`, the overload threshold holds across regions.
 # @section -- Behavior
-regionOverload: 1
+regionOverload: 0
 
 # -- How long a new node without a zone or CPU is ignored, such as `90s` or `1m30s` (largest unit first).
 # @section -- Behavior

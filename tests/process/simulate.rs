@@ -109,6 +109,7 @@ fn regions_are_generated_written_and_measured() {
     let path = folder.path().join("regions.jsonl").display().to_string();
     let played = measured(&[
         "--regions=3",
+        "--region-overload=1",
         "--events=10",
         "--pods=60-90",
         "--write-trace",
@@ -116,7 +117,7 @@ fn regions_are_generated_written_and_measured() {
     ]);
     let share = played["heuristics"][0]["meanInRegionShare"].as_f64();
     assert!((share.unwrap() - 1.0).abs() < 1e-9, "{played}");
-    assert_eq!(measured(&["--trace", &path]), played);
+    assert_eq!(measured(&["--trace", &path, "--region-overload=1"]), played);
     assert!(succeeded(&["--trace", &path]).contains("traffic in its region, mean"));
     assert!(!succeeded(&["--trace", &example()]).contains("region"));
 }

@@ -19,6 +19,9 @@ const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 /// The empty name is the region of nodes without the label.
 const REGIONS: [&str; 3] = ["east", "west", ""];
 
+/// The region of an endpoint without a known zone or node.
+const NO_REGION: usize = usize::MAX;
+
 /// Every value of [`Geography::source`].
 pub const SOURCES: [&str; 4] = ["CPU", "callers", "stored weights", "zone-weights"];
 
@@ -163,8 +166,8 @@ impl Geography {
         self.regions.windows(2).any(|pair| pair[0] != pair[1])
     }
 
-    /// Locates an endpoint of a slice, which serves the zones that pass `serves`. `None` if its region is unknown.
-    pub fn target(&self, endpoint: &Value, serves: impl Fn(&str) -> bool) -> Option<Target> {
+    /// Locates an endpoint of a slice, which serves the zones that pass `serves`.
+    pub fn target(&self, endpoint: &Value, serves: impl Fn(&str) -> bool) -> Target {
         let is_host = |node: &&Value| node["metadata"]["name"] == endpoint["nodeName"];
         let node = || self.nodes.iter().find(is_host);
         let index = |name: &str| self.zones.iter().position(|zone| zone == name);
@@ -172,19 +175,29 @@ impl Geography {
         let zone = endpoint["zone"].as_str().map_or_else(zone_of_node, index);
         let region = match zone.or_else(zone_of_node) {
             Some(zone) => self.regions[zone],
-            None if self.has_regions() => region_of(node()?),
+            None if self.has_regions() => node().map_or(NO_REGION, region_of),
             None => self.regions[0],
         };
         let named = (0..).zip(&self.zones).filter(|(_, zone)| serves(zone));
-        Some(Target {
+        Target {
             zone,
             region,
             serves: named.map(|(zone, _)| 1 << zone).sum(),
-        })
+        }
     }
 
-    /// The loads, each against the average of its region.
+    /// The loads against the average of the cluster.
+    pub fn loads_in_cluster(&self, targets: &[Target]) -> Loads {
+        let endpoints: Vec<_> = targets.iter().map(|t| (t.zone, t.serves)).collect();
+        let average = (self.weight(|_| true), targets.len() as u128);
+        Loads::against(&self.weights, &endpoints, |_| average)
+    }
+
+    /// The loads, each against the average of its region, unless the regions share their endpoints.
     pub fn loads(&self, targets: &[Target]) -> Loads {
+        if !self.keeps_regions_apart(targets) {
+            return self.loads_in_cluster(targets);
+        }
         let endpoints: Vec<_> = targets.iter().map(|t| (t.zone, t.serves)).collect();
         let average = |index: usize| self.average(targets, targets[index].region);
         Loads::against(&self.weights, &endpoints, average)
@@ -209,7 +222,7 @@ impl Geography {
         zones.map(|(_, weight)| u128::from(*weight)).sum()
     }
 
-    /// Whether the average of a region is more than twice the cluster's, which is the default limit.
+    /// Whether the average of a region is more than twice the cluster's.
     pub fn overloads_a_region(&self, targets: &[Target]) -> bool {
         targets.iter().any(|target| {
             let (weight, divisor) = self.average(targets, target.region);
@@ -219,6 +232,9 @@ impl Geography {
 
     /// Whether each zone with traffic uses only its region's endpoints, or all endpoints if its region has none.
     pub fn keeps_regions_apart(&self, targets: &[Target]) -> bool {
+        if targets.iter().any(|target| target.region == NO_REGION) {
+            return false;
+        }
         let mut sending = (0..self.zones.len()).filter(|&zone| self.weights[zone] > 0);
         sending.all(|zone| {
             let serves = |target: &Target| target.serves & (1 << zone) != 0;

@@ -142,7 +142,7 @@ rbac:
 readPodResources: true
 readinessProbe: {}
 regionLabel: topology.kubernetes.io/region
-regionOverload: 1
+regionOverload: 0
 replicaCount: 2
 resources: {}
 revisionHistoryLimit: 3

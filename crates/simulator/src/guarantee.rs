@@ -111,7 +111,7 @@ fn overlap_and_prefer_zone_stay_under_the_ceiling_with_several_slices() {
 }
 
 #[test]
-fn hints_separate_regions_and_stay_under_the_ceiling_of_each() {
+fn hints_stay_under_the_ceiling_across_regions() {
     for heuristic in Heuristic::ALL {
         check_all(400, 100, traces(2), heuristic, 100);
         check_all(400, 100, (2..4usize).prop_flat_map(traces), heuristic, 5);

@@ -20,6 +20,8 @@ use super::topology::Topology;
 pub(crate) struct Guarantee<'a> {
     pub heuristic: Heuristic,
     pub threshold: Threshold,
+    /// Whether the cluster's ceiling holds across regions, so that hints may leave them.
+    pub has_one_ceiling: bool,
     /// The stored zone weights. With `None`, zones are weighted by CPU.
     pub weights: Option<&'a ZoneWeights>,
 }
@@ -36,6 +38,9 @@ impl Guarantee<'_> {
             None => *cpu,
         };
         let weights: Vec<u64> = cpu_by_zone.iter().map(weight).collect();
+        if self.has_one_ceiling && regions.is_some() {
+            return evaluate(&weights, None, endpoints).meets(self.threshold);
+        }
         evaluate(&weights, regions, endpoints).holds(self.heuristic, self.threshold)
     }
 }
@@ -337,6 +342,7 @@ mod tests {
         let guarantee = Guarantee {
             heuristic: Heuristic::Auto,
             threshold: Threshold::KUBERNETES,
+            has_one_ceiling: false,
             weights,
         };
         MeasuredState::of(&topology(regions), endpoints.iter(), guarantee)

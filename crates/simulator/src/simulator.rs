@@ -22,7 +22,7 @@ use zonewise_hints::decide::repair::rounds::{Rounds, Unsettled};
 use zonewise_hints::decide::{Decision, Snapshot, decide, decide_all};
 use zonewise_hints::planner::capacity::ZONE_LABEL;
 use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::planner::regions::REGION_LABEL;
+use zonewise_hints::planner::regions::{REGION_LABEL, RegionLimit};
 
 use super::ReplayConfig;
 use super::event::{Event, SimulatedNode};
@@ -100,6 +100,7 @@ impl Simulator {
         let guarantee = Guarantee {
             heuristic: params.heuristic,
             threshold: params.threshold,
+            has_one_ceiling: self.config.settings.region_overload == RegionLimit::default(),
             weights: params.zone_weights.as_ref().map(|(_, weights)| &**weights),
         };
         MeasuredState::of(&self.topology, self.endpoints(), guarantee)

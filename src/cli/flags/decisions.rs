@@ -98,8 +98,8 @@ pub(in crate::cli) struct PlanArgs {
     /// Maximum load of an endpoint above the average: 0.2 is 20%
     #[arg(long, default_value = "0.2", value_parser = values::overload_threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
     overload_threshold: Threshold,
-    /// Maximum average load of a region above the cluster's average: 1 is 100%; above it, a Service gets no hints
-    #[arg(long, default_value = "1", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
+    /// Keep traffic in its region until that region's load is this far above the average: 1 is 100%; with 0, the overload threshold holds across regions
+    #[arg(long, default_value = "0", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
     region_overload: Threshold,
     /// Hints that meet the threshold stay unless a fresh plan lowers the worst overload by more than this
     #[arg(long, default_value = "0.10", value_parser = values::fraction, allow_negative_numbers = true, value_name = "FRACTION")]

@@ -18,7 +18,8 @@ use super::{
 
 const NONE_OPTED_IN: &str = "No Service is opted in.";
 
-const IN_REGIONS: &str = "With hints, a pod's load is compared with the average of its region.";
+const IN_REGIONS: &str =
+    "If hints keep traffic in its region, a pod's load is compared with that region's average.";
 
 // The headings of the columns that a narrow terminal or a lack of data can remove.
 const OPT_IN: &str = "OPT-IN";

@@ -172,8 +172,7 @@ impl Case {
                 continue;
             }
             let targets = ready.iter().map(|(key, endpoint)| {
-                let target = geography.target(endpoint, |zone| uses(&selections, zone, port, *key));
-                target.unwrap_or_else(|| panic!("{key:?} has no region: {}", dump()))
+                geography.target(endpoint, |zone| uses(&selections, zone, port, *key))
             });
             let targets: Vec<Target> = targets.collect();
             let mut behind = selections.iter().filter(|selection| selection.port == port);
@@ -185,19 +184,9 @@ impl Case {
                         .all(|e| ready.contains_key(&(&e.address, e.port)))
             };
             assert!(behind.all(is_served), "{port}: {}", dump());
-            let loads = geography.loads(&targets);
-            assert!(loads.meets(200_000), "{port}: {}", dump());
-            assert!(
-                geography.keeps_regions_apart(&targets),
-                "{port}: {}",
-                dump()
-            );
-            assert!(
-                !geography.overloads_a_region(&targets),
-                "{port}: {}",
-                dump()
-            );
-            busiest = busiest.max(loads.worst_overload());
+            let in_cluster = geography.loads_in_cluster(&targets);
+            assert!(in_cluster.meets(200_000), "{port}: {}", dump());
+            busiest = busiest.max(geography.loads(&targets).worst_overload());
             all_targets.extend(targets);
         }
         if service.row.decision.as_str() != "Hints" {
@@ -281,7 +270,7 @@ fn no_endpoint_carries_more_than_the_threshold_allows() {
 }
 
 #[test]
-fn traffic_stays_in_its_region_and_under_the_ceiling_of_that_region() {
+fn the_ceiling_holds_across_regions() {
     let (mut kube_proxy, tally) = (KubeProxy::start(), Tally::default());
     let mut dice = Dice(20_260_102);
     for _ in cases(20_000) {

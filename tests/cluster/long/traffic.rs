@@ -69,7 +69,7 @@ fn scenarios() -> [(&'static str, Workload, [u32; 2]); 10] {
     callers.callers = Some([3, 1, 0]);
     let mut dual_stack = ready([2, 1, 1]);
     dual_stack.dual_stack = true;
-    let mut regions = ready([3, 1, 5]);
+    let mut regions = ready([3, 1, 2]);
     regions.regions = ["east", "east", "west"];
     [
         ("4/4/3", ready([4, 4, 3]), [33, 70]),
@@ -93,7 +93,7 @@ fn scenarios() -> [(&'static str, Workload, [u32; 2]); 10] {
             Workload::new(&[terminating]),
             [33, 33],
         ),
-        ("3/1 and 5 in two regions", regions, [83, 83]),
+        ("3/1 and 2 in two regions", regions, [83, 83]),
     ]
 }
 

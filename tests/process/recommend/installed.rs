@@ -24,8 +24,12 @@ pub(super) fn serving_objects(objects: &[Value]) -> FixedServer {
     let now = jiff::Timestamp::now().to_string();
     let metrics = of_kind("PodMetrics").into_iter();
     let metrics: Vec<_> = metrics.map(|it| it.with("/timestamp", &*now)).collect();
+    let mut all_nodes = of_kind("Node");
+    if all_nodes.is_empty() {
+        all_nodes.extend(nodes(EQUAL_ZONES));
+    }
     let mut server = FixedServer::new()
-        .with_list("/api/v1/nodes", &nodes(EQUAL_ZONES))
+        .with_list("/api/v1/nodes", &all_nodes)
         .with_list("/api/v1/namespaces", &[])
         .with_list("/api/v1/services", &of_kind("Service"))
         .with_list(

@@ -1,6 +1,7 @@
 //! Overlap with the webhook's safe start, and the guess that a pod has one thread.
 
 use super::actions::EVEN_WEIGHTS;
+use super::installed::{ask_json, installed_with, serving_objects};
 use super::*;
 use crate::builders::{endpoint, node};
 
@@ -75,15 +76,10 @@ fn pods_that_have_just_changed_get_nothing_unless_the_start_is_known_to_be_safe(
         objects.retain(|it| it["kind"] != kind);
         cluster(&objects, &[])
     };
-    let in_regions = nodes(EQUAL_ZONES).into_iter().zip(["east", "east", "west"]);
-    let in_regions =
-        in_regions.map(|(it, region)| it.labelled("topology.kubernetes.io/region", region));
-    let in_regions: Vec<_> = in_regions.chain(web()).collect();
     for folder in [
         without("PodMetrics"),
         without("Pod"),
         cluster(&just_changed(without_start(loaded("shop/web"))), &[]),
-        Folder::with("a", dump(&in_regions, &[])),
     ] {
         assert_eq!(outcomes(&recommend(&folder, "")), "web=not enough data");
     }
@@ -126,13 +122,27 @@ fn a_service_with_its_own_weights_or_callers_keeps_the_starting_spread() {
     }
 }
 
-#[test]
-fn a_start_that_keeps_all_clients_in_a_small_region_is_not_safe() {
+#[tokio::test]
+async fn a_start_is_safe_in_regions_unless_it_must_keep_all_clients_in_a_small_one() {
     let nodes = nodes(EQUAL_ZONES).into_iter().zip(["east", "east", "west"]);
     let nodes = nodes.map(|(node, region)| node.labelled("topology.kubernetes.io/region", region));
     let nodes: Vec<_> = nodes.collect();
-    let folder = Folder::with("a", dump(&nodes, &[loaded("shop/web")]));
-    assert_eq!(outcomes(&recommend(&folder, "")), "web=too busy");
+    let settled = loaded("shop/web").objects();
+    let mut changed = loaded("shop/web");
+    let key = "endpoints.kubernetes.io/last-change-trigger-time";
+    changed.annotations[key] = json!(jiff::Timestamp::now());
+    let changed = changed.objects();
+    for (objects, limit, expected) in [
+        (&settled, "--region-overload=0", "web=Overlap"),
+        (&settled, "--region-overload=1", "web=too busy"),
+        (&changed, "--region-overload=0", "web=Overlap"),
+        (&changed, "--region-overload=1", "web=not enough data"),
+    ] {
+        let server = serving_objects(&[&objects[..], &nodes].concat());
+        let flags = ["--weights-from=load", "--safe-start=true", limit];
+        let advice = ask_json(installed_with(server, &flags, 1)).await;
+        assert_eq!(outcomes(&advice), expected, "{limit}");
+    }
 }
 
 #[test]

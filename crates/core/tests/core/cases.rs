@@ -13,6 +13,7 @@ use zonewise_hints::settings::Settings;
 use zonewise_report::{Filter, PortsReport, RemedyReport, Report, ServiceReport, summary};
 
 use crate::decisions::annotate;
+use crate::regions::TWICE;
 
 struct Case {
     objects: Objects,
@@ -28,6 +29,11 @@ impl Case {
             settings: Settings::default(),
             rules: StoreRules::default(),
         }
+    }
+
+    fn with_own_ceilings(mut self) -> Self {
+        self.settings.region_overload = TWICE;
+        self
     }
 
     /// Annotates every Service with `heuristic`.
@@ -325,7 +331,9 @@ fn misspelt_annotations_and_zones_are_reported() {
 
 #[test]
 fn one_endpoint_per_zone_in_two_regions_serves_its_own_zone() {
-    let service = Case::read("two-regions-small").service();
+    let service = Case::read("two-regions-small")
+        .with_own_ceilings()
+        .service();
     for endpoint in &service.slices[0].endpoints {
         assert_eq!(endpoint.hints, endpoint.zone.as_slice());
     }
@@ -335,7 +343,9 @@ fn one_endpoint_per_zone_in_two_regions_serves_its_own_zone() {
 
 #[test]
 fn a_zone_without_endpoints_is_served_from_its_own_region() {
-    let service = Case::read("two-regions-large-cloud").service();
+    let service = Case::read("two-regions-large-cloud")
+        .with_own_ceilings()
+        .service();
     for endpoint in &service.slices[0].endpoints {
         match endpoint.zone.as_deref() {
             Some("eu-1a") => assert_eq!(endpoint.hints, ["eu-1a", "eu-1b"]),

@@ -207,11 +207,15 @@ fn a_pod_without_peers_is_believed() {
 }
 
 #[test]
-fn each_region_has_its_own_mean() {
+fn each_region_has_its_own_mean_unless_the_service_has_opted_in() {
     let mut scene = Scene::new("a b c");
     for (node, region) in scene.nodes.iter_mut().zip(["eu", "eu", "us"]) {
         node["metadata"]["labels"]["topology.kubernetes.io/region"] = region.into();
     }
+    let fit = scene.measure(&[100., 100., 400.]).unwrap();
+    assert!((fit.worst_overload - 1.0).abs() < 1e-9, "{fit:?}");
+
+    scene.services[0] = service("web").distribution("PreferSameZone");
     let fit = scene.measure(&[120., 80., 800.]).unwrap();
     assert_fit(&fit, 0.2, &[0.12, 0.08, 0.8]);
     assert_eq!(&*fit.hottest.name, "p0");

@@ -330,7 +330,7 @@ fn an_overload_within_a_region_has_a_remedy() {
     }
     let demand = [0.46, 0.18, 0.36];
     let service = lasting(&objects, demand);
-    assert_near(&json!(service.row.measured_overload()), 0.44);
+    assert_near(&json!(service.row.measured_overload()), 0.38);
     let fixed = decided(pasted(
         &service.load_remedies.last().unwrap().commands[0],
         objects,

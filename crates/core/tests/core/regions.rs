@@ -1,10 +1,15 @@
-//! Small clusters with several regions, one for each rule.
+//! Small clusters with several regions, one for each rule. Each region has its own ceiling, as with
+//! `--region-overload=1`. `one_ceiling` tests the default.
+
+mod one_ceiling;
 
 use serde_json::{Value, json};
 use zonewise_files::Objects;
 use zonewise_hints::cluster::store::StoreRules;
+use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::heuristic::Heuristic::{Auto, Overlap, PreferZone};
+use zonewise_hints::planner::regions::RegionLimit;
 use zonewise_hints::settings::Settings;
 use zonewise_report::{Filter, Report, ServiceReport};
 
@@ -12,6 +17,16 @@ use crate::builders::{self, Build as _, endpoint, node, slice, zoneless_node};
 use crate::decisions::annotate;
 
 const REGION: &str = "topology.kubernetes.io/region";
+
+/// `--region-overload=1`.
+pub const TWICE: RegionLimit = RegionLimit(Threshold::from_millionths(1_000_000));
+
+pub fn own_ceilings() -> Settings {
+    Settings {
+        region_overload: TWICE,
+        ..Settings::default()
+    }
+}
 
 /// Zones of equal CPU, each with a number of endpoints. The first letter of a zone is its region.
 pub fn cluster(heuristic: Heuristic, zones: &[(&str, usize)]) -> Objects {
@@ -34,7 +49,7 @@ pub fn cluster(heuristic: Heuristic, zones: &[(&str, usize)]) -> Objects {
 
 fn report(objects: &Objects) -> Report {
     let cluster = objects.load(StoreRules::default(), crate::now()).cluster();
-    Report::new(&cluster, &Settings::default(), objects, &Filter::default())
+    Report::new(&cluster, &own_ceilings(), objects, &Filter::default())
 }
 
 pub fn service(objects: &Objects) -> ServiceReport {

@@ -12,6 +12,7 @@ use zonewise_hints::settings::Settings;
 use crate::builders::{self, Build as _, node, slice};
 use crate::dice::Dice;
 use crate::geography::{Geography, set_region};
+use crate::regions::{TWICE, own_ceilings};
 
 pub const SERVICE: &str = "shop/web";
 
@@ -64,6 +65,10 @@ impl Sample {
             (geography.weights, geography.source) = (weights, source);
         }
         let read = |slice| Arc::new(SliceRecord::read(&typed_slice(slice).expect("a slice")));
+        let mut settings = Settings::default();
+        if objects.nodes.len().is_multiple_of(3) {
+            settings = own_ceilings();
+        }
         Self {
             slices: objects.slices[..own].iter().map(read).collect(),
             objects,
@@ -71,9 +76,14 @@ impl Sample {
             heuristic,
             settings: Settings {
                 traffic_distribution: Some(heuristic),
-                ..Settings::default()
+                ..settings
             },
         }
+    }
+
+    /// Whether the cluster's ceiling holds across regions.
+    pub fn has_one_ceiling(&self) -> bool {
+        self.settings.region_overload != TWICE
     }
 
     /// Gives the Service a load balancer for every third `seed`.

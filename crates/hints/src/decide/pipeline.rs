@@ -4,6 +4,7 @@
 
 pub(super) mod decision;
 mod floor;
+mod joined_regions;
 pub mod kept;
 mod project;
 pub mod safe_start;

@@ -2,6 +2,7 @@
 //!
 //! A region's endpoints carry its own traffic. They also share the traffic of regions without a ready endpoint, which
 //! kube-proxy spreads over all endpoints. A region's ceiling is `1 + threshold` times its average load.
+//! Without a [`RegionLimit`], the cluster's ceiling holds too.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -91,11 +92,32 @@ impl Regions {
 }
 
 /// How far a region's average load may exceed the cluster's: `--region-overload`.
+///
+/// The default of 0 allows a region nothing extra: an opted-in Service keeps one ceiling for all
+/// its endpoints, and its traffic leaves a region that has too few.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RegionLimit(pub Threshold);
 
 impl Default for RegionLimit {
     fn default() -> Self {
+        Self(Threshold::from_millionths(0))
+    }
+}
+
+impl RegionLimit {
+    /// Whether the user lets a region's endpoints exceed the cluster's ceiling.
+    pub(crate) fn is_set(self) -> bool {
+        self != Self::default()
+    }
+
+    /// The limit for hints that always stay in their region, such as those of `PreferSameZone`.
+    /// Unless the user has set one, reports name a region with over twice the average load.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn or_twice_the_average(self) -> Self {
+        if self.is_set() {
+            return self;
+        }
         Self(Threshold::from_millionths(MILLION))
     }
 }
@@ -155,6 +177,19 @@ impl RegionLoad {
         threshold.scaled(local + remote, local)
     }
 
+    /// The highest threshold for its local traffic that keeps the region's endpoints within the
+    /// cluster's `threshold`. With an average of 1.1, 20 % leave 9 %, because 1.1 · 1.09 is 1.2.
+    pub(crate) fn room_under(&self, threshold: Threshold) -> Threshold {
+        let (local, remote) = self.traffic();
+        if local == 0 {
+            return Threshold::MAX;
+        }
+        let (ceiling, unit) = threshold.ceiling();
+        let allowed = self.fair_traffic() * u128::from(ceiling);
+        let room = allowed.saturating_sub((local + remote) * u128::from(unit));
+        Threshold::from_millionths(MILLION).scaled(room, local * u128::from(unit))
+    }
+
     /// Whether [`Self::average`] is above `1 + limit`. The comparison is exact.
     pub fn exceeds(&self, limit: RegionLimit) -> bool {
         self.endpoints > 0 && self.excess(limit) > 0
@@ -185,9 +220,13 @@ impl RegionLoad {
     fn excess(&self, limit: RegionLimit) -> u128 {
         let (local, remote) = self.traffic();
         let (ceiling, unit) = limit.0.ceiling();
-        // This is the traffic that the region's endpoints would get at the cluster's average load.
-        let fair = u128::from(self.total_weight) * u128::from(self.endpoints);
-        ((local + remote) * u128::from(unit)).saturating_sub(fair * u128::from(ceiling))
+        let allowed = self.fair_traffic() * u128::from(ceiling);
+        ((local + remote) * u128::from(unit)).saturating_sub(allowed)
+    }
+
+    /// The traffic that the region's endpoints would get at the cluster's average load.
+    fn fair_traffic(&self) -> u128 {
+        u128::from(self.total_weight) * u128::from(self.endpoints)
     }
 }
 
@@ -230,7 +269,7 @@ mod tests {
 
     #[test]
     fn the_missing_endpoints_are_the_fewest_that_meet_the_limit() {
-        let limit = RegionLimit::default();
+        let limit = RegionLimit(Threshold::from_millionths(MILLION));
         assert!(!load([1, 1, 0], [1, 3, 0]).exceeds(limit));
         for others in 4..40 {
             let with = |more: usize| load([5, 1, 2], [1 + more, others, 0]);

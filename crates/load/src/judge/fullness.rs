@@ -410,7 +410,7 @@ fn usages<'a>(
                 usage,
                 share: usage.share(),
                 zone,
-                region: capacity.region_of(zone, endpoint.node),
+                region: service.snapshot.compared_region(endpoint),
                 hints: endpoint.hints.zones(),
                 is_young: is_young && !may_be_flooded,
                 is_burdened: burdened.contains(&pod),

@@ -73,7 +73,7 @@ pub(crate) fn ready_pods<'a>(
         if endpoint.is_ready() && !zone.is_some_and(|zone| capacity.is_isolated(zone)) {
             ready.push(ReadyPod {
                 zone,
-                region: capacity.region_of(zone, endpoint.node),
+                region: snapshot.compared_region(endpoint),
                 is_young: history.is_young(pod),
                 cpu: PodCpu::of(service, endpoint),
             });

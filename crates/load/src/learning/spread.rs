@@ -18,7 +18,7 @@
 use crate::judge::busy::BusyWatch;
 use crate::state::cause::ChangeCause;
 
-/// The spread for busy pods, as a percentage of the region's pods that serves each zone.
+/// The spread for busy pods, as a percentage of the pods that serves each zone.
 pub(crate) const WIDEST: u8 = 100;
 
 /// Like any spread, this one shares all pods if nothing else has a plan. Otherwise, it costs little.

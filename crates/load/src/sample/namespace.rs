@@ -114,7 +114,7 @@ impl<'a> NamespaceLoad<'a> {
     }
 
     pub fn service(&'a self, name: &'a str, now: Timestamp) -> CachedService<'a> {
-        let snapshot = Snapshot::take(self.cluster, Some(name));
+        let mut snapshot = Snapshot::take(self.cluster, Some(name));
         let stored = snapshot.service().and_then(|state| state.stored_weights());
         let params = params_for(&snapshot, name, self.settings);
         let starting_params = match stored {
@@ -122,6 +122,9 @@ impl<'a> NamespaceLoad<'a> {
             None => params.clone(),
         };
         let policy = Policy::of(&snapshot, name, self.settings);
+        if policy.has_one_ceiling(self.settings) {
+            snapshot = snapshot.across_regions();
+        }
         let net = policy.net;
         let mut starting = shares(&snapshot, starting_params.as_ref());
         if net.is_some()

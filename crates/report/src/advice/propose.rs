@@ -233,7 +233,8 @@ impl<'a> Proposer<'a> {
         // First give each region enough pods, and then each zone within its region.
         let mut grown = pods.clone();
         if let Some(regions) = regions {
-            grown = more_for_regions(&weights, &pods, regions, self.run.settings.region_overload)?;
+            let limit = self.run.settings.region_overload.or_twice_the_average();
+            grown = more_for_regions(&weights, &pods, regions, limit)?;
         }
         let extra = more_for_own_zones(&weights, &grown, regions, self.run.threshold());
         // If the zones need no more pods, or too many, the pods for the regions are tried alone.

@@ -8,9 +8,9 @@
 //! take to 135 %. A spread of 66 % gives each zone four, which stay at 68 %.
 //!
 //! The forecast follows the steps of the load loop. The first must be safe wherever the clients
-//! are, and each later one under the planned load and its noise. With several regions, the pods of
-//! the smallest must be able to carry all traffic, because even the first hints keep traffic in its
-//! region.
+//! are, and each later one under the planned load and its noise. Under `--region-overload`, the pods
+//! of the smallest region must be able to carry all traffic, because even the first hints then keep
+//! traffic in its region.
 
 use std::sync::Arc;
 
@@ -148,7 +148,7 @@ impl OverlapTrial<'_> {
     /// The hints of the webhook's safe start. `None` if the Service would get none, or if they
     /// could fill a pod. Without a `load`, only an even one is known to be safe.
     pub(super) fn safe_start(&self, load: Option<&PeakLoad>) -> Option<OverlapPlan> {
-        // Even these hints keep traffic in its region, and all clients may be in the smallest one.
+        // `--region-overload` keeps even these hints in their region, and all clients may be in one.
         let plan = self.plan(EVEN)?;
         if plan.starts && (plan.crowding <= 1.0 || load.is_some_and(|it| plan.is_safe(it))) {
             return Some(plan);
@@ -198,9 +198,9 @@ impl OverlapTrial<'_> {
         let mut pods = self.plan(0)?.pods;
         let mut of_region = 1.0;
         // A spread counts the pods of a region, and all clients may be in the smallest one. No
-        // rounding suits all regions.
+        // rounding suits all regions. Only a spread of 100 % can join them.
         if self.survey.cluster.capacity().regions().is_some() {
-            of_region = self.plan(EVEN)?.crowding;
+            of_region = self.plan(EVEN - 1)?.crowding;
             pods = 100;
         }
         let spread = least_spread(pods, |crowding| is_safe(load, of_region * crowding));

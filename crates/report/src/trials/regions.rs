@@ -55,10 +55,11 @@ pub(crate) fn overloaded<'a>(
     ports: &'a [PortTraffic],
 ) -> Option<&'a RegionLoad> {
     let regions = run.snapshot.capacity().regions();
+    let limit = run.settings.region_overload.or_twice_the_average();
     for port in ports {
         let mut loads = port.traffic.regions.iter();
         // A region's load assumes that traffic stays in its region, so it counts only if the hints keep it there.
-        if let Some(region) = loads.find(|it| it.exceeds(run.settings.region_overload))
+        if let Some(region) = loads.find(|it| it.exceeds(limit))
             && evaluate(weights, regions, &port.endpoints).separates_regions()
         {
             return Some(region);

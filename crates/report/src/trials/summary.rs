@@ -7,6 +7,8 @@ use zonewise_hints::decide::input::traffic::{PortTraffic, by_port};
 use zonewise_hints::decide::policy::OptInSource;
 use zonewise_hints::decide::{Decision, Snapshot};
 use zonewise_hints::planner::capacity::Measure;
+use zonewise_hints::planner::counts::ROUNDING;
+use zonewise_hints::planner::kube_proxy::Traffic;
 use zonewise_hints::planner::regions::RegionLoad;
 use zonewise_hints::words;
 
@@ -83,13 +85,22 @@ pub(crate) fn summarize(
 /// Describes the busiest endpoint and the regions, for the end of the summary.
 pub(crate) fn loads(port: &PortTraffic) -> String {
     let busiest = load(port.traffic.worst_overload.unwrap_or_default());
-    format!("; {busiest}{}", regions(&port.traffic.regions))
+    format!("; {busiest}{}", regions(&port.traffic))
 }
 
 /// Formats each region's average load, for the end of the summary.
-fn regions(regions: &[RegionLoad]) -> String {
-    if regions.is_empty() {
+fn regions(traffic: &Traffic) -> String {
+    let regions = &traffic.regions;
+    let Some(in_region) = traffic.in_region_share else {
         return String::new();
+    };
+    // The regions' averages assume that traffic leaves only a region without endpoints.
+    let served = regions.iter().filter(|region| region.endpoints > 0);
+    if in_region < served.map(RegionLoad::share).sum::<f64>() - ROUNDING {
+        let percent = in_region * 100.0;
+        return format!(
+            ". The regions share their endpoints, and {percent:.0}% of the traffic stays in its region"
+        );
     }
     let describe = |region: &RegionLoad| match region.average() {
         Some(average) => format!("{} {:.0}%", region.name, average * 100.0),

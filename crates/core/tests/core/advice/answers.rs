@@ -136,18 +136,20 @@ fn the_bound_of_the_loop_is_no_result() {
 }
 
 #[test]
-fn an_overloaded_region_gets_a_pod_and_no_opt_in_that_would_strip_its_hints() {
+fn an_overloaded_region_gets_a_pod_or_an_opt_in() {
     let input = read("distant-regions");
     let before = service(&input);
     assert!(before.row.problem && !before.row.would_gain());
     assert_names(&before.cause, &["east", "3.0"]);
-    assert_eq!(remedies(&before), ["Endpoints 100% even"]);
+    assert_eq!(
+        remedies(&before),
+        ["Endpoints 100% even", "Overlap 78% even"]
+    );
     assert_eq!(json!(before.remedies[0])["zones"], json!({"zone-a": 1}));
-    assert!(!json!(before).to_string().contains(KEY));
 
     let mut opted_in = read("distant-regions");
     annotate(&mut opted_in.objects.services[0], KEY, "Overlap");
-    assert_eq!(service(&opted_in).row.category, Category::Stripped);
+    assert_eq!(service(&opted_in).row.category, Category::Hinted);
     let mut grown = input;
     add_pods(&mut grown, &["zone-a"]);
     assert!(!service(&grown).row.problem);

@@ -3,6 +3,7 @@
 use zonewise_hints::decide::repair::breach::Breach;
 
 use super::*;
+use crate::regions::TWICE;
 
 /// A slice whose endpoints are hinted for their own zones.
 fn local(name: &str, zones: &str, first: usize) -> Value {
@@ -74,9 +75,10 @@ fn each_port_and_address_type_counts() {
 }
 
 #[test]
-fn each_region_has_its_own_ceiling() {
-    let regional = || {
+fn a_region_has_its_own_ceiling_only_under_a_limit() {
+    let regional = |limit| {
         let mut env = overlap();
+        env.settings.region_overload = limit;
         env.objects.nodes.clear();
         for (zone, region) in [("a", "east"), ("b", "east"), ("c", "west")] {
             let mut node = node(zone, zone, 4);
@@ -85,8 +87,12 @@ fn each_region_has_its_own_ceiling() {
         }
         env
     };
-    assert_eq!(breach(regional(), [local("web-1", "aabbc", 1)]), "");
-    assert_eq!(breach(regional(), [local("web-1", "aabc", 1)]), "50%");
+    assert_eq!(breach(regional(TWICE), [local("web-1", "aabbc", 1)]), "");
+    assert_eq!(breach(regional(TWICE), [local("web-1", "aabc", 1)]), "50%");
+    let default = regional(Settings::default().region_overload);
+    assert_eq!(breach(default, [local("web-1", "abbaccc", 1)]), "");
+    let default = regional(Settings::default().region_overload);
+    assert_eq!(breach(default, [local("web-1", "aaaaabbbbbcc", 1)]), "100%");
 }
 
 #[test]

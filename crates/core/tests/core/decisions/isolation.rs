@@ -187,6 +187,7 @@ fn several_isolated_zones_are_each_alone() {
 fn the_other_zones_stay_in_their_regions() {
     for mode in MODES {
         let mut env = isolating(mode, C);
+        env.settings.region_overload = crate::regions::TWICE;
         env.add(node("node-d", "d", 4));
         for (node, region) in env
             .objects

@@ -133,6 +133,7 @@ fn hints_that_cannot_name_all_zones_are_equal_or_removed() {
             env.add(node(zone, zone, 4));
         }
         if has_regions {
+            env.settings.region_overload = crate::regions::TWICE;
             env.add(node("z", "z", 4).labelled("topology.kubernetes.io/region", "far"));
         }
         assert_eq!(hints(&env), expected, "{mode}");

@@ -444,20 +444,22 @@ fn a_threshold_that_falls_does_not_go_on_sending_traffic_to_a_zone_that_fails() 
 }
 
 #[test]
-fn a_spread_stays_in_its_region() {
-    let mut world = World::new("a a b b c c d d");
-    world.scene.nodes.push(node("d", "d", 4));
-    for (node, region) in world.scene.nodes.iter_mut().zip(["eu", "eu", "us", "us"]) {
-        node["metadata"]["labels"]["topology.kubernetes.io/region"] = region.into();
+fn a_spread_stays_in_its_region_only_under_a_limit() {
+    for (has_limit, expected) in [(true, [30.0, 30.0, 20.0, 20.0]), (false, [25.0; 4])] {
+        let mut world = World::new("a a b b c c d d");
+        world.scene.nodes.push(node("d", "d", 4));
+        for (node, region) in world.scene.nodes.iter_mut().zip(["eu", "eu", "us", "us"]) {
+            node["metadata"]["labels"]["topology.kubernetes.io/region"] = region.into();
+        }
+        if has_limit {
+            world.use_own_ceilings();
+        }
+        world.idle = 0.0;
+        world.limit = Some(1.6);
+        assert_eq!(world.play(1, &[1.8, 0.6, 0.8, 0.8]), 1);
+        let received = ['a', 'b', 'c', 'd'].map(|zone| (world.received(zone) * 100.0).round());
+        assert!(received.into_iter().eq(expected), "{received:?}");
     }
-    world.idle = 0.0;
-    world.limit = Some(1.6);
-    assert_eq!(world.play(1, &[1.8, 0.6, 0.8, 0.8]), 1);
-    let received = ['a', 'b', 'c', 'd'].map(|zone| (world.received(zone) * 100.0).round());
-    assert!(
-        received.into_iter().eq([30.0, 30.0, 20.0, 20.0]),
-        "{received:?}"
-    );
 }
 
 #[test]

@@ -81,8 +81,45 @@ fn placement(pods: &[usize]) -> String {
 }
 
 #[test]
+fn a_safe_start_fills_no_pod_whatever_the_regions_send() {
+    for pods in [[2, 2, 1, 1], [2; 4]] {
+        for shares in [[0.25; 4], [0.05, 0.05, 0.45, 0.45], [0.5, 0.5, 0., 0.]] {
+            let mut world = in_regions(&[0, 0, 1, 1], &pods);
+            world.idle = 0.0;
+            world.limit = Some(1.0);
+            world.use_safe_start();
+            for endpoint in world.scene.slices[0]["endpoints"].as_array_mut().unwrap() {
+                endpoint.as_object_mut().unwrap().remove("hints");
+            }
+            world.publish();
+            assert_eq!(world.spread(), 100);
+
+            // The average pod uses 70 % of its core.
+            let demand = shares.map(|share| share * 4.0 * 0.7);
+            for window in 0..40 {
+                world.play(1, &demand);
+                let fullest = 0.7 * (1.0 + world.overload());
+                assert!(fullest < 0.95, "{pods:?}, {shares:?}, {window}: {fullest}");
+            }
+            assert!(world.spread() < 100, "{pods:?}, {shares:?}");
+        }
+    }
+}
+
+#[test]
+fn a_region_whose_clients_grow_borrows_until_they_leave() {
+    let mut world = in_regions(&[0, 0, 1, 1], &[3; 4]);
+    world.idle = 0.0;
+    world.play(20, &[2., 2., 0.5, 0.5]);
+    assert!(world.overload() < 0.25, "{:?}", world.stored());
+    world.play(120, &[1.25; 4]);
+    assert!(world.in_zone() > 0.99, "{:?}", world.stored());
+}
+
+#[test]
 fn an_estimate_beyond_the_limit_for_a_region_keeps_the_hints() {
     let mut world = in_regions(&[0, 0, 1, 1, 2, 2], &[2; 6]);
+    world.use_own_ceilings();
     world.idle = 0.0;
     for window in 0..60 {
         world.play(1, &[49., 15., 9., 9., 9., 9.]);
@@ -96,6 +133,7 @@ fn an_estimate_beyond_the_limit_for_a_region_keeps_the_hints() {
 #[test]
 fn learned_weights_that_lose_their_plan_with_a_pod_change_in_the_next_window() {
     let mut world = in_regions(&[0, 0, 1, 1, 2, 2], &[2; 6]);
+    world.use_own_ceilings();
     let demand = [45., 15., 10., 10., 10., 10.];
     world.play(20, &demand);
     assert!(world.has_learned());

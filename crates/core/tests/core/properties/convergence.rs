@@ -171,8 +171,12 @@ impl Run<'_> {
     /// Checks each port of a slice, whichever duplicates kube-proxy picks.
     fn check_ceiling(&self, index: usize) {
         for targets in self.hinted_views(index) {
-            let meets = self.sample.geography.loads(&targets).meets(KUBERNETES);
-            assert!(meets, "{targets:?}: {}", self.describe());
+            let geography = &self.sample.geography;
+            let mut loads = geography.loads(&targets);
+            if self.sample.has_one_ceiling() {
+                loads = geography.loads_in_cluster(&targets);
+            }
+            assert!(loads.meets(KUBERNETES), "{targets:?}: {}", self.describe());
         }
     }
 
@@ -184,8 +188,7 @@ impl Run<'_> {
         let target = |&(slice, endpoint): &Position| {
             let hints = self.record((slice, endpoint)).hints.zones();
             let endpoint = &objects.slices[slice]["endpoints"][endpoint];
-            let target = geography.target(endpoint, |zone| hints.contains(&NameHash::of(zone)));
-            target.unwrap_or_else(|| panic!("no region: {}", self.describe()))
+            geography.target(endpoint, |zone| hints.contains(&NameHash::of(zone)))
         };
         let mut hinted = Vec::new();
         for port in objects.slices[index]["ports"].as_array().expect("a list") {

@@ -1,5 +1,5 @@
 //! Under learned weights, no demand loads an endpoint above `(1 + threshold) / s` times the average of its region, where `s`
-//! is the smallest share of a zone in its region's capacity.
+//! is the smallest share of a zone in its region's capacity. Regions that may be joined count as one.
 
 use std::sync::Arc;
 
@@ -41,8 +41,11 @@ pub(super) fn learn(sample: &mut Sample, weights: Vec<u64>) -> String {
 fn bound(sample: &Sample) -> f64 {
     let capacity = Geography::of(&sample.objects.nodes);
     let region_of = |zone: usize| {
+        if sample.has_one_ceiling() {
+            return 0;
+        }
         let target = capacity.target(&json!({"zone": capacity.zones[zone]}), |_| false);
-        target.unwrap().region
+        target.region
     };
     let zones = 0..capacity.zones.len();
     let share = |zone: usize| {

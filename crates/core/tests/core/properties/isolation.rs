@@ -112,10 +112,7 @@ impl Service {
     }
 
     fn is_inside(&self, endpoint: &Value) -> bool {
-        let zone = self
-            .geography
-            .target(endpoint, |_| false)
-            .and_then(|it| it.zone);
+        let zone = self.geography.target(endpoint, |_| false).zone;
         zone.is_some_and(|zone| self.geography.zones[zone] == ISOLATED)
     }
 
@@ -170,7 +167,7 @@ impl Service {
         self.ports(state).iter().any(|port| {
             port.iter().any(|endpoint| {
                 let target = self.geography.target(endpoint, |_| false);
-                let Some(zone) = target.and_then(|it| it.zone) else {
+                let Some(zone) = target.zone else {
                     return false;
                 };
                 let used = used(port, &self.geography.zones[zone]);

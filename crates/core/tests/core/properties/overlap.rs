@@ -10,12 +10,13 @@ use zonewise_hints::planner::zone_set::ZoneSet;
 use zonewise_hints::planner::{overlap, plan};
 
 use super::cluster::{Node, NodeState, World, endpoint, http_slice};
-use super::remedies::{THRESHOLD, TOPOLOGY_MODE, report};
+use super::remedies::{THRESHOLD, TOPOLOGY_MODE, report_under};
 use crate::decisions::annotate;
 use crate::dice::Dice;
 use crate::for_all::{cases, is_often, scaled};
 use crate::geography::{Geography, Target, set_region};
 use crate::loads::Loads;
+use crate::regions::own_ceilings;
 
 /// A Service with fewer than six endpoints per zone.
 #[derive(Debug, Clone)]
@@ -527,11 +528,11 @@ fn the_in_zone_share_is_optimal_in_two_regions() {
         let threshold = dice.pick(&[200_000, 200_000, 200_000, 0, 50_000, 500_000]);
         let objects = objects_of(&regions, threshold);
         let geography = Geography::of(&objects.nodes);
-        let service = &report(&objects).services[0];
+        let service = &report_under(&own_ceilings(), &objects).services[0];
         let mut targets = Vec::new();
         for (index, decided) in service.slices[0].endpoints.iter().enumerate() {
             let serves = |zone: &str| decided.hints.iter().any(|hint| hint == zone);
-            targets.extend(geography.target(&objects.slices[0]["endpoints"][index], serves));
+            targets.push(geography.target(&objects.slices[0]["endpoints"][index], serves));
         }
         let dump = format!("{geography}, {threshold}: {targets:?}: {}", service.message);
         if geography.overloads_a_region(&targets) {

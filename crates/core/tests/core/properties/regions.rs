@@ -25,6 +25,7 @@ use crate::dice::Dice;
 use crate::for_all::for_all;
 use crate::geography::{Geography, SOURCES, Target, add_regions, set_region};
 use crate::now;
+use crate::regions::own_ceilings;
 use crate::tally::Tally;
 
 const MODES: &[&str] = &["Auto", "zonewise.dev/Overlap", "zonewise.dev/PreferZone"];
@@ -66,9 +67,14 @@ pub fn beside_auto(objects: &mut Objects, mode: &str) {
     annotate(&mut objects.services[0], "zonewise.dev/heuristic", mode);
 }
 
-fn decide_slice(snapshot: &Snapshot<'_>, slice: &SliceRecord) -> Decision {
-    let (stored, settings) = (StoredHints::AsSent, Settings::default());
-    decide(snapshot, Some(SERVICE), slice, &stored, &settings)
+fn decide_slice(snapshot: &Snapshot<'_>, slice: &SliceRecord, settings: &Settings) -> Decision {
+    decide(
+        snapshot,
+        Some(SERVICE),
+        slice,
+        &StoredHints::AsSent,
+        settings,
+    )
 }
 
 /// A Service whose slices are written one at a time.
@@ -81,6 +87,11 @@ pub struct Convergence {
 }
 
 impl Convergence {
+    /// In the other half of the clusters, each region has its own.
+    fn has_one_ceiling(&self) -> bool {
+        self.objects.nodes.len().is_multiple_of(2)
+    }
+
     /// Decides and stores each slice, in random order, and checks the ceiling after each write. Returns the reasons.
     pub fn run_round(
         &mut self,
@@ -90,17 +101,24 @@ impl Convergence {
         let mut order: Vec<usize> = (0..self.slices.len()).collect();
         let mut reasons = vec![""; order.len()];
         dice.shuffle(&mut order);
+        let mut settings = own_ceilings();
+        if self.has_one_ceiling() {
+            settings = Settings::default();
+        }
         for index in order {
             let snapshot = snapshot.with_slices(self.slices.clone());
-            let decision = decide_slice(&snapshot, &self.slices[index]);
+            let decision = decide_slice(&snapshot, &self.slices[index], &settings);
             self.slices[index] = Arc::new(decision.apply(&self.slices[index]));
             reasons[index] = decision.reason_str();
             if decision.verdict() != Verdict::Hints {
                 continue;
             }
             for targets in self.ports(index).into_iter().flatten() {
-                let meets = self.geography.loads(&targets).meets(KUBERNETES);
-                prop_assert!(meets, "slice {}: {:?}", index, targets);
+                let mut loads = self.geography.loads(&targets);
+                if self.has_one_ceiling() {
+                    loads = self.geography.loads_in_cluster(&targets);
+                }
+                prop_assert!(loads.meets(KUBERNETES), "slice {}: {:?}", index, targets);
             }
         }
         Ok(reasons)
@@ -112,8 +130,7 @@ impl Convergence {
         let target = |position: &Position| {
             let endpoint = &self.objects.slices[position.0]["endpoints"][position.1];
             let serves = |zone: &str| hints(position).contains(&NameHash::of(zone));
-            let target = self.geography.target(endpoint, serves);
-            target.expect("a hinted endpoint has a region")
+            self.geography.target(endpoint, serves)
         };
         let followed = |ready: Vec<Position>| {
             let is_followed = ready.iter().all(|position| !hints(position).is_empty());
@@ -124,7 +141,7 @@ impl Convergence {
         ports.into_values().filter(own).map(followed).collect()
     }
 
-    /// No slice waits, slices with the same ports agree, and hints keep the regions apart.
+    /// No slice waits, slices with the same ports agree, and hints keep one ceiling, or the regions apart.
     fn check_converged(&self, reasons: &[&str]) -> TestCaseResult {
         prop_assert!(!reasons.contains(&"SiblingsOutOfStep"), "{:?}", reasons);
         for family in HINTED_FAMILIES {
@@ -137,6 +154,9 @@ impl Convergence {
         let hinted = (0..reasons.len()).filter(|&index| reasons[index].is_empty());
         for targets in hinted.flat_map(|index| self.ports(index)) {
             let holds = targets.as_ref().is_some_and(|targets| {
+                if self.has_one_ceiling() {
+                    return self.geography.loads_in_cluster(targets).meets(KUBERNETES);
+                }
                 self.geography.keeps_regions_apart(targets)
                     && !self.geography.overloads_a_region(targets)
             });
@@ -164,7 +184,7 @@ impl Convergence {
 
 fn check_convergence(dups: &'static [Duplicate]) {
     let tally = Tally::default();
-    for_all(5000, cases(dups), |(world, mode, seed)| {
+    for_all(10_000, cases(dups), |(world, mode, seed)| {
         let dice = &mut Dice(seed);
         let mut objects = hinted_objects(&world, mode, dice);
         if dice.one_in(3) {
@@ -210,7 +230,7 @@ fn one_region_or_an_empty_region_label_decides_as_no_labels_do() {
         let cluster = objects.load(rules, now()).cluster();
         let snapshot = Snapshot::take(&cluster, Some(SERVICE));
         let decide = |slice: &Arc<SliceRecord>| {
-            let decision = decide_slice(&snapshot, slice);
+            let decision = decide_slice(&snapshot, slice, &Settings::default());
             (decision.message(), decision.apply(slice))
         };
         records(objects).iter().map(decide).collect()

@@ -113,7 +113,7 @@ fn every_remedy_gives_its_hints_with_regions_and_callers() {
         }
         Ok(())
     });
-    tally.assert_often(&[&KINDS[..], &SOURCES, &["RegionOverloaded"]].concat(), 30);
+    tally.assert_often(&[&KINDS[..], &SOURCES].concat(), 30);
 }
 
 /// Leaves the control plane out by a selector. The capacity is the same, and pods on those nodes withhold no advice.
@@ -127,8 +127,12 @@ pub fn without_doubts() -> StoreRules {
 
 /// The report on the Service, without its callers.
 pub fn report(objects: &Objects) -> Report {
+    report_under(&Settings::default(), objects)
+}
+
+pub fn report_under(settings: &Settings, objects: &Objects) -> Report {
     let cluster = objects.load(without_doubts(), now()).cluster();
-    let mut report = Report::new(&cluster, &Settings::default(), objects, &Filter::default());
+    let mut report = Report::new(&cluster, settings, objects, &Filter::default());
     report
         .services
         .retain(|service| &*service.row.name == "web");

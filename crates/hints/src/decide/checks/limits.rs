@@ -155,6 +155,7 @@ fn meets_ceiling(merged: &Merged<'_>, port: &Port<'_>, serving: &[Option<Coverag
     let evaluation = merged.evaluate(port.members.iter().copied().zip(hints.iter().copied()));
     (!rules.requires_names() || evaluation.names_every_zone())
         && (!merged.keeps_own_zones() || evaluation.keeps_own_zones())
+        && (counts || evaluation.meets(rules.threshold))
         && evaluation.holds(rules.heuristic, rules.threshold)
         && meets_floor(merged, port, &evaluation)
 }

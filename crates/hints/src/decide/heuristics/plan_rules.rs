@@ -41,6 +41,12 @@ impl PlanRules {
         self.naming == Naming::Required
     }
 
+    /// Whether the cluster's ceiling holds across regions. `PreferSameZone` keeps traffic in its
+    /// region however uneven that is, and so does help.
+    pub fn has_one_ceiling(&self) -> bool {
+        !self.region_limit.is_set() && !self.is_help
+    }
+
     /// Why the nodes allow no such plan.
     pub fn obstacle_in(&self, capacity: &Capacity) -> Option<Reason> {
         if self.is_help {

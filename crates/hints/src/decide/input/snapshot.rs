@@ -23,6 +23,8 @@ pub struct Snapshot<'a> {
     /// The newest `zonewise.dev/weights` on the Service's slices: the zone weights computed from its callers.
     pub(in crate::decide) weights: Option<StoredWeights>,
     pub(in crate::decide) synced: bool,
+    /// Whether a pod's load is compared with that of all pods, and not only of its region.
+    pub(in crate::decide) compares_across_regions: bool,
 }
 
 impl<'a> Snapshot<'a> {
@@ -36,6 +38,7 @@ impl<'a> Snapshot<'a> {
             service: state,
             namespace: service.and_then(|name| cluster.namespace(name.split_once('/')?.0)),
             synced: cluster.all_synced(),
+            compares_across_regions: false,
         }
     }
 
@@ -116,6 +119,25 @@ impl<'a> Snapshot<'a> {
             capacity,
             ..self.clone()
         }
+    }
+
+    /// Returns a snapshot whose traffic and load are judged as if the cluster were one region.
+    /// That changes no plan.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn across_regions(mut self) -> Self {
+        self.compares_across_regions = true;
+        self
+    }
+
+    /// The region with whose pods that of `endpoint` is compared; `None` for all pods.
+    #[doc(hidden)]
+    pub fn compared_region(&self, endpoint: &EndpointRecord) -> Option<u16> {
+        if self.compares_across_regions {
+            return None;
+        }
+        let zone = self.zone_of(endpoint).counted();
+        self.capacity.region_of(zone, endpoint.node)
     }
 
     /// Whether every watched resource has been listed once.

@@ -124,6 +124,10 @@ pub fn by_port_of(
     keeps: Option<&dyn Fn(&EndpointRecord) -> bool>,
 ) -> Vec<PortTraffic> {
     let capacity = snapshot.capacity();
+    let mut regions = capacity.regions();
+    if snapshot.compares_across_regions {
+        regions = None;
+    }
     let number = |zone: &NameHash| capacity.zone_number(*zone).map(usize::from);
     let set = EndpointSet::gather_stored(slices, snapshot);
     let endpoint = |backend: Backend<'_>| {
@@ -136,7 +140,7 @@ pub fn by_port_of(
         let member = &set.members()[backend.member];
         RoutedEndpoint {
             zone: member.zone.counted().map(usize::from),
-            region: member.region,
+            region: regions.and(member.region),
             hinted: !hints.is_empty(),
             hints: hints.iter().filter_map(number).collect(),
             node_hinted: !nodes.is_empty(),
@@ -154,7 +158,7 @@ pub fn by_port_of(
         let endpoints: Vec<RoutedEndpoint> = backends.into_iter().map(endpoint).collect();
         PortTraffic {
             ports: ports.into_iter().map(label).collect(),
-            traffic: Traffic::follow(weights, capacity.regions(), &endpoints),
+            traffic: Traffic::follow(weights, regions, &endpoints),
             endpoints,
             pods,
         }

@@ -27,6 +27,8 @@ pub struct Zones<'a> {
     pub(in crate::decide) unlent: Option<u16>,
     /// Set for the zones of one region, which are numbered from 0: the number of each in the cluster, ascending.
     in_cluster: Option<Vec<u16>>,
+    /// `None` if all zones are planned as one region.
+    regions: Option<&'a Regions>,
 }
 
 impl<'a> Zones<'a> {
@@ -54,7 +56,14 @@ impl<'a> Zones<'a> {
             floor: Floor::default(),
             unlent: None,
             in_cluster: None,
+            regions: capacity.regions(),
         }
+    }
+
+    /// The same zones as one region. A floor depends on the regions, so it must be added later.
+    pub(in crate::decide) fn joined(mut self) -> Self {
+        self.regions = None;
+        self
     }
 
     /// Adds the floor of a `spread` in percent, for weights that are not learned.
@@ -98,6 +107,7 @@ impl<'a> Zones<'a> {
             floor: self.floor.without(is_dropped, self.regions()),
             unlent: None,
             in_cluster: self.in_cluster.clone(),
+            regions: self.regions,
         }
     }
 
@@ -161,9 +171,9 @@ impl<'a> Zones<'a> {
         zones.filter(|zone| self.has_weight(*zone))
     }
 
-    /// `None` if all zones are in one region.
+    /// `None` if all zones are in one region, or are planned as one.
     pub fn regions(&self) -> Option<&'a Regions> {
-        self.capacity.regions()
+        self.regions
     }
 
     /// The zones with traffic in each region. They have their own numbers, so that the cost of planning a region does
@@ -182,6 +192,7 @@ impl<'a> Zones<'a> {
             floor: self.floor.of_zones(&numbers),
             unlent: None,
             in_cluster: Some(numbers),
+            regions: self.regions,
         };
         numbers.into_iter().map(zones).collect()
     }

@@ -158,6 +158,10 @@ impl<'a> Merged<'a> {
         let Some(regions) = self.zones.regions() else {
             return evaluation;
         };
+        // A region's own average would hide that all of its endpoints are overloaded.
+        if self.rules.has_one_ceiling() && !evaluation.meets(self.rules.threshold) {
+            return evaluation;
+        }
         let by_region = hints.map(|(member, zones)| (members[member].region, zones));
         evaluation.with_regions(regions, by_region)
     }

@@ -1,6 +1,7 @@
 //! Whether the zones and the slices allow a plan.
 
 use super::floor::with_floor;
+use super::joined_regions::are_joined;
 use crate::cluster::records::slice::SliceRecord;
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::zones::Zones;
@@ -38,9 +39,12 @@ pub(in crate::decide) fn usable_zones<'a>(
         return Err(NoPlan::strip(reason));
     }
 
-    let zones = params.zones(&snapshot.capacity);
+    let mut zones = params.zones(&snapshot.capacity);
     if zones.weights.iter().all(|weight| *weight == 0) {
         return Err(NoPlan::strip(Reason::WeighedZonesWithoutCapacity));
+    }
+    if are_joined(&zones, snapshot, slices, terms) {
+        zones = zones.joined();
     }
     Ok(with_floor(
         zones,

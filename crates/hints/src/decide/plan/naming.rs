@@ -100,7 +100,8 @@ fn add_unnamed(
             };
 
             let region = region_of(merged, zone);
-            let is_near = |member: usize| merged.set.members()[member].region == region;
+            let is_near =
+                |member: usize| region.is_none() || merged.set.members()[member].region == region;
             let has_near = port.members.iter().any(|&member| is_near(member));
             for &member in &port.members {
                 if has_near && !is_near(member) {

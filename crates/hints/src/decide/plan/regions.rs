@@ -5,14 +5,18 @@
 //!
 //! If Overlap finds no plan for a region of up to 8 zones, each of its endpoints serves the whole
 //! region. If another heuristic finds none, the Service loses its hints.
+//!
+//! Under one ceiling, a region whose average is above the cluster's gets a lower threshold.
+//! `pipeline/joined_regions.rs` says when the regions are planned as one instead.
 
 use super::ports;
 use crate::decide::heuristics::plan_rules::PlanRules;
 use crate::decide::heuristics::{Area, Endpoint};
 use crate::decide::input::zones::Zones;
 use crate::decide::merge::merged::{Merged, Port};
+use crate::planner::allocation::Threshold;
 use crate::planner::reason::Reason;
-use crate::planner::regions::{RegionLoad, Regions};
+use crate::planner::regions::{RegionLimit, RegionLoad, Regions};
 use crate::planner::zone_set::ZoneSet;
 
 /// The endpoints of one region.
@@ -96,12 +100,16 @@ fn split<'a>(merged: &Merged<'a>, regions: &Regions) -> Result<Vec<Region<'a>>, 
     }
 
     let limit = merged.rules.region_limit;
+    let mut highest = limit;
+    if merged.rules.has_one_ceiling() {
+        highest = RegionLimit(merged.rules.threshold);
+    }
     for (number, port) in merged.ports.iter().enumerate() {
         let located = port.members.iter().map(|member| region_of(*member));
         let loads = regions.loads(&merged.zones.weights, located);
         for (region, load) in split.iter_mut().zip(loads) {
             // `PreferSameZone` keeps traffic in its region however uneven that is, and so does help.
-            if load.exceeds(limit) && !merged.rules.is_help {
+            if load.exceeds(highest) && !merged.rules.is_help {
                 let port = port.name().map(Into::into);
                 return Err(Reason::RegionOverloaded { load, port, limit });
             }
@@ -118,18 +126,57 @@ fn split<'a>(merged: &Merged<'a>, regions: &Regions) -> Result<Vec<Region<'a>>, 
 impl Region<'_> {
     /// Returns no hints if the region has no traffic or no endpoints.
     fn plan(&self, merged: &Merged<'_>, all: &[Endpoint<'_>]) -> Result<Vec<ZoneSet>, Reason> {
+        let rules = merged.rules;
         let loads = self.ports.iter().map(|(port, load, _)| (*port, load));
         let mut loads = loads.filter(|(_, load)| load.weight > 0 && load.endpoints > 0);
         // A hint applies to all ports of its slice, so the strictest port sets the threshold.
-        let local = |load: &&RegionLoad| load.local_threshold(merged.rules.threshold);
+        let local = |load: &&RegionLoad| load.local_threshold(rules.threshold);
         let Some(strictest) = loads.clone().map(|(_, load)| load).min_by_key(local) else {
             return Ok(Vec::new());
         };
+        let threshold = local(&strictest);
 
+        let room = |load: &RegionLoad| load.room_under(rules.threshold);
+        if rules.has_one_ceiling()
+            && let Some((port, load)) = loads.clone().min_by_key(|(_, load)| room(load))
+            && room(load) < threshold
+        {
+            if let Ok(hints) = self.plan_under(room(load), merged, all) {
+                return Ok(hints);
+            }
+            // If the region has no plan under its own ceiling either, that is the better reason.
+            if self.plan_under(threshold, merged, all).is_ok() {
+                return Err(Reason::RegionOverloaded {
+                    load: load.clone(),
+                    port: port.map(Into::into),
+                    limit: rules.region_limit,
+                });
+            }
+        }
+
+        self.plan_under(threshold, merged, all).map_err(|reason| {
+            // The message rescales the overload, so it needs the region's load on the port that failed.
+            let mut load = strictest;
+            if let Reason::PortOverloaded { port, .. } = &reason
+                && let Some((_, on_port)) = loads.find(|(name, _)| *name == Some(port))
+            {
+                load = on_port;
+            }
+            reason.in_region(load, rules.threshold)
+        })
+    }
+
+    /// `threshold` applies to the region's own traffic.
+    fn plan_under(
+        &self,
+        threshold: Threshold,
+        merged: &Merged<'_>,
+        all: &[Endpoint<'_>],
+    ) -> Result<Vec<ZoneSet>, Reason> {
         let area = Area {
             zones: &self.zones,
             rules: PlanRules {
-                threshold: local(&strictest),
+                threshold,
                 ..merged.rules
             },
             is_region: true,
@@ -148,16 +195,7 @@ impl Region<'_> {
             .iter()
             .map(|(name, _, behind)| (*name, &**behind));
 
-        ports::plan(&area, &endpoints, &ports.collect::<Vec<_>>()).map_err(|reason| {
-            // The message rescales the overload, so it needs the region's load on the port that failed.
-            let mut load = strictest;
-            if let Reason::PortOverloaded { port, .. } = &reason
-                && let Some((_, on_port)) = loads.find(|(name, _)| *name == Some(port))
-            {
-                load = on_port;
-            }
-            reason.in_region(load, merged.rules.threshold)
-        })
+        ports::plan(&area, &endpoints, &ports.collect::<Vec<_>>())
     }
 }
 

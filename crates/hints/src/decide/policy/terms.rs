@@ -33,8 +33,7 @@ impl Policy {
         slices: &[&SliceRecord],
         settings: &Settings,
     ) -> Terms<'a> {
-        let mut rules = params.rules(settings);
-        rules.is_help = self.net.is_some();
+        let mut rules = self.rules(params, settings);
         let mut params = Cow::Borrowed(params);
         if let Some(need) = snapshot.tuning().need
             && params.learns()
@@ -58,6 +57,20 @@ impl Policy {
             rules,
             spread: self.spread,
         }
+    }
+
+    fn rules(&self, params: &PlanParams, settings: &Settings) -> PlanRules {
+        PlanRules {
+            is_help: self.net.is_some(),
+            ..params.rules(settings)
+        }
+    }
+
+    /// Whether zonewise plans the Service, and keeps its ceiling across regions.
+    #[doc(hidden)]
+    pub fn has_one_ceiling(&self, settings: &Settings) -> bool {
+        let params = self.params.as_ref();
+        params.is_ok_and(|it| self.rules(it, settings).has_one_ceiling())
     }
 
     /// Whether the hints are those of the load loop's test. A fixed spread that is as wide ends

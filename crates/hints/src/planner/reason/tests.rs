@@ -99,7 +99,7 @@ fn every_reason_has_a_name_and_a_cause_and_most_have_a_remedy() {
                 .loads(&[1, 1], [0, 1, 1, 1, 1].into_iter())
                 .remove(0),
             port: None,
-            limit: RegionLimit::default(),
+            limit: RegionLimit::default().or_twice_the_average(),
         },
         Reason::NoBetterThanNone { zoneless: None },
         Reason::NoOverlap {

@@ -205,6 +205,21 @@ fn in_region(region: &str, reason: &Reason) -> Explanation {
 }
 
 fn region_overloaded(load: &RegionLoad, port: Option<&str>, limit: RegionLimit) -> Explanation {
+    let cause = format!(
+        "Region {} has {:.0}% of the traffic but {} of {} ready endpoints{}, so its load would be {} above the cluster's \
+         average",
+        load.name,
+        load.share() * 100.0,
+        load.endpoints,
+        load.total_endpoints,
+        words::behind_port(port),
+        Overload::of(load.average().unwrap_or(1.0) - 1.0).percent(),
+    );
+    if !limit.is_set() {
+        let cause = format!("{cause}, and hints within it would exceed the ceiling");
+        return Explanation::new(cause, "add pods there".to_owned());
+    }
+
     let remedy = match load.missing_endpoints(limit) {
         Some(more) => format!(
             "it needs at least {}",
@@ -212,17 +227,7 @@ fn region_overloaded(load: &RegionLoad, port: Option<&str>, limit: RegionLimit) 
         ),
         None => "raise the limit".to_owned(),
     };
-    let cause = format!(
-        "Region {} has {:.0}% of the traffic but {} of {} ready endpoints{}, so its load would be {} above the cluster's \
-         average, and --region-overload allows {}",
-        load.name,
-        load.share() * 100.0,
-        load.endpoints,
-        load.total_endpoints,
-        words::behind_port(port),
-        Overload::of(load.average().unwrap_or(1.0) - 1.0).percent(),
-        percent(limit.0),
-    );
+    let cause = format!("{cause}, and --region-overload allows {}", percent(limit.0));
     Explanation::new(cause, remedy)
 }
 

@@ -53,7 +53,7 @@ impl Subject<'_> {
         reason: &'static str,
     ) -> ActionVerdict {
         let mut verdict = safe_start(plan, even, reason, &self.in_one_zone(load));
-        // Only with several regions does the safety of these hints rest on the load.
+        // Only under `--region-overload` does the safety of these hints rest on the load.
         if even.crowding > 1.0 {
             verdict.load = Some(*load);
         }

@@ -34,6 +34,11 @@ impl World {
         self.write_kubernetes_hints();
     }
 
+    /// Each region has its own ceiling, as with `--region-overload=1`.
+    pub fn use_own_ceilings(&mut self) {
+        self.settings.region_overload = crate::regions::TWICE;
+    }
+
     /// A Service's first hints have a spread, as under the chart's defaults.
     pub fn use_safe_start(&mut self) {
         let mut options = self.cache.cluster().options().clone();
