@@ -104,7 +104,7 @@ capacityNodeSelector: ""
 nodeInfoTolerance: 0
 
 # -- Count callers that `zonewise.dev/callers` names in other Namespaces. Whoever may annotate a Service can then learn how many
-# ready endpoints any other Service has in each zone. With `false` they weigh nothing.
+# ready endpoints any other Service has in each zone. With `false`, a Service that names one uses none of its callers.
 # @section -- Behavior
 callersAcrossNamespaces: false
 
@@ -124,7 +124,8 @@ measureLoad: true
 weightsFrom: auto
 
 # -- Give a Service's first hints a spread of 100 % if its weights follow its load. The leader narrows the spread once it has measured the
-# pods, so new hints take five minutes or more to become local. Without the controller, this has no effect. A missing or empty key means `true`.
+# pods, so new hints take five minutes or more to become local. Without metrics, the spread stays.
+# Without the controller, this has no effect. A missing or empty key means `true`.
 # @section -- Behavior
 safeStart: true
 

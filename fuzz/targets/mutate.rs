@@ -159,8 +159,8 @@ fn check_guarantee(chosen: &ChosenCluster, number: usize, threshold: u32) {
         }
         let target =
             |(_, endpoint)| geography.target(endpoint, |zone| hints(endpoint).contains(&zone));
-        let targets: Option<Vec<Target>> = ready.into_iter().map(target).collect();
-        let holds = targets.is_some_and(|targets| geography.loads(&targets).meets(threshold));
+        let targets: Vec<Target> = ready.into_iter().map(target).collect();
+        let holds = geography.loads_in_cluster(&targets).meets(threshold);
         assert!(
             holds,
             "slice {number} exceeds {threshold} millionths on {port}: {}",

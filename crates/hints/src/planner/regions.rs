@@ -112,7 +112,6 @@ impl RegionLimit {
 
     /// The limit for hints that always stay in their region, such as those of `PreferSameZone`.
     /// Unless the user has set one, reports name a region with over twice the average load.
-    #[doc(hidden)]
     #[must_use]
     pub fn or_twice_the_average(self) -> Self {
         if self.is_set() {

@@ -123,7 +123,6 @@ impl<'a> Snapshot<'a> {
 
     /// Returns a snapshot whose traffic and load are judged as if the cluster were one region.
     /// That changes no plan.
-    #[doc(hidden)]
     #[must_use]
     pub fn across_regions(mut self) -> Self {
         self.compares_across_regions = true;
@@ -131,7 +130,6 @@ impl<'a> Snapshot<'a> {
     }
 
     /// The region with whose pods that of `endpoint` is compared; `None` for all pods.
-    #[doc(hidden)]
     pub fn compared_region(&self, endpoint: &EndpointRecord) -> Option<u16> {
         if self.compares_across_regions {
             return None;

@@ -67,7 +67,6 @@ impl Policy {
     }
 
     /// Whether zonewise plans the Service, and keeps its ceiling across regions.
-    #[doc(hidden)]
     pub fn has_one_ceiling(&self, settings: &Settings) -> bool {
         let params = self.params.as_ref();
         params.is_ok_and(|it| self.rules(it, settings).has_one_ceiling())
