@@ -61,8 +61,8 @@ defaultMode: None
 # @section -- Behavior
 overloadThreshold: 0.2
 
-# -- The Node label that holds the region. With two or more regions, hints keep traffic in its region. `""` treats the
-# cluster as one region; `null` keeps the default.
+# -- The Node label that holds the region. With two or more regions, hints keep traffic in its region while the ceiling
+# allows. `""` treats the cluster as one region; `null` keeps the default.
 # @section -- Behavior
 regionLabel: topology.kubernetes.io/region
 

@@ -142,10 +142,19 @@ fn notes_suggest_check_if_there_is_no_helm_test() {
 }
 
 fn the_usual_notes_fit_a_screen_and_keep_services_in_the_net(helm: &Helm) {
-    let values = json!({"image": {"registry": "registry.example.com"}});
+    // An installation has the cleanup Job by default, and an offline render does not.
+    let values =
+        json!({"image": {"registry": "registry.example.com"}, "cleanup": {"enabled": true}});
     let output = notes(helm, &values);
     assert!(output.lines().count() <= 22, "{output}");
     assert!(!output.contains("zonewise.dev/heuristic"), "{output}");
+}
+
+#[test]
+fn notes_say_how_to_remove_the_hints_if_there_is_no_cleanup_job() {
+    let with_job = |enabled| notes(&Helm::four(), &json!({"cleanup": {"enabled": enabled}}));
+    assert!(with_job(false).contains("first set mode=Off and run zonewise strip -A."));
+    assert!(!with_job(true).contains("helm uninstall"));
 }
 
 #[test]

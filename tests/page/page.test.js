@@ -425,7 +425,7 @@ test("the overview counts and lists the Services that needed help, and never giv
   const { load } = await (await fetch(`${priced.url}api/v1/summary`)).json();
   await answerWith({ load: { ...load, neededHelp: { ...load.neededHelp, services: 0, wholeDay: true } } });
   await shows(figure, ["Needed a spread None for busy pods, in the last day"]);
-  for (const [state, why] of [["Follower", /Unknown Only the leader/], ["Ok", /Unknown This replica is too old/]]) {
+  for (const [state, why] of [["Follower", /Unknown Only the leader/], ["Ok", /Unknown The first window is running/]]) {
     await answerWith({ controller: true, load: { ...load, state, neededHelp: null } });
     await shows(figure, why);
   }

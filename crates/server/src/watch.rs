@@ -291,7 +291,8 @@ where
 const MAX_FAILURES_AT_POSITION: u32 = 3;
 
 /// A server that is down, overloaded or refuses the user has not looked at the position, and a new list would only add
-/// to its load. Status 504 is no such case: it is also the answer to a resourceVersion that is too new.
+/// to its load. Status 504 is no such case: it is also the answer to a resourceVersion that is too new. `follow` also
+/// counts an unreachable server, because of restores.
 fn may_be_caused_by_position(error: &ApiError) -> bool {
     !matches!(
         error,

@@ -34,7 +34,7 @@ pub(in crate::cli) struct DecisionArgs {
     #[arg(long, default_values = CONTROL_PLANE_LABELS, hide_default_value = true, value_parser = values::label_key, value_delimiter = ',', value_name = "LABEL,...")]
     excluded_node_labels: Vec<String>,
     /// Node label that holds the region; an empty value treats the cluster as one region. With two or more regions,
-    /// hints keep traffic in its region
+    /// hints keep traffic in its region while the ceiling allows
     #[arg(long, default_value = REGION_LABEL, value_parser = values::label_key, value_name = "LABEL")]
     region_label: String,
     /// How to measure a zone's capacity

@@ -50,6 +50,7 @@ fn a_whole_threshold_from_two_needs_a_percent_sign_or_a_point() {
     for (threshold, offer) in [
         ("10", Some("10% or 1000%")),
         (" +02 ", Some("2% or 200%")),
+        ("20", Some("write 20%")),
         ("0", None),
         ("1", None),
         ("2.0", None),

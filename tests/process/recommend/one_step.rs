@@ -146,8 +146,29 @@ async fn a_start_is_safe_in_regions_unless_it_must_keep_all_clients_in_a_small_o
 }
 
 #[test]
+fn the_forecast_in_two_regions_follows_the_steps_that_join_them() {
+    let zone = |number: usize| format!("rack-{}", number % 4);
+    let mut objects = Workload::new("shop/web", [4, 4, 0], 600).objects();
+    let endpoints = (0..8).map(|number| {
+        let endpoint = endpoint(format!("10.1.0.{}", number + 1));
+        endpoint
+            .in_zone(zone(number))
+            .of_pod(format!("web-p{number}"))
+    });
+    objects.last_mut().unwrap()["endpoints"] = endpoints.collect();
+    objects.extend((0..4).map(|it| {
+        let region = format!("region-{}", it % 2);
+        node(format!("node-{it}"), zone(it), 8).labelled("topology.kubernetes.io/region", region)
+    }));
+    let report = recommend(&Folder::with("a", dump(&objects, &[])), "");
+    assert_eq!(outcomes(&report), "web=Overlap");
+    let message = message(&report["services"][0]);
+    assert!(!message.contains("expect no gain"), "{message}");
+}
+
+#[test]
 fn with_over_eight_zones_only_a_candidate_gets_an_action() {
-    let outcome_in = |zones: usize, millicores| {
+    let outcome_with = |zones: usize, regions: usize, millicores, flags| {
         let zone = |number: usize| format!("rack-{}", number % zones);
         let mut objects = Workload::new("shop/web", [zones, zones, 0], millicores).objects();
         let endpoints = (0..2 * zones).map(|number| {
@@ -157,9 +178,21 @@ fn with_over_eight_zones_only_a_candidate_gets_an_action() {
                 .of_pod(format!("web-p{number}"))
         });
         objects.last_mut().unwrap()["endpoints"] = endpoints.collect();
-        objects.extend((0..zones).map(|it| node(format!("node-{it}"), zone(it), 8)));
-        outcomes(&recommend(&Folder::with("a", dump(&objects, &[])), ""))
+        objects.extend((0..zones).map(|it| {
+            let region = format!("region-{}", it % regions);
+            node(format!("node-{it}"), zone(it), 8)
+                .labelled("topology.kubernetes.io/region", region)
+        }));
+        outcomes(&recommend(&Folder::with("a", dump(&objects, &[])), flags))
     };
+    // The safe start would use the pods of all regions.
+    assert_eq!(outcome_with(9, 3, 300, ""), "web=over eight zones");
+    assert_eq!(
+        outcome_with(9, 3, 200, "--region-overload=1"),
+        "web=Overlap"
+    );
+
+    let outcome_in = |zones, millicores| outcome_with(zones, 1, millicores, "");
     assert_eq!(outcome_in(8, 300), "web=Overlap");
     assert_eq!(outcome_in(9, 300), "web=over eight zones");
     assert_eq!(outcome_in(9, 100), "web=PreferSameZone");

@@ -612,6 +612,31 @@ fn an_endpoint_without_a_zone_hides_no_overload() {
 }
 
 #[test]
+fn the_safety_net_has_a_ceiling_for_each_region() {
+    let reason_with = |annotations: Value| {
+        let web = service("web", &annotations).with("/spec/trafficDistribution", "PreferSameZone");
+        let regions = [("a", "east"), ("b", "west")];
+        let nodes = regions.map(|(zone, region)| {
+            node(zone, zone, 4).labelled("topology.kubernetes.io/region", region)
+        });
+        let mut objects = Objects::default();
+        for object in nodes.iter().chain([&web]) {
+            let file = Path::new("cluster.yaml");
+            objects.add_text(file, &object.to_string()).unwrap();
+        }
+        let writer = objects.load(StoreRules::default(), Timestamp::UNIX_EPOCH);
+        let settings = Settings {
+            validation: Validation::Warn,
+            ..Settings::default()
+        };
+        let hints = slice("web-1", "10.0.1", &zones(&["a", "b", "b"]));
+        send_to(&writer.cluster(), &settings, &review(&hints, None)).reason
+    };
+    assert_eq!(reason_with(json!({"zonewise.dev/safety-net": "true"})), "");
+    assert_eq!(reason_with(json!({MODE: "Auto"})), "EndpointOverloaded");
+}
+
+#[test]
 fn warnings_about_unknown_annotations_are_limited() {
     let many: serde_json::Map<String, Value> = (0..20_000)
         .map(|i| (format!("zonewise.dev/x-{i}"), json!("")))

@@ -106,7 +106,7 @@ impl Default for RegionLimit {
 
 impl RegionLimit {
     /// Whether the user lets a region's endpoints exceed the cluster's ceiling.
-    pub(crate) fn is_set(self) -> bool {
+    pub fn is_set(self) -> bool {
         self != Self::default()
     }
 

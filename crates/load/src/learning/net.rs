@@ -307,11 +307,13 @@ fn spread_unmeasured(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpd
 /// The next step of a spread.
 fn narrow(shared: &mut Shared, reading: Reading<'_>) -> Result<WeightsUpdate, SpreadWait> {
     let service = reading.service;
-    let cause = shared.cause_of_step(reading)?;
-    // Idle pods show no shares either, but they do show their headroom.
-    if cause == ChangeCause::Unmeasured && reading.busy.measured_need.is_none() {
-        return Err(SpreadWait::Unmeasured);
-    }
+    // Idle pods show no shares, but they do show their headroom.
+    let has_long_idled =
+        reading.window - shared.measured_in >= spread::HOUR && reading.busy.measured_need.is_some();
+    let cause = match shared.cause_of_step(reading) {
+        Err(SpreadWait::Unmeasured) if has_long_idled => ChangeCause::Unmeasured,
+        result => result?,
+    };
     // So near the limit, any error in the shares would fill a pod.
     let mean = reading.busy.utilization.and_then(|it| it.mean_fullness());
     if mean.is_some_and(|mean| mean > NEARLY_BUSY) {

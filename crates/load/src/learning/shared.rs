@@ -5,7 +5,7 @@ use super::change::{Comparison, Review};
 use super::demand::DemandEstimate;
 use super::needs::RecentNeeds;
 use super::safe_step::{is_safe, makes_pods_nearly_busy};
-use super::spread::{HOUR, Patience};
+use super::spread::Patience;
 use crate::judge::baseline::Baseline;
 use crate::judge::hold_clock::HoldClock;
 use crate::judge::lasting::WINDOWS;
@@ -216,9 +216,6 @@ impl Shared {
         }
         if reading.is_new {
             return Ok(ChangeCause::Calm);
-        }
-        if reading.window - self.measured_in >= HOUR {
-            return Ok(ChangeCause::Unmeasured);
         }
         Err(SpreadWait::Unmeasured)
     }

@@ -488,7 +488,6 @@ fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
     Some(format!("{} Correct it before you opt in.", reason.cause()))
 }
 
-/// A Service without a ready endpoint has no caveats, so it gets this finding as a note.
 /// Whether the nodes allow hints. If they do not, that is the cause to name, and not the pods.
 fn allows_hints(advice: &Advice<'_>) -> bool {
     advice.run.snapshot.capacity().capacity.obstacle().is_none()

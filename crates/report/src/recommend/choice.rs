@@ -11,7 +11,7 @@
 //!    it also gets a spread under which no pod fills.
 //!
 //! No rule gives an action if the data plane is known to reset the Service's connections.
-//! With over eight zones in a region, only rule 5 gives an action. No action takes a Service back,
+//! With over eight zones to plan as one, only rule 5 gives an action. No action takes a Service back,
 //! so whoever follows the actions twice has nothing left to do.
 
 mod opt_in;
@@ -209,14 +209,17 @@ impl Subject<'_> {
         ) && installation.mode.is_none_or(|it| it == Mode::Active)
     }
 
-    /// The verdict in a region with more zones than a hint can name. Zones can't share pods there,
-    /// so neither the load loop nor a spread changes much.
-    fn too_many_zones(&self) -> Option<ActionVerdict> {
+    /// The verdict where a spread would need more zones than a hint can name. Zones can't share pods
+    /// there, so the load loop can't move traffic in steps. A spread covers the whole cluster, except
+    /// under the safety net and `--region-overload`.
+    fn too_many_zones(&self, is_for_net: bool) -> Option<ActionVerdict> {
         let capacity = self.survey.cluster.capacity();
+        let keeps_regions = is_for_net || self.survey.settings.region_overload.is_set();
+        let regions = capacity.regions().filter(|_| keeps_regions);
         let mut by_region: BTreeMap<Option<u16>, usize> = BTreeMap::new();
         for (zone, weight) in capacity.weights.iter().enumerate() {
             if *weight > 0 {
-                let region = capacity.regions().map(|it| it.by_zone[zone]);
+                let region = regions.map(|it| it.by_zone[zone]);
                 *by_region.entry(region).or_default() += 1;
             }
         }
@@ -224,8 +227,13 @@ impl Subject<'_> {
         if zones <= ZoneSet::MAX {
             return None;
         }
+        let area = if regions.is_some() {
+            "A region"
+        } else {
+            "The cluster"
+        };
         let message = format!(
-            "A region has {zones} zones, and a hint can name only eight. So only Services with \
+            "{area} has {zones} zones, and a hint can name only eight. So only Services with \
              enough headroom for PreferSameZone get an action."
         );
         Some(ActionVerdict::none("over eight zones", message))
@@ -288,7 +296,7 @@ impl Subject<'_> {
     }
 
     fn second_step(&self, spread: u8) -> ActionVerdict {
-        if let Some(verdict) = self.too_many_zones() {
+        if let Some(verdict) = self.too_many_zones(false) {
             return verdict;
         }
         let params = Policy::of(self.snapshot, self.name, self.survey.settings).params();
@@ -494,7 +502,7 @@ impl Subject<'_> {
     }
 
     fn add_net(&self) -> ActionVerdict {
-        if let Some(verdict) = self.too_many_zones() {
+        if let Some(verdict) = self.too_many_zones(true) {
             return verdict;
         }
         let ask = |survey: &Survey<'_>| outlook(survey, self.name);
@@ -683,7 +691,7 @@ impl Subject<'_> {
 
     /// The verdict on a Service whose traffic new hints may not move, or whose plan is unsure.
     fn caveat(&self) -> Option<ActionVerdict> {
-        if let Some(verdict) = self.too_many_zones() {
+        if let Some(verdict) = self.too_many_zones(false) {
             return Some(verdict);
         }
         for caveat in &self.row.doubts {

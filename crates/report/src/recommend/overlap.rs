@@ -15,9 +15,11 @@
 use std::sync::Arc;
 
 use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
+use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::input::traffic::{PortTraffic, by_port};
-use zonewise_hints::decide::pipeline::safe_start::would_start;
+use zonewise_hints::decide::pipeline::safe_start::{first_value, would_start};
 use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
@@ -77,13 +79,31 @@ impl OverlapPlan {
 
     /// `None` if the address type gets no hints.
     fn of(run: &DryRun<'_>, spread: u8) -> Option<Self> {
-        let snapshot = with_fixed_spread(run, spread)?;
-        let trial = run.trial_in(&snapshot)?;
+        Self::in_snapshot(run, &with_fixed_spread(run, spread)?, spread)
+    }
+
+    /// Like [`Self::of`], for a `spread` of the load loop above the `fixed` one. The two differ only
+    /// where there are regions, which the loop's spread joins.
+    fn of_step(run: &DryRun<'_>, spread: u8, fixed: u8) -> Option<Self> {
+        if spread == fixed || run.snapshot.capacity().regions().is_none() {
+            return Self::of(run, spread);
+        }
+        let snapshot = with_fixed_spread(run, fixed)?;
+        let tuning = Tuning {
+            spread,
+            ..Tuning::START
+        };
+        let stored = first_value(&snapshot, &run.weights())?.with_tuning(tuning);
+        Self::in_snapshot(run, &snapshot.with_stored(Some(stored)), spread)
+    }
+
+    fn in_snapshot(run: &DryRun<'_>, snapshot: &Snapshot<'_>, spread: u8) -> Option<Self> {
+        let trial = run.trial_in(snapshot)?;
         let trial = trial.with_heuristic(Heuristic::Overlap);
         let params = trial.params()?;
         let settled = trial.settle(Stripping::Fails)?;
         let slices: Vec<&SliceRecord> = settled.slices.iter().map(Arc::as_ref).collect();
-        let ports = by_port(&snapshot, &slices, &trial.weights(&params));
+        let ports = by_port(snapshot, &slices, &trial.weights(&params));
 
         let count = run.rewrite_counter();
         let rewrites = |service, slices| i64::try_from(count(service, slices)).unwrap_or(i64::MAX);
@@ -139,7 +159,12 @@ pub(super) struct OverlapTrial<'a> {
 impl OverlapTrial<'_> {
     /// The plan under a `spread` in percent, once the load loop adds none of its own.
     pub(super) fn plan(&self, spread: u8) -> Option<OverlapPlan> {
-        let plan = |run: &DryRun<'_>| OverlapPlan::of(run, spread);
+        self.step(spread, spread)
+    }
+
+    /// The plan once the load loop has narrowed its `spread` so far toward the `fixed` one.
+    fn step(&self, spread: u8, fixed: u8) -> Option<OverlapPlan> {
+        let plan = |run: &DryRun<'_>| OverlapPlan::of_step(run, spread, fixed);
         let plans = self.survey.by_address_type(self.service, plan);
         let plans = plans.into_iter().flatten();
         plans.reduce(|all, next| all.with_other_type(&next))
@@ -166,13 +191,13 @@ impl OverlapTrial<'_> {
         let mut present = from.clone();
         if from.spread == EVEN {
             let tests = TESTS.into_iter().filter(|it| *it > fixed).chain([fixed]);
-            let mut plans = tests.filter_map(|it| self.plan(it));
+            let mut plans = tests.filter_map(|it| self.step(it, fixed));
             present = plans.find(|it| it.is_safe_step_from(from, weakest))?;
         }
         // The plan of a step can be less even than that of a later one, so all are tried.
         for spread in STEPS.map(|it| it.max(fixed)) {
             if spread < present.spread
-                && let Some(step) = self.plan(spread)
+                && let Some(step) = self.step(spread, fixed)
                 && step.is_safe_step_from(&present, weakest)
             {
                 present = step;

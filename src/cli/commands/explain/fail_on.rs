@@ -226,8 +226,8 @@ fn add_invalid<'a>(
     if !basis.has_zones {
         return;
     }
-    // Only a decision knows the zones. If it rejects an annotation in which the search above found no mistake, the weights
-    // name a zone that does not exist.
+    // Only a decision knows the zones, and which callers count. So it can reject an annotation in which the search above
+    // found no mistake.
     for row in rows {
         let is_reported = failures.contains_key(&row.key())
             || failures.contains_key(&format!("Namespace {}", row.namespace));
@@ -236,7 +236,8 @@ fn add_invalid<'a>(
         let is_evened =
             row.opt_in.is_some() && row.doubts.iter().any(|it| it.kind == invalid.as_str());
         if (row.reason_name() == Some(invalid) || is_evened) && !is_reported {
-            let cause = "invalid: zonewise.dev/zone-weights names a zone without nodes";
+            let cause = "invalid: zonewise.dev/zone-weights names a zone without nodes, or \
+                         zonewise.dev/callers a Service in another Namespace; `explain NAME` says which";
             failures.insert(row.key(), [cause.to_owned()].into());
         }
     }

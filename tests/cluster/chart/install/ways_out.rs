@@ -190,11 +190,11 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     run(&env, &start).await;
     roll_out(&mut env).await;
     let version = opt_in(&env, &mut proxy).await;
-    let [preview, removal] = commands("upgrading.md", "Remove");
+    let [preview, uninstalling, removal] = commands("upgrading.md", "Remove");
     remove_fallbacks(&env, &preview).await;
-    assert_eq!(removal[0], "helm -n zonewise uninstall zonewise");
+    assert_eq!(uninstalling, ["helm -n zonewise uninstall zonewise"]);
     uninstall(&env).await;
-    run(&env, &removal[1..]).await;
+    run(&env, &removal).await;
     env.pods.end();
     env.pods.ended().await;
     end_without_harm(&env, &mut proxy, &all, &version).await;

@@ -385,12 +385,14 @@ fn under_overlap_an_excluded_caller_begins_a_safe_start_that_replaces_its_counts
 }
 
 #[test]
-fn without_a_load_loop_an_excluded_caller_evens_the_load_and_drops_its_counts() {
-    for (heuristic, weights_from) in [
-        ("Auto", WeightsFrom::Load),
-        ("Overlap", WeightsFrom::Capacity),
+fn without_a_safe_start_an_excluded_caller_evens_the_load_and_drops_its_counts() {
+    for (heuristic, weights_from, safe_start) in [
+        ("Auto", WeightsFrom::Load, true),
+        ("Overlap", WeightsFrom::Capacity, true),
+        ("Overlap", WeightsFrom::Load, false),
     ] {
         let (mut env, stored) = with_an_excluded_caller(heuristic);
+        env.options.safe_start = safe_start;
         env.settings.weights_from = weights_from;
         env.add(stored.clone());
         let written = admitted(&env, &stored, &stored);

@@ -80,19 +80,45 @@ fn placement(pods: &[usize]) -> String {
     all.collect::<Vec<_>>().join(" ")
 }
 
+/// A Service in its safe start, whose pods have a limit of one core.
+fn starting_in_regions(regions: &[usize], pods: &[usize]) -> World {
+    let mut world = in_regions(regions, pods);
+    world.idle = 0.0;
+    world.limit = Some(1.0);
+    world.use_safe_start();
+    for endpoint in world.scene.slices[0]["endpoints"].as_array_mut().unwrap() {
+        endpoint.as_object_mut().unwrap().remove("hints");
+    }
+    world.publish();
+    assert_eq!(world.spread(), 100);
+    world
+}
+
+#[test]
+fn a_start_in_three_regions_of_three_zones_fills_no_pod_and_ends_for_even_clients() {
+    let even = [1.0 / 9.0; 9];
+    let mut one_region = [0.05; 9];
+    one_region[..3].fill(0.7 / 3.0);
+    let mut one_zone = [0.025; 9];
+    one_zone[4] = 0.8;
+    for load in [0.3, 0.5, 0.7] {
+        for (shares, is_even) in [(even, true), (one_region, false), (one_zone, false)] {
+            let mut world = starting_in_regions(&[0, 0, 0, 1, 1, 1, 2, 2, 2], &[2; 9]);
+            let demand = shares.map(|share| share * 9.0 * load);
+            let fullest = super::start::fullest(&mut world, 40, &demand);
+            assert!(fullest < 0.9, "{load}, {shares:?}: {fullest}");
+            if is_even && load <= 0.5 {
+                assert_eq!(world.spread(), 0, "{load}");
+            }
+        }
+    }
+}
+
 #[test]
 fn a_safe_start_fills_no_pod_whatever_the_regions_send() {
     for pods in [[2, 2, 1, 1], [2; 4]] {
         for shares in [[0.25; 4], [0.05, 0.05, 0.45, 0.45], [0.5, 0.5, 0., 0.]] {
-            let mut world = in_regions(&[0, 0, 1, 1], &pods);
-            world.idle = 0.0;
-            world.limit = Some(1.0);
-            world.use_safe_start();
-            for endpoint in world.scene.slices[0]["endpoints"].as_array_mut().unwrap() {
-                endpoint.as_object_mut().unwrap().remove("hints");
-            }
-            world.publish();
-            assert_eq!(world.spread(), 100);
+            let mut world = starting_in_regions(&[0, 0, 1, 1], &pods);
 
             // The average pod uses 70 % of its core.
             let demand = shares.map(|share| share * 4.0 * 0.7);

@@ -393,14 +393,11 @@ fn read_threshold(value: &str) -> ParseResult<Threshold> {
 /// Whoever writes `10` probably means 10 %, and 1000 % would let pods fill. So a whole number from
 /// 2 needs a percent sign or a decimal point.
 pub fn parse_overload_threshold(value: &str) -> Result<Threshold, String> {
-    let Some(threshold) = Threshold::parse(value) else {
-        return Err(format!("not a {}", Threshold::FORM));
-    };
-    let number = threshold.millionths() / 1_000_000;
-    if number >= 2 && !value.contains(['%', '.']) {
-        return Err(format!("ambiguous; write {number}% or {number}00%"));
+    match value.trim().parse::<u32>() {
+        Ok(number @ 2..=10) => Err(format!("ambiguous; write {number}% or {number}00%")),
+        Ok(number @ 11..=1000) => Err(format!("not a percentage; write {number}%")),
+        _ => Threshold::parse(value).ok_or_else(|| format!("not a {}", Threshold::FORM)),
     }
-    Ok(threshold)
 }
 
 fn read_zone_weights(value: &str) -> ParseResult<Arc<ZoneWeights>> {

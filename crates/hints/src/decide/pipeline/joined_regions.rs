@@ -5,7 +5,8 @@
 //!
 //! - while the weights would put a region's average above the ceiling; and
 //! - under a spread of 100 %, or one of the load loop, which must hold wherever the clients are.
-//!   The step that ends such a spread is checked like any other.
+//!   The step that ends such a spread is checked like any other. With over eight zones, that is
+//!   the step after the test.
 //!
 //! Example: one of two regions sends half of the traffic. With 4 of 10 endpoints, its average is
 //! 25 % above the cluster's, and the regions are joined. With 4 of 9, it is 12.5 %, and they stay
@@ -22,6 +23,7 @@ use crate::decide::policy::Terms;
 use crate::planner::allocation::Threshold;
 use crate::planner::floor::EVEN;
 use crate::planner::regions::RegionLimit;
+use crate::planner::zone_set::ZoneSet;
 
 pub(super) fn are_joined(
     zones: &Zones<'_>,
@@ -37,7 +39,11 @@ pub(super) fn are_joined(
     }
     let stored = snapshot.weights.as_ref();
     let is_learned = stored.is_some_and(|it| terms.params.has_learned(it));
-    if terms.spread == EVEN || (is_learned && snapshot.tuning().spread > terms.spread) {
+    let tuning = snapshot.tuning();
+    // Of the plans for more zones than a hint can name, only equal hints and a test share pods.
+    let can_share =
+        zones.with_weight().count() <= ZoneSet::MAX || tuning.spread == EVEN || terms.rules.is_test;
+    if terms.spread == EVEN || (is_learned && tuning.spread > terms.spread && can_share) {
         return true;
     }
 

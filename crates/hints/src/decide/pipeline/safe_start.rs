@@ -42,7 +42,7 @@ pub fn decide_write(
     let decision = decide(snapshot, service, sent, stored, settings);
     if let Some(name) = service
         && starts(snapshot, name, sent, stored, &decision, settings)
-        && let Some(value) = first_value(snapshot)
+        && let Some(value) = first_value(snapshot, &snapshot.capacity().weights)
     {
         *snapshot = snapshot.with_stored(Some(value));
         return decide(snapshot, service, sent, stored, settings);
@@ -160,16 +160,16 @@ fn plans_other_hints(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -
     false
 }
 
-/// The zones' shares of the capacity, with the widest spread. Only learned weights can have a
+/// The zones' shares of the `weights`, with the widest spread. Only learned weights can have a
 /// spread, so the value has their form.
-fn first_value(snapshot: &Snapshot<'_>) -> Option<StoredWeights> {
+pub fn first_value(snapshot: &Snapshot<'_>, weights: &[u64]) -> Option<StoredWeights> {
     /// 100 %, in the millionths of a weight.
     const WHOLE: u128 = 100_000_000;
     let capacity = snapshot.capacity();
-    let total: u128 = capacity.weights.iter().copied().map(u128::from).sum();
+    let total: u128 = weights.iter().copied().map(u128::from).sum();
 
     let mut percentages = Vec::new();
-    for (zone, weight) in capacity.capacity.zones.iter().zip(&capacity.weights[..]) {
+    for (zone, weight) in capacity.capacity.zones.iter().zip(weights) {
         let percentage = (WHOLE * u128::from(*weight)).checked_div(total)?;
         if percentage > 0 {
             percentages.push((&*zone.name, u64::try_from(percentage).ok()?));

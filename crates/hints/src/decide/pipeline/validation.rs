@@ -13,7 +13,7 @@ use crate::decide::input::dead_pods::DeadPods;
 use crate::decide::input::siblings::with_siblings;
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::merge::merged::Merged;
-use crate::decide::policy::{PlanParams, Terms};
+use crate::decide::policy::{Policy, Terms};
 use crate::settings::Settings;
 
 /// A problem with the hints of a slice.
@@ -51,7 +51,7 @@ pub enum HintFault {
 pub fn validate_hints(
     snapshot: &Snapshot<'_>,
     slice: &SliceRecord,
-    params: &PlanParams,
+    policy: &Policy,
     settings: &Settings,
 ) -> Vec<HintFault> {
     // The endpoints of a malformed slice are unknown, so its hints can't be judged.
@@ -92,7 +92,7 @@ pub fn validate_hints(
     // kube-proxy ignores partial hints, so they can't overload an endpoint.
     if unhinted > 0 {
         faults.push(partial);
-    } else if let Some(overloaded) = overloaded(snapshot, slice, params, settings) {
+    } else if let Some(overloaded) = overloaded(snapshot, slice, policy, settings) {
         faults.push(HintFault::Overloaded(overloaded));
     }
     faults
@@ -147,14 +147,20 @@ fn find_hint(
 fn overloaded(
     snapshot: &Snapshot<'_>,
     slice: &SliceRecord,
-    params: &PlanParams,
+    policy: &Policy,
     settings: &Settings,
 ) -> Option<Overloaded> {
+    let params = policy.params.as_ref().ok()?;
     let slices = with_siblings(snapshot.service()?, slice, settings);
+    let mut rules = params.rules(settings);
+    // The safety net keeps traffic in its region, so each region has its own ceiling.
+    if policy.net.is_some() {
+        rules.region_limit = rules.region_limit.or_twice_the_average();
+    }
     // A spread does not change the ceiling.
     let terms = Terms {
         params: Cow::Borrowed(params),
-        rules: params.rules(settings),
+        rules,
         spread: 0,
     };
     let zones = usable_zones(snapshot, &slices, &terms, settings).ok()?;

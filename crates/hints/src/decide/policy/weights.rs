@@ -21,7 +21,7 @@ use crate::words;
 ///
 /// # Errors
 /// Neither applies, and `zone-weights` names an unknown zone. Or a caller is excluded, and no
-/// measured load can take the place of the callers.
+/// safe start can take the place of the callers.
 pub(super) fn with_current_weights(
     mut params: PlanParams,
     snapshot: &Snapshot<'_>,
@@ -31,7 +31,7 @@ pub(super) fn with_current_weights(
     if params.callers.is_some()
         && let Some(caller) = excluded_caller(snapshot, name, settings)
     {
-        if !params.learns() {
+        if !params.learns() || !snapshot.cluster.options().safe_start {
             let problem = format!("it {}", CallerProblem::OtherNamespace.message());
             let invalid = annotations::invalid(CALLERS, &caller, problem);
             return Err(invalid_annotation(name, Owner::Service, &invalid));

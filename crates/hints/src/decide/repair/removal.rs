@@ -88,7 +88,7 @@ pub enum Strip {
 }
 
 impl Strip {
-    /// Chooses the action from the opt-in source and the result of [`has_kubernetes_hints`].
+    /// Chooses the action from the opt-in source and from whether the slice has Kubernetes' own hints.
     pub fn of(source: Option<OptInSource>, has_kubernetes_hints: bool) -> Self {
         match source {
             None => Self::NotOurs,

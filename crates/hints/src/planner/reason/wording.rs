@@ -130,7 +130,7 @@ impl Reason {
                 format!(
                     "{kind} {name} has the annotation {key}: {value:?}, which can't be used: {problem}"
                 ),
-                UNTIL_CORRECTED,
+                format!("{UNTIL_CORRECTED}, unless they could do harm"),
             ),
             Self::TooManyZones { zones } => too_many_zones(*zones),
             Self::NoBetterThanNone { zoneless } => no_better_than_none(zoneless.as_deref()),

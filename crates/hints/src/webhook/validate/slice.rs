@@ -7,6 +7,7 @@ use crate::cluster::parse::wire::EndpointSlice;
 use crate::cluster::records::slice::{self, AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::decide::pipeline::validation::{HintFault, validate_hints};
+use crate::decide::policy::Policy;
 use crate::decide::policy::effective::params_for;
 use crate::planner::reason::ReasonName;
 use crate::settings::Settings;
@@ -26,7 +27,10 @@ pub(super) fn faults(
     let snapshot = snapshot(cluster, &service, settings)?
         .with_weights(StoredWeights::read(object))
         .with_weights(request.stored().and_then(StoredWeights::read));
-    let policy = params_for(&snapshot, &service, settings).ok_or(not_opted_in)?;
+    if params_for(&snapshot, &service, settings).is_none() {
+        return Err(not_opted_in);
+    }
+    let policy = Policy::of(&snapshot, &service, settings);
     let slice = SliceRecord::read(object);
     if slice.address_type == AddressType::Other {
         return Err(SkipReason(ReasonName::UnsupportedAddressType.as_str()));

@@ -52,9 +52,6 @@ impl OptInMemory {
         } else {
             shared.cause_of_step(reading)?
         };
-        if !reading.is_new {
-            return Err(SpreadWait::Unmeasured);
-        }
         if self.means.missing_samples() > 0 {
             return Err(SpreadWait::Samples(self.means.missing_samples()));
         }

@@ -15,7 +15,7 @@ use crate::cluster::store::{MeasuredCapacity, Resource, freeze};
 use crate::planner::capacity;
 
 impl Writer {
-    /// The same as [`Self::apply_node`], which also reads the Node's provider.
+    /// Another name of [`Self::apply_node`] in the library's published interface.
     pub fn apply_hosted_node(&mut self, wire: &Node<Box<str>>, now: Timestamp) {
         self.apply_node(wire, now);
     }
