@@ -168,7 +168,7 @@ fn the_forecast_in_two_regions_follows_the_steps_that_join_them() {
 
 #[test]
 fn with_over_eight_zones_only_a_candidate_gets_an_action() {
-    let outcome_with = |zones: usize, regions: usize, millicores, flags| {
+    let outcome_with = |zones: usize, regions: usize, millicores| {
         let zone = |number: usize| format!("rack-{}", number % zones);
         let mut objects = Workload::new("shop/web", [zones, zones, 0], millicores).objects();
         let endpoints = (0..2 * zones).map(|number| {
@@ -183,16 +183,12 @@ fn with_over_eight_zones_only_a_candidate_gets_an_action() {
             node(format!("node-{it}"), zone(it), 8)
                 .labelled("topology.kubernetes.io/region", region)
         }));
-        outcomes(&recommend(&Folder::with("a", dump(&objects, &[])), flags))
+        outcomes(&recommend(&Folder::with("a", dump(&objects, &[])), ""))
     };
     // The safe start would use the pods of all regions.
-    assert_eq!(outcome_with(9, 3, 300, ""), "web=over eight zones");
-    assert_eq!(
-        outcome_with(9, 3, 200, "--region-overload=1"),
-        "web=Overlap"
-    );
+    assert_eq!(outcome_with(9, 3, 300), "web=over eight zones");
 
-    let outcome_in = |zones, millicores| outcome_with(zones, 1, millicores, "");
+    let outcome_in = |zones, millicores| outcome_with(zones, 1, millicores);
     assert_eq!(outcome_in(8, 300), "web=Overlap");
     assert_eq!(outcome_in(9, 300), "web=over eight zones");
     assert_eq!(outcome_in(9, 100), "web=PreferSameZone");

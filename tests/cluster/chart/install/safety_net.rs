@@ -47,7 +47,13 @@ async fn wait_for(env: &InstallEnv, expected: Hints) {
 
 async fn the_cleanup_job_ends_the_borrowing(env: &InstallEnv) {
     let (log, _) = uninstall(env).await;
-    assert!(log.contains("lost 6 hints"), "{log}");
+    // Once the webhook is gone, Kubernetes' next sync can replace the hints before the Job does.
+    let is_handled = log.contains("lost 6 hints") || log.contains("1 slice left to Kubernetes");
+    assert!(is_handled, "{log}");
+    let stored = env.slices("web").await;
+    let has_ended =
+        slices::unhinted(&stored).is_ok() || slices::exactly([2, 2, 2])(&stored).is_ok();
+    assert!(has_ended, "{log}{}", slices::describe(&stored));
     wait_for(env, Hints::OfKubernetes).await;
 }
 

@@ -223,6 +223,8 @@ impl World {
 fn replica(env: &ControllerEnv, name: &str) -> Replica {
     env.replica(name)
         .with("--weights-from", "load")
+        // Both twins begin with the same hints, so that their windows can be compared.
+        .with_argument("--safe-start=false")
         .with("--own-service", "kube-system/zonewise")
         .with("--load-window", "1s")
         .with("--drift-debounce", "20ms")
