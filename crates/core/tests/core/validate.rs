@@ -172,7 +172,7 @@ fn invalid_annotations_are_reported() {
     assert!(
         threshold
             .1
-            .starts_with("zonewise: overload-threshold \"20\": not a decimal from 0 to 10"),
+            .starts_with("zonewise: overload-threshold \"20\": not a percentage; write 20%"),
         "{}",
         threshold.1
     );
@@ -473,7 +473,7 @@ fn each_invalid_value_on_a_namespace_is_reported() {
         (
             "zonewise.dev/overload-threshold",
             "20",
-            "zonewise: overload-threshold \"20\": not a decimal from 0 to 10",
+            "zonewise: overload-threshold \"20\": not a percentage; write 20%",
         ),
         (
             "zonewise.dev/zone-weights",
