@@ -46,6 +46,6 @@ pub(super) async fn of_replica(
     if replica.data_plane == DataPlane::default() {
         return Ok(check(&NetReports::of(rows), true));
     }
-    let rows: Vec<ServiceRow> = replica.services(&Filter::default(), Detail::Gains).await?;
+    let rows: Vec<ServiceRow> = replica.services(&Filter::default(), Detail::Rows).await?;
     Ok(check(&NetReports::of(&rows), true))
 }

@@ -142,7 +142,7 @@ fn group(command: &str, flag: &str) -> Option<&'static str> {
         (
             "recommend" | "explain" | "strip",
             "namespace" | "all-namespaces" | "selector" | "namespace-selector" | "problems"
-            | "gains" | "sort" | "limit",
+            | "sort" | "limit",
         ) => "Selection",
         (
             "simulate",

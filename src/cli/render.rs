@@ -25,9 +25,9 @@ use zonewise_report::{
     CapacityReport, Category, IgnoredNodeReport, QualityReport, ServiceRow, Totals,
 };
 
-pub(super) use self::list::{Moves, gain_notes, gain_totals, gains, list, losses, rows};
+pub(super) use self::list::{list, losses, rows};
 pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
-pub(super) use self::totals::{bypassed, totals};
+pub(super) use self::totals::{bypassed, totals, unweighed};
 pub(super) use self::traffic::{amount, method as traffic_method, without_bytes};
 
 const fn colour(colour: AnsiColor) -> Style {

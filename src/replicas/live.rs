@@ -51,15 +51,14 @@ impl LiveReplica {
         }
     }
 
-    /// Reads all pages, sorted by name. The caller must apply `filter.gains`: the replica would omit Services whose
-    /// gain it has not computed yet. With a data plane, the same holds for `filter.problems`.
+    /// Reads all pages, sorted by name. With a data plane, the caller must apply `filter.problems`.
     pub(crate) async fn services<S: DeserializeOwned>(
         &self,
         filter: &Filter,
         detail: Detail,
     ) -> Result<Vec<S>, ReplicaError> {
         let selector = filter.selector.as_ref().map_or("", Selector::as_str);
-        let data_plane = self.data_plane_query(detail);
+        let data_plane = self.data_plane_query();
         let mut path = format!(
             "/api/v1/services?sort=name&limit={MAX_LIMIT}&detail={detail}&problems={}&namespace={}&names={}&labelSelector={}{data_plane}",
             filter.problems && data_plane.is_empty(),
@@ -85,9 +84,9 @@ impl LiveReplica {
         Ok(services)
     }
 
-    /// Empty for the indexed rows, which assume the default.
-    fn data_plane_query(&self, detail: Detail) -> String {
-        if detail == Detail::Rows || self.data_plane == DataPlane::default() {
+    /// Empty for the default, under which the replica answers from its index.
+    fn data_plane_query(&self) -> String {
+        if self.data_plane == DataPlane::default() {
             return String::new();
         }
         let DataPlane {

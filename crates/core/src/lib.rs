@@ -261,8 +261,8 @@ pub mod planner {
 /// What `zonewise explain` shows: the decision for each Service, and its reason.
 pub mod report {
     pub use zonewise_report::{
-        CapacityReport, Category, Depth, Filter, Gain, QualityReport, Report, Reporter,
-        SCHEMA_VERSION, ServiceReport, ServiceRow, Sort, Totals, ZoneCapacityReport,
+        CapacityReport, Category, Depth, Filter, QualityReport, Report, Reporter, SCHEMA_VERSION,
+        ServiceReport, ServiceRow, Sort, Totals, ZoneCapacityReport,
     };
 }
 

@@ -1,9 +1,10 @@
-//! The advice for one Service. Rows, full records, totals and metrics all read this one result.
+//! The caveats of one Service, and the advice on its pods. Rows, full records, totals and metrics
+//! all read this one result. It proposes no setting: only `recommend` does.
 //!
 //! Four rules shape it:
 //!
 //! 1. Every figure counts from now, which is with the stored hints.
-//! 2. A gain keeps more traffic in its zone. A change that trades locality for a ceiling answers only a problem.
+//! 2. A gain keeps more traffic in its zone. A change that only ends an overload is no gain.
 //! 3. One sample makes no promise.
 //! 4. A figure is planned or measured, and is compared only with its like. A suggestion is planned; a step is measured.
 //!
@@ -13,8 +14,8 @@
 //! | part | files | meaning |
 //! |---|---|---|
 //! | demand | `demand.rs` | the zones' shares by the pods' load, by the clients' bytes, and without cordoned zones. With at most one sample, also by other nodes |
-//! | suggestion | `suggestion.rs`, `propose.rs` | a change and its planned result. The change applies itself to a *trial*, which is a copy of the Service (`trials/trial.rs`), and names its annotations |
-//! | search | `remedy.rs`, `placement.rs` | the pods, thresholds and placements to try. A *placement* is the number of pods in each zone |
+//! | suggestion | `suggestion.rs`, `propose.rs` | added or moved pods, and their planned result in a *trial*, which is a copy of the Service (`trials/trial.rs`) |
+//! | search | `remedy.rs`, `placement.rs` | the pods and placements to try. A *placement* is the number of pods in each zone |
 //! | verdict | `judge.rs` | a table has the results of a change under each demand. It makes the change a gain, merely safe, or rejected |
 //! | overload | `overload.rs` | *planned* if the weights predict it, and otherwise *unexplained* |
 //! | step | `steps.rs` | an answer to a measurement, with its result under the measured demand |
@@ -28,19 +29,16 @@ pub(super) mod output;
 mod overload;
 mod placement;
 mod propose;
-pub mod remedy;
+mod remedy;
 mod steps;
 mod suggestion;
 
 use std::sync::Arc;
 
-use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::Bypass;
 use zonewise_hints::cluster::usage::byte_rates::ServiceRate;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::cluster::usage::utilization::Utilization;
-use zonewise_hints::planner::floor::EVEN;
-use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::planner::regions::RegionLoad;
@@ -48,17 +46,14 @@ use zonewise_hints::words::count;
 use zonewise_load::{Fit, is_overload, would_be_nearly_busy};
 
 use self::demand::{AssumedDemand, Clients, MIN_COVERAGE};
-use self::findings::{BUSY_GAIN, DATA_PLANE, Finding, RULES, Severity};
+use self::findings::{DATA_PLANE, Finding, RULES, Severity};
 use self::judge::{ChangeVerdict, Source};
 use self::output::DoubtReport;
 use self::overload::{Overload, overloaded_region};
-use self::propose::{Proposer, may_have_remedy};
-use self::remedy::TradeOff;
-pub use self::steps::LOOP_VALUES;
+use self::propose::Proposer;
 use self::steps::Step;
 use self::suggestion::{Kind, Suggestion};
 use super::facts::measured::Measured;
-use super::input::recommended::Recommended;
 use super::input::signs::ServiceSigns;
 use super::input::survey::Depth;
 use super::trials::dry_run::DryRun;
@@ -75,7 +70,6 @@ pub(super) struct Measurements<'a> {
     pub signs: ServiceSigns,
     /// Whether the files hold a slice of the Service that could not be read.
     pub lacks_slice: bool,
-    pub recommended: Option<&'a Recommended>,
 }
 
 pub(super) struct Advice<'a> {
@@ -100,16 +94,11 @@ pub(super) struct Advice<'a> {
     demands: Vec<AssumedDemand>,
     /// `None` if no change is tried.
     proposer: Option<Proposer<'a>>,
-    /// The recommended opt-in if it gives hints, whatever its verdict.
-    overlap: Option<Suggestion>,
     suggestions: Vec<Suggestion>,
     rejected: Vec<Suggestion>,
-    /// The steps that the load calls for, and the one that the bytes call for.
+    /// The steps that the load and the bytes call for.
     steps: Vec<Step>,
-    step_by_bytes: Option<Step>,
     findings: Vec<Finding>,
-    /// What `recommend` says, if that takes the place of the advice on the mode.
-    pub recommended: Option<&'a Recommended>,
 }
 
 impl<'a> Advice<'a> {
@@ -136,13 +125,10 @@ impl<'a> Advice<'a> {
             load: None,
             demands: Vec::new(),
             proposer: None,
-            overlap: None,
             suggestions: Vec::new(),
             rejected: Vec::new(),
             steps: Vec::new(),
-            step_by_bytes: None,
             findings: Vec::new(),
-            recommended: None,
         };
         // With incomplete files or without a ready endpoint, there are no figures to base advice on.
         if run.gap.is_some() || measurements.lacks_slice || after.ready == 0 {
@@ -175,39 +161,16 @@ impl<'a> Advice<'a> {
         advice
     }
 
-    /// Leaves the choice of the mode to `recommend` if the Service has no hints. `is_stripped` if it is opted in, and gets none.
-    pub fn defer_to(&mut self, recommended: &'a Recommended, is_stripped: bool) {
-        let lacks_mode = self.run.overall.reason == Some(Reason::NotOptedIn);
-        // A Service that has chosen its heuristic needs the action only in place of another mode.
-        let may_switch = is_stripped && (self.offers_overlap() || recommended.has_action());
-        if lacks_mode || may_switch || recommended.is_warning {
-            self.recommended = Some(recommended);
-            // The action has its own judgement of the pods' CPU.
-            self.findings.retain(|it| it.rule.code != BUSY_GAIN);
-        }
-    }
-
     /// Tries the changes, and sorts them into accepted and rejected ones.
     fn collect_suggestions(&mut self, now: &ServiceFigures, after: &ServiceFigures) {
-        // Where nodes ignore all hints, the advice says what following them would give, and a finding has the caveat.
-        let quality = if self.run.hides_hints() {
-            ServiceFigures::without_hints
-        } else {
-            ServiceFigures::quality
-        };
-        let Some(decided) = quality(after) else {
+        let Some(decided) = after.quality() else {
             return;
         };
         // Stored node hints have no figures, so the decided hints stand in for them.
-        let now = quality(now).unwrap_or(decided);
+        let now = now.quality().unwrap_or(decided);
         self.proposer = Proposer::new(self.run, now, decided, &self.demands);
-        self.overlap = self.proposer.as_ref().and_then(Proposer::opt_in);
 
         for suggestion in self.propose() {
-            // The load loop chooses a raised threshold, and a configured one would plan with another floor.
-            if suggestion.kind == Kind::Threshold && self.run.has_raised_threshold() {
-                continue;
-            }
             if suggestion.is_rejected() {
                 self.rejected.push(suggestion);
             } else if self.takes_spare_cpu(&suggestion) {
@@ -218,15 +181,13 @@ impl<'a> Advice<'a> {
         }
     }
 
-    /// Whether the suggestion raises the threshold or takes pods from a zone, and would so make pods busy.
+    /// Whether the suggestion takes pods from a zone, and would so make pods busy.
     fn takes_spare_cpu(&self, suggestion: &Suggestion) -> bool {
-        let is_risky = matches!(suggestion.kind, Kind::Threshold | Kind::Move | Kind::Spread);
-        is_risky && self.makes_pods_busy(suggestion.worst_overload)
-    }
-
-    fn makes_pods_busy(&self, overload: f64) -> bool {
-        self.utilization
-            .is_some_and(|it| would_be_nearly_busy(&it, overload))
+        let overload = suggestion.worst_overload;
+        suggestion.kind != Kind::Endpoints
+            && self
+                .utilization
+                .is_some_and(|it| would_be_nearly_busy(&it, overload))
     }
 
     /// Collects the demands that a suggestion must hold under. The measured ones come first, so a rejection names them first.
@@ -325,48 +286,21 @@ impl<'a> Advice<'a> {
         if !proposer.takes_advice() || self.overload == Overload::Unexplained {
             return Vec::new();
         }
-        let overlap = self.overlap.as_ref().filter(|it| self.has_use_for(it));
-        let gain = overlap.filter(|it| it.verdict == ChangeVerdict::Gain);
 
         // A rejected placement is kept only so that a finding can explain it: each that ranks above the best accepted
         // one, or the first if all are rejected.
-        let mut moves = proposer.moves(gain, self.lacks_pods_for_opt_in());
+        let mut moves = proposer.moves();
         let best = moves.iter().position(|it| !it.is_rejected());
         moves.truncate(best.unwrap_or(0) + 1);
         let has_safe_move = best.is_some_and(|index| !moves[index].change.concentrates());
 
         // Other pods keep both locality and the ceiling, so they come before Overlap.
-        let mut tried: Vec<Suggestion> = proposer.pods_or_threshold().collect();
+        let mut tried = Vec::from_iter(proposer.pods_for_hints());
         if self.needs_ceiling() && !has_safe_move {
             tried.extend(proposer.pods_for_own_zones());
         }
-        tried.extend(overlap.cloned());
         tried.extend(moves);
         tried
-    }
-
-    /// Whether the Service lacks an opt-in that the data plane sees, and Overlap would give its present pods no hints.
-    fn lacks_pods_for_opt_in(&self) -> bool {
-        let is_plain = self.run.overall.reason == Some(Reason::NotOptedIn);
-        (is_plain || self.run.is_unseen()) && self.overlap.is_none()
-    }
-
-    /// Whether the Service has a reason to switch to Overlap.
-    fn has_use_for(&self, overlap: &Suggestion) -> bool {
-        if overlap.planned.beats_decision() || self.needs_ceiling() {
-            return true;
-        }
-        if self.lends_a_pod() {
-            return true;
-        }
-        // An opt-in adds a ceiling, so it is useful if it costs no locality.
-        // Under an even spread, it changes nothing.
-        if self.run.may_opt_in() {
-            let is_even = self.run.snapshot.fixed_spread() == EVEN;
-            return !is_even && !overlap.planned.loses_locality();
-        }
-        // The Service is opted in, so any hints are better than none.
-        self.run.overall.reason.is_some()
     }
 
     /// Applies the wanted rules in their order, and drops the suggestions that they withhold.
@@ -377,17 +311,10 @@ impl<'a> Advice<'a> {
                 continue;
             };
             self.suggestions.retain(|it| !(rule.withholds)(it));
-            let withholds_all = rule.severity == Severity::Blocker
-                || (rule.severity == Severity::Objection && !self.has_advice());
-            if withholds_all {
-                // A threshold that is not advised stays listed with a caveat, unless all advice is withheld.
-                self.suggestions.retain(|it| it.kind != Kind::Threshold);
-            }
             self.findings.push(Finding {
                 id: findings::RuleId(index),
                 rule,
                 sentence,
-                withholds_all,
             });
         }
     }
@@ -398,7 +325,7 @@ impl<'a> Advice<'a> {
         self.suggestions.extend(self.spread_constraint());
 
         // 2. Say what to do about the measurements, unless hints can't help or a caveat speaks against all advice.
-        //    The safety net answers them itself, and own weights or callers would end its protection.
+        //    The safety net answers them itself.
         if !self.is_blocked() && self.run.net().is_none() {
             self.answer_measurements(overload_lasts);
         }
@@ -410,7 +337,7 @@ impl<'a> Advice<'a> {
     /// The even spread that can replace the advised move of pods, unless it would make pods busy.
     fn spread_constraint(&self) -> Option<Suggestion> {
         let moved = self.suggestion(Kind::Move)?;
-        let spread = self.proposer.as_ref()?.spread(moved, self.listed_gain())?;
+        let spread = self.proposer.as_ref()?.spread(moved)?;
         if self.takes_spare_cpu(&spread) {
             return None;
         }
@@ -430,14 +357,12 @@ impl<'a> Advice<'a> {
         }
         if proposer.takes_advice() {
             self.steps.extend(self.pods_by_bytes(proposer));
-            self.step_by_bytes = self.weights_by_bytes(proposer);
         }
     }
 
     /// The steps that the pods' load calls for. Any one of them is enough.
     fn steps_by_load(&self, proposer: &Proposer<'_>, lasts: bool) -> Vec<Step> {
         match (self.overload, &self.load) {
-            (Overload::None, _) => Vec::from_iter(proposer.start_learning()),
             (Overload::Planned, _)
                 if !is_overload(proposer.decided.worst_overload, self.run.threshold()) =>
             {
@@ -447,14 +372,10 @@ impl<'a> Advice<'a> {
             }
             (Overload::Unexplained, Some(load)) => {
                 let mut steps = Vec::from_iter(proposer.follow_load(load, self.is_one_sample));
-                steps.extend(proposer.list_callers(load));
-                // One sample can come from failing pods or one busy connection, so more pods and fixed weights wait until the
+                // One sample can come from failing pods or one busy connection, so more pods wait until the
                 // overload lasts.
                 if lasts && !findings::is_daemon_set(self) {
                     steps.extend(proposer.add_pods(load));
-                }
-                if lasts && load.differs {
-                    steps.extend(proposer.fix_weights(load, &self.measured()));
                 }
                 steps
             }
@@ -470,23 +391,9 @@ impl<'a> Advice<'a> {
         proposer.add_pods(bytes)
     }
 
-    /// The step that sets fixed weights from the clients' bytes, if the present weights do not fit them.
-    fn weights_by_bytes(&self, proposer: &Proposer<'_>) -> Option<Step> {
-        let bytes = self.bytes()?;
-        let is_overlap_rejected = self.overlap.as_ref().is_some_and(Suggestion::is_rejected);
-        if !bytes.differs && !is_overlap_rejected {
-            return None;
-        }
-        // Fixed weights would end learning. They are not worth it if plain Overlap gains under these bytes too.
-        if proposer.learns() || self.listed_gain().is_some() {
-            return None;
-        }
-        proposer.fix_weights(bytes, &self.measured())
-    }
-
-    /// The demands that the pods' load and the clients' bytes show.
-    fn measured(&self) -> Vec<&AssumedDemand> {
-        self.load.iter().chain(self.bytes()).collect()
+    /// Whether the pods' load or the clients' bytes show a demand.
+    fn has_measured_demand(&self) -> bool {
+        self.load.is_some() || self.bytes().is_some()
     }
 
     fn suggestion(&self, kind: Kind) -> Option<&Suggestion> {
@@ -501,71 +408,16 @@ impl<'a> Advice<'a> {
         self.findings.iter().any(|it| it.rule.severity == severity)
     }
 
-    /// A higher threshold allows more load than the plan knows of, so it needs more than a plan and more than one sample.
-    fn is_advised(&self, suggestion: &Suggestion) -> bool {
-        suggestion.kind != Kind::Threshold || !self.is_weakly_measured()
-    }
-
-    fn has_advice(&self) -> bool {
-        self.suggestions.iter().any(|it| self.is_advised(it))
-    }
-
-    /// The suggestions that move no pods.
-    fn for_hints(&self) -> impl Iterator<Item = &Suggestion> {
-        let all = self.suggestions.iter();
-        all.filter(|it| !matches!(it.kind, Kind::Move | Kind::Spread))
-    }
-
-    /// The switch to Overlap, if a list of gains shows it.
-    fn listed_gain(&self) -> Option<&Suggestion> {
-        self.suggestion(Kind::Overlap)
-            .filter(|it| it.verdict == ChangeVerdict::Gain)
-    }
-
     /// The placement, unless it costs availability.
     fn safe_move(&self) -> Option<&Suggestion> {
         self.suggestion(Kind::Move)
             .filter(|it| !it.change.concentrates())
     }
 
-    /// The placement that a list of gains shows.
+    /// The placement that a row shows.
     fn listed_move(&self) -> Option<&Suggestion> {
         self.safe_move()
             .filter(|it| it.verdict == ChangeVerdict::Gain)
-    }
-
-    /// The proposer, unless a caveat or a measurement speaks against all planned figures.
-    fn trusted_proposer(&self) -> Option<&Proposer<'a>> {
-        let is_withheld = self.findings.iter().any(|it| it.withholds_all);
-        if is_withheld || self.overload == Overload::Unexplained {
-            return None;
-        }
-        self.proposer.as_ref()
-    }
-
-    /// The planned result at each threshold, and the present one. Empty if no threshold could help.
-    fn thresholds(&self) -> (Vec<TradeOff>, Option<TradeOff>) {
-        let Some(proposer) = self.trusted_proposer() else {
-            return (Vec::new(), None);
-        };
-        if self.run.has_raised_threshold() {
-            return (Vec::new(), None);
-        }
-        let threshold = self.run.threshold();
-        let current = match &self.run.overall.reason {
-            None => Some(TradeOff::current(
-                &proposer.trial,
-                proposer.decided,
-                threshold,
-            )),
-            Some(reason) if may_have_remedy(reason) && !self.is_futile() => None,
-            Some(_) => return (Vec::new(), None),
-        };
-        let mut points = remedy::trade_offs(&proposer.trial, current, threshold);
-        points.retain(|it| {
-            it.threshold <= threshold || !self.makes_pods_busy(it.quality.worst_overload)
-        });
-        (points, current)
     }
 
     /// Whether hints can't help the Service, or a caveat speaks against all advice.
@@ -578,23 +430,14 @@ impl<'a> Advice<'a> {
         self.has(Severity::Futile)
     }
 
-    /// Whether Overlap was tried, and is advised.
-    pub fn offers_overlap(&self) -> bool {
-        self.suggestion(Kind::Overlap).is_some()
-    }
-
-    /// The heuristic of the recommended opt-in and the slices after it, if that was tried and gives hints.
-    pub fn slices_with_overlap(&self) -> Option<(Heuristic, &[Arc<SliceRecord>])> {
-        let overlap = self.overlap.as_ref()?;
-        Some((overlap.change.opt_in?, &overlap.hints.slices))
-    }
-
     /// The code of the finding about the mesh that ignores the hints, if the pods are in one.
     pub fn mesh(&self) -> Option<&'static str> {
         if findings::bypass::is_in_istio_mesh(self) {
             Some(findings::ISTIO_MESH)
         } else if self.has_sign(PodSign::KumaSidecar) {
             Some(findings::KUMA_MESH)
+        } else if self.has_sign(PodSign::ConsulProxy) {
+            Some(findings::CONSUL_MESH)
         } else {
             None
         }
@@ -625,61 +468,28 @@ impl<'a> Advice<'a> {
     /// The most important finding in a few words.
     pub fn brief_finding(&self) -> Option<&'static str> {
         // A list names a finding about the whole data plane only once.
-        let findings = self.findings.iter().filter(|it| it.rule.code != DATA_PLANE);
-        let shown = findings.filter(|finding| finding.rule.severity != Severity::RemedyCaveat);
+        let shown = self.findings.iter().filter(|it| it.rule.code != DATA_PLANE);
         // This is the first finding that withholds all advice, or else the first of all.
-        let most_important = shown.min_by_key(|finding| !finding.withholds_all)?;
+        let most_important = shown.min_by_key(|it| it.rule.severity != Severity::Blocker)?;
         Some(most_important.rule.summary)
     }
 
-    /// The advice in a few words. `needs_hints` if the Service is opted in and gets none. If
-    /// `recommend` has chosen its mode, the advice names no other.
-    pub fn brief(&self, needs_hints: bool) -> Option<String> {
-        if self.recommended.is_some_and(|it| it.is_warning) {
-            return None;
-        }
-        let is_chosen = self.recommended.is_some();
-        let mut advised: Vec<_> = self.for_hints().filter(|it| self.is_advised(it)).collect();
-        advised.retain(|it| !is_chosen || it.kind != Kind::Overlap);
+    /// The advice in a few words.
+    pub fn brief(&self) -> Option<String> {
+        let more_pods = self.suggestion(Kind::Endpoints);
         // Any way out of an overload is worth naming, even one that keeps less traffic in its zone.
         if self.needs_ceiling() {
-            let ways = self.safe_move().into_iter().chain(advised);
+            let ways = self.safe_move().into_iter().chain(more_pods);
             let ways: Vec<String> = ways.map(Suggestion::with_share).collect();
             if ways.is_empty() {
                 return None;
             }
             return Some(format!("try {}", ways.join(", or ")));
         }
-
-        if !needs_hints {
-            advised.retain(|it| it.planned.beats_decision());
-        }
-        // Moving pods gives more than Overlap alone. If it needs Overlap, that comes first.
-        if let Some(moved) = self.listed_move()
-            && (moved.change.opt_in.is_none() || (advised.is_empty() && !is_chosen))
-        {
+        if let Some(moved) = self.listed_move() {
             return Some(moved.summary());
         }
-        if !needs_hints {
-            // `propose` lists Overlap after more pods and a higher threshold, so Overlap wins if it is advised.
-            let best = advised.last()?;
-            // Only `recommend` sees enough to say whether a Service without a mode would gain.
-            if self.run.overall.reason == Some(Reason::NotOptedIn) {
-                return None;
-            }
-            return Some(best.summary());
-        }
-
-        // The share of more pods is left out, because the line is long enough.
-        let need = |it: &Suggestion| match it.kind {
-            Kind::Endpoints => it.name(),
-            _ => it.with_share(),
-        };
-        match advised[..] {
-            [] => None,
-            [only] => Some(format!("needs {}", need(only))),
-            [first, .., last] => Some(format!("needs {}, or {}", need(first), need(last))),
-        }
+        Some(format!("needs {}", more_pods?.name()))
     }
 
     pub fn has_overloaded_region(&self) -> bool {

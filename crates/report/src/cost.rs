@@ -10,7 +10,6 @@ pub use self::totals::{Savings, TrafficTotals};
 use super::advice::output::DoubtReport;
 use super::input::traffic::{Price, ServiceBytes, Stages, TrafficReport, TrafficTable};
 use super::records::row::ServiceRow;
-use crate::advice::findings::METRICS_PORTS;
 
 impl Stages {
     /// The share of a row's traffic that crosses zones. `None` if it has no cost to show.
@@ -22,19 +21,9 @@ impl Stages {
             without_hints: row.without_hints.in_zone_share,
             now: row.now.in_zone_share,
             after: row.after.in_zone_share,
-            with_overlap: row.with_overlap().and_then(|it| it.in_zone_share),
-            possible: row.possible().and_then(|it| it.in_zone_share),
+            possible: row.possible().in_zone_share,
         };
         Some(in_zone.map(complement))
-    }
-
-    /// The fall of this figure from now to the result of the first step of the gain of `row`.
-    pub fn first_saving(self, row: &ServiceRow) -> Option<f64> {
-        let result = match row.overlap_command() {
-            Some(_) => self.with_overlap?,
-            None => self.possible?,
-        };
-        Some(self.now? - result)
     }
 
     pub(super) fn map(self, change: impl Fn(f64) -> f64) -> Self {
@@ -47,19 +36,13 @@ impl Stages {
             without_hints: join(self.without_hints, other.without_hints),
             now: join(self.now, other.now),
             after: join(self.after, other.after),
-            with_overlap: join(self.with_overlap, other.with_overlap),
             possible: join(self.possible, other.possible),
         }
     }
 
-    /// The saving of all gains, counted from the decided hints. Only `monthlySaving` uses it; others count from now.
+    /// The saving of moved pods, counted from the decided hints.
     fn saving_from_decision(self) -> Option<f64> {
         Some(self.after? - self.possible?)
-    }
-
-    /// What moving pods adds to the other gains.
-    fn placement_saving(self) -> Option<f64> {
-        Some(self.with_overlap? - self.possible?)
     }
 }
 
@@ -69,19 +52,12 @@ fn complement(share: f64) -> f64 {
     if rest > 1e-12 { rest } else { 0.0 }
 }
 
-impl TrafficReport {
-    /// The cost without hints. `None` if no byte counts, as for a gateway.
-    fn counted_cost(&self) -> Option<f64> {
-        self.monthly_cost.without_hints.filter(|it| *it > 0.0)
-    }
-}
-
 impl ServiceBytes {
     /// The report, with the costs that follow from the shares of `row`.
     fn priced(&self, row: &ServiceRow) -> TrafficReport {
         let all = Price(self.report.price_per_gb).monthly(self.served);
         let mut crossing = Stages::crossing(row).unwrap_or_default();
-        // Either can know of a bypass: the row is newer than the table, but has its caveats only once its gain is computed.
+        // Either can know of a bypass: the row can be newer than the table.
         let bypasses = self.bypasses
             || row.doubts.iter().any(DoubtReport::is_about_ignored_hints)
             || (self.report.upper_bound && row.may_bypass_hints());
@@ -94,7 +70,7 @@ impl ServiceBytes {
             monthly_cost,
             monthly_saving_from_now: monthly_cost.saving(),
             monthly_saving: monthly_cost.saving_from_decision().unwrap_or(0.0),
-            placement_saving: monthly_cost.placement_saving().unwrap_or(0.0),
+            placement_saving: monthly_cost.saving_from_decision().unwrap_or(0.0),
             ..self.report.clone()
         }
     }
@@ -116,7 +92,7 @@ impl TrafficTable {
 }
 
 impl ServiceRow {
-    /// The same row with the bytes in `table`. It plans nothing and does not read the cache. The gain depends on the
+    /// The same row with the bytes in `table`. It plans nothing and does not read the cache. The advice depends on the
     /// zones of clients, so a row that has them, before or after, also needs [`Reporter::rows`](super::Reporter::rows).
     #[must_use]
     pub fn with_traffic(&self, table: Option<&TrafficTable>) -> Self {
@@ -127,40 +103,5 @@ impl ServiceRow {
         let bytes = table.and_then(|table| table.bytes(&self.key()));
         row.traffic = bytes.map(|it| Arc::new(it.priced(&row)));
         row
-    }
-
-    /// The estimated monthly cost if the traffic followed the hints. `None` unless the row has a cost, and
-    /// [may bypass hints](Self::may_bypass_hints). A Service with only metrics ports has none: its pods' bytes do not pass it.
-    pub fn cost_if_followed(&self) -> Option<Stages> {
-        if !self.may_bypass_hints() || self.caveat(METRICS_PORTS).is_some() {
-            return None;
-        }
-
-        let traffic = self.traffic.as_ref()?;
-        let crossing = Stages::crossing(self)?;
-        // This is the cost if all bytes crossed zones. If none of them count, as for a gateway, half of its pods' bytes
-        // stand in, because the counters have each byte at both ends.
-        let all = match traffic.counted_cost() {
-            Some(cost) => cost / crossing.without_hints?,
-            None => Price(traffic.price_per_gb).monthly(traffic.bytes_per_second / 2.0),
-        };
-        Some(crossing.map(|share| all * share))
-    }
-
-    /// Dollars a month by which the first step of the gain lowers today's cost. `None` without bytes.
-    pub(super) fn first_saving(&self) -> Option<f64> {
-        let cost = self.traffic.as_ref()?.monthly_cost;
-        Some(cost.first_saving(self).unwrap_or(0.0))
-    }
-
-    /// The measured bytes a second, times the share by which the listed gain lowers the traffic across zones. `None` without
-    /// bytes.
-    pub fn saved_bytes(&self) -> Option<f64> {
-        let bytes = self.traffic.as_ref()?.bytes_per_second;
-        if !self.would_gain() {
-            return Some(0.0);
-        }
-        let share = Stages::crossing(self).and_then(Stages::saving);
-        Some(bytes * share.unwrap_or(0.0))
     }
 }

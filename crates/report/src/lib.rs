@@ -12,7 +12,7 @@
 //! | `facts` | the facts of one Service, and of the nodes |
 //! | `safety_net` | the state under the safety net |
 //! | `outages` | what happens if zonewise or a zone is down |
-//! | `advice` | caveats, gains and remedies |
+//! | `advice` | caveats, and the advice on pods |
 //! | `records` | the rows and full records of one Service |
 //! | `cost` | dollars |
 //! | `lists` | the order and the totals of many Services |
@@ -41,10 +41,10 @@ mod reporter;
 mod safety_net;
 mod trials;
 
-pub use self::advice::LOOP_VALUES;
+pub use self::advice::findings::LOOP_VALUES;
 pub use self::advice::output::{
-    AnnotationValues, DemandReport, DemandZone, DoubtReport, EndpointsBehind, Gain, LoadRemedy,
-    PatchStep, Placement, PlacementStep, RemedyReport, TradeOffReport, ZonePods,
+    DemandReport, DemandZone, DoubtReport, EndpointsBehind, LoadRemedy, Placement, PlacementStep,
+    RemedyReport, ZonePods,
 };
 pub use self::cost::{Savings, TrafficTotals, kubernetes_in_zone};
 pub use self::facts::capacity::{
@@ -68,6 +68,7 @@ pub use self::lists::bypassed::{bypass_caveat, command_totals};
 pub use self::lists::document::{Report, SCHEMA_VERSION};
 pub use self::lists::list::{MeasuredTotals, Sort, Totals, uneven_services};
 pub use self::lists::net_totals::{NetCounts, NetReports};
+pub use self::lists::weights::{Weighing, WeightBasis};
 pub use self::outages::dependence::{Borrower, Dependence};
 pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
 pub use self::preview::{
@@ -75,15 +76,14 @@ pub use self::preview::{
     may_be_candidate, traffic_distribution,
 };
 pub use self::recommend::{
-    ChangeCommands, Recommendation, ServiceAction, ServiceSettings, StepTotals, Steps, Weighing,
-    WhyNoAction,
+    ChangeCommands, Recommendation, ServiceAction, ServiceSettings, StepTotals, Steps, WhyNoAction,
 };
 pub use self::records::build::rewrites_when_decided;
 pub use self::records::category::Category;
+pub use self::records::diagnosis::{Condition, Diagnosis};
 pub use self::records::exposure::{Exposure, Obstacle, Reservation};
 pub use self::records::facts::ObjectFault;
 pub use self::records::filled_pods::FilledPods;
-pub use self::records::patch::ServicePatch;
 pub use self::records::row::{RowDetails, ServiceRow};
 pub use self::records::service::ServiceReport;
 pub use self::records::spread::{SafeSpread, SpreadReport};

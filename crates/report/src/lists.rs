@@ -4,3 +4,4 @@ pub(crate) mod bypassed;
 pub(super) mod document;
 pub(super) mod list;
 pub(crate) mod net_totals;
+pub(crate) mod weights;

@@ -1,28 +1,29 @@
 //! The way from a cluster as it is to the saving: one action for each Service, and the totals.
 //!
-//! This module adds no analysis. It chooses among the preview's candidates, the gains of the rows,
-//! the lowest safe spread and the limit on rewrites.
+//! Only this module proposes settings. It chooses by the preview's candidates, the plan of Overlap,
+//! the caveats of the rows and the limit on rewrites.
 //!
 //! | file | job |
 //! |---|---|
 //! | `choice.rs` | the rules that choose the action for one Service |
 //! | `choice/opt_in.rs` | those among them that give Overlap |
+//! | `choice/reached.rs` | what hints have reached, and what holds the rest |
 //! | `verdict.rs` | their result |
 //! | `guess.rs` | the refusals that an annotation overrules |
-//! | `overlap.rs` | the plan under Overlap, and its safe start or starting spread |
+//! | `overlap.rs` | the plan under Overlap, and its safe start |
 //! | `change.rs` | the field and the annotations of an action, and its undo |
 //! | `threads.rs` | what the statement of several threads would add |
-//! | `weights.rs` | each Service's share |
+//! | `rank.rs` | the order of the Services |
 //! | `totals.rs` | the traffic in zone and the cost of all |
 
 mod change;
 mod choice;
 mod guess;
 mod overlap;
+mod rank;
 mod threads;
 mod totals;
 mod verdict;
-mod weights;
 
 use std::sync::Arc;
 
@@ -39,13 +40,12 @@ use self::threads::threads_gain;
 pub use self::totals::StepTotals;
 use self::verdict::{ActionVerdict, Choice};
 pub use self::verdict::{Steps, ThreadsGain, WhyNoAction};
-pub use self::weights::Weighing;
-use self::weights::Weights;
 use super::advice::findings::KAFKA;
 use super::input::filter::Filter;
 use super::input::recommended::{Action, Recommended, RecommendedActions};
 use super::input::survey::Survey;
 use super::lists::bypassed::bypass_caveat;
+use super::lists::weights::Weights;
 use super::preview::PeakLoad;
 
 /// A caveat names a Service that the totals leave out if its pods use this part of all CPU.
@@ -199,8 +199,8 @@ impl Recommendation {
         }
 
         // 2. Put the largest first, because those get the rewrites that the limit allows.
-        let weights = Weights::of(&survey, &choices);
-        weights.rank(&survey, &mut choices);
+        let weights = Weights::of(&survey, choices.iter().map(|it| &it.row));
+        rank::sort(&survey, &weights, &mut choices);
         if choices.iter().any(|it| it.verdict.added_rewrites > 0) {
             limit_rewrites(&mut choices, survey.rewrites_when_decided().into());
         }
@@ -261,7 +261,7 @@ impl Choice {
             has_upper_estimate: self.upper_bytes(survey).is_some(),
             namespace: namespace.into(),
             name: name.into(),
-            share: weights.share(&self),
+            share: weights.share(&self.service),
             in_zone: self.in_zone(),
             monthly_cost: self.monthly_cost(survey),
             threads_gain: self.threads_gain,

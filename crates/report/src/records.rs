@@ -3,10 +3,10 @@
 pub(super) mod build;
 pub(super) mod category;
 mod caveats;
+pub(super) mod diagnosis;
 pub(super) mod exposure;
 pub(crate) mod facts;
 pub(crate) mod filled_pods;
-pub(super) mod patch;
 pub(super) mod remeasure;
 pub(super) mod row;
 pub(super) mod service;

@@ -16,7 +16,6 @@ use crate::input::traffic::TrafficTable;
 use crate::lists::document::Report;
 use crate::lists::list::Sort;
 use crate::records::exposure::{Exposure, Reservation};
-use crate::records::patch::ServicePatch;
 use crate::records::row::ServiceRow;
 use crate::records::service::ServiceReport;
 
@@ -44,7 +43,7 @@ pub struct Reporter<'a> {
 }
 
 impl Report {
-    /// Builds a report with remedies but no trade-offs, sorted by name. `cluster` must be loaded from `objects`.
+    /// Builds a report with remedies, sorted by name. `cluster` must be loaded from `objects`.
     pub fn new(cluster: &Cluster, settings: &Settings, objects: &Objects, filter: &Filter) -> Self {
         let reporter = Reporter {
             source: Some(&SourceObjects::new(objects)),
@@ -99,7 +98,7 @@ impl<'a> Reporter<'a> {
         Survey::from(*self).records(service, self.depth, false)
     }
 
-    /// Like [`Self::records`], for a Service whose measured overload has lasted. They may advise fixed weights or more pods.
+    /// Like [`Self::records`], for a Service whose measured overload has lasted. They may advise more pods.
     pub fn records_of_lasting_overload(&self, service: &str) -> Vec<ServiceReport> {
         Survey::from(*self).records(service, self.depth, true)
     }
@@ -110,11 +109,6 @@ impl<'a> Reporter<'a> {
         row.remeasured(&Survey::from(*self))
     }
 
-    /// Like [`Self::rows`], with the annotations for a patch.
-    pub fn patches(&self, service: &str) -> Vec<ServicePatch> {
-        Survey::from(*self).patches(service)
-    }
-
     /// The rows of all matching Services.
     pub fn list(&self, filter: &Filter, sort: Sort) -> Report<ServiceRow> {
         Survey::from(*self).list(filter, sort, self.depth)
@@ -123,11 +117,6 @@ impl<'a> Reporter<'a> {
     /// The full records of all matching Services.
     pub fn full(&self, filter: &Filter, sort: Sort) -> Report {
         Survey::from(*self).record_list(filter, sort, self.depth, true)
-    }
-
-    /// The patches of all matching Services.
-    pub fn patch_list(&self, filter: &Filter, sort: Sort) -> Report<ServicePatch> {
-        Survey::from(*self).patch_list(filter, sort)
     }
 
     /// Whether the Service `namespace/name` is opted in, even by an invalid annotation.

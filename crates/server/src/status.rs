@@ -9,7 +9,7 @@
 //! Every replica runs three threads for it:
 //!
 //! - The `indexer` follows `cluster::changes`. It builds a *row* for each changed Service and address type, with the same
-//!   `Reporter` as `explain`. Next it computes what each would gain from Overlap. After each step, it publishes an
+//!   `Reporter` as `explain`. After each step, it publishes an
 //!   immutable `ServiceIndex`, and pauses three times as long as it worked.
 //! - The server reads this index without a lock, as do the metrics.
 //! - A worker computes *full records* on request, one at a time. A full record adds zones, slices and remedies to a row.

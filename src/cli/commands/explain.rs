@@ -1,12 +1,9 @@
 //! `zonewise explain`.
 
 mod fail_on;
-mod gains;
 mod live;
 mod long_form;
 mod needed_help;
-mod no_gain;
-mod patch;
 mod preview;
 mod rewrites;
 mod services;
@@ -23,7 +20,6 @@ use zonewise_report::{Depth, Filter, ServiceRow, Survey};
 
 use self::fail_on::{Basis, FailOn};
 use self::preview::Candidates;
-use self::rewrites::ClusterRewrites;
 use self::services::ServiceArgs;
 use crate::check::data_plane::Detection;
 use crate::cli::flags::bytes::BytesArgs;
@@ -38,7 +34,7 @@ use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::flags::{selection, values};
 use crate::cli::reading::invalid;
 use crate::cli::reading::view::data_plane::Interest;
-use crate::cli::reading::view::{Origin, Request, View};
+use crate::cli::reading::view::{Request, View};
 use crate::cli::render;
 use crate::cli::support::{Failure, warn};
 use crate::survey::metrics::Purpose;
@@ -46,24 +42,16 @@ use crate::survey::metrics::Purpose;
 /// Explain the decision for each Service
 ///
 /// Lists each Service with its decision, the traffic that stays in its zone and its busiest endpoint: now, and after the
-/// decision. With a name, also shows the zones, the reason and what to do. With the pods' metrics, also
+/// decision. With a name, begins with the verdict, and also shows the zones and the reason. With the pods' metrics, also
 /// shows the measured load. Reads a cluster or files, and changes nothing. In a cluster, the settings of the installation
 /// are the defaults of the decision flags, except for --mode.
 ///
 /// --safety-net shows which Services with PreferSameZone would have a full pod if one pod were
 /// lost, and what the safety net would make of that. It also counts the Services that have headroom
-/// for PreferSameZone, and with -o patch sets it for them. With --prometheus-url, it uses the
-/// week's peak. It needs no installation. To choose a change for each Service, use zonewise
+/// for PreferSameZone. With --prometheus-url, it uses the week's peak. It needs no installation.
+///
+/// explain proposes no settings of its own. To choose a change for each Service, use zonewise
 /// recommend.
-///
-/// With --gains or names, -o patch writes the wanted annotations for Kustomize. The file has each
-/// gain, and repeats the heuristics that the selected Services have already, so it can replace an
-/// earlier file. An uncertain gain, one that would make a pod busy, or a change that keeps less
-/// traffic in its zone, is included only if you name the Service. If the file removes an
-/// annotation, remove it from your manifest too.
-///
-/// Kustomize refuses an empty file. So if there is nothing to write, the file has one patch that names a Service and
-/// changes nothing. It is empty only if no Service is selected.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   zonewise explain -A
@@ -98,8 +86,8 @@ pub(in crate::cli) struct ExplainArgs {
     /// do not apply
     #[arg(long, conflicts_with_all = ["files", "PrometheusArgs", "bytes_from", "price_per_gb"])]
     live: bool,
-    /// With --live, show only Services that needed a rescue or a spread in the last day
-    #[arg(long, conflicts_with_all = ["problems", "gains"])]
+    /// With --live, show only Services that had busy pods or a rescue in the last day
+    #[arg(long, conflicts_with = "problems")]
     needed_help: bool,
     #[command(flatten)]
     bytes: BytesArgs,
@@ -107,7 +95,6 @@ pub(in crate::cli) struct ExplainArgs {
     replicas: ReplicaArgs,
     /// Exit with status 1 if a listed Service meets one of these conditions
     #[arg(long, value_enum, value_delimiter = ',', value_name = "CONDITION,...")]
-    #[arg(conflicts_with = "gains")]
     fail_on: Vec<FailOn>,
     /// Output format
     #[arg(short, long, value_enum, default_value_t)]
@@ -145,8 +132,6 @@ enum ExplainOutput {
     Yaml,
     /// The EndpointSlices as they would be stored, in YAML
     Slices,
-    /// A patch file for Kustomize: annotations with --gains or names, and else trafficDistribution with --safety-net
-    Patch,
 }
 
 impl ExplainArgs {
@@ -178,8 +163,6 @@ impl ExplainArgs {
     fn announce_data_plane(&self, detection: &Detection, rows: impl Iterator<Item = ServiceRow>) {
         let interest = if self.decisions.cluster_options().safety_net {
             Interest::Net
-        } else if self.services.gains || matches!(self.output, ExplainOutput::Patch) {
-            Interest::Steps
         } else if self.is_text() && !self.is_list() {
             Interest::Remedies
         } else {
@@ -218,16 +201,6 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     if args.given.safety_net && !is_given("metrics_timeout") {
         args.metrics_timeout = PAGE_TIMEOUT;
     }
-    if args.wants_candidate_patch() && !args.decisions.cluster_options().safety_net {
-        return Err(Failure::usage(
-            "-o patch prints the gains; add --gains or --safety-net, or name a Service",
-        ));
-    }
-    if args.wants_candidate_patch() && args.services.problems {
-        return Err(Failure::usage(
-            "--safety-net -o patch is for Services with headroom; remove --problems",
-        ));
-    }
     // clap would drop a requirement of `--live` beside any flag that conflicts with it.
     if args.needed_help && !args.live {
         return Err(Failure::usage(
@@ -265,21 +238,18 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
     // 2. Read the load, the week's peaks and the bytes.
     let prints_slices = matches!(args.output, ExplainOutput::Slices);
     if is_preview || !prints_slices || args.fail_on.contains(&FailOn::Overload) {
-        let purpose = if filter.gains {
-            Purpose::Advice
-        } else if is_preview {
+        let purpose = if is_preview {
             Purpose::Preview
         } else {
             Purpose::Report
         };
         view.sample(&filter, purpose, args.metrics_timeout).await;
     }
-    // The preview shows neither bytes nor actions, and the gains and the patch have their own steps.
+    // The preview shows neither bytes nor actions.
     let shows_rows = !args.wants_only_preview(&filter);
     let shows_actions = shows_rows
-        && !filter.gains
         && view.decides_like_recommend(args.given.decisions)
-        && !matches!(args.output, ExplainOutput::Patch | ExplainOutput::Slices)
+        && !prints_slices
         && view.can_recommend(&filter);
     if is_preview || shows_actions {
         view.read_peaks(&filter).await;
@@ -315,7 +285,7 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
         preview,
         lacks_settings: view.lacks_settings,
         has_zones: !survey.cluster.capacity().capacity.zones.is_empty(),
-        rewrites: count_rewrites(args, &filter, &survey, &view.origin),
+        stored_rewrites: survey.cluster.all_rewrites().slices,
         ..Basis::default()
     };
     answer(args, &survey, &filter, &if_empty, basis, &view)
@@ -340,15 +310,10 @@ fn answer(
     let is_alone = args.wants_only_preview(filter);
     let candidates = Candidates {
         args,
-        survey,
         preview,
         view,
     };
-    let printed = if args.wants_candidate_patch() {
-        candidates.print_patch(filter)
-    } else {
-        args.show_preview(&candidates, is_alone)
-    };
+    let printed = args.show_preview(&candidates, is_alone);
     printed.or_else(crate::cli::support::ignore_closed_pipe)?;
     if !is_alone {
         return args.show(survey, filter, if_empty, basis);
@@ -368,33 +333,4 @@ fn find_mistakes(args: &ExplainArgs, view: &View, filter: &Filter) -> Vec<invali
         return Vec::new();
     }
     view.mistakes(filter)
-}
-
-fn count_rewrites(
-    args: &ExplainArgs,
-    filter: &Filter,
-    survey: &Survey<'_>,
-    origin: &Origin,
-) -> ClusterRewrites {
-    let known = survey.cluster.service_names();
-    let mut decided = None;
-    if args.services.hides_rewrites(filter) {
-        decided = Some(survey.rewrites_when_decided());
-    }
-    let is_whole = match origin {
-        Origin::Cluster(listed) => listed.refusals.lists.is_empty(),
-        // Every cluster has Services in several namespaces.
-        Origin::Files(_) => {
-            let mut namespaces = known
-                .iter()
-                .filter_map(|name| Some(name.split_once('/')?.0));
-            let first = namespaces.next();
-            namespaces.any(|namespace| Some(namespace) != first)
-        }
-    };
-    ClusterRewrites {
-        stored: survey.cluster.all_rewrites().slices,
-        decided,
-        is_whole,
-    }
 }

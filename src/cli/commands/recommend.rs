@@ -40,8 +40,8 @@ use crate::survey::metrics::Purpose;
 /// that load is the week's peak. With that flag or with --bytes-from kubelets, the rows have
 /// dollars.
 ///
-/// Overlap usually takes one step, because zonewise starts the Service with an even load. A
-/// Service without that safe start gets a fixed spread, which a later run removes.
+/// zonewise starts a Service under Overlap with an even load. A Service that would not get that
+/// safe start gets no Overlap.
 ///
 /// A name only selects a Service, and the report then gives its reason in full.
 ///

@@ -21,8 +21,7 @@ use zonewise_files::{Input, Objects, Retention};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Writer;
-use zonewise_load::NetInstallation;
-use zonewise_report::{Category, Depth, Filter, Price, Recommendation, Recommended, SourceObjects};
+use zonewise_report::{Filter, Price, Recommendation, Recommended, SourceObjects};
 
 use self::bytes::ByteStatus;
 use self::input::InputReport;
@@ -94,8 +93,6 @@ pub(in crate::cli) struct ListedCluster {
 /// What the installation has, whatever the flags of this run say.
 #[derive(Clone, Copy)]
 pub(in crate::cli) struct InstalledFlags {
-    pub state: NetInstallation,
-    pub has_net: bool,
     /// Whether the chart has given it no permission to read the pods' metrics.
     pub lacks_metrics_role: bool,
 }
@@ -193,8 +190,6 @@ impl View {
         let installed = discovery.installed().map(|installed| {
             let has_net = matches!(installed.flag("safety-net"), Some("" | "true"));
             InstalledFlags {
-                state: surveyor.installation,
-                has_net,
                 // The chart grants the permission for any of these three settings.
                 lacks_metrics_role: installed.flag("measure-load") == Some("false")
                     && installed.flag("weights-from") != Some("load")
@@ -309,18 +304,10 @@ impl View {
         self.surveyor.cluster.options().store == of_chart.store
     }
 
-    /// Whether a selected Service may lack hints, and the samples are those of `recommend`.
+    /// Whether the samples are those of `recommend`.
     pub(in crate::cli) fn can_recommend(&self, filter: &Filter) -> bool {
-        let survey = self.surveyor.survey(None);
-        let has_limits = self.files().is_some() || reads_all_limits(survey.cluster, filter);
-        if survey.sampling.is_none() || !has_limits {
-            return false;
-        }
-        let selected = filter.services(survey.cluster).into_iter();
-        let mut rows = selected.flat_map(|name| survey.rows(&name, Depth::Decisions));
-        rows.any(|it| {
-            it.changes || matches!(it.category, Category::NotOptedIn | Category::Stripped)
-        })
+        let has_limits = self.files().is_some() || reads_all_limits(&self.surveyor.cluster, filter);
+        self.surveyor.sampling.is_some() && has_limits
     }
 
     /// Lets the reports repeat what `recommend` says. Without an installation, that command assumes

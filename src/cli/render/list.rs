@@ -1,6 +1,6 @@
 //! Prints one line for each Service. In a pipe, lines are never cut or wrapped.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use zonewise_hints::decide::Verdict;
@@ -9,11 +9,10 @@ use zonewise_report::{Category, NetReports, Report, Savings, ServiceRow, bypass_
 
 use super::measured::is_idle;
 use super::table::Overflow;
-use super::totals::headline;
 use super::{
-    BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, RED, Table, YELLOW, by_text, command,
-    decision, decision_style, figures, heuristic, list_width, node_problems, omitted, paragraph,
-    safety_net, service_name, totals, traffic, wrapped,
+    Cell, Column, DIM, Indent, PLAIN, RED, Table, YELLOW, by_text, decision, decision_style,
+    figures, heuristic, list_width, node_problems, omitted, safety_net, service_name, totals,
+    traffic, wrapped,
 };
 
 const NONE_OPTED_IN: &str = "No Service is opted in.";
@@ -27,7 +26,6 @@ const MEASURED: &str = "MEASURED";
 const BUSIEST: &str = "BUSIEST";
 const BYTES: &str = "BYTES";
 const COST: &str = "COST/MO";
-const SAVING: &str = "SAVES/MO";
 const WHY: &str = "WHY";
 
 /// Prints the rows, the totals and the findings about nodes.
@@ -63,7 +61,7 @@ fn ignored_hints(out: &mut impl Write, rows: &[ServiceRow]) -> io::Result<()> {
     wrapped(
         out,
         YELLOW,
-        &format!("No gain is firm: {}.", caveat.summary),
+        &format!("The traffic in zone may be lower: {}.", caveat.summary),
     )
 }
 
@@ -88,7 +86,7 @@ pub(in crate::cli) fn losses<'a>(
         None => String::new(),
     };
     let text = format!(
-        "Warning: once zonewise is active, more traffic crosses zones for {names}{price}. `zonewise explain NAMESPACE/NAME` shows what prevents or limits that."
+        "Warning: once zonewise is active, more traffic crosses zones for {names}{price}. `zonewise recommend` says whether a setting limits that."
     );
     wrapped(out, YELLOW, &text)
 }
@@ -180,7 +178,7 @@ fn list_table<'a>(rows: &'a [ServiceRow], nets: &NetReports) -> Table<'a, Servic
             let style = if row.is_overloaded() { RED } else { PLAIN };
             let load = match fullest(row) {
                 None => words::busiest(row.measured_overload()),
-                share => format!("{} full", words::share(share)),
+                share => format!("{} CPU", words::share(share)),
             };
             Cell::styled(style, load)
         });
@@ -258,163 +256,6 @@ fn why(row: &ServiceRow, money: Option<String>) -> Cell {
     Cell::styled(style, parts.join("; "))
 }
 
-/// Which advice to move pods a table of gains has.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Moves {
-    All,
-    /// Not the moves that gain little for a small Service. In a long list, they would hide the other steps.
-    Large,
-}
-
-/// Prints what each Service would gain, and how: the command that selects Overlap, and where to move pods.
-pub(in crate::cli) fn gains(
-    out: &mut impl Write,
-    report: &Report<ServiceRow>,
-    moves: Moves,
-) -> io::Result<()> {
-    gain_rows(out, &report.services, moves, list_width())?;
-    omitted(out, &report.totals, report.services.iter())
-}
-
-/// Prints the totals of [`gains`], and the findings that concern all of them.
-pub(in crate::cli) fn gain_totals(
-    out: &mut impl Write,
-    report: &Report<ServiceRow>,
-    uneven: usize,
-    savings: Savings,
-) -> io::Result<()> {
-    let services = words::count(report.totals.services, "Service");
-    wrapped(out, PLAIN, &format!("For the {services} that would gain:"))?;
-    headline(out, &report.totals, uneven, savings, list_width())?;
-    ignored_hints(out, &report.services)?;
-    node_problems(out, &report.capacity, Indent::NONE)
-}
-
-/// Prints the table of [`gains`]. If bytes and savings do not fit, they get a line of their own.
-fn gain_rows(
-    out: &mut impl Write,
-    rows: &[ServiceRow],
-    moves: Moves,
-    width: usize,
-) -> io::Result<()> {
-    // Both address types have the command and the saving of the whole Service, so a second row would seem to double it.
-    let mut seen = HashSet::new();
-    let is_new = |row: &&ServiceRow| seen.insert((row.key(), row.after, row.possible()));
-    let rows: Vec<&ServiceRow> = rows.iter().filter(is_new).collect();
-    let bold = |text: String| Cell::styled(BOLD, text);
-    let mut table = Table::of(&rows)
-        .with(name_column(), |row| bold(name(row)))
-        .with(Column::left("READY"), |row| {
-            bold(row.ready_endpoints.to_string())
-        })
-        .with(Column::left("IN ZONE"), |row| bold(gain(row).in_zone))
-        .with(Column::left(BUSIEST), |row| bold(gain(row).busiest));
-    if rows.iter().any(|row| row.traffic.is_some()) {
-        table = table.with(Column::left(BYTES), |row| bold(bytes(row)));
-    }
-    if rows.iter().any(|row| traffic::first_saving(row).is_some()) {
-        table = table.with(Column::left(SAVING), |row| {
-            bold(or_dash(traffic::first_saving(row)))
-        });
-    }
-    let fits = table.fits(width);
-    if !fits {
-        table.remove(BYTES);
-        table.remove(SAVING);
-    }
-    table.print_with(out, width, |out, row| {
-        if row.traffic.is_some() && !fits {
-            let bytes = bytes(row);
-            let text = match traffic::first_saving(row) {
-                Some(saving) => format!("Saves {saving} a month, at {bytes}."),
-                None => format!("Moves {bytes}."),
-            };
-            paragraph(out, BOLD, Indent::BLOCK, &text)?;
-        }
-        gain_steps(out, row, moves, width)
-    })
-}
-
-/// The planned figures, from now to the result of the first step.
-fn gain(row: &ServiceRow) -> Figures {
-    figures(row.now, row.first_gain().unwrap_or(row.now), true)
-}
-
-/// Prints what belongs below a row of gains: the command, where to move pods, and the notes.
-fn gain_steps(
-    out: &mut impl Write,
-    row: &ServiceRow,
-    moves: Moves,
-    width: usize,
-) -> io::Result<()> {
-    if let Some(line) = row.overlap_command() {
-        command(out, INDENT, line, width)?;
-    }
-    if moves == Moves::Large && has_small_move(row) {
-        if row.overlap_command().is_none() {
-            paragraph(
-                out,
-                DIM,
-                Indent::BLOCK,
-                "A small gain. To see the advice, name the Service.",
-            )?;
-        }
-    } else if let Some(placement) = &row.placement {
-        let saves = match traffic::further_saving(row) {
-            Some(saving) => format!(", and save {saving} more a month"),
-            None => String::new(),
-        };
-        let text = match row.overlap_command() {
-            Some(_) => format!("A further change: {}{saves}.", placement.summary),
-            None => words::sentence(&placement.summary),
-        };
-        paragraph(out, PLAIN, Indent::BLOCK, &text)?;
-    }
-    let mut notes: Vec<String> = gain_notes(row).collect();
-    if let Some(report) = &row.traffic {
-        notes.extend(traffic::caveats(report));
-    }
-    for note in notes {
-        paragraph(out, YELLOW, Indent::BLOCK, &format!("Note: {note}."))?;
-    }
-    Ok(())
-}
-
-/// Whether moving pods adds only a few points, and about the traffic of one pod at most.
-fn has_small_move(row: &ServiceRow) -> bool {
-    const FEW_POINTS: f64 = 0.15;
-    const ABOUT_ONE_POD: f64 = 1.5;
-    let Some(placement) = &row.placement else {
-        return false;
-    };
-    let before = row.with_overlap().and_then(|it| it.in_zone_share);
-    let Some((before, after)) = before.zip(placement.result.in_zone_share) else {
-        return false;
-    };
-    after - before < FEW_POINTS && placement.score < ABOUT_ONE_POD
-}
-
-/// What speaks against a row's gain.
-pub(in crate::cli) fn gain_notes(row: &ServiceRow) -> impl Iterator<Item = String> {
-    // A caveat about the threshold concerns only the remedy that raises it, not the gain. One about all Services is a warning.
-    let caveats = row
-        .doubts
-        .iter()
-        .filter(|caveat| !caveat.is_about_threshold() && !caveat.is_about_data_plane());
-    let caveats = caveats.map(|caveat| caveat.summary.to_string());
-    lost_by_decision(row).into_iter().chain(caveats)
-}
-
-fn lost_by_decision(row: &ServiceRow) -> Option<String> {
-    if !row.loses_by_decision() {
-        return None;
-    }
-    let decided = words::share(row.after.in_zone_share);
-    Some(format!(
-        "without this change, zonewise would keep only {decided} in zone"
-    ))
-}
-
 fn name(row: &ServiceRow) -> String {
     match &*row.address_type {
         "IPv4" => service_name(row),
@@ -434,18 +275,6 @@ mod tests {
 
     use super::*;
     use crate::cli::render::length;
-
-    #[test]
-    fn a_gain_says_so_if_it_only_wins_back_what_the_decision_loses() {
-        let objects = Objects::read(&["examples/cluster.yaml".into()]).unwrap();
-        let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
-        let cluster = writer.cluster();
-        let settings = Settings::default();
-        let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
-        let note = |service| lost_by_decision(&reporter.rows(service)[0]);
-        assert!(note("shop/cart").is_some_and(|it| it.contains("38%")));
-        assert_eq!([note("shop/blog"), note("shop/search")], [None, None]);
-    }
 
     #[test]
     fn idle_pods_are_always_named() {
@@ -489,19 +318,16 @@ mod tests {
         };
         let blog = reporter.rows("shop/blog");
         for width in [60, 80, 200] {
-            let mut outs = [Vec::new(), Vec::new()];
-            rows(&mut outs[0], &blog, &NetReports::default(), width).unwrap();
-            gain_rows(&mut outs[1], &blog, Moves::All, width).unwrap();
-            // Half of 12 MB/s would cost $315.36. Two thirds cross zones, and three eighths would after the command.
-            for (out, amount) in outs.into_iter().zip(["$210", "$92"]) {
-                let text = String::from_utf8(out).unwrap();
-                let text = anstream::adapter::strip_str(&text).to_string();
-                let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
-                for fact in [" 12.0 MB/s", amount, "1 of 6 pods"] {
-                    assert!(words.contains(fact), "{fact} in\n{text}");
-                }
-                assert!(text.lines().take(2).all(|it| length(it) <= width), "{text}");
+            let mut out = Vec::new();
+            rows(&mut out, &blog, &NetReports::default(), width).unwrap();
+            let text = String::from_utf8(out).unwrap();
+            let text = anstream::adapter::strip_str(&text).to_string();
+            let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+            // Half of 12 MB/s would cost $315.36, and two thirds cross zones.
+            for fact in [" 12.0 MB/s", "$210", "1 of 6 pods"] {
+                assert!(words.contains(fact), "{fact} in\n{text}");
             }
+            assert!(text.lines().take(2).all(|it| length(it) <= width), "{text}");
         }
     }
 }

@@ -7,7 +7,7 @@ use zonewise_load::Silence;
 use zonewise_report::{LoadRemedy, MeasuredDetails, ServiceReport, ServiceRow};
 
 use super::safety_net::is_relative;
-use super::{BOLD, Column, DIM, Indent, PLAIN, RED, Table, YELLOW, command, paragraph, width};
+use super::{BOLD, Column, DIM, Indent, PLAIN, RED, Table, YELLOW, paragraph, width};
 
 pub(in crate::cli) fn measured(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     let indent = Indent::BLOCK;
@@ -55,8 +55,8 @@ pub(super) fn is_idle(row: &ServiceRow) -> bool {
     reason == Some(Silence::Idle.as_str())
 }
 
-/// Prints one remedy for a measured load, with its result and its commands.
-pub(super) fn step(out: &mut impl Write, remedy: &LoadRemedy) -> io::Result<()> {
+/// Prints one remedy for a measured load, with its result.
+fn step(out: &mut impl Write, remedy: &LoadRemedy) -> io::Result<()> {
     // A conditional result holds only if the measured load is the demand of the zones, so only the JSON has it.
     let text = if remedy.conditional || remedy.result.in_zone_share.is_none() {
         remedy.message.clone()
@@ -68,11 +68,7 @@ pub(super) fn step(out: &mut impl Write, remedy: &LoadRemedy) -> io::Result<()> 
             remedy.message
         )
     };
-    paragraph(out, PLAIN, Indent::BULLET, &text)?;
-    for line in &remedy.commands {
-        command(out, "    ", line, width())?;
-    }
-    Ok(())
+    paragraph(out, PLAIN, Indent::BULLET, &text)
 }
 
 /// Where measured figures come from.

@@ -40,7 +40,6 @@ mod tests {
                 without_hints: Some(without_hints),
                 now: Some(now),
                 after: Some(after),
-                with_overlap: Some(1.0),
                 possible: Some(1.0),
             };
             assert_eq!(stages(figures, |it| share(Some(it))).unwrap(), expected);

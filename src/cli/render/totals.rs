@@ -7,7 +7,8 @@ use zonewise_hints::words;
 use zonewise_hints::words::share;
 use zonewise_load::MARGIN;
 use zonewise_report::{
-    Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals, bypass_caveat,
+    Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals, Weighing, WeightBasis,
+    bypass_caveat,
 };
 
 use super::stages::stages;
@@ -30,7 +31,7 @@ pub(in crate::cli) fn totals(
 }
 
 /// Prints those of the three figures that are known.
-pub(super) fn headline(
+fn headline(
     out: &mut impl Write,
     totals: &Totals,
     uneven: usize,
@@ -39,6 +40,7 @@ pub(super) fn headline(
 ) -> io::Result<()> {
     if let Some((label, figures)) = in_zone(totals) {
         lines(out, BOLD, &format!("{label}: {figures}"), width)?;
+        unweighed(out, totals.basis)?;
     }
     if let Some(measured) = totals.measured {
         let style = if measured.overloaded > uneven {
@@ -78,23 +80,42 @@ pub(in crate::cli) fn bypassed<'a>(
     wrapped(out, YELLOW, &text)
 }
 
-/// The label and the figures of the traffic in zone. It is weighted by bytes if they are known, and
-/// otherwise by ready endpoints.
+/// The label and the figures of the traffic in zone.
 fn in_zone(totals: &Totals) -> Option<(&'static str, String)> {
     let format = |fraction| share(Some(fraction));
-    if let Some(traffic) = totals.traffic
+    // A replica weighs its own totals by pods, and has those by bytes beside them.
+    if totals.basis.weighed_by == Weighing::Pods
+        && let Some(traffic) = totals.traffic
         && let Some(shares) = stages(traffic.in_zone_share, format)
     {
         return Some(("Traffic in zone, by bytes", shares));
     }
-    let by_endpoints = Stages {
+    let shares = Stages {
         without_hints: totals.without_hints.in_zone_share,
         now: totals.now.in_zone_share,
         after: totals.after.in_zone_share,
         ..Stages::default()
     };
-    let shares = stages(by_endpoints, format)?;
-    Some(("Traffic in zone", shares))
+    let label = match totals.basis.weighed_by {
+        Weighing::Bytes => "Traffic in zone, by bytes",
+        Weighing::Cpu => "Traffic in zone, by CPU",
+        Weighing::Pods => "Traffic in zone",
+    };
+    Some((label, stages(shares, format)?))
+}
+
+/// Says so if the traffic in zone leaves out Services.
+pub(in crate::cli) fn unweighed(out: &mut impl Write, basis: WeightBasis) -> io::Result<()> {
+    if basis.unweighed == 0 {
+        return Ok(());
+    }
+    let figure = match basis.weighed_by {
+        Weighing::Bytes => "bytes",
+        Weighing::Cpu | Weighing::Pods => "CPU samples",
+    };
+    let services = words::count(basis.unweighed, "Service");
+    let text = format!("That share leaves out {services} without {figure}.");
+    wrapped(out, YELLOW, &text)
 }
 
 /// The totals count the `uneven` Services as overloaded, although their pods have headroom.
@@ -158,7 +179,6 @@ mod tests {
             without_hints: Some(figure),
             now: Some(figure),
             after: Some(figure),
-            with_overlap: None,
             possible: Some(figure),
         }
     }

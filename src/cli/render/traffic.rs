@@ -7,10 +7,9 @@ use zonewise_hints::words;
 use zonewise_hints::words::{busiest, byte_rate, dollars, in_percent, share};
 use zonewise_report::{
     DemandReport, QualityReport, Savings, ServiceReport, ServiceRow, Stages, TrafficReport,
-    TrafficTotals, bypass_caveat,
+    TrafficTotals,
 };
 
-use super::measured::step;
 use super::stages::stages;
 use super::{
     BOLD, Column, DIM, Figures, Indent, PLAIN, Table, YELLOW, figures, lines, list_width,
@@ -68,29 +67,6 @@ pub(super) fn cost(row: &ServiceRow) -> Option<String> {
         return None;
     }
     Some(dollars(now))
-}
-
-/// What a `step` saves in a month. If the traffic may bypass hints, the amount is marked.
-fn saved(row: &ServiceRow, step: impl Fn(Stages) -> Option<f64>) -> Option<String> {
-    let costs = costs(row)?;
-    match row.cost_if_followed() {
-        Some(followed) => Some(format!("maybe {}", amount(step(followed))?)),
-        // Such a Service has only metrics ports, or no estimate, so no amount can be named.
-        None if row.may_bypass_hints() => None,
-        None if bypass_caveat(row).is_some() => Some(format!("maybe {}", amount(step(costs))?)),
-        // A step that only prevents a loss saves nothing, and says so.
-        None => Some(amount(step(costs)).unwrap_or_else(|| "$0".to_owned())),
-    }
-}
-
-/// The fall of today's cost by the first step of the row's gain. `None` if the row shows no dollars.
-pub(super) fn first_saving(row: &ServiceRow) -> Option<String> {
-    saved(row, |costs| costs.first_saving(row))
-}
-
-/// What moving pods adds to the saving of the row's command.
-pub(super) fn further_saving(row: &ServiceRow) -> Option<String> {
-    saved(row, |costs| Some(costs.with_overlap? - costs.possible?))
 }
 
 /// How much more a month costs if the row keeps only `in_zone` of its traffic in zone. `None` without dollars.
@@ -222,7 +198,7 @@ pub(in crate::cli) fn method(
     let price = format!("${} a GB{source}", totals.price_per_gb);
     let method = match (totals.price_per_gb > 0.0, totals.upper_bound) {
         (true, true) => format!(
-            "Estimated from pod counters at {price}. One row can be far off; {exact_flags} gives exact bytes."
+            "Estimated from pod counters at {price}. One row can be far off, or be a caller's; {exact_flags} gives exact bytes."
         ),
         (true, false) => {
             format!("Measured bytes, times the planned share that crosses zones, at {price}.")
@@ -269,10 +245,6 @@ pub(in crate::cli) fn service(out: &mut impl Write, service: &ServiceReport) -> 
 /// Comes last in the long form, because it can overrule the advice that assumes the weights.
 pub(in crate::cli) fn demand(out: &mut impl Write, demand: &DemandReport) -> io::Result<()> {
     let indent = Indent::BLOCK;
-    if demand.remedy.is_some() {
-        let text = "The planned figures assume the weights, but the clients differ from them.";
-        paragraph(out, YELLOW, indent, text)?;
-    }
     if demand.zones.iter().any(|zone| zone.share.is_some()) {
         Table::of(&demand.zones)
             .indented()
@@ -293,20 +265,12 @@ pub(in crate::cli) fn demand(out: &mut impl Write, demand: &DemandReport) -> io:
     if after == now {
         after = None;
     }
-    for (effect, when) in [
-        (now, "now"),
-        (after, "with pending hints"),
-        (effect(demand.with_overlap), "with Overlap alone"),
-    ] {
+    for (effect, when) in [(now, "now"), (after, "with pending hints")] {
         if let Some(effect) = effect {
             let text = format!("Under this demand, {when}: {effect}.");
             paragraph(out, PLAIN, indent, &text)?;
         }
     }
 
-    paragraph(out, YELLOW, indent, &demand.message)?;
-    if let Some(remedy) = &demand.remedy {
-        step(out, remedy)?;
-    }
-    Ok(())
+    paragraph(out, YELLOW, indent, &demand.message)
 }

@@ -12,12 +12,8 @@ pub enum Detail {
     /// The indexed rows.
     #[default]
     Rows,
-    /// The rows, with any missing gain computed on demand.
-    Gains,
     /// Full records.
     Full,
-    /// The rows, with the annotations for a patch.
-    Patches,
     /// What Kubernetes would do without zonewise, for the Services that zonewise hints.
     Fallbacks,
 }
@@ -26,7 +22,6 @@ pub enum Detail {
 #[serde(rename_all = "camelCase")]
 pub struct ServicePage<S> {
     pub generation: i64,
-    pub pending_gains: usize,
     pub total: usize,
     pub totals: Totals,
     pub next: Option<String>,

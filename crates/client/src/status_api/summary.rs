@@ -37,7 +37,6 @@ pub struct ReplicaSummary {
     pub totals: Totals,
     /// Those of the overloaded Services in `totals` whose pods all have headroom.
     pub uneven_services: usize,
-    pub pending_gains: usize,
     pub failing_services: Vec<Arc<str>>,
     /// Absent unless a zone is isolated.
     #[serde(default, skip_serializing_if = "Option::is_none")]

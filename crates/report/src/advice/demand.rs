@@ -11,7 +11,7 @@ use zonewise_hints::cluster::usage::byte_rates::ServiceRate;
 use zonewise_hints::decide::input::siblings::is_ignored;
 use zonewise_hints::decide::input::traffic::{PortTraffic, by_port, quality};
 use zonewise_hints::planner::capacity::Exclusion;
-use zonewise_hints::planner::counts::{ROUNDING, fractions, ratio};
+use zonewise_hints::planner::counts::fractions;
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::zone_weights::ZoneWeights;
 use zonewise_load::{Fit, suggested_weights};
@@ -19,9 +19,6 @@ use zonewise_load::{Fit, suggested_weights};
 use super::judge::{Results, Source};
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::shares_differ;
-
-/// Pods with less than this fraction of the average load do little work.
-const LITTLE_WORK: f64 = 0.5;
 
 /// With less of the bytes from known zones, the others could reverse the advice.
 pub(super) const MIN_COVERAGE: f64 = 0.8;
@@ -147,25 +144,6 @@ impl AssumedDemand {
             decided,
             changed: self.outcome(run, changed)?,
         })
-    }
-
-    /// Whether the `changed` hints send more traffic to a zone whose pods do little work today. Those pods may be failing.
-    pub fn burdens_idle_pods(&self, run: &DryRun<'_>, changed: &[Arc<SliceRecord>]) -> bool {
-        let stored = self.traffic(run, &run.as_seen(&run.before));
-        let changed = self.traffic(run, changed);
-        for (stored, changed) in stored.iter().zip(&changed) {
-            for zone in 0..self.shares.len() {
-                let pods = stored.endpoints.iter().filter(|it| it.zone == Some(zone));
-                let even_share = ratio(pods.count() as u64, stored.endpoints.len() as u64);
-                let received = stored.received(&self.shares, zone);
-                if received < LITTLE_WORK * even_share
-                    && changed.received(&self.shares, zone) > received + ROUNDING
-                {
-                    return true;
-                }
-            }
-        }
-        false
     }
 
     /// The value for `zonewise.dev/zone-weights`.

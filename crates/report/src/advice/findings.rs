@@ -5,32 +5,29 @@
 //!
 //! | caveat | fact | effect on the advice |
 //! |---|---|---|
-//! | `NoZones`, `Excluded`, `InvalidAnnotation`, `IstioMesh`, `KumaMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `PodsOnNotReadyNodes`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
-//! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | no opt-in is advised, and missing hints are not listed as a problem. `--fail-on strip` still fails for them |
+//! | `NoZones`, `Excluded`, `InvalidAnnotation`, `IstioMesh`, `KumaMesh`, `ConsulMesh`, `BothPoliciesLocal`, `PodsInCordonedZone`, `PodsOnNotReadyNodes`, `FailingZone` | the nodes lack zones, an opt-in would fail, no client follows hints, or a zone is drained or fails | no advice |
+//! | `OnePod`, `StatefulSetInOneZone`, `OneZone` | hints can't help | missing hints are not listed as a problem. `--fail-on strip` still fails for them |
 //! | `MeasuredDemand`, `TaintedNodes`, `PodsOnControlPlane`, `LoadBalancerNodes`, `CordonedZone` | the load, the bytes or other nodes suggest shares that differ from the weights | a step is advised only if it also gains, and overloads no pod, under those shares |
-//! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | the gain is listed last, and its dollars are a separate total, unless `--traffic-query` gives bytes |
+//! | `PodTargets`, `RouteBackend`, `KnativeRevision`, `ExternalPolicyLocal`, `InternalPolicyLocal`, `MetricsPorts`, `HeadlessTwin` | traffic may bypass kube-proxy | no action, and the totals count no gain, unless `--traffic-query` gives bytes |
 //! | `Twin` | a route, a load balancer or a `Local` policy sends to another Service on the same pods | none, but the totals of commands count no gain |
-//! | `Accelerator`, `ResourceClaim` | a device may limit the pods, so their CPU shows no headroom | no advice, or for a claim, the gain is listed last |
+//! | `Accelerator`, `ResourceClaim` | a device may limit the pods, so their CPU shows no headroom | no action |
 //! | `MostlyWindows` | half of the capacity or more is on Windows nodes, which ignore hints | the same, whatever the bytes |
 //! | `Kafka` | a port suggests a broker, whose clients pick their pods themselves | the same |
 //! | `DataPlane` | nodes ignore all hints, or the data plane could not be read | the same |
-//! | `UnseenOptIn` | the data plane needs a `topology-mode` that the Service lacks | every step sets it, and its dollars are a separate total. A first opt-in that needs `Auto` is listed last |
-//! | `OpenConnections` | a port suggests gRPC, a database or a broker; `cluster/records/open_connections.rs` has the rules | the gain is listed last |
-//! | `BusyGain` | the plan of Overlap would make a pod busy at the measured load | the gain is listed last |
-//! | `OneMorePod` | Overlap gives a Service that is not opted in no hints, but would with one more pod | none |
+//! | `UnseenOptIn` | the data plane needs a `topology-mode` that the Service lacks | no advice on pods, and no action that needs `Auto` |
+//! | `OpenConnections` | a port suggests gRPC, a database or a broker; `cluster/records/open_connections.rs` has the rules | no Overlap |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the Service is starting, the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
 //! | `NoEffect` | by one sample, a Service with traffic has been at the first step of its spread for 15 windows. The leader says that in the timeline | no advice |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
 //! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
-//! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | Overlap is advised, even if less stays in zone |
+//! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | `recommend` gives Overlap, even if less stays in zone |
 //! | `TakeoverOverloads` | `--traffic-distribution` would replace Kubernetes' hints with worse ones, by the measured demand | none |
 //! | `StoredLentPod` | only the stored hints lend such a pod | none |
-//! | `LendingRemedy` | under Auto, other pods or another threshold would lend such a pod | none |
-//! | `BusyPods` | a higher threshold or moved pods would make pods busy | these are not advised |
+//! | `LendingRemedy` | under Auto, other pods would lend such a pod | none |
+//! | `BusyPods` | moved pods would make pods busy | that is not advised |
 //! | `TargetWithSlowSamples` | the Service has a CPU target, and its samples come seldom | none |
-//! | `LoopOff` | the installation's load loop is off | none |
-//! | `UnmeasuredThreshold` | no measurement supports a higher threshold | only the JSON suggests that threshold |
+//! | `LoopOff` | a pod is overloaded, and the installation's load loop is off | none |
 //! | `StickyClients`, `PodsOnUnselectedNodes` | new hints move clients with `sessionAffinity`; clients may run on nodes that do not count | none |
 //!
 //! `PodTargets` comes from the Service's annotations for AWS and GKE load balancers, or from the load balancer class of EKS
@@ -49,9 +46,7 @@ mod own_zone;
 pub(crate) mod spread;
 
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
-use zonewise_hints::cluster::metadata::annotations::{
-    CALLERS, HEURISTIC, TOPOLOGY_MODE, TopologyMode,
-};
+use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, TOPOLOGY_MODE, TopologyMode};
 use zonewise_hints::cluster::records::service::TrafficDistribution;
 use zonewise_hints::cluster::records::service_facts::ServiceFacts;
 use zonewise_hints::cluster::store::Bypass as Sign;
@@ -67,8 +62,8 @@ use zonewise_load::is_overload;
 use super::Advice;
 use super::demand::{is_on_every_node, is_stateful, ready};
 use super::judge::{ChangeVerdict, Source};
-use super::steps::{LOOP_IS_OFF, LOOP_VALUES};
-use super::suggestion::{Kind, Suggestion};
+use super::overload::Overload;
+use super::suggestion::Suggestion;
 use crate::facts::notes;
 use crate::trials::command::quoted;
 
@@ -80,14 +75,10 @@ pub(super) enum Severity {
     Futile,
     /// The decided hints can lose traffic, so every row names it.
     Risk,
-    /// A demand speaks against the weights. It withholds the advice if no suggestion holds under it.
-    Objection,
-    /// The traffic may not follow hints, so the gain is at most the listed one.
+    /// The traffic may not follow hints, so no gain is firm.
     Bypass,
     /// It accompanies the advice.
     Caveat,
-    /// It accompanies one remedy, so the list of all Services omits it.
-    RemedyCaveat,
     /// Only full records have it.
     Note,
 }
@@ -111,8 +102,6 @@ pub(super) struct Finding {
     pub id: RuleId,
     pub rule: &'static Rule,
     pub sentence: String,
-    /// Whether the Service has no advice because of it.
-    pub withholds_all: bool,
 }
 
 const fn rule(
@@ -147,17 +136,14 @@ pub(crate) const LENT_POD: &str = "LentPod";
 pub(super) const BOTH_POLICIES_LOCAL: &str = "BothPoliciesLocal";
 pub(super) const ISTIO_MESH: &str = "IstioMesh";
 pub(super) const KUMA_MESH: &str = "KumaMesh";
+pub(super) const CONSUL_MESH: &str = "ConsulMesh";
 pub(super) const ROUTE_BACKEND: &str = "RouteBackend";
 pub(super) const HEADLESS_TWIN: &str = "HeadlessTwin";
 pub(crate) const KAFKA: &str = "Kafka";
 pub(super) const TWIN: &str = "Twin";
 pub(super) const ACCELERATOR: &str = "Accelerator";
 pub(super) const RESOURCE_CLAIM: &str = "ResourceClaim";
-pub(crate) const ONE_MORE_POD: &str = "OneMorePod";
-pub(crate) const OPEN_CONNECTIONS: &str = "OpenConnections";
-pub(crate) const BUSY_GAIN: &str = "BusyGain";
 pub(crate) const METRICS_PORTS: &str = "MetricsPorts";
-pub(super) const UNMEASURED_THRESHOLD: &str = "UnmeasuredThreshold";
 
 pub(crate) const STAY_OPEN: &str = "connections may stay open, and hints can't move them";
 pub(crate) const INVALID_ANNOTATION: &str = "an annotation is invalid";
@@ -165,16 +151,17 @@ pub(crate) const INVALID_ANNOTATION: &str = "an annotation is invalid";
 pub(crate) const NOT_SHOWN: &str = "the load may not follow hints";
 
 const LOSES_TRAFFIC: &str =
-    "Auto can lose external traffic on Calico with eBPF or Cilium before 1.20: use Overlap";
+    "Auto can lose external traffic on Calico with eBPF or Cilium before 1.20";
+
+/// The chart values that turn the load loop on, as `helm --set` takes them.
+pub const LOOP_VALUES: &str = "measureLoad=true,weightsFrom=auto";
 
 const NEEDS_AUTO: &str = "the data plane uses hints only with topology-mode: Auto";
-
-const CONTROL_PLANE: &str = "pods on left-out nodes: see --excluded-node-labels";
 
 /// In the order of the output. A rule sees only the suggestions that the earlier ones leave.
 #[rustfmt::skip]
 pub(super) static RULES: &[Rule] = {
-    use Severity::{Blocker, Bypass, RemedyCaveat, Caveat, Futile, Note, Objection, Risk};
+    use Severity::{Blocker, Bypass, Caveat, Futile, Note, Risk};
     &[
     rule(Bypass, DATA_PLANE, "the data plane ignores hints", |it| data_plane::ignoring(it, IgnoringNodes::All)),
     rule(Bypass, DATA_PLANE, "the data plane may ignore hints on some nodes", |it| data_plane::ignoring(it, IgnoringNodes::Some)),
@@ -185,7 +172,8 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
     rule(Blocker, "InvalidAnnotation", INVALID_ANNOTATION, invalid_annotation),
     rule(Blocker, ISTIO_MESH, "Istio ignores hints", bypass::istio_mesh),
-    rule(Blocker, KUMA_MESH, "Kuma ignores hints", bypass::kuma_mesh),
+    rule(Blocker, KUMA_MESH, "Kuma ignores hints", |it| bypass::mesh(it, PodSign::KumaSidecar, "Kuma")),
+    rule(Blocker, CONSUL_MESH, "Consul ignores hints", |it| bypass::mesh(it, PodSign::ConsulProxy, "Consul")),
     rule(Blocker, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
     rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
@@ -202,7 +190,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Futile, "StatefulSetInOneZone", "hints can't help pods in one zone", stateful_set_in_one_zone),
     Rule {
         // These pods can move, so the suggestions that add or move pods stay.
-        withholds: |suggestion| suggestion.change.pods.is_none(),
+        withholds: |_| false,
         ..rule(Futile, "OneZone", "hints alone can't help pods in one zone", one_zone)
     },
     rule(Risk, LENT_POD, LOSES_TRAFFIC, own_zone::lent_pod),
@@ -212,8 +200,8 @@ pub(super) static RULES: &[Rule] = {
         ..rule(Caveat, "OutdatedHints", "the stored hints are outdated", outdated_hints)
     },
     Rule {
-        withholds: |suggestion| suggestion.change.pods.is_some(),
-        ..rule(Caveat, "DaemonSet", "one pod on each node: see PreferSameNode", daemon_set)
+        withholds: |_| true,
+        ..rule(Caveat, "DaemonSet", "one pod on each node", daemon_set)
     },
     rule(Caveat, "StoredLentPod", "a pod behind a node port serves only other zones", own_zone::stored_lent_pod),
     rule(Caveat, "LendingRemedy", "a remedy would lend a pod behind a node port", own_zone::lending_remedy),
@@ -221,12 +209,11 @@ pub(super) static RULES: &[Rule] = {
     rule(Caveat, "UnusedSpread", "only Overlap follows a spread below 100%", spread::unused),
     rule(Caveat, "TargetWithSlowSamples", "the samples are too slow for a CPU target", cpu::target_with_slow_samples),
     rule(Caveat, "BusyPods", "the pods have too little spare CPU to keep more in zone", cpu::busy_pods),
-    rule(Objection, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
-    rule(Objection, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_with_demand),
-    rule(Objection, "TaintedNodes", "tainted nodes skew the shares: see --capacity-node-selector", nodes::tainted_nodes),
-    rule(Objection, "LoadBalancerNodes", "a load balancer spreads by nodes, not by their CPU", nodes::load_balancer),
-    rule(Objection, "CordonedZone", "a zone is cordoned", nodes::cordoned_zone),
-    rule(Caveat, "PodsOnControlPlane", CONTROL_PLANE, nodes::control_plane_without_demand),
+    rule(Caveat, "MeasuredDemand", "measured demand differs from the weights", measured_demand),
+    rule(Caveat, "PodsOnControlPlane", "pods on left-out nodes: see --excluded-node-labels", nodes::control_plane),
+    rule(Caveat, "TaintedNodes", "tainted nodes skew the shares: see --capacity-node-selector", nodes::tainted_nodes),
+    rule(Caveat, "LoadBalancerNodes", "a load balancer spreads by nodes, not by their CPU", nodes::load_balancer),
+    rule(Caveat, "CordonedZone", "a zone is cordoned", nodes::cordoned_zone),
     rule(Caveat, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
     rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::would_need_auto),
     rule(Bypass, "PodTargets", "the load balancer targets pods", |it| bypass::if_sign(it, &Sign::PodTargets)),
@@ -240,12 +227,9 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
     rule(Caveat, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),
     rule(Caveat, RESOURCE_CLAIM, "a claimed device may limit the pods, not their CPU", cpu::resource_claim),
-    rule(Caveat, OPEN_CONNECTIONS, STAY_OPEN, open_connections),
-    rule(Caveat, BUSY_GAIN, "Overlap would make a pod busy", cpu::busy_gain),
-    rule(Caveat, ONE_MORE_POD, "Overlap needs one more pod", one_more_pod),
+    rule(Caveat, "OpenConnections", STAY_OPEN, open_connections),
     rule(Caveat, "StickyClients", "changed hints move sticky clients", sticky_clients),
-    rule(RemedyCaveat, UNMEASURED_THRESHOLD, "no measurement supports a higher threshold", unmeasured_threshold),
-    rule(RemedyCaveat, "LoopOff", LOOP_IS_OFF, loop_off),
+    rule(Caveat, "LoopOff", "the load loop is off", loop_off),
     rule(Note, "PinnedPods", "", cpu::pinned_pods),
     rule(Note, "FullPod", "", cpu::full_pod),
     rule(Note, "Utilization", "", cpu::utilization),
@@ -318,9 +302,7 @@ fn daemon_set(advice: &Advice<'_>) -> Option<String> {
     if !is_daemon_set(advice) {
         return None;
     }
-    let sentence = "One pod runs on each node, as in a DaemonSet, so the pods can't move. If clients may use the pod on their own \
-                    node, trafficDistribution: PreferSameNode or internalTrafficPolicy: Local keeps their traffic there.";
-    Some(sentence.into())
+    Some("One pod runs on each node, as in a DaemonSet, so the pods can't move.".into())
 }
 
 fn service_facts<'a>(advice: &'a Advice<'_>) -> Option<&'a ServiceFacts> {
@@ -328,7 +310,7 @@ fn service_facts<'a>(advice: &'a Advice<'_>) -> Option<&'a ServiceFacts> {
 }
 
 fn open_connections(advice: &Advice<'_>) -> Option<String> {
-    if !advice.has_advice() {
+    if advice.is_blocked() {
         return None;
     }
     let facts = service_facts(advice)?;
@@ -341,21 +323,6 @@ fn open_connections(advice: &Advice<'_>) -> Option<String> {
     Some(format!(
         "Port {port} suggests connections that stay open, as those of gRPC, databases and brokers do. Hints move no open \
          connections, so they can't relieve an overloaded pod. First let the server close connections after about a minute."
-    ))
-}
-
-/// A remedy would lack the opt-in, so a Service that is not opted in gets this step as a finding.
-fn one_more_pod(advice: &Advice<'_>) -> Option<String> {
-    let has_other_answer = advice.has_advice() || advice.is_blocked() || is_daemon_set(advice);
-    if has_other_answer || !advice.lacks_pods_for_opt_in() {
-        return None;
-    }
-    let found = advice.trusted_proposer()?.opt_in_with_one_more_pod()?;
-    let annotations = advice.run.overlap_in_words()?;
-    Some(format!(
-        "With these pods, no hints keep the ceiling. Add {}, and set {annotations}. Planned result: {}.",
-        found.added_pods(advice.run)?,
-        figures(found.result())
     ))
 }
 
@@ -418,17 +385,8 @@ fn inherited_opt_in(advice: &Advice<'_>) -> Option<String> {
     }
 }
 
-fn unmeasured_threshold(advice: &Advice<'_>) -> Option<String> {
-    if advice.is_advised(advice.suggestion(Kind::Threshold)?) {
-        return None;
-    }
-    let sentence = "A higher threshold is not advised without measurements by the leader, or bytes by client zone. Its figures are \
-                    planned, and the true load can be much higher.";
-    Some(sentence.into())
-}
-
 fn only_planned(advice: &Advice<'_>) -> Option<String> {
-    if !advice.measured().is_empty() || !advice.has_advice() {
+    if advice.has_measured_demand() || advice.suggestions.is_empty() {
         return None;
     }
     let sentence = "The figures of this advice are planned: no measurement shows which zones send the traffic.";
@@ -458,14 +416,17 @@ pub(super) fn is_daemon_set(advice: &Advice<'_>) -> bool {
     advice.has_sign(PodSign::DaemonSet) || is_on_every_node(advice.run)
 }
 
-/// Warns that Overlap is advised while nothing would correct its weights.
+/// Applies if nothing corrects the weights of an overloaded Service with Overlap.
 fn loop_off(advice: &Advice<'_>) -> Option<String> {
     let settings = advice.run.settings;
     // Only an installation has an own Service. Without one, the settings do not show whether the loop will run.
     if settings.own_service.is_none() || settings.weights_from == WeightsFrom::Load {
         return None;
     }
-    advice.suggestion(Kind::Overlap)?;
+    let heuristic = advice.run.overall.params.as_ref()?.heuristic;
+    if heuristic != Heuristic::Overlap || advice.overload != Overload::Unexplained {
+        return None;
+    }
     Some(format!(
         "The load loop of this installation is off, so nothing corrects an overload that the weights miss. To turn it on, set \
          the chart values {LOOP_VALUES}."
@@ -475,8 +436,7 @@ fn loop_off(advice: &Advice<'_>) -> Option<String> {
 /// An invalid annotation that would keep the Service from getting hints once it opts in. A Service that is opted in
 /// needs no finding, because this is the reason of its decision.
 fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
-    // If Overlap gives hints, no annotation is in its way.
-    if !advice.run.may_opt_in() || advice.overlap.is_some() {
+    if !advice.run.may_opt_in() {
         return None;
     }
     let trial = &advice.proposer.as_ref()?.trial;
@@ -508,26 +468,18 @@ fn measured_demand(advice: &Advice<'_>) -> Option<String> {
         let ChangeVerdict::Rejected(source, result) = suggestion.verdict else {
             continue;
         };
-        let change = match suggestion.kind {
-            Kind::Overlap => "Overlap",
-            Kind::Threshold => "a higher threshold",
-            _ => "other pods",
-        };
         // The load of one window is too little for a figure.
         let fact = match source {
             Source::Bytes => format!(
-                "The clients' bytes differ from the weights. Under them, {change} would give {}.",
+                "The clients' bytes differ from the weights. Under them, other pods would give {}.",
                 figures(result)
             ),
-            Source::Load => format!(
-                "The pods' load differs from the weights, so the planned result of {change} is uncertain."
-            ),
+            Source::Load => "The pods' load differs from the weights, so the planned result of other pods is uncertain."
+                .to_owned(),
             // The demands from the nodes have findings of their own.
             _ => continue,
         };
-        return Some(format!(
-            "{fact} To correct the weights, list the calling Services in {CALLERS}."
-        ));
+        return Some(fact);
     }
     None
 }

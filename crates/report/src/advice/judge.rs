@@ -1,14 +1,15 @@
 //! Judges a change by a table of results: one row for the weights, and one for each other demand that is known.
 //!
-//! Example: three zones have 8 CPUs and three endpoints each, and zone a also has 128 tainted CPUs. The Service says
-//! `PreferSameZone`, and the change is Overlap. Each cell has the traffic in zone and the busiest pod.
+//! Example: three zones have 8 CPUs and three pods each, and zone a also has 32 tainted CPUs. The
+//! Service says `PreferSameZone`, and the change moves its pods to 7/1/1. Each cell has the load of
+//! the busiest pod.
 //!
-//! | demand | now | as decided | changed |
-//! |---|---|---|---|
-//! | the weights | 100 %, +168 % | 100 %, +168 % | under the ceiling |
-//! | without the tainted CPUs | 100 %, even | 100 %, even | 81 %, +200 % |
+//! | demand | now | changed |
+//! |---|---|---|
+//! | the weights | +114 % | +29 % |
+//! | without the tainted CPUs | even | +200 % |
 //!
-//! By the weights, the change ends an overload. But the second row rejects it.
+//! By the weights, the change lowers an overload. But the second row rejects it.
 
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::counts::ROUNDING;
@@ -47,11 +48,11 @@ pub(super) struct Results {
 }
 
 impl Results {
-    pub fn beats_decision(self) -> bool {
+    fn beats_decision(self) -> bool {
         self.changed.in_zone - self.decided.in_zone >= MIN_CHANGE
     }
 
-    pub fn loses_locality(self) -> bool {
+    fn loses_locality(self) -> bool {
         self.changed.in_zone < self.now.in_zone - ROUNDING
     }
 
@@ -79,7 +80,7 @@ pub(super) enum ChangeVerdict {
     Rejected(Source, Quality),
 }
 
-/// Judges the change that `table` describes. `threshold` is that of the changed Service.
+/// Judges the change that `table` describes.
 pub(super) fn judge(table: &Table, threshold: Threshold) -> ChangeVerdict {
     let is_gain = table.planned.is_gain();
     for (source, results) in &table.others {

@@ -1,4 +1,4 @@
-//! The changes that are worth trying by the weights. Each is tried on a copy of the Service, and comes with its verdict.
+//! The changes to the pods that are worth trying by the weights. Each is tried on a copy of the Service, and comes with its verdict.
 //!
 //! The advice to move pods follows these rules:
 //!
@@ -9,9 +9,7 @@
 //!   controllers.
 
 use zonewise_hints::cluster::records::slice::Manager;
-use zonewise_hints::planner::allocation::neediest_zone;
 use zonewise_hints::planner::counts::ROUNDING;
-use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::reason::Reason;
 use zonewise_load::is_overload;
@@ -20,8 +18,8 @@ use super::demand::{AssumedDemand, is_stateful};
 use super::judge::{ChangeVerdict, MIN_CHANGE, Results, Source, Table, judge};
 use super::lending::would_lend;
 use super::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
-use super::remedy::{self, Remedy};
-use super::suggestion::{Change, Kind, Pods, Suggestion};
+use super::remedy;
+use super::suggestion::{Kind, Pods, Suggestion};
 use crate::trials::dry_run::DryRun;
 use crate::trials::trial::{Settled, Stripping, Trial};
 
@@ -30,8 +28,8 @@ const PERFECT: Quality = Quality {
     in_zone: 1.0,
 };
 
-/// Whether more pods or a higher threshold could give hints to a Service that has none for this `reason`.
-pub(super) fn may_have_remedy(reason: &Reason) -> bool {
+/// Whether more pods could give hints to a Service that has none for this `reason`.
+fn may_have_remedy(reason: &Reason) -> bool {
     matches!(
         reason,
         Reason::Shortfall(_)
@@ -80,7 +78,7 @@ impl<'a> Proposer<'a> {
     }
 
     /// Plans the Service with `change`, and judges the result. `None` if the changed Service has no plan.
-    pub fn try_out(&self, kind: Kind, change: Change) -> Option<Suggestion> {
+    pub fn try_out(&self, kind: Kind, change: Pods) -> Option<Suggestion> {
         let hints = self.settle(&change.apply(&self.trial))?;
         let planned = Results {
             now: self.now,
@@ -102,8 +100,7 @@ impl<'a> Proposer<'a> {
         let verdict = if self.needs_cordoned_zone(&change) {
             ChangeVerdict::Rejected(Source::Uncordoned, hints.quality)
         } else {
-            let threshold = change.threshold.unwrap_or(self.run.threshold());
-            judge(&Table { planned, others }, threshold)
+            judge(&Table { planned, others }, self.run.threshold())
         };
         Some(Suggestion {
             kind,
@@ -124,85 +121,33 @@ impl<'a> Proposer<'a> {
     }
 
     /// Whether `change` puts more pods into a zone in which none can start.
-    pub fn needs_cordoned_zone(&self, change: &Change) -> bool {
-        let adds_to = |zone: usize| match &change.pods {
-            Some(Pods::Add(more)) => more.iter().any(|more| more[zone] > 0),
-            Some(Pods::Move { from, to }) => to[zone] > from[zone],
-            None => false,
+    pub fn needs_cordoned_zone(&self, change: &Pods) -> bool {
+        let adds_to = |zone: usize| match change {
+            Pods::Add(more) => more.iter().any(|more| more[zone] > 0),
+            Pods::Move { from, to } => to[zone] > from[zone],
         };
         let mut cordoned = self.run.snapshot.capacity().facts.cordoned_zones.iter();
         cordoned.any(|zone| adds_to(usize::from(*zone)))
     }
 
-    /// Whether the Service wants hints or has no opinion, and only its pods or its heuristic limit them. Overlap tolerates
-    /// endpoints without a zone, and zones without endpoints.
+    /// Whether the Service asks for hints that the data plane sees, and only its pods limit them.
     pub fn takes_advice(&self) -> bool {
-        let is_curable = |it: &Reason| {
+        let depends_on_pods = |it: &Reason| {
             may_have_remedy(it)
                 || matches!(
                     it,
-                    Reason::NoZoneSpecified(_) | Reason::ZoneWithoutEndpoints { .. }
+                    Reason::LeftToKubernetes | Reason::ZoneWithoutEndpoints { .. }
                 )
         };
-        self.run.may_opt_in() || self.run.overall.reason.as_ref().is_none_or(is_curable)
+        !self.run.hides_hints() && self.run.overall.reason.as_ref().is_none_or(depends_on_pods)
     }
 
-    /// Whether the Service has Overlap, and the data plane sees that.
-    pub fn uses_overlap(&self) -> bool {
-        let params = self.run.overall.params.as_ref();
-        params.is_some_and(|it| it.heuristic == Heuristic::Overlap) && !self.run.is_unseen()
-    }
-
-    /// More pods or a higher threshold, for hints or for better ones.
-    pub fn pods_or_threshold(&self) -> impl Iterator<Item = Suggestion> {
-        let found = match &self.run.overall.reason {
-            None => Vec::from_iter(remedy::higher_threshold(&self.trial, self.decided.in_zone)),
-            Some(reason) if may_have_remedy(reason) => {
-                remedy::pods_or_threshold(&self.trial).unwrap_or_default()
-            }
-            Some(_) => Vec::new(),
-        };
-        found.into_iter().filter_map(|remedy| match remedy {
-            Remedy::Endpoints(more) => self.try_out(Kind::Endpoints, Change::more_pods(more)),
-            Remedy::Threshold(it, _) => self.try_out(Kind::Threshold, Change::threshold(it)),
-            // Neither search returns this remedy. `Self::overlap` tries the switch.
-            Remedy::Overlap(_) => None,
-        })
-    }
-
-    /// `change`, with Overlap if the Service lacks it.
-    pub fn with_overlap(&self, change: &Change) -> Option<Suggestion> {
-        let mut change = change.clone();
-        if !self.uses_overlap() {
-            change.opt_in = Some(Heuristic::Overlap);
-        }
-        self.try_out(Kind::Overlap, change)
-    }
-
-    /// The recommended opt-in, if it gives hints. An unseen one keeps its heuristic, unless Overlap does better.
-    pub fn opt_in(&self) -> Option<Suggestion> {
-        let overlap = self.overlap();
-        if self.run.is_unseen()
-            && let Some(params) = &self.run.overall.params
-            && let Some(own) = self.try_out(Kind::Overlap, Change::opt_in(params.heuristic))
-            && own.verdict == ChangeVerdict::Gain
-            && !would_lend(self.run, &own.hints)
-            && overlap
-                .as_ref()
-                .is_none_or(|it| it.result().in_zone - own.result().in_zone < MIN_CHANGE)
-        {
-            return Some(own);
-        }
-        overlap
-    }
-
-    /// The switch to Overlap, if it gives hints.
-    pub fn overlap(&self) -> Option<Suggestion> {
-        if self.uses_overlap() {
+    /// The pods to add so that the Service gets hints.
+    pub fn pods_for_hints(&self) -> Option<Suggestion> {
+        if !may_have_remedy(self.run.overall.reason.as_ref()?) {
             return None;
         }
-        let found = self.with_overlap(&Change::default());
-        found.filter(|it| it.hints.has_hints)
+        self.try_out(Kind::Endpoints, Pods::Add(remedy::more_pods(&self.trial)?))
     }
 
     /// The ready pods in each zone. `None` if such counts do not describe the Service.
@@ -246,21 +191,8 @@ impl<'a> Proposer<'a> {
             return None;
         }
 
-        let found = self.try_out(Kind::Endpoints, Change::more_pods(vec![more]))?;
+        let found = self.try_out(Kind::Endpoints, Pods::Add(vec![more]))?;
         if !self.keeps_ceiling(found.result()) {
-            return None;
-        }
-        Some(found)
-    }
-
-    /// The opt-in with another pod in the zone that needs it most, if that is a gain and is worth the pod.
-    pub fn opt_in_with_one_more_pod(&self) -> Option<Suggestion> {
-        let pods = self.pods()?;
-        let mut more = vec![0; pods.len()];
-        *more.get_mut(neediest_zone(&self.run.weights(), &pods))? = 1;
-        let found = self.with_overlap(&Change::more_pods(vec![more]))?;
-        if found.verdict != ChangeVerdict::Gain || !self.is_worth_pods(self.decided, found.result())
-        {
             return None;
         }
         Some(found)
@@ -271,30 +203,20 @@ impl<'a> Proposer<'a> {
         result.worst_overload <= self.run.threshold().as_fraction() + ROUNDING
     }
 
-    /// Whether other pods are worth it: they keep more traffic in its zone than `start`, or end its overload at no loss.
+    /// Whether other pods are worth it: they keep more traffic in its zone than the decided hints, or end their overload at no loss.
     /// The planner keeps its hints for a rise within `--keep-in-zone`, so other pods might not deliver a smaller one.
-    fn is_worth_pods(&self, start: Quality, result: Quality) -> bool {
-        let rise = result.in_zone - start.in_zone;
-        if is_overload(start.worst_overload, self.run.threshold()) {
+    fn is_worth_pods(&self, result: Quality) -> bool {
+        let rise = result.in_zone - self.decided.in_zone;
+        if is_overload(self.decided.worst_overload, self.run.threshold()) {
             return rise >= -ROUNDING;
         }
         rise >= self.run.settings.keep.in_zone + MIN_CHANGE
     }
 
-    /// The result that moving pods must improve on.
-    fn before_moves(&self, gain: Option<&Suggestion>) -> Quality {
-        match gain {
-            Some(gain) => gain.result(),
-            None => self.decided,
-        }
-    }
-
-    /// The placements by the weights that are worth it, the best first. Each is tried alone, and with the listed `gain`.
-    /// If only other pods allow an opt-in, each `needs_opt_in` instead.
-    pub fn moves(&self, gain: Option<&Suggestion>, needs_opt_in: bool) -> Vec<Suggestion> {
-        let start = self.before_moves(gain);
+    /// The placements by the weights that are worth it, the best first.
+    pub fn moves(&self) -> Vec<Suggestion> {
         // If even a perfect result is not worth it, no placement needs a plan.
-        if !self.is_worth_pods(start, PERFECT) {
+        if !self.is_worth_pods(PERFECT) {
             return Vec::new();
         }
         let Some(pods) = self.pods() else {
@@ -303,21 +225,13 @@ impl<'a> Proposer<'a> {
 
         let mut targets = by_weights(&self.run.weights(), &pods);
         targets.retain(|target| *target != pods);
-        let mut changes = if needs_opt_in {
-            vec![Change::opt_in(Heuristic::Overlap)]
-        } else {
-            vec![Change::default()]
-        };
-        changes.extend(gain.map(|it| it.change.clone()));
-        let mut moves = Vec::new();
-        for change in &changes {
-            for target in &targets {
-                moves.extend(self.moved(change, &pods, target, start));
-            }
-        }
+        let moves = targets
+            .iter()
+            .filter_map(|target| self.moved(&pods, target));
+        let mut moves: Vec<Suggestion> = moves.collect();
 
-        // Placements that concentrate pods come last. Rounding makes equal shares tie, so that the stable sort prefers
-        // the placement that needs no opt-in.
+        // Placements that concentrate pods come last. Rounding makes equal shares tie, so that
+        // these keep their order.
         let rank = |it: &Suggestion| {
             let in_zone = (it.result().in_zone / ROUNDING).round();
             (it.change.concentrates(), -in_zone)
@@ -326,19 +240,12 @@ impl<'a> Proposer<'a> {
         moves
     }
 
-    /// Tries `change` together with moving the pods. `None` unless the result keeps the ceiling and is worth it.
-    fn moved(
-        &self,
-        change: &Change,
-        from: &[u32],
-        to: &[u32],
-        start: Quality,
-    ) -> Option<Suggestion> {
-        let mut change = change.clone();
-        change.pods = Some(Pods::Move {
+    /// Tries moving the pods. `None` unless the result keeps the ceiling and is worth it.
+    fn moved(&self, from: &[u32], to: &[u32]) -> Option<Suggestion> {
+        let change = Pods::Move {
             from: from.to_vec(),
             to: to.to_vec(),
-        });
+        };
         if self.needs_cordoned_zone(&change) {
             return None;
         }
@@ -352,7 +259,7 @@ impl<'a> Proposer<'a> {
         if found.change.concentrates() && found.is_rejected() {
             return None;
         }
-        if !self.is_worth_pods(start, result) {
+        if !self.is_worth_pods(result) {
             return None;
         }
         Some(found)
@@ -360,16 +267,15 @@ impl<'a> Proposer<'a> {
 
     /// An even spread in place of `moved`, with its worst result, if every result is worth it. The scheduler knows no
     /// weights.
-    pub fn spread(&self, moved: &Suggestion, gain: Option<&Suggestion>) -> Option<Suggestion> {
+    pub fn spread(&self, moved: &Suggestion) -> Option<Suggestion> {
         // Volumes can tie the pods of a StatefulSet to their zones, and no pod can start in a cordoned zone.
         if is_stateful(self.run) || !self.run.snapshot.capacity().facts.cordoned_zones.is_empty() {
             return None;
         }
-        let start = self.before_moves(gain);
         let pods = self.pods()?;
         let mut worst = PERFECT;
         for target in even_spreads(pods.len(), pods.iter().sum())? {
-            let found = self.moved(&moved.change, &pods, &target, start)?;
+            let found = self.moved(&pods, &target)?;
             if found.is_rejected() || would_lend(self.run, &found.hints) {
                 return None;
             }

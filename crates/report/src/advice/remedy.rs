@@ -1,29 +1,12 @@
-//! Finds changes that would help a Service. Each change is verified by planning a trial: a copy of the Service with
-//! that change.
+//! Finds the pods that would give a Service hints. Each answer is verified by planning a trial: a
+//! copy of the Service with those pods.
 
-mod trade_offs;
-
-use zonewise_hints::planner::allocation::{
-    Threshold, extra_needed, least_threshold, neediest_zone, neediest_zones,
-};
+use zonewise_hints::planner::allocation::{Threshold, extra_needed, neediest_zone, neediest_zones};
 use zonewise_hints::planner::counts::{ROUNDING, ratio};
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
 
-pub use self::trade_offs::{TradeOff, trade_offs};
 use crate::trials::trial::Trial;
-
-/// A change that would give a Service hints, or better hints. A [`Quality`] is the expected result on the worst port.
-#[derive(Debug, Clone, PartialEq)]
-pub enum Remedy {
-    /// More ready endpoints, as counts indexed by `[port set][zone]`. A port set is a group of slices with the same
-    /// ports.
-    Endpoints(Vec<Vec<u32>>),
-    /// Another threshold.
-    Threshold(Threshold, Quality),
-    /// A switch to the Overlap heuristic.
-    Overlap(Quality),
-}
 
 /// The limit on endpoints added to one slice of a trial.
 const MAX_ADDED: u32 = 100;
@@ -37,18 +20,10 @@ const MAX_ZONES_TRIED: usize = 32;
 /// The limit on plans that look for better zones for the added endpoints.
 const MAX_MOVES_TRIED: usize = 24;
 
-/// The largest threshold increase to suggest for a hinted Service, in millionths.
-const MAX_INCREASE: u32 = 100_000;
-
-/// A higher threshold is suggested only if the in-zone share rises by at least this much.
-const MIN_GAIN: f64 = 0.1;
-
-/// One percentage point of a threshold, in millionths.
-const PERCENT: u32 = 10_000;
-
-/// For an opted-in Service without hints, finds the smallest change of each kind that would give it
-/// hints under its heuristic. `None` if no change is needed.
-pub(crate) fn pods_or_threshold(trial: &Trial<'_>) -> Option<Vec<Remedy>> {
+/// For an opted-in Service without hints, finds the fewest ready endpoints that would give it hints
+/// under its heuristic. The counts are indexed by `[port set][zone]`, where a port set is a group of
+/// slices with the same ports.
+pub(super) fn more_pods(trial: &Trial<'_>) -> Option<Vec<Vec<u32>>> {
     let joined = trial.joined();
     let params = trial.params()?;
     if joined.quality().is_some() {
@@ -61,73 +36,10 @@ pub(crate) fn pods_or_threshold(trial: &Trial<'_>) -> Option<Vec<Remedy>> {
         threshold: params.threshold,
         weights: trial.weights(&params),
     };
-    let found = [search.more_endpoints(), search.threshold()];
-    let found = found.into_iter().flatten();
-    // For speed, the search merges slices that have the same ports. A remedy may still fail for the real slices.
-    Some(found.filter_map(|remedy| remedy.verify(trial)).collect())
-}
-
-impl Remedy {
-    /// Applies the remedy to `trial` and returns the remedy with the resulting quality. Returns `None` if the slices
-    /// get no hints.
-    fn verify(&self, trial: &Trial<'_>) -> Option<Self> {
-        Some(match *self {
-            Self::Endpoints(ref more) => {
-                trial.with_endpoints(more).quality()?;
-                self.clone()
-            }
-            Self::Threshold(it, _) => Self::Threshold(it, trial.with_threshold(it).quality()?),
-            Self::Overlap(_) => Self::Overlap(trial.with_heuristic(Heuristic::Overlap).quality()?),
-        })
-    }
-}
-
-/// Finds the lowest threshold that adds 10 percentage points to `in_zone`. If the threshold is 20%, tries 21% to 30%.
-pub fn higher_threshold(trial: &Trial<'_>, in_zone: f64) -> Option<Remedy> {
-    let joined = trial.joined();
-    let current = trial.params()?.threshold.millionths();
-    let highest = current
-        .saturating_add(MAX_INCREASE)
-        .min(Threshold::MAX.millionths());
-    let is_enough = |quality: Quality| quality.in_zone >= in_zone + MIN_GAIN;
-
-    let threshold = bisect(current / PERCENT..highest / PERCENT, |percent| {
-        let threshold = Threshold::from_millionths(percent * PERCENT);
-        let quality = joined.with_threshold(threshold).quality()?;
-        if is_enough(quality) {
-            Some(threshold)
-        } else {
-            None
-        }
-    })?;
-
-    // The search used merged slices, and the real ones can give another result.
-    let quality = trial.with_threshold(threshold).quality()?;
-    if !is_enough(quality) {
-        return None;
-    }
-    Some(Remedy::Threshold(threshold, quality))
-}
-
-/// Bisects `range.start + 1..=range.end` for the lowest number at which `found` succeeds. `found` must be monotonic.
-fn bisect<T>(range: std::ops::Range<u32>, found: impl Fn(u32) -> Option<T>) -> Option<T> {
-    let mut too_low = range.start;
-    let mut enough = range.end;
-    if enough <= too_low {
-        return None;
-    }
-    let mut best = found(enough)?;
-    while enough - too_low > 1 {
-        let between = too_low.midpoint(enough);
-        match found(between) {
-            Some(better) => {
-                enough = between;
-                best = better;
-            }
-            None => too_low = between,
-        }
-    }
-    Some(best)
+    let more = search.more_endpoints()?;
+    // For speed, the search merges slices that have the same ports. The real ones may still get no hints.
+    trial.with_endpoints(&more).quality()?;
+    Some(more)
 }
 
 struct RemedySearch<'a> {
@@ -143,7 +55,7 @@ impl RemedySearch<'_> {
     ///
     /// Returns `None` if port sets share an endpoint. That endpoint needs the same hint in each set, so the sets can't
     /// be planned separately.
-    fn more_endpoints(&self) -> Option<Remedy> {
+    fn more_endpoints(&self) -> Option<Vec<Vec<u32>>> {
         // New endpoints of a Service that calls itself would also change its weights.
         if self.trial.shares_addresses() || self.trial.calls_itself() {
             return None;
@@ -160,7 +72,7 @@ impl RemedySearch<'_> {
                 more.push(self.in_best_zones(&trial, &own, enough));
             }
         }
-        Some(Remedy::Endpoints(more))
+        Some(more)
     }
 
     /// Finds the endpoints to add to a trial with one port set. First tries a single endpoint, in one zone after
@@ -260,53 +172,6 @@ impl RemedySearch<'_> {
             }
         }
         None
-    }
-
-    /// Finds the lowest sufficient threshold: exactly if it can be calculated, otherwise in steps of 1%.
-    fn threshold(&self) -> Option<Remedy> {
-        let exact = match self.heuristic {
-            Heuristic::Auto => self.auto_threshold().into_iter().collect(),
-            Heuristic::Overlap => Vec::new(),
-            Heuristic::PreferZone => self.same_zone_thresholds(),
-        };
-        // A calculated threshold is only a candidate. If a plan does not confirm it, the search by percent takes over.
-        for threshold in exact {
-            if threshold > self.threshold
-                && let Some(remedy) = self.at(threshold)
-            {
-                return Some(remedy);
-            }
-        }
-        let range = self.threshold.millionths() / PERCENT..Threshold::MAX.millionths() / PERCENT;
-        bisect(range, |percent| {
-            self.at(Threshold::from_millionths(percent * PERCENT))
-        })
-    }
-
-    fn at(&self, threshold: Threshold) -> Option<Remedy> {
-        if threshold > Threshold::MAX {
-            return None;
-        }
-        let quality = self.trial.with_threshold(threshold).quality()?;
-        Some(Remedy::Threshold(threshold, quality))
-    }
-
-    fn auto_threshold(&self) -> Option<Threshold> {
-        // The formula assumes a single region.
-        if self.trial.has_regions() {
-            return None;
-        }
-        least_threshold(&self.weights, self.trial.ready()?)
-    }
-
-    /// The threshold that same-zone hints need. Returns two candidates to allow for rounding errors.
-    fn same_zone_thresholds(&self) -> Vec<Threshold> {
-        let Some(own_zones) = self.trial.with_threshold(Threshold::MAX).quality() else {
-            return Vec::new();
-        };
-        let overload = own_zones.worst_overload;
-        let near = [overload - ROUNDING, overload + ROUNDING].into_iter();
-        near.filter_map(Threshold::at_least).collect()
     }
 }
 

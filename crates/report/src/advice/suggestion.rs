@@ -1,25 +1,12 @@
-//! A suggestion is a change to a Service and its planned result. The change applies itself to a trial, and names its
-//! annotations.
-
-use std::sync::Arc;
+//! A suggestion is a change to the pods of a Service, and its planned result.
 
 use strum::IntoStaticStr;
-use zonewise_hints::cluster::facts::data_plane::Requirement;
-use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
-use zonewise_hints::cluster::metadata::annotations::{
-    OVERLOAD_THRESHOLD, WEIGHTS_FROM, ZONE_WEIGHTS,
-};
-use zonewise_hints::planner::allocation::Threshold;
-use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
-use zonewise_hints::planner::zone_weights::ZoneWeights;
-use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::words;
 use zonewise_hints::words::share;
 
 use super::demand::is_stateful;
 use super::judge::{ChangeVerdict, Results};
-use crate::trials::command::{annotate, arguments};
 use crate::trials::dry_run::DryRun;
 use crate::trials::trial::{Settled, Trial};
 
@@ -41,26 +28,9 @@ pub(super) const CONSTRAINT: &str = "topologySpreadConstraints:
 pub(super) enum Kind {
     /// More pods, so that the Service gets hints, or keeps the ceiling with those of Kubernetes.
     Endpoints,
-    Threshold,
-    Overlap,
     /// The same pods in other zones.
     Move,
     Spread,
-}
-
-#[derive(Clone, Default)]
-pub(super) struct Change {
-    pub opt_in: Option<Heuristic>,
-    pub weights: Option<Weights>,
-    pub threshold: Option<Threshold>,
-    pub pods: Option<Pods>,
-}
-
-#[derive(Clone)]
-pub(super) enum Weights {
-    /// Removes the Service's own choice of weights, so that the chart's default applies.
-    FromLoad,
-    Fixed(Arc<ZoneWeights>),
 }
 
 /// All counts are in zone order.
@@ -74,105 +44,18 @@ pub(super) enum Pods {
     },
 }
 
-impl Change {
-    pub fn opt_in(heuristic: Heuristic) -> Self {
-        Self {
-            opt_in: Some(heuristic),
-            ..Self::default()
-        }
-    }
-
-    pub fn threshold(threshold: Threshold) -> Self {
-        Self {
-            threshold: Some(threshold),
-            ..Self::default()
-        }
-    }
-
-    pub fn weights(weights: Weights) -> Self {
-        Self {
-            weights: Some(weights),
-            ..Self::default()
-        }
-    }
-
-    /// `more` has the pods of each zone, for each port set.
-    pub fn more_pods(more: Vec<Vec<u32>>) -> Self {
-        Self {
-            pods: Some(Pods::Add(more)),
-            ..Self::default()
-        }
-    }
-
+impl Pods {
     pub fn apply<'a>(&self, trial: &Trial<'a>) -> Trial<'a> {
-        let trial = match self.opt_in {
-            Some(heuristic) => &trial.with_heuristic(heuristic),
-            None => trial,
-        };
-        let trial = trial.with_annotations(|annotations| {
-            match &self.weights {
-                Some(Weights::FromLoad) => {
-                    // In the trial, the annotation stands for the chart's default.
-                    annotations.weights_from = Some(Ok(WeightsFrom::Load));
-                    annotations.zone_weights = None;
-                }
-                Some(Weights::Fixed(it)) => annotations.zone_weights = Some(Ok(it.clone())),
-                None => {}
-            }
-            if let Some(threshold) = self.threshold {
-                annotations.threshold = Some(Ok(threshold));
-            }
-        });
-        match &self.pods {
-            Some(Pods::Add(more)) => trial.with_endpoints(more),
-            Some(Pods::Move { to, .. }) => trial.joined().with_pods_in(to),
-            None => trial,
+        match self {
+            Self::Add(more) => trial.with_endpoints(more),
+            Self::Move { to, .. } => trial.joined().with_pods_in(to),
         }
-    }
-
-    /// The annotations to set or remove.
-    pub fn annotations(&self, run: &DryRun<'_>) -> Vec<AnnotationChange> {
-        let Some(record) = run.record() else {
-            return Vec::new();
-        };
-        let own = &record.annotations;
-        let mut values = Vec::new();
-        if let Some(heuristic) = self.opt_in {
-            values = run.opt_in(heuristic).values(record);
-        }
-        match &self.weights {
-            Some(Weights::FromLoad) => {
-                if own.zone_weights.is_some() {
-                    values.push((ZONE_WEIGHTS, None));
-                }
-                // An annotation that already says `load` can stay.
-                if own.weights_from == Some(Ok(WeightsFrom::Capacity)) {
-                    values.push((WEIGHTS_FROM, None));
-                }
-            }
-            Some(Weights::Fixed(it)) => values.push((ZONE_WEIGHTS, Some(it.to_string()))),
-            None => {}
-        }
-        if let Some(threshold) = self.threshold {
-            let value = format!("{}%", words::in_percent(threshold.as_fraction()));
-            values.push((OVERLOAD_THRESHOLD, Some(value)));
-        }
-        values
-    }
-
-    /// `None` if no annotation changes.
-    pub fn command(&self, run: &DryRun<'_>) -> Option<String> {
-        let changes = self.annotations(run);
-        if changes.is_empty() {
-            return None;
-        }
-        Some(annotate(run.service, &arguments(&changes)))
     }
 
     /// Whether the move costs availability: the largest zone grows, and either holds most pods or another zone loses its
     /// last. From 2/2/2, that is true of 4/1/1 and 3/3/0, but not of 3/2/1.
     pub fn concentrates(&self) -> bool {
-        let Some(Pods::Move { from, to }) = &self.pods else {
+        let Self::Move { from, to } = self else {
             return false;
         };
         let all: u32 = to.iter().sum();
@@ -185,7 +68,7 @@ impl Change {
 #[derive(Clone)]
 pub(super) struct Suggestion {
     pub kind: Kind,
-    pub change: Change,
+    pub change: Pods,
     /// The hints after the change.
     pub hints: Settled,
     /// Under the weights.
@@ -207,27 +90,15 @@ impl Suggestion {
 
     /// The change in a few words.
     pub fn name(&self) -> String {
-        match (&self.change.pods, self.change.threshold) {
-            (Some(Pods::Add(more)), _) => {
+        match &self.change {
+            Pods::Add(more) => {
                 words::count(more.iter().flatten().sum::<u32>() as usize, "more pod")
             }
-            (Some(Pods::Move { from, to }), _) => {
-                let mut name = counts(from, to);
-                if let Some(heuristic) = self.change.opt_in {
-                    name = format!("{name} with {}", heuristic.as_str());
-                }
-                name
-            }
-            (None, Some(it)) => format!("threshold {}%", words::in_percent(it.as_fraction())),
-            (None, None) => self
-                .change
-                .opt_in
-                .map_or("Overlap", Heuristic::as_str)
-                .to_owned(),
+            Pods::Move { from, to } => counts(from, to),
         }
     }
 
-    /// As in `Overlap (65% in zone)`.
+    /// As in `1 more pod (65% in zone)`.
     pub fn with_share(&self) -> String {
         let in_zone = share(Some(self.result().in_zone));
         format!("{} ({in_zone} in zone)", self.name())
@@ -236,30 +107,13 @@ impl Suggestion {
     /// The change and its result as a clause.
     pub fn summary(&self) -> String {
         let in_zone = share(Some(self.result().in_zone));
-        let summary = format!("{} would keep {in_zone} in zone", self.name());
-        if self.change.pods.is_some() {
-            return summary;
-        }
-        let overload = self.result().worst_overload;
-        if words::looks_even(overload) {
-            return format!("{summary} (even load)");
-        }
-        let excess = share(Some(overload));
-        format!("{summary} (busiest pod {excess} above average)")
-    }
-
-    /// The pods that the change adds to the first port set, as in `1 pod in zone-c`.
-    pub fn added_pods(&self, run: &DryRun<'_>) -> Option<String> {
-        let Some(Pods::Add(more)) = &self.change.pods else {
-            return None;
-        };
-        Some(in_zones(run, more.first()?.iter().copied()))
+        format!("{} would keep {in_zone} in zone", self.name())
     }
 
     /// How to move the pods, as sentences.
     pub fn instructions(&self, run: &DryRun<'_>) -> String {
-        match &self.change.pods {
-            Some(Pods::Move { from, to }) if self.kind == Kind::Move => self.moves(run, from, to),
+        match &self.change {
+            Pods::Move { from, to } if self.kind == Kind::Move => self.moves(run, from, to),
             _ => "If one Deployment runs these pods, spread them evenly with this constraint in its pod template. If it has \
                   the constraint, run kubectl rollout restart: a scale-down ignores it."
                 .to_owned(),
@@ -274,21 +128,11 @@ impl Suggestion {
                 one.iter().zip(other).map(|(a, b)| a.saturating_sub(*b)),
             )
         };
-        let has_field = run
-            .record()
-            .is_some_and(|it| it.traffic_distribution.is_some());
-        let follows_field = matches!(
-            run.data_plane.requirement,
-            Requirement::None | Requirement::AnnotationOrSameZone
-        );
         let how = if is_stateful(run) {
             "The pods are numbered as in a StatefulSet, whose volumes can tie each to its zone. Such a pod moves only with a new volume."
-        } else if has_field || !follows_field {
-            "A deleted pod can return to its zone, so pin the counts, such as with one Deployment for each zone."
         } else {
-            "A deleted pod can return to its zone, so pin the counts, such as with one Deployment for each zone. If each \
-             has its own autoscaler, use trafficDistribution: PreferSameZone in place of Overlap, which lends the new pods \
-             of a growing zone to the other zones. The result assumes fixed counts, and no switch to PreferSameZone."
+            "A deleted pod can return to its zone, so pin the counts, such as with one Deployment for each zone. The \
+             result assumes fixed counts."
         };
         let steps = format!(
             "Remove {}; add {}. {how}",
@@ -313,12 +157,7 @@ impl Suggestion {
         if !self.change.concentrates() {
             return format!("{steps} Then {loss}.");
         }
-        let overlap = if self.change.opt_in.is_some() {
-            " It also needs Overlap."
-        } else {
-            ""
-        };
-        format!("Moving pods costs availability here: {loss}.{overlap} {steps}")
+        format!("Moving pods costs availability here: {loss}. {steps}")
     }
 }
 

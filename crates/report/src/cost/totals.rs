@@ -37,22 +37,18 @@ pub struct TrafficTotals {
     pub monthly_saving_from_now: Option<f64>,
     /// Dollars that the stored hints save.
     pub monthly_saved: Option<f64>,
-    /// Dollars that the listed gains would take off the cost as decided, except the [doubted](Savings) ones. Unknown until
-    /// every gain is computed. [`Stages::saving`] counts from now.
+    /// Dollars that moving pods would take off the cost as decided. [`Stages::saving`] counts from now.
     pub monthly_saving: Option<f64>,
-    /// The part of `monthly_saving` that needs moved pods.
+    /// The same as `monthly_saving`.
     pub placement_saving: Option<f64>,
 }
 
-/// The savings that [`TrafficTotals`] leaves out, in dollars a month.
+/// The saving that [`TrafficTotals`] leaves out, in dollars a month.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Savings {
     /// What the Services that zonewise hints save against Kubernetes' own hints. `None` if it is unknown.
     pub monthly_saved_by_zonewise: Option<f64>,
-    /// What the gains of Services whose traffic may bypass hints would save, if it followed them. Shared
-    /// pods count once. `None` without bytes, and until these gains are computed.
-    pub doubted_saving: Option<f64>,
 }
 
 impl Savings {
@@ -67,47 +63,15 @@ impl Savings {
         rows.sort_by_key(|(row, _)| (&row.namespace, &row.name));
 
         let mut saved = 0.0;
-        let mut bypassed_gains = Vec::new();
-        let mut has_pending_gain = false;
         for rows in rows.chunk_by(|(a, _), (b, _)| a.namespace == b.namespace && a.name == b.name) {
             // Each row of a dual-stack Service shows its whole cost, so they count as their mean.
             let part = ratio(1, rows.len() as u64);
-            let mut gain = 0.0;
             for (row, kubernetes) in rows {
-                if let Some(cost) = row.cost_if_followed() {
-                    match cost.saving() {
-                        Some(saving) if row.would_gain() => gain += part * saving,
-                        Some(_) => {}
-                        None => has_pending_gain = true,
-                    }
-                }
                 saved += part * credit::of(row, *kubernetes).unwrap_or(0.0);
             }
-            let (first_row, _) = rows[0];
-            if gain > 0.0
-                && let Some(traffic) = first_row.traffic.as_deref()
-            {
-                bypassed_gains.push((traffic, gain));
-            }
-        }
-
-        let owners = owners(bypassed_gains.iter().map(|(traffic, _)| *traffic));
-        let mut doubted = 0.0;
-        for (traffic, gain) in bypassed_gains {
-            // A cost that counts is already the Service's own part. Any other is that of all its pods' bytes.
-            let own_part = match traffic.counted_cost() {
-                Some(_) => 1.0,
-                None => own_bytes(traffic, &owners) / traffic.bytes_per_second,
-            };
-            doubted += gain * own_part;
         }
         Self {
             monthly_saved_by_zonewise: Some(saved),
-            doubted_saving: if has_pending_gain {
-                None
-            } else {
-                Some(doubted)
-            },
         }
     }
 }
@@ -155,7 +119,7 @@ impl TrafficTotals {
             monthly_saving_from_now: cost.saving(),
             monthly_saved: cost.without_hints.zip(cost.now).map(|(a, b)| a - b),
             monthly_saving: cost.saving_from_decision(),
-            placement_saving: cost.placement_saving(),
+            placement_saving: cost.saving_from_decision(),
         })
     }
 }

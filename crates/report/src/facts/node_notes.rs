@@ -177,7 +177,7 @@ pub(crate) fn zone_names(capacity: &MeasuredCapacity, zones: &[u16]) -> String {
 }
 
 /// Formats the capacity of all zones but the `omitted` as a `zone-weights` value.
-pub(crate) fn capacity_as_weights(capacity: &MeasuredCapacity, omitted: &[u16]) -> String {
+fn capacity_as_weights(capacity: &MeasuredCapacity, omitted: &[u16]) -> String {
     let mut weights = Vec::new();
     for (number, zone) in (0..=u16::MAX).zip(&capacity.capacity.zones) {
         if !omitted.contains(&number) {

@@ -136,11 +136,13 @@ impl WeightsReport {
                 let shares = rounded_weights(parsed.iter().flat_map(StoredWeights::zones));
                 format!("the measured load, by the learned weights {shares}")
             }
+            (WeightsSource::Capacity, _)
+                if self.learns && parsed.is_some_and(|it| it.is_confirmed()) =>
+            {
+                "the capacity of each zone's nodes. The pods' measured load agrees with that".into()
+            }
             (source, _) if self.learns => {
                 let start = match source {
-                    WeightsSource::Capacity if parsed.is_some_and(|it| it.is_confirmed()) => {
-                        "the capacity that the load has confirmed"
-                    }
                     WeightsSource::Capacity => "capacity",
                     WeightsSource::ZoneWeights => "the Namespace's zone-weights",
                     WeightsSource::Callers | WeightsSource::Stored => "the callers",

@@ -19,8 +19,6 @@ pub struct Filter {
     pub selector: Option<Selector>,
     /// Only rows with a problem.
     pub problems: bool,
-    /// Only Services that would gain from Overlap or from moving pods.
-    pub gains: bool,
 }
 
 impl Filter {

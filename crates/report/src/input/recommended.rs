@@ -1,5 +1,5 @@
-//! What `zonewise recommend` says about a Service. Without hints, only that command chooses the
-//! mode, so other reports repeat its action.
+//! What `zonewise recommend` says about a Service. Only that command proposes settings, so
+//! other reports repeat its action.
 
 use std::collections::HashMap;
 
@@ -14,10 +14,8 @@ use zonewise_hints::words::Keyword;
 pub enum Action {
     /// Set `trafficDistribution`, and turn the safety net on.
     PreferSameZone,
-    /// Opt in, with a starting spread if the Service gets no safe start.
+    /// Opt in, with a safe start.
     Overlap,
-    /// Remove the starting spread.
-    RemoveSpread,
     /// Turn the safety net on.
     SafetyNet,
     /// Change nothing.

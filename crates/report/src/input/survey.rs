@@ -167,8 +167,6 @@ impl Observer<'_> {
 pub enum Depth {
     /// The decision and its effect on traffic. Costs one decision per slice if the hints are up to date.
     Decisions,
-    /// Remedies, the gain from Overlap, and placement. Computing them plans a Service many times.
+    /// Also the caveats, and the advice on pods. That plans a Service several times.
     Remedies,
-    /// The results at other thresholds. Only full records have them.
-    TradeOffs,
 }

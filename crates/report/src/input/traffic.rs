@@ -43,10 +43,10 @@ pub struct TrafficReport {
     pub upper_bound: bool,
     /// Dollars for a GB that crosses zones.
     pub price_per_gb: f64,
-    /// Dollars that the listed gain would take off the cost as decided, by Overlap and by moving pods. 0 without a gain, or
+    /// Dollars that moving pods would take off the cost as decided. 0 without such advice, or
     /// if the traffic may bypass hints. [`Stages::saving`] counts from now.
     pub monthly_saving: f64,
-    /// The part of `monthly_saving` that needs moved pods.
+    /// The same as `monthly_saving`.
     pub placement_saving: f64,
     /// In dollars, for the bytes that count for this Service alone. Unknown if the Service is not eligible, or has no in-zone share.
     pub monthly_cost: Stages,
@@ -92,14 +92,12 @@ pub struct Stages {
     pub now: Option<f64>,
     /// With the decided hints.
     pub after: Option<f64>,
-    /// With Overlap where it is advised. Unknown until the gain is computed.
-    pub with_overlap: Option<f64>,
-    /// With Overlap and moved pods where they are advised. Unknown until the gain is computed.
+    /// With moved pods where that is advised.
     pub possible: Option<f64>,
 }
 
 impl Stages {
-    /// The fall of this figure from now to possible. It is negative if a decision loses more than the gains win.
+    /// The fall of this figure from now to possible. It is negative if a decision loses more than moved pods win.
     pub fn saving(self) -> Option<f64> {
         Some(self.now? - self.possible?)
     }

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use super::list::Totals;
+use super::weights::Weights;
 use crate::advice::findings::METRICS_PORTS;
 use crate::advice::output::DoubtReport;
 use crate::records::row::ServiceRow;
@@ -16,8 +17,15 @@ pub fn bypass_caveat(row: &ServiceRow) -> Option<&DoubtReport> {
     row.doubts.iter().find(|it| it.is_sign_of_bypass())
 }
 
-/// The totals that a command prints.
-pub fn command_totals<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Totals {
+/// The totals that a command prints for the rows of a replica, which has no CPU of most Services.
+pub fn command_totals<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Totals {
+    weighed_totals(rows.clone(), &Weights::by_pods(rows))
+}
+
+pub(super) fn weighed_totals<'a>(
+    rows: impl Iterator<Item = &'a ServiceRow>,
+    weights: &Weights,
+) -> Totals {
     let mut counted = Vec::new();
     for row in rows {
         let mut copy = without_signs(row);
@@ -26,7 +34,7 @@ pub fn command_totals<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Totals 
         }
         counted.push(copy);
     }
-    Totals::of(counted.iter())
+    Totals::weighed(counted.iter(), weights)
 }
 
 /// [`Totals::of`] leaves the bytes of a row with a sign out of the traffic in zone. That is right
@@ -50,7 +58,6 @@ fn ignore_hints(row: &mut ServiceRow) {
         return;
     };
     let mut stages = vec![&mut details.now, &mut details.after];
-    stages.extend(details.gain.as_mut().map(|it| &mut it.overlap));
     stages.extend(details.placement.as_mut().map(|it| &mut it.result));
     for stage in stages {
         stage.in_zone_share = stage.in_zone_share.and(Some(unhinted));

@@ -6,11 +6,11 @@ use zonewise_hints::planner::reason::ReasonName;
 
 use super::bypassed;
 use super::list::{Sort, Totals};
+use super::weights::Weights;
 use crate::facts::capacity::CapacityReport;
 use crate::facts::notes;
 use crate::input::filter::Filter;
 use crate::input::survey::{Depth, Survey};
-use crate::records::patch::ServicePatch;
 use crate::records::row::ServiceRow;
 use crate::records::service::ServiceReport;
 
@@ -72,11 +72,6 @@ impl Survey<'_> {
         self.report(filter, sort, build, |record| &record.row)
     }
 
-    /// The patches of all matching Services.
-    pub fn patch_list(&self, filter: &Filter, sort: Sort) -> Report<ServicePatch> {
-        self.report(filter, sort, |it| self.patches(it), |patch| &patch.row)
-    }
-
     /// Builds the entries of the matching Services with `build`, and adds the capacity and the totals. `row` gives an entry's
     /// row.
     fn report<S>(
@@ -94,7 +89,7 @@ impl Survey<'_> {
         let mut services: Vec<S> = entries
             .filter(|service| filter.keeps(row(service)))
             .collect();
-        services.sort_by(|a, b| sort.compare_with(self.traffic, row(a), row(b)));
+        services.sort_by(|a, b| sort.compare(row(a), row(b)));
 
         let mut capacity = CapacityReport::of(self.cluster);
         if let Some(source) = self.source {
@@ -108,11 +103,12 @@ impl Survey<'_> {
             }
         }
 
+        let weights = Weights::of(self, services.iter().map(row));
         Report {
             schema_version: SCHEMA_VERSION,
             capacity,
             opted_in_services: names.iter().filter(|name| self.is_opted_in(name)).count(),
-            totals: bypassed::command_totals(services.iter().map(row)),
+            totals: bypassed::weighed_totals(services.iter().map(row), &weights),
             services,
         }
     }

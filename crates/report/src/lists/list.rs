@@ -5,12 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr, VariantNames};
-use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::words::in_percent;
 
+use super::weights::{WeightBasis, Weights, main_rows};
 use crate::cost::TrafficTotals;
 use crate::input::filter::Filter;
-use crate::input::traffic::TrafficTable;
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 use crate::trials::figures::QualityReport;
@@ -18,7 +17,7 @@ use crate::trials::figures::QualityReport;
 impl Filter {
     /// Checks the conditions that need a decision.
     pub fn keeps(&self, row: &ServiceRow) -> bool {
-        (!self.problems || row.problem) && (!self.gains || row.would_gain())
+        !self.problems || row.problem
     }
 }
 
@@ -40,34 +39,11 @@ pub enum Sort {
     Busiest,
     /// The most ready endpoints come first.
     Endpoints,
-    /// The highest gain comes first: by the dollars of its first step, then by bytes saved, and then by score. Services
-    /// without bytes follow those with bytes.
-    /// Gains whose traffic may bypass hints, or whose connections stay open, follow the other gains. Services without a gain
-    /// come last.
-    Gain,
     /// Highest measured load first.
     Overload,
 }
 
 impl Sort {
-    /// Like [`Self::compare`]. A gain ranks by the upper estimate of its `bytes` if the usual one
-    /// could hide the Service.
-    pub fn compare_with(
-        self,
-        bytes: Option<&TrafficTable>,
-        a: &ServiceRow,
-        b: &ServiceRow,
-    ) -> Ordering {
-        let (Self::Gain, Some(bytes)) = (self, bytes) else {
-            return self.compare(a, b);
-        };
-        let [upper_a, upper_b] = [a, b].map(|row| {
-            bytes.bytes(&row.key())?.upper_for_rank()?;
-            bytes.at_upper_estimate(row)
-        });
-        self.compare(upper_a.as_ref().unwrap_or(a), upper_b.as_ref().unwrap_or(b))
-    }
-
     /// A total order.
     pub fn compare(self, a: &ServiceRow, b: &ServiceRow) -> Ordering {
         let ascending = |figure: fn(&ServiceRow) -> Option<f64>| {
@@ -96,18 +72,6 @@ impl Sort {
             Self::InZone => ascending(|row| row.now.in_zone_share),
             Self::Busiest => ascending(|row| Some(-row.now.worst_overload?)),
             Self::Endpoints => b.ready_endpoints.cmp(&a.ready_endpoints),
-            Self::Gain => {
-                let rank = |row: &ServiceRow| {
-                    (
-                        !row.would_gain(),
-                        row.would_gain() && row.has_uncertain_gain(),
-                    )
-                };
-                (rank(a).cmp(&rank(b)))
-                    .then_with(|| ascending(|row| Some(-row.first_saving()?)))
-                    .then_with(|| ascending(|row| Some(-row.saved_bytes()?.round())))
-                    .then_with(|| ascending(|row| Some(-row.score()?)))
-            }
             // Under the safety net, a pod far above the average may have headroom, and an average one may not.
             Self::Overload => (b.is_overloaded().cmp(&a.is_overloaded()))
                 .then_with(|| ascending(|row| Some(-row.measured_overload()?))),
@@ -118,7 +82,7 @@ impl Sort {
     }
 }
 
-/// The sums of a list. In-zone shares are averages, weighted by ready endpoints. Overloads are maxima.
+/// The sums of a list. In-zone shares are weighted averages. Overloads are maxima.
 /// Services that are not eligible count in neither.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -134,15 +98,12 @@ pub struct Totals {
     pub problems: usize,
     /// Services that have drifted.
     pub drifted: usize,
-    /// Services that are not opted in, and whose advice a caveat withholds.
-    #[serde(default)]
-    pub withheld: usize,
-    /// Services that would gain from Overlap or from moving pods.
-    #[serde(default)]
-    pub gains: usize,
     /// Services that would gain from moving pods.
     #[serde(default)]
     pub misplaced: usize,
+    /// What the in-zone shares rest on.
+    #[serde(flatten)]
+    pub basis: WeightBasis,
     /// If no Service had hints.
     #[serde(default)]
     pub without_hints: QualityReport,
@@ -150,9 +111,7 @@ pub struct Totals {
     pub now: QualityReport,
     /// With the decided hints.
     pub after: QualityReport,
-    /// With Overlap wherever it is advised. Unknown until every gain is computed.
-    pub with_overlap: QualityReport,
-    /// With Overlap and moved pods wherever they are advised: `after` plus every listed gain.
+    /// With moved pods wherever that is advised.
     #[serde(default)]
     pub possible: QualityReport,
     /// `None` if no Service has a measured load.
@@ -178,8 +137,15 @@ pub struct MeasuredTotals {
 }
 
 impl Totals {
-    /// Adds up the rows, in any order.
+    /// Adds up the rows, in any order. Each Service counts by its ready endpoints.
     pub fn of<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Self {
+        Self::weighed(rows.clone(), &Weights::by_pods(rows))
+    }
+
+    pub(super) fn weighed<'a>(
+        rows: impl Iterator<Item = &'a ServiceRow> + Clone,
+        weights: &Weights,
+    ) -> Self {
         let mut named: Vec<_> = rows.clone().filter(|row| !row.name.is_empty()).collect();
         named.sort_by_key(|row| (&row.namespace, &row.name));
         let services = named.chunk_by(|a, b| (&a.namespace, &a.name) == (&b.namespace, &b.name));
@@ -190,14 +156,23 @@ impl Totals {
                 && row.now != QualityReport::default()
                 && row.after != QualityReport::default()
         });
-        let sum = |quality: fn(&ServiceRow) -> Option<QualityReport>| {
-            combined(known.clone(), quality).unwrap_or_default()
+        let main = main_rows(known.clone().filter(|row| row.has_in_zone_shares()));
+        let shares: Vec<_> = main
+            .iter()
+            .map(|row| (*row, weights.share(&row.key())))
+            .collect();
+        let sum = |quality: fn(&ServiceRow) -> QualityReport| {
+            let overloads = known.clone().filter_map(|row| quality(row).worst_overload);
+            QualityReport {
+                worst_overload: overloads.reduce(f64::max),
+                in_zone_share: in_zone(&shares, quality),
+            }
         };
         let mut totals = Self {
-            without_hints: sum(|row| Some(row.without_hints)),
-            now: sum(|row| Some(row.now)),
-            after: sum(|row| Some(row.after)),
-            with_overlap: sum(ServiceRow::with_overlap),
+            basis: weights.basis,
+            without_hints: sum(|row| row.without_hints),
+            now: sum(|row| row.now),
+            after: sum(|row| row.after),
             possible: sum(ServiceRow::possible),
             traffic: TrafficTotals::of(services.clone()),
             ..Self::default()
@@ -223,10 +198,8 @@ impl Totals {
         let one_if_any =
             |test: fn(&ServiceRow) -> bool| usize::from(rows.iter().any(|row| test(row)));
         self.services += 1;
-        self.gains += one_if_any(ServiceRow::would_gain);
         self.misplaced += one_if_any(|row| row.placement.is_some());
         self.problems += one_if_any(|row| row.problem);
-        self.withheld += one_if_any(|row| row.doubt_against_opt_in().is_some());
         self.drifted += one_if_any(|row| row.drifted);
 
         // All rows of a Service have the same measured load.
@@ -242,33 +215,19 @@ impl Totals {
     }
 }
 
-/// The worst known overload of the rows, and their in-zone share weighted by ready endpoints. `None` if a row lacks the figure.
-fn combined<'a>(
-    rows: impl Iterator<Item = &'a ServiceRow>,
-    quality: impl Fn(&ServiceRow) -> Option<QualityReport>,
-) -> Option<QualityReport> {
-    let mut endpoints = 0.0;
+/// The mean in-zone share of the rows, each of which comes with its weight. `None` if a row lacks
+/// the figure.
+fn in_zone(rows: &[(&ServiceRow, f64)], quality: fn(&ServiceRow) -> QualityReport) -> Option<f64> {
+    let mut total = 0.0;
     let mut in_zone = 0.0;
-    let mut worst: Option<f64> = None;
-    for row in rows {
-        let quality = quality(row)?;
-        if quality.worst_overload > worst {
-            worst = quality.worst_overload;
-        }
-        // A Service whose endpoints have no known zone has an overload, but no in-zone share.
-        if row.has_in_zone_shares() {
-            let weight = ratio(row.ready_endpoints as u64, 1);
-            endpoints += weight;
-            in_zone += weight * quality.in_zone_share?;
-        }
+    for (row, weight) in rows {
+        total += weight;
+        in_zone += weight * quality(row).in_zone_share?;
     }
-    if endpoints == 0.0 {
+    if total == 0.0 {
         return None;
     }
-    Some(QualityReport {
-        worst_overload: worst,
-        in_zone_share: Some(in_zone / endpoints),
-    })
+    Some(in_zone / total)
 }
 
 /// The `namespace/name` of the Services whose load is only uneven.

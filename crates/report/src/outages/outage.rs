@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use zonewise_hints::cluster::facts::data_plane::Requirement;
 use zonewise_hints::cluster::facts::opt_in_change::set_mode;
 use zonewise_hints::cluster::metadata::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
 use zonewise_hints::cluster::records::namespace::NamespaceRecord;
@@ -191,12 +190,7 @@ impl OutageReport {
             }
             Some(Load::Busiest(load)) => {
                 self.worst_overload = Some(load);
-                let mut sentence = format!("Result: busiest {}.", busiest(Some(load)));
-                let needs_auto = run.data_plane.requirement == Requirement::Auto;
-                if is_overload(load, run.threshold()) && !is_own_choice(run) && !needs_auto {
-                    sentence += " To get no hints instead, opt in with topology-mode: zonewise.dev/Overlap alone.";
-                }
-                sentence
+                format!("Result: busiest {}.", busiest(Some(load)))
             }
         };
         self.message = format!("{} {sentence}", self.message);

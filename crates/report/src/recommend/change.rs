@@ -6,8 +6,7 @@ use serde::Serialize;
 use serde_json::json;
 use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
 use zonewise_hints::cluster::metadata::annotations::{
-    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS,
-    TOPOLOGY_MODE, TopologyMode,
+    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode,
 };
 use zonewise_hints::cluster::records::service::TrafficDistribution;
 use zonewise_hints::cluster::split;
@@ -57,21 +56,10 @@ impl ServiceChange {
         change
     }
 
-    pub(super) fn overlap(opt_in: &[AnnotationChange], spread: Option<u8>) -> Self {
-        let mut change = Self::default();
-        change.annotations.extend(opt_in.iter().cloned());
-        if let Some(spread) = spread {
-            for key in [SPREAD, STARTING_SPREAD] {
-                change.annotations.insert(key, Some(format!("{spread}%")));
-            }
-        }
-        change
-    }
-
-    pub(super) fn remove_spread() -> Self {
+    pub(super) fn overlap(opt_in: &[AnnotationChange]) -> Self {
         Self {
             traffic_distribution: None,
-            annotations: [(SPREAD, None), (STARTING_SPREAD, None)].into(),
+            annotations: opt_in.iter().cloned().collect(),
         }
     }
 
@@ -182,15 +170,6 @@ fn kept_annotations(state: &ServiceState) -> Annotations {
         && (has_heuristic || *mode == Heuristic::Overlap)
     {
         kept.insert(TOPOLOGY_MODE, present(TOPOLOGY_MODE));
-    }
-
-    // The earlier file has set the spread, so one without it would remove the owner's newer value.
-    if let Some(starting) = state.facts.starting_spread
-        && let Some(spread) = own.spread.clone()
-    {
-        let spread = spread.unwrap_or(starting);
-        kept.insert(SPREAD, Some(format!("{spread}%")));
-        kept.insert(STARTING_SPREAD, Some(format!("{starting}%")));
     }
     kept
 }

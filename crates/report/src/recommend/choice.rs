@@ -2,19 +2,17 @@
 //!
 //! 1. An exclusion, an opt-out or an accelerator allows no action. An opted-in Service also gets
 //!    none if its first hints could fill a pod, because zonewise writes those once it is installed.
-//! 2. A Service that still has its starting spread gets `RemoveSpread`, once the load loop has
-//!    stored that spread, and if a sample shows no nearly full pod. The loop then narrows it.
-//! 3. A Service under the safety net gets `Overlap` if it borrows, and Overlap does clearly better.
-//! 4. A Service with `PreferSameZone` alone gets `SafetyNet`.
-//! 5. A candidate gets `PreferSameZone`.
-//! 6. Any other Service that would gain gets `Overlap`. Unless the webhook gives it a safe start,
-//!    it also gets a spread under which no pod fills.
+//! 2. A Service under the safety net, or with Overlap, stays as it is.
+//! 3. A Service with `PreferSameZone` alone gets `SafetyNet`.
+//! 4. A candidate gets `PreferSameZone`.
+//! 5. Any other Service that would gain gets `Overlap`, if the webhook would give it a safe start.
 //!
 //! No rule gives an action if the data plane is known to reset the Service's connections.
-//! With over eight zones to plan as one, only rule 5 gives an action. No action takes a Service back,
+//! With over eight zones to plan as one, only rule 4 gives an action. No action takes a Service back,
 //! so whoever follows the actions twice has nothing left to do.
 
 mod opt_in;
+mod reached;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,15 +22,15 @@ use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::pipeline::safe_start::would_start;
+use zonewise_hints::decide::policy::NetSwitch;
 use zonewise_hints::decide::policy::headroom::NET_TARGET;
-use zonewise_hints::decide::policy::{NetSwitch, PlanParams, Policy};
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::planner::zone_set::ZoneSet;
 use zonewise_hints::settings::Mode;
-use zonewise_hints::words::{count, sentence, share};
-use zonewise_load::{Health, ONE_THREAD, Silence, float, no_effect_message};
+use zonewise_hints::words::{sentence, share};
+use zonewise_load::{ONE_THREAD, Silence, float, no_effect_message};
 
 use super::change::{ServiceChange, other_owner};
 use super::guess::guesses;
@@ -42,15 +40,12 @@ use crate::advice::findings::spread::ignored_by_kubernetes;
 use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
 use crate::advice::output::DoubtReport;
 use crate::input::recommended::Action;
-use crate::input::survey::{Depth, Observer, Survey};
+use crate::input::survey::{Depth, Survey};
 use crate::preview::outlook::{Protection, keeps_only_grpc, outlook, stays_open};
 use crate::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 use crate::safety_net::{NetReport, NetState};
-
-/// So much more in zone is worth leaving the safety net, or a statement about the pods' threads.
-pub(super) const CLEARLY_MORE: f64 = 0.1;
 
 const OPTED_OUT: &str = "opted out";
 const FEW_PODS: &str = "too few pods";
@@ -158,11 +153,6 @@ impl Subject<'_> {
         if self.uses_overlap() && self.row.pressure.is_some() {
             return self.with_full_pod("A pod is nearly full.");
         }
-        if self.uses_overlap()
-            && let Some(spread) = self.state.starting_spread()
-        {
-            return self.second_step(spread);
-        }
         if let Some(net) = &self.row.safety_net {
             return self.under_net(net);
         }
@@ -177,7 +167,7 @@ impl Subject<'_> {
         if let Some(verdict) = preview.candidates.first().and_then(|it| self.candidate(it)) {
             return verdict;
         }
-        let verdict = self.gain();
+        let verdict = self.opt_in();
         if !verdict.assumes_one_thread
             && !preview.no_headroom_in_one_core.is_empty()
             && let Ok(load) = self.measure()
@@ -196,17 +186,6 @@ impl Subject<'_> {
             verdict.message = format!("{} {ONE_THREAD}", verdict.message);
         }
         verdict
-    }
-
-    /// False if zonewise is known to write no hints. The slices keep what it has stored before.
-    fn may_be_running(&self) -> bool {
-        let Observer::Command(installation) = self.survey.observer else {
-            return true;
-        };
-        matches!(
-            installation.health,
-            Health::Assumed | Health::Running | Health::Unknown
-        ) && installation.mode.is_none_or(|it| it == Mode::Active)
     }
 
     /// The verdict where a spread would need more zones than a hint can name. Zones can't share pods
@@ -295,44 +274,6 @@ impl Subject<'_> {
         }
     }
 
-    fn second_step(&self, spread: u8) -> ActionVerdict {
-        if let Some(verdict) = self.too_many_zones(false) {
-            return verdict;
-        }
-        let params = Policy::of(self.snapshot, self.name, self.survey.settings).params();
-        let Some(params) = params.filter(PlanParams::learns) else {
-            let message = format!(
-                "Its weights do not follow the load, so only the spread of {spread}% keeps its \
-                 pods from filling. The chart's defaults turn the load loop on."
-            );
-            return ActionVerdict::none("the load loop is off", message);
-        };
-
-        let stored = self.state.stored_weights();
-        let stored = stored.filter(|it| params.has_learned(it));
-        let is_taken_over = stored.is_some_and(|it| it.tuning().spread >= spread);
-        let mut verdict = if is_taken_over && self.may_be_running() {
-            // Only a sample shows that no pod is nearly full. Pods need no limit for this step.
-            if let Err(unknown @ NoForecast::Load(_)) = self.measure() {
-                return self.lacks_data(&unknown);
-            }
-            let message = format!(
-                "The load loop has taken over the starting spread of {spread}%. Once that is \
-                 removed, the loop narrows the spread in steps, and stops before pods get busy."
-            );
-            let change = ServiceChange::remove_spread();
-            ActionVerdict::act(Action::RemoveSpread, change, "the second step", message)
-        } else {
-            let message = format!(
-                "The starting spread of {spread}% stays until the load loop runs, and \
-                 has measured the Service. If that takes over five minutes, run zonewise check."
-            );
-            ActionVerdict::held_back(WhyNoAction::Waits, "waits for the load loop", message)
-        };
-        verdict.end = self.in_zone_once_narrowed(spread, 0);
-        verdict
-    }
-
     /// The traffic in zone once the load loop has narrowed the `present` spread toward the `fixed`
     /// one. `None` if no step is known to be safe.
     fn in_zone_once_narrowed(&self, present: u8, fixed: u8) -> Option<f64> {
@@ -396,7 +337,9 @@ impl Subject<'_> {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
             ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
         } else if self.row.category == Category::Hinted && !self.row.problem {
-            fine("Its slices have the planned hints.")
+            self.reached()
+        } else if self.row.category == Category::Hinted && self.row.pressure.is_some() {
+            self.with_full_pod("A pod is nearly full.")
         } else if self.row.category == Category::Hinted && is_only_uneven {
             fine("Its load is uneven, but every pod has headroom.")
         } else if self.row.category == Category::Hinted {
@@ -439,7 +382,7 @@ impl Subject<'_> {
             return Some(ActionVerdict::none("its spread is 100%", message));
         }
         // Such a Service has no action left, so its state says more than an exclusion would.
-        if self.uses_overlap() && self.state.starting_spread().is_none() {
+        if self.uses_overlap() {
             return None;
         }
 
@@ -476,29 +419,11 @@ impl Subject<'_> {
             let message = format!("{} {wait}", borrowing.message);
             return ActionVerdict::held_back(WhyNoAction::Waits, BORROWS, message);
         }
-        let stays = |message: String| {
-            if self.row.is_overloaded() {
-                return self.with_full_pod(&format!("{message} A pod is nearly full."));
-            }
-            fine(message)
-        };
-        // A Service with a fixed spread borrows because its owner has asked for that.
-        if net.borrowing.is_none() || self.snapshot.fixed_spread() > 0 {
-            return stays(format!("The safety net covers it. {}", net.message));
+        let message = format!("The safety net covers it. {}", net.message);
+        if self.row.is_overloaded() {
+            return self.with_full_pod(&format!("{message} A pod is nearly full."));
         }
-
-        let now = self.row.now.in_zone_share.unwrap_or(1.0);
-        let plan = self.trial.plan(0);
-        // Without the load loop, Overlap would forget where the clients are.
-        let plan = plan.filter(|it| it.learns && it.quality.in_zone - now >= CLEARLY_MORE);
-        let Some(plan) = plan else {
-            let message = format!("{} Overlap would not keep much more in zone.", net.message);
-            return stays(message);
-        };
-        if let Some(verdict) = self.caveat() {
-            return verdict;
-        }
-        self.start_overlap(&plan, BORROWS)
+        fine(message)
     }
 
     fn add_net(&self) -> ActionVerdict {
@@ -630,10 +555,6 @@ impl Subject<'_> {
     }
 
     fn candidate(&self, candidate: &Candidate) -> Option<ActionVerdict> {
-        // Under the safety net, no later step would remove a spread that an undo has left behind.
-        if self.state.starting_spread().is_some() {
-            return None;
-        }
         let field = self.survey.platform.field?;
         let load = self.measure().ok()?;
         let in_one_zone = self.in_one_zone(&load);
@@ -652,41 +573,6 @@ impl Subject<'_> {
             first_step: Some(candidate.gain.in_zone_after),
             ..ActionVerdict::act(Action::PreferSameZone, change, "it has headroom", message)
         })
-    }
-
-    fn gain(&self) -> ActionVerdict {
-        if self.row.ready_endpoints < 2 {
-            let pods = count(self.row.ready_endpoints, "ready pod");
-            return ActionVerdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
-        }
-        if let Some(obstacle) = self.snapshot.capacity().capacity.obstacle() {
-            return ActionVerdict::none("the nodes allow no plan", obstacle.message());
-        }
-        if let Some(verdict) = self.caveat() {
-            return verdict;
-        }
-        if self.row.overlap_command().is_some()
-            && let Some(plan) = self.trial.plan(self.own_spread())
-        {
-            return self.start_overlap(&plan, "it would gain");
-        }
-
-        let mut message = "Overlap would keep no more in zone.".to_owned();
-        let futile = self.row.doubts.iter().find(|it| it.is_futile());
-        let about_pods = futile.or(self.row.one_more_pod());
-        if let Some(caveat) = about_pods {
-            message = format!("{message} {}", self.in_full(caveat));
-        } else if let Some(placement) = &self.row.placement {
-            message = format!("{message} {}", sentence(&placement.summary));
-        }
-        let lacks_pods = about_pods.is_some() || self.row.placement.is_some();
-        if lacks_pods && self.row.category != Category::Hinted {
-            ActionVerdict::none("too few pods in a zone", message)
-        } else if self.row.category == Category::NotOptedIn {
-            ActionVerdict::none("no gain", message)
-        } else {
-            self.as_it_is()
-        }
     }
 
     /// The verdict on a Service whose traffic new hints may not move, or whose plan is unsure.

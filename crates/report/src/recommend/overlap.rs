@@ -2,10 +2,10 @@
 //!
 //! Without hints, the load does not show where the clients are. So the first hints must hold if all
 //! of them are in the zone that the fewest pods serve. The webhook's safe start (`decide/pipeline/safe_start.rs`)
-//! sees to that. A Service that does not get it needs a starting spread.
+//! sees to that. A Service that does not get it gets no Overlap.
 //!
 //! Example: 2/2/2 pods are at 45 %. Overlap would give each zone two pods, which all clients would
-//! take to 135 %. A spread of 66 % gives each zone four, which stay at 68 %.
+//! take to 135 %. The first step, a spread of 66 %, gives each zone four, which stay at 68 %.
 //!
 //! The forecast follows the steps of the load loop. The first must be safe wherever the clients
 //! are, and each later one under the planned load and its noise. Under `--region-overload`, the pods
@@ -50,14 +50,14 @@ pub(super) struct OverlapPlan {
     /// Whether the load loop would follow the clients.
     pub learns: bool,
     /// Whether the webhook would give the opted-in Service these hints as a safe start.
-    starts: bool,
+    pub starts: bool,
     /// The annotations that select Overlap.
     pub opt_in: Vec<AnnotationChange>,
 }
 
 impl OverlapPlan {
     /// Whether no move of the clients can make a pod busy.
-    pub(super) fn is_safe(&self, load: &PeakLoad) -> bool {
+    fn is_safe(&self, load: &PeakLoad) -> bool {
         is_safe(load, self.crowding)
     }
 

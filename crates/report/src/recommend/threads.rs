@@ -4,10 +4,13 @@
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::ServiceState;
 
-use super::choice::{CLEARLY_MORE, choose};
+use super::choice::choose;
 use super::verdict::{Choice, ThreadsGain, WhyNoAction};
 use crate::input::survey::Survey;
 use crate::preview::PeakLoad;
+
+/// So much more in zone is worth a statement about the pods' threads.
+const CLEARLY_MORE: f64 = 0.1;
 
 /// `None` unless the Service of the `choice` would keep clearly more in zone.
 pub(super) fn threads_gain(survey: &Survey<'_>, choice: &Choice) -> Option<ThreadsGain> {

@@ -5,17 +5,18 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::verdict::{Choice, Steps, ThreadsGain};
-use super::weights::{Weighing, Weights};
 use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
+use crate::lists::weights::{WeightBasis, Weights};
 
 /// The result for all selected Services.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StepTotals {
-    /// What the shares are shares of.
-    pub weighed_by: Weighing,
+    /// What the shares rest on.
+    #[serde(flatten)]
+    pub basis: WeightBasis,
     /// The part of the traffic that stays in zone. `None` if hints apply to no Service.
     pub in_zone: Option<Steps>,
     /// The same if the traffic that may bypass hints follows them.
@@ -42,7 +43,7 @@ pub struct StepTotals {
 impl StepTotals {
     pub(super) fn of(survey: &Survey<'_>, weights: &Weights, choices: &[Choice]) -> Self {
         let mut totals = Self {
-            weighed_by: weights.weighing,
+            basis: weights.basis,
             ..Self::default()
         };
         let mut upper_bytes = 0.0;
@@ -68,7 +69,7 @@ impl StepTotals {
                 upper_bytes += upper;
                 upper_in_zone.add(in_zone, |it| upper * it);
             }
-            let share = weights.share(choice);
+            let share = weights.share(&choice.service);
             if let Some(gain) = choice.threads_gain {
                 totals.threads_gain.get_or_insert_default().add(gain, share);
             }

@@ -207,7 +207,7 @@ pub struct Steps {
     pub now: f64,
     /// Once zonewise runs, and the actions are applied.
     pub first_step: f64,
-    /// Once any starting spreads are gone too.
+    /// Once the load loop has narrowed its spreads too.
     pub end: f64,
 }
 

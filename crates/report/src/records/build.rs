@@ -3,7 +3,6 @@
 use zonewise_files::Problem;
 use zonewise_hints::settings::Mode;
 
-use super::patch::ServicePatch;
 use super::row::ServiceRow;
 use super::service::{ServiceAnalysis, ServiceReport};
 use crate::advice::Measurements;
@@ -17,8 +16,6 @@ use crate::trials::dry_run::DryRun;
 impl Survey<'_> {
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
     pub fn rows(&self, service: &str, depth: Depth) -> Vec<ServiceRow> {
-        // A row has no trade-offs, so a higher depth would add nothing.
-        let depth = depth.min(Depth::Remedies);
         self.by_address_type(service, |run| self.analyze(run, depth).row)
     }
 
@@ -40,13 +37,6 @@ impl Survey<'_> {
             analysis.advice.sentences_of(caveat).map(str::to_owned)
         });
         all.into_iter().flatten().next()
-    }
-
-    /// Like [`Self::rows`], with the annotations for a patch.
-    pub fn patches(&self, service: &str) -> Vec<ServicePatch> {
-        self.by_address_type(service, |run| {
-            self.analyze(run, Depth::Remedies).into_patch(run)
-        })
     }
 
     /// What Kubernetes would do with the Service `namespace/name` without zonewise. `None` unless zonewise writes its hints.
@@ -95,12 +85,19 @@ impl Survey<'_> {
             measurements.has_own_bytes = bytes.is_some_and(|it| it.report.pods.is_none());
             measurements.clients = table.clients(run.service);
         }
-        measurements.recommended = self.recommended.and_then(|it| it.get(run.service));
+        let recommended = self.recommended.and_then(|it| it.get(run.service));
         let load = self.loads.load(run.service);
         let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer, run.service);
         measurements.load = load.map(|load| Measured::new(run, load, gap));
 
-        ServiceAnalysis::new(run, measurements, evidence, self.traffic, depth)
+        ServiceAnalysis::new(
+            run,
+            measurements,
+            evidence,
+            self.traffic,
+            recommended,
+            depth,
+        )
     }
 }
 

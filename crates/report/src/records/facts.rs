@@ -33,37 +33,25 @@ impl Labels {
     }
 }
 
-/// How many more slices of a row Kubernetes' controller would rewrite under other hints. A count is negative for fewer.
+/// How many more slices of a row Kubernetes' controller would rewrite under the decided hints. A count is negative for fewer.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct AddedRewrites {
     /// From the stored to the decided hints.
     pub by_decision: i16,
-    /// From the decided hints to those of Overlap.
-    pub by_overlap: i16,
 }
 
 impl AddedRewrites {
-    pub(super) fn of(run: &DryRun<'_>, advice: &Advice<'_>) -> Option<Self> {
+    pub(super) fn of(run: &DryRun<'_>) -> Option<Self> {
         let service = run.record()?;
-        let with_overlap = advice.slices_with_overlap();
-        if with_overlap.is_none() && run.before == run.after {
+        if run.before == run.after {
             return None;
         }
-
         let counter = run.rewrite_counter();
-        let count = |service, slices| i16::try_from(counter(service, slices)).unwrap_or(i16::MAX);
-        let decided = count(service, &run.after);
-        let mut added = Self {
-            by_decision: decided - count(service, &run.before),
-            by_overlap: 0,
-        };
-        if let Some((heuristic, slices)) = with_overlap {
-            let mut opted_in = service.clone();
-            run.opt_in(heuristic).apply(&mut opted_in);
-            added.by_overlap = count(&opted_in, slices) - decided;
-        }
-        Some(added)
+        let count = |slices| i16::try_from(counter(service, slices)).unwrap_or(i16::MAX);
+        Some(Self {
+            by_decision: count(&run.after) - count(&run.before),
+        })
     }
 }
 

@@ -18,10 +18,9 @@ use super::facts::{AddedRewrites, Labels, ObjectFault, has_hint_problem};
 use crate::advice::Advice;
 use crate::advice::findings::FAILING_ZONE;
 use crate::advice::judge::MIN_CHANGE;
-use crate::advice::output::{DoubtReport, Gain, Placement};
+use crate::advice::output::{DoubtReport, Placement};
 use crate::facts::measured::MeasuredReport;
 use crate::input::recommended::Recommended;
-use crate::input::survey::Depth;
 use crate::input::traffic::TrafficReport;
 use crate::safety_net::NetReport;
 use crate::trials::dry_run::DryRun;
@@ -48,7 +47,7 @@ pub struct ServiceRow {
     /// `None` if the objects are sound, or if the row's reason names what is wrong.
     #[serde(default, rename = "flaw", skip_serializing_if = "Option::is_none")]
     pub fault: Option<ObjectFault>,
-    /// `None` if no hint changes and Overlap is not tried.
+    /// `None` if no hint changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub added_rewrites: Option<AddedRewrites>,
     /// `None` unless the safety net covers the Service.
@@ -57,7 +56,7 @@ pub struct ServiceRow {
     /// Whether the measured load is above the threshold, but every pod is known to have headroom.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub uneven: bool,
-    /// `None` unless the advice defers to `recommend`.
+    /// `None` unless a command has asked `recommend`, and that has an action or a reason for no hints.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recommended: Option<Box<Recommended>>,
     /// For readers of the JSON.
@@ -112,18 +111,16 @@ pub struct RowDetails {
     pub changes: bool,
     /// Whether the controller needs to write a slice. Always false unless the mode is `Active`.
     pub drifted: bool,
-    /// Whether the Service has drifted, its hints do not settle, it is overloaded, or its category is `Kept` or `Excluded`.
+    /// Whether the Service has drifted, its hints do not settle, it is overloaded or short of CPU, or its category is `Kept` or `Excluded`.
     /// `Stripped` is a problem too, unless hints can't help: with one pod, or with all pods in one zone. Without a measured
     /// load, so is a planned overload under the hints of Kubernetes.
     pub problem: bool,
     /// The reason or the remedies in a few words; may be empty.
     pub why: String,
-    /// `None` until it is computed.
-    pub gain: Option<Gain>,
-    /// `None` unless moving pods would gain. It is computed with the gain.
+    /// `None` unless moving pods would gain.
     #[serde(default)]
     pub placement: Option<Box<Placement>>,
-    /// The facts that speak against the figures. They are computed with the gain.
+    /// The facts that speak against the figures.
     #[serde(default)]
     pub doubts: Box<[DoubtReport]>,
 }
@@ -140,25 +137,12 @@ impl RowDetails {
         };
         self.opt_in.is_some() && self.changes && now - after >= MIN_CHANGE
     }
-
-    /// Whether the hints of Kubernetes overload a pod or a region, as measured or as planned.
-    pub fn lacks_ceiling(&self) -> bool {
-        self.problem && !self.drifted && self.category == Category::LeftToKubernetes
-    }
 }
 
 impl Hash for RowDetails {
     fn hash<H: Hasher>(&self, state: &mut H) {
         // Hashing only some fields is valid, because equal rows still get equal hashes.
-        let command = self.gain.as_ref().map(|gain| &gain.command);
-        (
-            self.ready_endpoints,
-            self.now,
-            self.after,
-            &self.why,
-            command,
-        )
-            .hash(state);
+        (self.ready_endpoints, self.now, self.after, &self.why).hash(state);
     }
 }
 
@@ -170,7 +154,7 @@ impl ServiceRow {
         net: Option<NetReport>,
         advice: &Advice<'_>,
         measured: Option<MeasuredReport>,
-        depth: Depth,
+        recommended: Option<&Recommended>,
     ) -> Self {
         let Decision {
             reason,
@@ -190,12 +174,10 @@ impl ServiceRow {
         let drifted = run.needs_write && *mode == Mode::Active;
         let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
         let has_hint_problem = has_hint_problem(run, advice, category);
-        let problem = drifted || has_hint_problem || is_overloaded;
-        let gain = if depth >= Depth::Remedies {
-            Some(advice.gain())
-        } else {
-            None
-        };
+        let pressure = run.cpu.pods.and_then(|it| it.pressure);
+        let problem = drifted || has_hint_problem || is_overloaded || pressure.is_some();
+        let lacks_hints = matches!(category, Category::NotOptedIn | Category::Stripped);
+        let recommended = recommended.filter(|it| lacks_hints || it.has_action() || it.is_warning);
 
         let (now_effect, after_effect) = match advice.takeover() {
             Some((own, planned)) => (now.report(Some(own)), after.report(Some(planned))),
@@ -218,18 +200,17 @@ impl ServiceRow {
             drifted,
             problem,
             why: String::new(),
-            gain,
             placement: advice.placement().map(Box::new),
             doubts: advice.caveats(),
         };
         let mut row = Self {
             measured: measured.map(Arc::new),
             fault: ObjectFault::of(run, category),
-            added_rewrites: AddedRewrites::of(run, advice),
+            added_rewrites: AddedRewrites::of(run),
             safety_net: net.map(Box::new),
             uneven: is_overloaded && run.cpu.pods.is_some_and(has_headroom),
-            recommended: advice.recommended.cloned().map(Box::new),
-            pressure: run.cpu.pods.and_then(|it| it.pressure),
+            recommended: recommended.cloned().map(Box::new),
+            pressure,
             has_hint_problem,
             ..Self::of(run.service, details)
         };
@@ -248,7 +229,9 @@ impl ServiceRow {
         }
         row.labels = Labels {
             preview: row.is_preview(),
-            lacks_ceiling: row.lacks_ceiling(),
+            lacks_ceiling: category == Category::LeftToKubernetes
+                && !drifted
+                && (has_hint_problem || is_overloaded),
             loses_by_decision: row.loses_by_decision(),
         };
         row
@@ -273,12 +256,13 @@ impl ServiceRow {
             drifted: false,
             problem: true,
             why: "deciding panicked".to_owned(),
-            // An empty gain counts as computed, so the indexer does not queue the Service again.
-            gain: Some(Gain::default()),
             placement: None,
             doubts: Box::default(),
         };
-        Self::of(service, details)
+        Self {
+            has_hint_problem: true,
+            ..Self::of(service, details)
+        }
     }
 
     fn of(service: &str, details: RowDetails) -> Self {
@@ -298,6 +282,16 @@ impl ServiceRow {
             pressure: None,
             has_hint_problem: false,
         }
+    }
+
+    /// Whether the hints of Kubernetes overload a pod or a region, as measured or as planned.
+    pub fn lacks_ceiling(&self) -> bool {
+        self.labels.lacks_ceiling
+    }
+
+    /// Whether the stored or the decided hints are a problem at any load.
+    pub fn has_faulty_hints(&self) -> bool {
+        self.drifted || self.has_hint_problem
     }
 
     /// `namespace/name`.
@@ -320,20 +314,7 @@ impl ServiceRow {
         self.reason.as_ref()?.parse().ok()
     }
 
-    /// The command that opts the Service in, if it would gain from that.
-    pub fn opt_in_command(&self) -> Option<&str> {
-        if self.opt_in.is_some() {
-            return None;
-        }
-        self.overlap_command()
-    }
-
-    /// The command that selects Overlap, if the Service would gain from that. It may be opted in already.
-    pub fn overlap_command(&self) -> Option<&str> {
-        self.gain.as_ref()?.command.as_deref()
-    }
-
-    /// Whether the Service's traffic may bypass kube-proxy, so that its gain is at most the listed one. Bytes that are
+    /// Whether the Service's traffic may bypass kube-proxy. Bytes that are
     /// measured for the Service itself lift this caveat.
     pub fn may_bypass_hints(&self) -> bool {
         self.doubts.iter().any(DoubtReport::is_about_bypass)
@@ -379,54 +360,17 @@ impl ServiceRow {
         self.category != Category::Ineligible && self.has_in_zone_shares()
     }
 
-    /// Whether the Service would gain from Overlap or from moving pods.
-    pub fn would_gain(&self) -> bool {
-        self.overlap_command().is_some() || self.placement.is_some()
-    }
-
-    /// The result of [`Self::overlap_command`], or else of the decision. `None` until the gain is computed.
-    pub fn with_overlap(&self) -> Option<QualityReport> {
-        let gain = self.gain.as_ref()?;
-        match gain.command {
-            Some(_) => Some(gain.overlap),
-            None => Some(self.after),
-        }
-    }
-
-    /// The result of the first step of the gain: its command, or else moving pods. `None` without a gain.
-    pub fn first_gain(&self) -> Option<QualityReport> {
-        if self.overlap_command().is_some() {
-            return self.with_overlap();
-        }
-        Some(self.placement.as_ref()?.result)
-    }
-
-    /// The result with every gain. `None` until the gain is computed.
-    pub fn possible(&self) -> Option<QualityReport> {
+    /// The result with the advised move of pods, or else with the decided hints.
+    pub fn possible(&self) -> QualityReport {
         match &self.placement {
-            Some(placement) => Some(placement.result),
-            None => self.with_overlap(),
+            Some(placement) => placement.result,
+            None => self.after,
         }
-    }
-
-    /// The sum of the scores of Overlap and of moving pods. `None` until the gain is computed.
-    pub fn score(&self) -> Option<f64> {
-        let by_overlap = self.gain.as_ref()?.score;
-        let by_placement = self.placement.as_ref().map_or(0.0, |it| it.score);
-        Some(by_overlap + by_placement)
     }
 
     /// Whether the category says what zonewise would do, because the mode keeps it from writing.
     pub fn is_preview(&self) -> bool {
         self.mode != Mode::Active && matches!(self.category, Category::Hinted | Category::Stripped)
-    }
-
-    /// The caveat that keeps advice from recommending an opt-in.
-    pub fn doubt_against_opt_in(&self) -> Option<&DoubtReport> {
-        if self.opt_in.is_some() || self.opt_in_command().is_some() {
-            return None;
-        }
-        self.doubts.iter().find(|caveat| caveat.withholds_advice)
     }
 }
 
@@ -444,7 +388,11 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
     }
 
     let recommended = row.recommended.as_deref();
-    let brief = advice.brief(row.category == Category::Stripped);
+    let mut brief = advice.brief();
+    // Advice on pods would distract from hints that could fill one.
+    if recommended.is_some_and(|it| it.is_warning) {
+        brief = None;
+    }
     let action = recommended.map(Recommended::brief);
     let reason = run.overall.reason.as_ref().map(brief_reason);
     match row.category {

@@ -4,23 +4,20 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
-use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
-use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Reason;
 use zonewise_load::Fit;
 
 use super::category::Category;
-use super::patch::{ServicePatch, own_opt_in};
+use super::diagnosis::Diagnosis;
 use super::row::ServiceRow;
 use super::spread::SpreadReport;
-use crate::advice::output::{
-    DemandReport, DoubtReport, LoadRemedy, PlacementStep, RemedyReport, TradeOffReport,
-};
+use crate::advice::output::{DemandReport, LoadRemedy, PlacementStep, RemedyReport};
 use crate::advice::{Advice, Measurements};
 use crate::facts::measured::MeasuredDetails;
 use crate::facts::slices::SliceReport;
 use crate::facts::weights::WeightsReport;
 use crate::facts::{node_notes, notes, unfit_nodes};
+use crate::input::recommended::Recommended;
 use crate::input::survey::Depth;
 use crate::input::traffic::TrafficTable;
 use crate::outages::outage::OutageReport;
@@ -38,6 +35,8 @@ pub struct ServiceReport {
     /// The fields that a list shows.
     #[serde(flatten, serialize_with = "without_keys_of_lists")]
     pub row: ServiceRow,
+    /// Whether all is well; `None` for slices without a Service.
+    pub verdict: Option<Diagnosis>,
     /// The overload threshold, as a fraction.
     pub threshold: f64,
     /// Where the zones' shares come from.
@@ -55,11 +54,10 @@ pub struct ServiceReport {
     pub in_zone_share: Option<f64>,
     /// The lowest threshold at which Auto has a plan; `None` if ports differ or the cluster has several regions.
     pub least_threshold: Option<f64>,
-    /// Changes that would give the Service hints or a much higher in-zone share. Each is verified by planning it. A
-    /// higher threshold is not advised if the row has a [caveat about it](crate::DoubtReport::is_about_threshold).
+    /// The pods to add for hints, or against an overload. Each remedy is verified by planning it.
     pub remedies: Vec<RemedyReport>,
     /// Steps that follow from a measurement. If the weights do not explain a measured overload, the Service has no other
-    /// remedies and no trade-offs.
+    /// remedies.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub load_remedies: Vec<LoadRemedy>,
     /// The zones that the measured bytes come from; absent unless they are known.
@@ -68,9 +66,6 @@ pub struct ServiceReport {
     /// The ways to move pods. If that costs availability or is no gain, the row has no `placement`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub placement_steps: Vec<PlacementStep>,
-    /// The best in-zone share at each threshold, lowest threshold first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub trade_offs: Vec<TradeOffReport>,
     /// What happens to the hints if zonewise is down; `None` if the Service does not exist.
     #[serde(default)]
     pub if_down: Option<OutageReport>,
@@ -96,9 +91,6 @@ pub struct ServiceReport {
     pub stored: Vec<Value>,
     /// `None` unless the Service is opted in.
     pub spread: Option<SpreadReport>,
-    /// Whether advice leaves out a higher threshold: a caveat speaks against it, or the safety net
-    /// judges the pods by their capacity.
-    pub omits_threshold: bool,
 }
 
 /// A record has its message and its slices in place of these two summaries.
@@ -137,7 +129,6 @@ pub(crate) struct ServiceAnalysis<'a> {
     after: ServiceFigures,
     pub advice: Advice<'a>,
     fit: Option<Fit>,
-    depth: Depth,
 }
 
 impl<'a> ServiceAnalysis<'a> {
@@ -146,43 +137,24 @@ impl<'a> ServiceAnalysis<'a> {
         measurements: Measurements<'a>,
         evidence: Evidence,
         traffic: Option<&TrafficTable>,
+        recommended: Option<&Recommended>,
         depth: Depth,
     ) -> Self {
         let now = ServiceFigures::now(run);
         let after = ServiceFigures::after(run);
-        let mut advice = Advice::new(run, (&now, &after), &measurements, depth);
+        let advice = Advice::new(run, (&now, &after), &measurements, depth);
         let (measured, fit) = match measurements.load {
             Some(load) => (Some(load.report), load.fit),
             None => (None, None),
         };
-        let category = Category::of(run, after.ready);
-        if let Some(recommended) = measurements.recommended {
-            advice.defer_to(recommended, category == Category::Stripped);
-        }
         let net = NetReport::of(run, now.ready, evidence, || advice.mesh());
-        let row = ServiceRow::new(run, (&now, &after), net, &advice, measured, depth);
+        let row = ServiceRow::new(run, (&now, &after), net, &advice, measured, recommended);
         Self {
             row: row.with_traffic(traffic),
             now,
             after,
             advice,
             fit,
-            depth,
-        }
-    }
-
-    /// The row, with the annotations that give its gain or answer its problem.
-    pub fn into_patch(mut self, run: &DryRun<'_>) -> ServicePatch {
-        // Only the steps answer a measured overload, and a row does not have them.
-        if self.row.is_overloaded() {
-            self.advice.complete(false);
-        }
-        let has_problem = self.row.problem || self.row.loses_by_decision();
-        let own = run.record().map(|it| own_opt_in(&it.annotations));
-        ServicePatch {
-            own_opt_in: own.unwrap_or_default(),
-            step: self.advice.patch_step(has_problem),
-            row: self.row,
         }
     }
 
@@ -230,11 +202,6 @@ impl<'a> ServiceAnalysis<'a> {
         } else {
             None
         };
-        let trade_offs = if self.depth == Depth::TradeOffs {
-            advice.trade_offs()
-        } else {
-            Vec::new()
-        };
         let mut notes = advice.notes();
         notes.extend(notes::dead_pods(run, after));
         // Beside a share of the pods' CPU capacity, a load above the average would read as a full pod.
@@ -253,12 +220,12 @@ impl<'a> ServiceAnalysis<'a> {
         } else if let Some(spread) = &spread {
             notes.extend(spread.sentences(&self.row));
         }
-        let doubts_threshold = self.row.doubts.iter().any(DoubtReport::is_about_threshold);
         let slices = run
             .after
             .iter()
             .map(|slice| SliceReport::cached(slice, &after.capacity));
         ServiceReport {
+            verdict: Diagnosis::of(run, &self.row, &self.now),
             threshold: run.threshold().as_fraction(),
             weights: WeightsReport::new(run),
             message,
@@ -271,10 +238,8 @@ impl<'a> ServiceAnalysis<'a> {
             demand,
             placement_steps: advice.placement_steps(),
             remedies: advice.remedies(),
-            trade_offs,
             if_down,
             spread,
-            omits_threshold: doubts_threshold || shows_capacity,
             notes,
             row: self.row,
             regional,
@@ -289,16 +254,10 @@ impl<'a> ServiceAnalysis<'a> {
 
     /// Returns the message and the cause.
     ///
-    /// The message of some reasons advises Overlap or more pods. It keeps that advice only if a trial bears it out. The
-    /// cause has the advice too, unless a remedy of the record repeats it.
+    /// The cause has the reason's remedy too, unless another part of the record repeats it.
     fn describe(&self, run: &DryRun<'_>, reason: &Reason) -> (String, String) {
         let mut message = reason.message();
         let mut cause = reason.cause();
-        // A reason does not know the data plane, which may need other annotations than those in its message.
-        let opt_in = run.opt_in(Heuristic::Overlap);
-        let is_usual = run
-            .record()
-            .is_none_or(|it| opt_in.values(it) == OptInChange::OVERLAP.values(it));
         match reason {
             Reason::InsufficientNodeInfo { .. } => {
                 let capacity = &self.after.capacity;
@@ -315,30 +274,7 @@ impl<'a> ServiceAnalysis<'a> {
             Reason::OwnZonesOverloaded { .. }
             | Reason::ZoneWithoutEndpoints { .. }
             | Reason::NotOptedIn
-            | Reason::LeftToKubernetes => {
-                if !self.advice.offers_overlap() || !is_usual {
-                    message.clone_from(&cause);
-                }
-            }
-            // These Services get no remedies, because their owners chose otherwise.
-            Reason::PreferSameNode | Reason::OptedOut => {
-                if self.advice.is_blocked() || !overlap_gives_hints(run) {
-                    message.clone_from(&cause);
-                } else if *reason == Reason::OptedOut
-                    && let Some(service) = run.record()
-                {
-                    // The reason does not know the Service's other settings, which decide the key.
-                    let annotations = opt_in.in_words(service, ": ");
-                    message = format!("{cause} To use hints, remove it");
-                    if service.annotations.heuristic != Some(Ok(Heuristic::Overlap)) || !is_usual {
-                        message = format!("{message} and annotate the Service with {annotations}");
-                    }
-                    message.push('.');
-                } else if !is_usual {
-                    message.clone_from(&cause);
-                }
-                cause.clone_from(&message);
-            }
+            | Reason::LeftToKubernetes => {}
             _ => cause.clone_from(&message),
         }
 
@@ -347,12 +283,4 @@ impl<'a> ServiceAnalysis<'a> {
             None => (message, cause),
         }
     }
-}
-
-/// This does not ask the advice, which tries Overlap only from [`Depth::Remedies`] on, and not during an isolation.
-fn overlap_gives_hints(run: &DryRun<'_>) -> bool {
-    let Some(trial) = run.trial() else {
-        return false;
-    };
-    trial.with_heuristic(Heuristic::Overlap).quality().is_some()
 }

@@ -25,11 +25,11 @@ use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::settings::Settings;
-use zonewise_load::ServiceCpu;
+use zonewise_load::{Health, ServiceCpu};
 
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
-use crate::input::survey::{Loads, Survey};
+use crate::input::survey::{Loads, Observer, Survey};
 
 /// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -222,14 +222,6 @@ impl<'a> DryRun<'a> {
         }
     }
 
-    /// The annotations that select Overlap, as in `KEY to VALUE`. `None` if the Service does not exist.
-    pub fn overlap_in_words(&self) -> Option<String> {
-        Some(
-            self.opt_in(Heuristic::Overlap)
-                .in_words(self.record()?, " to "),
-        )
-    }
-
     /// Whether the data plane misses a setting on the Service, so that even leftover hints have no effect. What it needs
     /// for node hints is not known.
     pub fn hides_hints(&self) -> bool {
@@ -256,6 +248,17 @@ impl<'a> DryRun<'a> {
             return without_hints(slices);
         }
         slices.to_vec()
+    }
+
+    /// False if zonewise is known not to run.
+    pub fn may_be_running(&self) -> bool {
+        let Observer::Command(installation) = self.survey.observer else {
+            return true;
+        };
+        matches!(
+            installation.health,
+            Health::Assumed | Health::Running | Health::Unknown
+        )
     }
 
     /// Whether only an opt-in is missing.

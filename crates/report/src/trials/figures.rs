@@ -184,6 +184,11 @@ impl ServiceFigures {
         }
     }
 
+    /// Whether some zone uses only a part of the endpoints, so that its clients can overload those.
+    pub fn favours_pods(&self) -> bool {
+        self.ports.iter().any(|port| port.crowding() > 1.0)
+    }
+
     /// The most dead endpoints behind one port group.
     pub fn dead_pods(&self) -> usize {
         let counts = self.dead.iter().map(|port| port.endpoints.len());

@@ -3,7 +3,7 @@
 
 import { h } from "./dom.js";
 import { hasFullest } from "./net.js";
-import { busiest, card, command, count, effect, figure, notice, number, setting, share, shortTime, unmeasured } from "./parts.js";
+import { busiest, card, count, effect, figure, notice, number, setting, share, shortTime, unmeasured } from "./parts.js";
 
 /**
  * @typedef {{ name: string, plannedShare: number, share: number, plannedOverload: number | null, overload: number }} Zone
@@ -15,11 +15,10 @@ import { busiest, card, command, count, effect, figure, notice, number, setting,
  * @property {string} [why]
  * @property {{ message: string }} [hold]
  * @property {Zone[]} [zones]
- * @typedef {{ kind: string, message: string, commands: string[], conditional: boolean, inZoneShare?: number }} Remedy
+ * @typedef {{ kind: string, message: string, conditional: boolean, inZoneShare?: number }} Remedy
  * @typedef {{ message: string, remedy: string }} Problem
  * @typedef {{ service: string, reason: string, message: string, until?: string }} Hold
  * @typedef {import("./net.js").Net} Net
- * @typedef {{ announce: (text: string) => void }} App
  */
 
 const MAX_HOLDS = 3;
@@ -83,7 +82,7 @@ export function measuredTotal(measured, uneven = 0) {
  * @param {{ controller: boolean, load?: { state: string, neededHelp?: { services: number, since: string, wholeDay: boolean } } }} summary
  */
 export function neededHelpTotal({ controller, load }) {
-  const label = "Needed a spread";
+  const label = "Had busy pods";
   if (!load?.neededHelp) {
     if (!controller || !load || load.state === "Off") return null;
     const why = load.state === "Follower" ? "Only the leader knows." : "The first window is running.";
@@ -97,7 +96,7 @@ export function neededHelpTotal({ controller, load }) {
 
 /** @param {{ measured?: Measured, safetyNet?: Net, uneven?: boolean }} row */
 export function measuredCell({ measured, safetyNet, uneven }) {
-  const load = safetyNet?.fullest == null ? busiest(measured?.worstOverload) : `${share(safetyNet.fullest)} full`;
+  const load = safetyNet?.fullest == null ? busiest(measured?.worstOverload) : `${share(safetyNet.fullest)} CPU`;
   return h("td.measured", { "data-label": "Measured", title: measured?.why },
     h(measured?.overloaded && !uneven ? "span.badge.bad" : "span", load));
 }
@@ -111,9 +110,8 @@ function overloadText({ measured, safetyNet, threshold }) {
 
 /**
  * @param {{ measured?: Measured, loadRemedies?: Remedy[], safetyNet?: Net, threshold: number, uneven?: boolean }} service a full record
- * @param {App} app
  */
-export function measuredLoad(service, app) {
+export function measuredLoad(service) {
   const { measured, loadRemedies } = service;
   const subject = measured?.zones ? "demand" : "load";
   return [
@@ -121,7 +119,7 @@ export function measuredLoad(service, app) {
     measured?.hold && notice("The weights stay:", `${measured.hold.message}.`),
     measured?.why && h("p.hint.unmeasured", `The ${subject} is not measured: ${measured.why}.`),
     measured?.zones && hasFullest(service) && h("p.hint.pods", measured.message),
-    h("div.pair", measured?.zones && !hasFullest(service) && zones(measured), loadRemedies && loadRemedies.length > 0 && steps(loadRemedies, app)),
+    h("div.pair", measured?.zones && !hasFullest(service) && zones(measured), loadRemedies && loadRemedies.length > 0 && steps(loadRemedies)),
   ];
 }
 
@@ -146,16 +144,14 @@ function zones(measured) {
 
 /**
  * @param {Remedy[]} loadRemedies
- * @param {App} app
  */
-function steps(loadRemedies, app) {
+function steps(loadRemedies) {
   /** @param {Remedy} remedy */
   const item = (remedy) =>
     h("li", { key: remedy.kind },
       h("p", remedy.message),
       // The loop's result rests on a demand that may be wrong.
-      remedy.inZoneShare != null && !remedy.conditional && effect(remedy),
-      remedy.commands.map((text) => command(text, app)));
+      remedy.inZoneShare != null && !remedy.conditional && effect(remedy));
   const subtitle = loadRemedies.length > 1 && "Choose one.";
   return card("What to do about the load", subtitle, h("ul.items.steps", loadRemedies.map(item)));
 }

@@ -2,7 +2,7 @@
 // Bytes and money: the monthly costs, the traffic of a Service, and the state of Prometheus.
 
 import { h } from "./dom.js";
-import { card, command, count, effect, figure, notice, otherStages, share, unmeasured } from "./parts.js";
+import { card, count, figure, notice, otherStages, share, unmeasured } from "./parts.js";
 
 /**
  * @typedef {{withoutHints: number | null, now: number | null, after: number | null}} Stages
@@ -20,11 +20,9 @@ import { card, command, count, effect, figure, notice, otherStages, share, unmea
  * @property {number | null} maxAgeSeconds
  * @property {string | null} [priceSource]
  * @property {number | null} [monthlySavedByZonewise]
- * @typedef {{inZoneShare: number | null, worstOverload: number | null}} Quality
  * @typedef {object} Demand
  * @property {{name: string, share: number | null, plannedShare: number}[]} zones
  * @property {string} message
- * @property {(Quality & {message: string, commands: string[]}) | null} remedy
  */
 
 const UNITS = ["B/s", "kB/s", "MB/s", "GB/s", "TB/s", "PB/s"];
@@ -168,11 +166,10 @@ export function serviceCosts({ traffic }, { traffic: source }) {
 /**
  * The measured share of each client zone, beside the weights.
  * @param {{demand?: Demand}} service a full record
- * @param {{announce: (text: string) => void}} app
  */
-export function demandCard({ demand }, app) {
+export function demandCard({ demand }) {
   if (!demand) return null;
-  const { zones, message, remedy } = demand;
+  const { zones, message } = demand;
   const rows = zones.map((zone) => h("tr", h("th", { scope: "row" }, zone.name), h("td", share(zone.plannedShare)), h("td", share(zone.share))));
   return card("Demand by zone", "The share of the bytes that each zone's clients cause.",
     h("div.pair.clients",
@@ -180,7 +177,5 @@ export function demandCard({ demand }, app) {
         h("table.rows",
           h("thead", h("tr", ["Zone", "Planned", "Measured"].map((name) => h("th", { scope: "col" }, name)))),
           h("tbody", rows))),
-      h("div.stack",
-        h("p", message),
-        remedy && [h("p", remedy.message), remedy.inZoneShare != null && effect(remedy), remedy.commands.map((text) => command(text, app))])));
+      h("p", message)));
 }

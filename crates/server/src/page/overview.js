@@ -62,21 +62,18 @@ export const overview = {
   ],
 };
 
-const pending = (services) => `Still planning ${count(services, "Service")}…`;
-
 function totals(summary) {
   const costs = totalCosts(summary);
   const figures = [inZoneTotal(summary), measuredTotal(summary.totals.measured, summary.unevenServices), neededHelpTotal(summary), costs.figure];
   return [h("dl.figures.totals", figures), costs.basis];
 }
 
-function inZoneTotal({ totals: { traffic, ...planned }, pendingGains }) {
+function inZoneTotal({ totals: { traffic, ...planned } }) {
   const hasBytes = traffic?.inZoneShare.now != null;
   const byEndpoints = ["withoutHints", "now", "after"].map((stage) => [stage, planned[stage]?.inZoneShare]);
   const shares = hasBytes ? traffic.inZoneShare : Object.fromEntries(byEndpoints);
   return figure(["Traffic in zone", h("span.muted", ` planned, by ${hasBytes ? "bytes" : "endpoints"}`)], share(shares.now), bar(shares.now),
-    h("p", shares.now == null ? "No traffic to plan" : otherStages(shares, share)),
-    pendingGains > 0 && h("p.pending", pending(pendingGains)));
+    h("p", shares.now == null ? "No traffic to plan" : otherStages(shares, share)));
 }
 
 function list(app) {
@@ -94,7 +91,7 @@ function list(app) {
 
 function controls(app) {
   const { problems, neededHelp, borrowing, unprotected, search = "", sort = "problems" } = app.params;
-  const reset = { problems: null, gains: null, neededHelp: null, borrowing: null, unprotected: null, sort: null, reverse: null, offset: null };
+  const reset = { problems: null, neededHelp: null, borrowing: null, unprotected: null, sort: null, reverse: null, offset: null };
   const tab = (label, isCurrent, changed) => h("a", { href: app.href({ ...reset, ...changed }), "aria-current": Boolean(isCurrent) }, label);
   const counted = (label, total) => (total > 0 ? `${label} (${number(total)})` : label);
   const helpCount = app.summary.load?.neededHelp;
@@ -108,7 +105,7 @@ function controls(app) {
       tab(counted("Problems", app.summary.totals.problems), problems, { problems: true }),
       (net || borrowing) && tab(counted("Borrowing", net && net.borrowing + net.unprotectedBorrowing), borrowing, { borrowing: true }),
       (gaps > 0 || unprotected) && tab(counted("Unprotected", gaps), unprotected, { unprotected: true }),
-      (helpCount || neededHelp) && tab(counted("Needed a spread", helpCount?.services), neededHelp, { neededHelp: true })),
+      (helpCount || neededHelp) && tab(counted("Had busy pods", helpCount?.services), neededHelp, { neededHelp: true })),
     h("input", { type: "search", value: search, oninput, placeholder: "Search", "aria-label": "Search by namespace or name" }),
     h("select", { value: sort, onchange, "aria-label": "Order" },
       Object.entries(SORTS).map(([value, [label]]) => h("option", { value }, label))));

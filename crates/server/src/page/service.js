@@ -1,6 +1,6 @@
 // The view of one Service.
 
-import { remedies, tradeOff } from "./advice.js";
+import { remedies } from "./advice.js";
 import { h } from "./dom.js";
 import { measuredLoad, sourceNotice } from "./measured.js";
 import { demandCard, serviceCosts, trafficNotice } from "./money.js";
@@ -80,11 +80,11 @@ function details(service, answer, app) {
     costs.basis,
     answer.timeline ? changes : service.notes.map((note) => notice("Note:", note, "info")),
     service.ifDown && h("p.hint.outage", service.ifDown.message),
-    measuredLoad(service, app),
-    demandCard(service, app),
+    measuredLoad(service),
+    demandCard(service),
     // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
     lacksCeiling && placementCard(service, app),
-    h("div.pair", remedies(service, app), !hasFullest(service) && tradeOff(service, app)),
+    h("div.pair", remedies(service)),
     !lacksCeiling && placementCard(service, app),
     traffic(service),
     h("div.pair", usesWeights && callers(service), answer.timeline ? notes(service.notes) : changes),

@@ -66,7 +66,7 @@ export function past(addressType, { history, timeline, withoutHintsSince }, isRe
     if (decisions.length < 2 && !unhinted) return null;
     return card("Last decisions", ["Changes since this replica started.", unhinted], list);
   }
-  const need = timeline.neededHelp && [" The Service last needed a spread for busy pods on ", time(timeline.neededHelp), "."];
+  const need = timeline.neededHelp && [" The Service last had busy pods or a rescue on ", time(timeline.neededHelp), "."];
   const since = ["This leader has measured since ", time(timeline.since), ", and keeps a day.", need, unhinted];
   return card("Timeline", since, h("div.timeline", timeline.points.length > 0 && chart(timeline), list));
 }

@@ -13,7 +13,7 @@ use zonewise_hints::decide::Verdict;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::Keyword;
 use zonewise_report::{
-    Category, Depth, NetCounts, NetReport, QualityReport, RowDetails, Savings, ServiceRow, Totals,
+    Category, NetCounts, NetReport, QualityReport, RowDetails, Savings, ServiceRow, Totals,
     kubernetes_in_zone,
 };
 
@@ -30,7 +30,6 @@ pub(super) struct ServiceIndex {
     pub totals: Totals,
     pub savings: Savings,
     pub opted_in: usize,
-    pub pending_gains: usize,
     pub rewrites: Rewrites,
     pub safety_net: Option<NetCounts>,
 }
@@ -51,10 +50,6 @@ impl ServiceIndex {
             opted_in: services
                 .iter()
                 .filter(|service| service.is_opted_in)
-                .count(),
-            pending_gains: services
-                .iter()
-                .filter(|service| service.lacks_gain())
                 .count(),
             rewrites: services.iter().map(|service| service.rewrites).collect(),
             safety_net: NetCounts::of(services.iter().filter_map(|it| it.net())),
@@ -104,10 +99,9 @@ impl IndexedService {
         &self,
         inputs: &ReportInputs<'_>,
         name: &Arc<str>,
-        depth: Depth,
         shared: &mut SharedValues,
     ) -> Option<Self> {
-        let mut rows = inputs.rows(name, depth);
+        let mut rows = inputs.rows(name);
         if rows.is_empty() {
             return None;
         }
@@ -173,16 +167,12 @@ impl IndexedService {
     pub(super) fn borrowed_pods(&self) -> Option<usize> {
         Some(self.net()?.borrowing.as_ref()?.borrowed)
     }
-
-    pub(super) fn lacks_gain(&self) -> bool {
-        self.rows.iter().any(|row| row.gain.is_none())
-    }
 }
 
 /// Whether a problem leaves the Service without hints: its category is `Stripped`, or no slice of the row's address
 /// type has hints. Only rows in mode `Active` with ready endpoints count.
 fn lacks_hints(cluster: &Cluster, name: &str, row: &ServiceRow) -> bool {
-    if !row.problem || row.mode != Mode::Active || row.ready_endpoints == 0 {
+    if !row.has_faulty_hints() || row.mode != Mode::Active || row.ready_endpoints == 0 {
         return false;
     }
     let state = cluster.service(name).unwrap_or_default();

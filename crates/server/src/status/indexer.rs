@@ -1,19 +1,19 @@
-//! Keeps the index current: updates the rows of changed Services, then their gains. Pauses limit its CPU use.
+//! Keeps the index current: updates the rows of changed Services. Pauses limit its CPU use.
 
-use std::collections::{BTreeMap, HashSet, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::cluster::store::changes::Subscriber;
-use zonewise_report::{Depth, ServiceRow, TrafficTable};
+use zonewise_report::{ServiceRow, TrafficTable};
 
 use super::index::{IndexedService, SharedValues};
 use super::inputs::ReportInputs;
 use super::state::StatusState;
 
-/// Each step may spend this long on rows, and as long again on loads and on gains.
+/// Each step may spend this long on rows, and as long again on loads.
 const STEP_TIME: Duration = Duration::from_millis(40);
 
 /// The ratio of pause to work: a step of 80 ms is followed by a pause of 240 ms.
@@ -32,8 +32,6 @@ pub struct Indexer {
     scopes: Option<Arc<Vec<Scope>>>,
     /// The Services to update. Refilled only when empty, so that a busy Service can't starve the others.
     outdated: Vec<Arc<str>>,
-    /// Services whose gain is pending, oldest first.
-    gains: VecDeque<Arc<str>>,
     /// The bytes that the rows have.
     traffic: Option<Arc<TrafficTable>>,
     shared: SharedValues,
@@ -53,7 +51,6 @@ impl Indexer {
             services: IndexedServices::new(),
             scopes: None,
             outdated: Vec::new(),
-            gains: VecDeque::new(),
             traffic: None,
             shared: SharedValues::default(),
         }
@@ -77,10 +74,9 @@ impl Indexer {
         let has_loads = self.update_loads();
         // The first index must have a row for every Service. Later ones may be published halfway.
         if self.outdated.is_empty() || self.state.index.load().is_synced() {
-            self.update_gains();
             self.publish();
         }
-        has_loads || !self.outdated.is_empty() || !self.gains.is_empty()
+        has_loads || !self.outdated.is_empty()
     }
 
     /// Puts newly read bytes on the rows.
@@ -103,7 +99,6 @@ impl Indexer {
             let mut reports = rows.iter().flat_map(|row| &row.traffic);
             reports.any(|report| report.has_client_zones)
         };
-        let queued: HashSet<Arc<str>> = self.gains.iter().cloned().collect();
         for (name, service) in &mut self.services {
             let was_by_service = is_by_service(&service.rows);
             let was_zoned = has_zones(&service.rows);
@@ -111,16 +106,14 @@ impl Indexer {
                 *row = row.with_traffic(traffic.as_deref());
             }
 
-            let is_advice_outdated = was_zoned || was_by_service != is_by_service(&service.rows);
-            if !was_zoned && has_zones(&service.rows) {
-                // Under the clients' zones, the advised command may overload a pod. So the gain is withdrawn until it
-                // is computed again.
+            let has_other_source = was_by_service != is_by_service(&service.rows);
+            if was_zoned || has_zones(&service.rows) || has_other_source {
                 self.outdated.push(name.clone());
-            } else if is_advice_outdated && !queued.contains(name) {
-                self.gains.push_back(name.clone());
             }
         }
         self.traffic = traffic;
+        self.outdated.sort_unstable();
+        self.outdated.dedup();
     }
 
     fn update_rows(&mut self) {
@@ -131,16 +124,7 @@ impl Indexer {
         while began.elapsed() < STEP_TIME
             && let Some(name) = self.outdated.pop()
         {
-            self.decide(name);
-        }
-    }
-
-    /// Updates the rows of a Service without their gain, which is costly, and queues the gain.
-    fn decide(&mut self, name: Arc<str>) {
-        let is_queued = self.lacks_gain(&name);
-        self.update(&name, Depth::Decisions);
-        if !is_queued && self.lacks_gain(&name) {
-            self.gains.push_back(name);
+            self.update(&name);
         }
     }
 
@@ -156,20 +140,10 @@ impl Indexer {
             };
             match self.state.inputs().remeasured(&service.rows) {
                 Some(rows) => Arc::make_mut(service).rows = rows,
-                // The gain is computed at once. If it were pending in between, the totals would lack it.
-                None => self.update(&name, Depth::Remedies),
+                None => self.update(&name),
             }
         }
         true
-    }
-
-    fn update_gains(&mut self) {
-        let began = Instant::now();
-        while began.elapsed() < STEP_TIME
-            && let Some(name) = self.gains.pop_front()
-        {
-            self.update(&name, Depth::Remedies);
-        }
     }
 
     /// Refills `outdated` with the Services that have changed since the last call.
@@ -191,21 +165,15 @@ impl Indexer {
         }
     }
 
-    fn lacks_gain(&self, name: &str) -> bool {
-        self.services
-            .get(name)
-            .is_some_and(|service| service.lacks_gain())
-    }
-
     /// Builds the entry of a Service again, or removes it if the Service is gone.
-    fn update(&mut self, name: &Arc<str>, depth: Depth) {
+    fn update(&mut self, name: &Arc<str>) {
         let before = self.services.get(name).cloned().unwrap_or_default();
         // The row gets the bytes that all other rows have, even if a newer read has arrived.
         let inputs = ReportInputs {
             traffic: self.traffic.clone(),
             ..self.state.inputs()
         };
-        match before.next(&inputs, name, depth, &mut self.shared) {
+        match before.next(&inputs, name, &mut self.shared) {
             Some(next) => self.services.insert(name.clone(), Arc::new(next)),
             None => self.services.remove(name),
         };

@@ -8,8 +8,8 @@ use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::settings::Settings;
 use zonewise_report::{
-    Depth, Exposure, Loads, Observer, Platform, ServiceFallback, ServicePatch, ServiceReport,
-    ServiceRow, Survey, TrafficTable,
+    Depth, Exposure, Loads, Observer, Platform, ServiceFallback, ServiceReport, ServiceRow, Survey,
+    TrafficTable,
 };
 
 use super::response::HttpError;
@@ -28,8 +28,8 @@ pub(super) struct ReportInputs<'a> {
 
 impl ReportInputs<'_> {
     /// Empty if the Service `namespace/name` is unknown.
-    pub(super) fn rows(&self, service: &str, depth: Depth) -> Vec<ServiceRow> {
-        let rows = self.report(service, |survey| survey.rows(service, depth));
+    pub(super) fn rows(&self, service: &str) -> Vec<ServiceRow> {
+        let rows = self.report(service, |survey| survey.rows(service, Depth::Remedies));
         rows.unwrap_or_else(|| vec![ServiceRow::panicked(service, self.settings.mode)])
     }
 
@@ -46,14 +46,8 @@ impl ReportInputs<'_> {
     /// Fails after a panic.
     pub(super) fn records(&self, service: &str) -> Result<Vec<ServiceReport>, HttpError> {
         let lasts = self.loads.overload_lasts(service);
-        let build = |survey: Survey<'_>| survey.records(service, Depth::TradeOffs, lasts);
+        let build = |survey: Survey<'_>| survey.records(service, Depth::Remedies, lasts);
         self.report(service, build).ok_or_else(|| panicked(service))
-    }
-
-    /// Fails after a panic.
-    pub(super) fn patches(&self, service: &str) -> Result<Vec<ServicePatch>, HttpError> {
-        let patches = self.report(service, |survey| survey.patches(service));
-        patches.ok_or_else(|| panicked(service))
     }
 
     /// `None` unless zonewise writes the hints of the Service, and after a panic.

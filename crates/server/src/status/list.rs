@@ -10,14 +10,14 @@ use serde_json::value::{RawValue, to_raw_value};
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
 use zonewise_hints::cluster::parse::selector::Selector;
-use zonewise_report::{Depth, Filter, NetState, ServiceRow, Sort, Totals};
+use zonewise_report::{Filter, NetState, ServiceRow, Sort, Totals};
 
 use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
 
 const DEFAULT_LIMIT: usize = 100;
 
-/// With a `detail` that needs planning, a page ends early once it exceeds either limit.
+/// If its rows need planning, a page ends early once it exceeds either limit.
 const MAX_PAGE_TIME: Duration = Duration::from_secs(2);
 const MAX_PAGE_BYTES: usize = 1 << 20;
 
@@ -30,7 +30,6 @@ pub(super) struct ListQuery {
     search: String,
     label_selector: String,
     problems: bool,
-    gains: bool,
     needed_help: bool,
     unprotected: bool,
     borrowing: bool,
@@ -47,29 +46,28 @@ pub(super) struct ListQuery {
 
 impl ListQuery {
     pub(super) fn is_costly(&self) -> bool {
-        self.detail != Detail::Rows
+        self.detail != Detail::Rows || self.has_data_plane()
     }
 
-    fn data_plane(&self) -> Result<DataPlane, HttpError> {
-        let data_plane = DataPlane {
+    fn data_plane(&self) -> DataPlane {
+        DataPlane {
             ignoring: self.ignoring_nodes,
             requirement: self.requirement,
             drops_lent_pods: self.drops_lent_pods,
-        };
-        // The index knows no data plane, so its rows can neither answer nor select.
-        let needs_index = self.problems || self.gains || self.detail == Detail::Rows;
-        if needs_index && data_plane != DataPlane::default() {
-            return Err(HttpError::bad_request(
-                "a data plane needs a detail, without problems and gains",
-            ));
         }
-        Ok(data_plane)
+    }
+
+    /// The index knows no data plane, so its rows can then neither answer nor select.
+    fn has_data_plane(&self) -> bool {
+        self.data_plane() != DataPlane::default()
     }
 
     pub(super) fn respond(&self, state: &StatusState) -> JsonResult {
         let filter = self.filter()?;
         let limit = self.limit()?;
-        let data_plane = self.data_plane()?;
+        if self.problems && self.has_data_plane() {
+            return Err(HttpError::bad_request("a data plane excludes problems"));
+        }
         let index = state.synced_index()?;
 
         let mut selected: Vec<_> = index.services.iter().collect();
@@ -78,7 +76,7 @@ impl ListQuery {
             // An empty list would say that no Service needed help.
             let Some(known) = state.controller.loads.needed_help() else {
                 return Err(HttpError::bad_request(
-                    "only a leader that measures load knows which Services needed a spread",
+                    "only a leader that measures load knows which Services had busy pods",
                 ));
             };
             needs = known;
@@ -109,7 +107,6 @@ impl ListQuery {
         let is_all = rows.len() == all_rows;
         let mut page = ServicePage {
             generation: index.generation,
-            pending_gains: index.pending_gains,
             total: rows.len(),
             totals: if is_all {
                 index.totals.clone()
@@ -124,7 +121,7 @@ impl ListQuery {
         let mut bytes = 0;
         for (number, row) in rows.iter().enumerate().skip(self.start(&rows)?) {
             let need = needs.get(row.key().as_str()).copied();
-            if let Some(entry) = self.entry(state, data_plane, row, need)? {
+            if let Some(entry) = self.entry(state, row, need)? {
                 bytes += entry.get().len();
                 page.services.push(entry);
             }
@@ -159,7 +156,6 @@ impl ListQuery {
             text: given(&self.search),
             selector,
             problems: self.problems,
-            gains: self.gains,
         })
     }
 
@@ -191,12 +187,11 @@ impl ListQuery {
     fn entry(
         &self,
         state: &StatusState,
-        data_plane: DataPlane,
         row: &ServiceRow,
         need: Option<Timestamp>,
     ) -> Result<Option<Box<RawValue>>, HttpError> {
         let is_wanted = |fresh: &ServiceRow| fresh.address_type == row.address_type;
-        let inputs = || state.inputs_for(data_plane);
+        let inputs = || state.inputs_for(self.data_plane());
         let entry = match self.detail {
             Detail::Full => {
                 let records = inputs().records(&row.key())?;
@@ -205,19 +200,13 @@ impl ListQuery {
                     .find(|it| is_wanted(&it.row))
                     .map(to_raw_value)
             }
-            Detail::Patches => {
-                let patches = inputs().patches(&row.key())?;
-                let patch = patches.iter().find(|it| is_wanted(&it.row));
-                patch.map(to_raw_value)
-            }
             Detail::Fallbacks => inputs().fallback(&row.key()).map(|it| to_raw_value(&it)),
-            // The indexer has not computed this gain, so the request does.
-            Detail::Gains if row.gain.is_none() || data_plane != DataPlane::default() => {
-                let rows = inputs().rows(&row.key(), Depth::Remedies);
+            Detail::Rows if self.has_data_plane() => {
+                let rows = inputs().rows(&row.key());
                 let fresh = rows.iter().find(|it| is_wanted(it));
                 fresh.map(|it| row_entry(it, need))
             }
-            Detail::Rows | Detail::Gains => Some(row_entry(row, need)),
+            Detail::Rows => Some(row_entry(row, need)),
         };
         entry.transpose().map_err(HttpError::internal)
     }
@@ -230,7 +219,7 @@ fn row_entry(row: &ServiceRow, need: Option<Timestamp>) -> serde_json::Result<Bo
     };
     let mut noted = row.clone();
     let details = Arc::make_mut(&mut noted.details);
-    details.why = format!("last needed a spread at {time}");
+    details.why = format!("last had busy pods or a rescue at {time}");
     if !row.why.is_empty() {
         details.why.push_str("; ");
         details.why.push_str(&row.why);

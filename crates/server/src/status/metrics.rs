@@ -220,7 +220,7 @@ fn encode_placement(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -
     gauge(encoder, count, number(totals.misplaced as u64))?;
 
     if let Some(placed) = totals.possible.in_zone_share
-        && let Some(start) = totals.with_overlap.in_zone_share
+        && let Some(start) = totals.after.in_zone_share
     {
         let gain = Descriptor {
             name: "zonewise_placement_gain_ratio",
@@ -241,7 +241,7 @@ fn encode_placement_by_service(
     for row in services.iter().flat_map(|service| &service.rows) {
         if let Some(placement) = &row.placement
             && let Some(placed) = placement.result.in_zone_share
-            && let Some(start) = row.with_overlap().and_then(|it| it.in_zone_share)
+            && let Some(start) = row.after.in_zone_share
         {
             let rise = placed - start;
             ConstGauge::new(rise).encode(family.encode_family(&labels(row))?)?;

@@ -60,7 +60,6 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         },
         totals: index.totals.clone(),
         uneven_services: uneven_services(index.services.iter().flat_map(|it| &it.rows)).len(),
-        pending_gains: index.pending_gains,
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),
         unprotected: unprotected(state, &index),
         rewrites: index.rewrites,

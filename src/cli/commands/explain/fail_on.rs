@@ -10,7 +10,6 @@ use zonewise_report::{
     Category, NetPreview, NetReports, NoForecast, Savings, ServiceRow, Totals, uneven_services,
 };
 
-use super::rewrites::ClusterRewrites;
 use crate::cli::reading::invalid::Mistake;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
@@ -84,7 +83,8 @@ pub(super) struct Basis {
     pub has_zones: bool,
     /// Whether the installation may decide by other settings or selectors than the rows do.
     pub lacks_settings: bool,
-    pub rewrites: ClusterRewrites,
+    /// The slices of all Services that Kubernetes rewrites with the stored hints.
+    pub stored_rewrites: u32,
     /// `None` unless the user asks what the safety net would do.
     pub preview: Option<NetPreview>,
     /// How full the pods of the covered Services are, if the output or a condition needs that.

@@ -9,14 +9,12 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_hints::words;
 use zonewise_report::{
-    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServicePatch, ServiceReport,
-    ServiceRow, Sort, Totals, command_totals, rewrites_when_decided,
+    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServiceReport, ServiceRow, Sort,
+    Totals, command_totals,
 };
 
 use super::fail_on::{Basis, FailOn};
-use super::rewrites::ClusterRewrites;
 use super::services::{self, ServiceArgs};
-use super::show::with_all_gains;
 use super::{ExplainArgs, ExplainOutput, needed_help};
 use crate::check::data_plane::Detection;
 use crate::cli::reading::view::bytes::ByteStatus;
@@ -62,7 +60,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     let basis = Basis {
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
-        rewrites: count_rewrites(&args.services, &filter, &replica).await?,
+        stored_rewrites: replica.summary.rewrites.slices,
         has_zones: !replica.summary.capacity.zones.is_empty(),
         ..Basis::default()
     };
@@ -71,7 +69,6 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     if let Some(note) = note
         && args.is_text()
         && !args.services.selection.has_names()
-        && !filter.gains
     {
         anstream::eprintln!("{}", words::printable(&note));
     }
@@ -79,24 +76,6 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         anstream::eprintln!("warning: {}; {advice}", words::printable(&problem));
     }
     explained
-}
-
-async fn count_rewrites(
-    args: &ServiceArgs,
-    filter: &Filter,
-    replica: &LiveReplica,
-) -> Result<ClusterRewrites, Failure> {
-    let stored = replica.summary.rewrites.slices;
-    let mut decided = None;
-    if args.hides_rewrites(filter) {
-        let rows: Vec<ServiceRow> = replica.services(&Filter::default(), Detail::Rows).await?;
-        decided = Some(rewrites_when_decided(stored, &rows));
-    }
-    Ok(ClusterRewrites {
-        stored,
-        decided,
-        is_whole: true,
-    })
 }
 
 /// Like `ExplainArgs::show`, but asks the replica for the detail that the output needs.
@@ -112,52 +91,35 @@ async fn show(
         let rows: Vec<ServiceRow> = replica.services(filter, Detail::Rows).await?;
         basis.set_facts(rows.iter());
     }
-    let all = with_all_gains(filter);
     let announce = |mut rows: Vec<&ServiceRow>| {
-        rows.retain(|row| all.keeps(row));
+        rows.retain(|row| filter.keeps(row));
         args.announce_data_plane(detection, rows.iter().copied().cloned());
         warn_of_failing_load(&replica.summary, rows.iter().copied());
     };
-    if let ExplainOutput::Patch = args.output {
-        let patches: Vec<ServicePatch> = replica.services(&all, Detail::Patches).await?;
-        announce(patches.iter().map(|patch| &patch.row).collect());
-        let report = report(replica.summary, patches, &all, args.sort(), |patch| {
-            &patch.row
-        });
-        return args.show_patch(&report, filter, if_empty, basis);
-    }
     if !args.is_list() {
-        let mut records = replica.services(filter, Detail::Full).await?;
-        if !args.needs_causes(filter, &records) {
-            for record in &mut records {
-                explain_unmeasured(&replica.summary.totals, &mut record.row);
-            }
-            announce(records.iter().map(|record| &record.row).collect());
-            // Each timeline takes a request, so only named Services get theirs.
-            if args.services.selection.has_names() {
-                basis.timelines = timelines(&replica, &records).await?;
-            }
-            // The budget needs the rows of all selected Services, also those without a gain.
-            let mut selected: Vec<ServiceRow> = Vec::new();
-            if filter.gains {
-                selected = replica.services(&all, Detail::Gains).await?;
-                selected.retain(|row| all.keeps(row));
-            }
-            let mut report = report(replica.summary, records, filter, args.sort(), |record| {
-                &record.row
-            });
-            let rest = services::cut(&mut report.services, args.services.limit, |it| &it.row);
-            let rest: Vec<ServiceRow> = rest.into_iter().map(|it| it.row).collect();
-            return args.show_full(&report, &rest, &selected, if_empty, basis);
+        let mut records: Vec<ServiceReport> = replica.services(filter, Detail::Full).await?;
+        for record in &mut records {
+            explain_unmeasured(&replica.summary.totals, &mut record.row);
         }
+        announce(records.iter().map(|record| &record.row).collect());
+        // Each timeline takes a request, so only named Services get theirs.
+        if args.services.selection.has_names() {
+            basis.timelines = timelines(&replica, &records).await?;
+        }
+        let mut report = report(replica.summary, records, filter, args.sort(), |record| {
+            &record.row
+        });
+        let rest = services::cut(&mut report.services, args.services.limit, |it| &it.row);
+        let rest: Vec<ServiceRow> = rest.into_iter().map(|it| it.row).collect();
+        return args.show_full(&report, &rest, if_empty, basis);
     }
-    let mut rows: Vec<ServiceRow> = replica.services(&all, Detail::Gains).await?;
+    let mut rows: Vec<ServiceRow> = replica.services(filter, Detail::Rows).await?;
     for row in &mut rows {
         explain_unmeasured(&replica.summary.totals, row);
     }
     announce(rows.iter().collect());
     let mode = replica.summary.mode;
-    let report = report(replica.summary, rows, &all, args.sort(), |row| row);
+    let report = report(replica.summary, rows, filter, args.sort(), |row| row);
     args.show_list(report, filter, if_empty, mode, basis)
 }
 

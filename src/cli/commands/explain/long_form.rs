@@ -1,29 +1,28 @@
-//! Prints one Service: its numbers by zone, remedies, and threshold trade-offs.
+//! Prints one Service: its verdict, its numbers by zone, and the advice on its pods.
 
 mod placement;
 
 use std::io::{self, Write};
 
-use zonewise_hints::decide::Verdict;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::kube_proxy::TrafficMode;
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
-use zonewise_hints::words::{busiest, in_percent, share};
+use zonewise_hints::words::{in_percent, share};
 use zonewise_report::summary::port_list;
 use zonewise_report::weights::WeightsSource;
 use zonewise_report::{
-    CapacityReport, Category, QualityReport, RegionalReport, RemedyReport, Report, Savings,
-    ServiceReport, ServiceRow, TradeOffReport, ZoneFlow, ZoneReport,
+    CapacityReport, Category, Condition, Diagnosis, QualityReport, RegionalReport, RemedyReport,
+    Report, Savings, ServiceReport, ServiceRow, ZoneFlow, ZoneReport,
 };
 
 use self::placement::{goal, placement};
 use crate::cli::render::measured::{self, measured};
 use crate::cli::render::safety_net::is_relative;
 use crate::cli::render::{
-    self, BOLD, Cell, Column, DIM, Figures, INDENT, Indent, PLAIN, Table, YELLOW, command,
-    decision, decision_style, exact_share, figures, heuristic, length, notes, paragraph,
+    self, BOLD, Cell, Column, DIM, Figures, GREEN, INDENT, Indent, PLAIN, RED, Table, YELLOW,
+    command, decision, decision_style, exact_share, figures, heuristic, length, notes, paragraph,
     safety_net, service_name, traffic, width,
 };
 
@@ -61,7 +60,7 @@ pub(super) fn wide(
     }
     // With bytes, a last line says how the figures come about.
     if report.totals.traffic.is_none() {
-        legend.push("The shares are planned, and weighted by ready endpoints.");
+        legend.push("The shares are planned.");
     }
     render::wrapped(out, DIM, &legend.join(" "))
 }
@@ -90,6 +89,9 @@ fn service(
         _ => row.reason.as_deref().unwrap_or_default(),
     };
 
+    if let Some(verdict) = &service.verdict {
+        print_verdict(out, row, verdict)?;
+    }
     heading(out, row, reason)?;
     answer(out, service)?;
     if !is_cluster_wide {
@@ -106,6 +108,21 @@ fn service(
     notes(out, &findings, Indent::BLOCK)?;
     if let Some(if_down) = &service.if_down {
         paragraph(out, DIM, Indent::BLOCK, &if_down.message)?;
+    }
+    Ok(())
+}
+
+fn print_verdict(out: &mut impl Write, row: &ServiceRow, verdict: &Diagnosis) -> io::Result<()> {
+    let style = match verdict.state {
+        Condition::ShortOfCpu | Condition::HintsOverload | Condition::HotPod => RED,
+        Condition::Problem => YELLOW,
+        Condition::NotMeasured => BOLD,
+        Condition::Healthy => GREEN,
+    };
+    let text = format!("{}: {}", service_name(row), verdict.message);
+    render::wrapped(out, style, &text)?;
+    if let Some(line) = &verdict.command {
+        command(out, INDENT, line, width())?;
     }
     Ok(())
 }
@@ -166,9 +183,6 @@ fn changes(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
         placement(out, service)?;
     }
     remedies(out, service)?;
-    if is_relative(service) {
-        trade_offs(out, service)?;
-    }
     if !placement_first {
         placement(out, service)?;
     }
@@ -351,131 +365,41 @@ fn borrowing(out: &mut impl Write, service: &ServiceReport, flows: &[ZoneFlow]) 
     Ok(())
 }
 
-/// Prints the remedies as alternatives. The first one starts with the goal.
 fn remedies(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
-    let row = &service.row;
-    // With an overload, `advice` has already printed the steps that move pods, so even the first remedy is an alternative.
-    let mut prefix = if !row.lacks_ceiling() {
-        match row.decision {
-            Verdict::Hints => "To keep more in zone,",
-            Verdict::Untouched => "To opt in,",
-            Verdict::Strip | Verdict::Kept => "To get hints,",
-        }
+    // With an overload, the steps that move pods come first, so this remedy is an alternative.
+    let prefix = if !service.row.lacks_ceiling() {
+        "To get hints,"
     } else if service.placement_steps.is_empty() {
         goal(service)
     } else {
         "Or"
     };
-    for remedy in advised(service) {
-        // This remedy has a goal of its own, and can keep less traffic in zone.
-        if row.lends_a_pod() && matches!(remedy, RemedyReport::Overlap { .. }) {
-            prefix = "To lose no external traffic on Calico with eBPF or Cilium before 1.20,";
-        }
+    for remedy in &service.remedies {
         let text = format!("{prefix} {}", describe_remedy(service, remedy));
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
-        if let RemedyReport::Threshold { command: line, .. }
-        | RemedyReport::Overlap { command: line, .. } = remedy
-        {
-            command(out, "    ", line, width())?;
-        }
-        prefix = "Or";
     }
     Ok(())
 }
 
-/// The remedies to print. A higher threshold is left out if a caveat speaks against it; [`trade_offs`] still shows its
-/// figures.
-fn advised(service: &ServiceReport) -> impl Iterator<Item = &RemedyReport> {
-    let is_omitted = service.omits_threshold;
-    service.remedies.iter().filter(move |remedy| match remedy {
-        RemedyReport::Threshold { .. } => !is_omitted,
-        RemedyReport::Overlap { .. } => service.row.recommended.is_none(),
-        RemedyReport::Endpoints { .. } => true,
-    })
-}
-
 /// The remedy and its planned result, as the rest of a sentence.
 fn describe_remedy(service: &ServiceReport, remedy: &RemedyReport) -> String {
-    let effect = |in_zone, overload| {
-        let result = QualityReport {
-            in_zone_share: Some(in_zone),
-            worst_overload: Some(overload),
-        };
-        traffic::change(&service.row, result, scope(service))
-    };
-    match remedy {
-        RemedyReport::Endpoints {
-            endpoints,
-            zones,
-            behind: by_ports,
-            result,
-        } => {
-            let more = words::count(*endpoints as usize, "ready endpoint");
-            let mut parts: Vec<String> = Vec::new();
-            for entry in by_ports {
-                let names = port_list(&entry.ports);
-                let zones = entry.zones.iter();
-                parts.extend(zones.map(|(zone, more)| format!("{more} in {zone} behind {names}")));
-            }
-            if by_ports.is_empty() {
-                parts.extend(zones.iter().map(|(zone, more)| format!("{more} in {zone}")));
-            }
-            let result = match (result.in_zone_share, result.worst_overload) {
-                (Some(in_zone), Some(overload)) => format!(" ({})", effect(in_zone, overload)),
-                _ => String::new(),
-            };
-            format!("add {more}{result}: {}.", parts.join(", "))
-        }
-        RemedyReport::Threshold {
-            in_zone_share,
-            worst_overload,
-            ..
-        } => format!(
-            "raise the threshold ({}):",
-            effect(*in_zone_share, *worst_overload)
-        ),
-        RemedyReport::Overlap {
-            in_zone_share,
-            worst_overload,
-            ..
-        } => {
-            let step = if service.row.has_unseen_opt_in() {
-                "set topology-mode"
-            } else {
-                "use Overlap"
-            };
-            format!("{step} ({}):", effect(*in_zone_share, *worst_overload))
-        }
+    let more = words::count(remedy.endpoints as usize, "ready endpoint");
+    let mut parts: Vec<String> = Vec::new();
+    for entry in &remedy.behind {
+        let names = port_list(&entry.ports);
+        let zones = entry.zones.iter();
+        parts.extend(zones.map(|(zone, more)| format!("{more} in {zone} behind {names}")));
     }
-}
-
-/// Prints the result at each threshold, unless the decision and the remedies already show them all.
-fn trade_offs(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
-    let suggested = advised(service).find_map(|remedy| match remedy {
-        RemedyReport::Threshold { in_zone_share, .. } => Some(*in_zone_share),
-        _ => None,
-    });
-    let is_shown = |point: &TradeOffReport| {
-        point.current || share(Some(point.in_zone_share)) == share(suggested)
-    };
-    if service.trade_offs.iter().all(is_shown) {
-        return Ok(());
+    if remedy.behind.is_empty() {
+        let zones = remedy.zones.iter();
+        parts.extend(zones.map(|(zone, more)| format!("{more} in {zone}")));
     }
-    Table::of(&service.trade_offs)
-        .indented()
-        .with(Column::right("threshold"), |point| {
-            share(Some(point.threshold))
-        })
-        .with(Column::right("in zone"), |point| {
-            share(Some(point.in_zone_share))
-        })
-        .with(Column::right("busiest"), |point| {
-            busiest(Some(point.worst_overload))
-        })
-        .with(Column::left("(planned, for each threshold)"), |point| {
-            if point.current { "current" } else { "" }
-        })
-        .print(out, width())
+    let mut result = String::new();
+    if remedy.result.in_zone_share.is_some() {
+        let change = traffic::change(&service.row, remedy.result, scope(service));
+        result = format!(" ({change})");
+    }
+    format!("add {more}{result}: {}.", parts.join(", "))
 }
 
 fn heading(out: &mut impl Write, row: &ServiceRow, reason: &str) -> io::Result<()> {
@@ -601,7 +525,7 @@ mod tests {
     use zonewise_report::{Depth, Filter, NetReports, Reporter, Sort};
 
     use super::*;
-    use crate::cli::render::{Moves, gain_totals, gains, list};
+    use crate::cli::render::list;
 
     fn assert_round_trip<T: serde::Serialize + DeserializeOwned>(
         report: &T,
@@ -625,15 +549,13 @@ mod tests {
             let writer = objects.load(StoreRules::default(), jiff::Timestamp::now());
             let cluster = writer.cluster();
             let settings = Settings::default();
-            let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
+            let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
             let records = reporter.full(&Filter::default(), Sort::Name);
             assert_round_trip(&records, |out, it, savings| wide(out, it, 0, savings));
             let rows = reporter.list(&Filter::default(), Sort::Problems);
             assert_round_trip(&rows, |out, rows, savings| {
                 list(out, rows, &NetReports::default(), 0, savings)
             });
-            assert_round_trip(&rows, |out, it, savings| gain_totals(out, it, 0, savings));
-            assert_round_trip(&rows, |out, rows, _| gains(out, rows, Moves::All));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What `explain --live` says about the Services that needed a spread in the last day.
+//! What `explain --live` says about the Services that had busy pods or a rescue in the last day.
 
 use zonewise_client::status_api::load::{LoadState, LoadSummary, NeededHelp};
 use zonewise_hints::words;
@@ -11,7 +11,7 @@ pub(super) fn empty_message(load: Option<&LoadSummary>, pod: &str) -> Result<Str
         return Err(Failure::usage(unknown(load, pod)));
     };
     Ok(format!(
-        "no selected Service needed a spread {}",
+        "no selected Service had busy pods or a rescue {}",
         period(count)
     ))
 }
@@ -29,7 +29,7 @@ pub(super) fn note(load: Option<&LoadSummary>, pod: &str, is_filtered: bool) -> 
             return None;
         }
         return Some(format!(
-            "No measured Service needed a spread for busy pods {period}."
+            "No measured Service had busy pods or a rescue {period}."
         ));
     }
     let services = words::count(count.services, "Service");
@@ -39,7 +39,7 @@ pub(super) fn note(load: Option<&LoadSummary>, pod: &str, is_filtered: bool) -> 
         "For the list: zonewise explain --live -A --needed-help"
     };
     Some(format!(
-        "{services} in the cluster needed a spread for busy pods {period}. {next}"
+        "{services} in the cluster had busy pods or a rescue {period}. {next}"
     ))
 }
 
@@ -56,7 +56,7 @@ fn unknown(load: Option<&LoadSummary>, pod: &str) -> String {
         Some(LoadState::Follower) => "it is not the leader; try again in a few seconds",
         Some(_) => "its first window is running; try again in a minute",
     };
-    format!("pod {pod} does not know which Services needed a spread, because {why}")
+    format!("pod {pod} does not know which Services had busy pods, because {why}")
 }
 
 #[cfg(test)]

@@ -46,12 +46,12 @@ impl ExplainArgs {
         preview
     }
 
-    /// Whether the preview or its patch is the whole answer, because no argument asks for the usual
+    /// Whether the preview is the whole answer, because no argument asks for the usual
     /// report.
     pub(super) fn wants_only_preview(&self, filter: &Filter) -> bool {
-        let wants_list = filter.problems || filter.gains || self.services.sort().is_some();
+        let wants_list = filter.problems || self.services.sort.is_some();
         let is_table = matches!(self.output, ExplainOutput::Table) && self.is_list();
-        self.wants_candidate_patch() || (self.asks_for_preview() && is_table && !wants_list)
+        self.asks_for_preview() && is_table && !wants_list
     }
 
     /// Prints the preview as text. Other formats get only the warnings.
@@ -70,11 +70,6 @@ impl ExplainArgs {
         warnings.extend(just_changed(preview));
         warnings.extend(without_effect(preview));
         warnings.extend(history::warnings(preview));
-        if matches!(self.output, ExplainOutput::Patch) && !preview.candidates.is_empty() {
-            let text = "this patch sets Overlap; to set PreferSameZone, select the Services with \
-                        -A, -n or -l alone";
-            warnings.push(text.to_owned());
-        }
         let has_risk = preview
             .services
             .iter()

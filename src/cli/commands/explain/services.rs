@@ -16,42 +16,20 @@ use crate::cli::support::Failure;
 pub(super) struct ServiceArgs {
     #[command(flatten)]
     pub selection: SelectionArgs,
-    /// Show only Services that are left without hints, kept, drifted or overloaded
+    /// Show only Services that are left without hints, kept, drifted, overloaded or short of CPU
     #[arg(long)]
     pub problems: bool,
-    /// Show only Services that would gain from Overlap or from moving pods, best first, each with its advice
-    #[arg(long, conflicts_with = "problems")]
-    pub gains: bool,
     /// Order of the Services; defaults to problems in tables, and to name otherwise. busiest sorts by the planned load, and
     /// overload by the measured one
     #[arg(long, value_name = "ORDER")]
     #[arg(value_parser = PossibleValuesParser::new(Sort::VARIANTS).try_map(|name| name.parse::<Sort>()))]
-    sort: Option<Sort>,
-    /// Show only this many Services, from the top of the list. Totals and --fail-on still cover all. On a terminal,
-    /// --gains defaults to 20
+    pub sort: Option<Sort>,
+    /// Show only this many Services, from the top of the list. Totals and --fail-on still cover all
     #[arg(long, value_name = "COUNT", value_parser = values::up_to::<usize>(1_000_000))]
     pub limit: Option<usize>,
 }
 
 impl ServiceArgs {
-    /// Whether the user has asked for gains or named Services. Only then does a patch hold what they expect.
-    pub(super) fn selects_patches(&self) -> bool {
-        self.gains || self.selection.has_names()
-    }
-
-    /// Whether the output prices steps against the limit on rewrites, and the `filter` hides Services that count too.
-    pub(super) fn hides_rewrites(&self, filter: &Filter) -> bool {
-        let is_narrow = filter.namespace.is_some() || filter.selector.is_some();
-        self.gains && (is_narrow || self.selection.has_names())
-    }
-
-    pub(super) fn sort(&self) -> Option<Sort> {
-        if self.sort.is_none() && self.gains {
-            return Some(Sort::Gain);
-        }
-        self.sort
-    }
-
     /// `known` has the names of all Services, if they are available.
     pub(super) fn filter(
         &self,
@@ -60,7 +38,6 @@ impl ServiceArgs {
     ) -> Result<Filter, Failure> {
         Ok(Filter {
             problems: self.problems,
-            gains: self.gains,
             ..self.selection.filter(default_namespace, known)?
         })
     }
@@ -99,12 +76,10 @@ pub(super) fn empty_message(
     let namespace = filter.namespace.as_deref();
     let message = if !exists(known, namespace, None) {
         &no_match_message(known, namespace, None)
-    } else if !is_complete && (filter.problems || filter.gains) {
+    } else if !is_complete && filter.problems {
         "no Service is listed, but the input is incomplete"
     } else if filter.problems {
         "no selected Service has a problem"
-    } else if filter.gains {
-        "no selected Service would gain from Overlap or from moving pods"
     } else {
         "no Service matches the selector"
     };

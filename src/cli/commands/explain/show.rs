@@ -8,15 +8,13 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_report::{
-    CapacityReport, Category, Depth, Filter, NetPreview, Report, ServicePatch, ServiceReport,
-    ServiceRow, Sort, Survey, Totals, command_totals,
+    Category, Depth, Filter, NetPreview, Report, ServiceReport, ServiceRow, Sort, Survey, Totals,
 };
 
 use super::fail_on::{self, Basis};
-use super::patch::PatchFile;
-use super::rewrites::{Budget, Forecast};
+use super::rewrites::warn_of_limit;
 use super::services::cut;
-use super::{ExplainArgs, ExplainOutput, long_form, no_gain, timeline};
+use super::{ExplainArgs, ExplainOutput, long_form, timeline};
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
 use crate::cli::render;
@@ -25,24 +23,14 @@ use crate::cli::support::{Failure, ignore_closed_pipe};
 impl ExplainArgs {
     /// Whether the output needs only a row for each Service, and not its full record.
     pub(super) fn is_list(&self) -> bool {
-        match self.output {
-            ExplainOutput::Table => !self.services.selection.has_names(),
-            ExplainOutput::Patch => true,
-            _ => false,
-        }
+        matches!(self.output, ExplainOutput::Table) && !self.services.selection.has_names()
     }
 
     pub(super) fn is_text(&self) -> bool {
         matches!(self.output, ExplainOutput::Table | ExplainOutput::Wide)
     }
 
-    /// Whether a list replaces the long form. If `--gains` finds nothing, the output says why, and that needs the rows of
-    /// the Services that do not gain.
-    pub(super) fn needs_causes(&self, filter: &Filter, records: &[ServiceReport]) -> bool {
-        filter.gains && self.is_text() && !records.iter().any(|record| filter.keeps(&record.row))
-    }
-
-    /// Builds and prints the report that the output needs: patches, full records or rows.
+    /// Builds and prints the report that the output needs: full records or rows.
     pub(super) fn show(
         &self,
         survey: &Survey<'_>,
@@ -50,24 +38,11 @@ impl ExplainArgs {
         if_empty: &str,
         basis: Basis,
     ) -> Result<(), Failure> {
-        if let ExplainOutput::Patch = self.output {
-            let report = survey.patch_list(&with_all_gains(filter), self.sort());
-            return self.show_patch(&report, filter, if_empty, basis);
-        }
         if !self.is_list() {
             let (report, rest) = self.records(survey, filter);
-            if !self.needs_causes(filter, &report.services) {
-                // The budget needs the rows of all selected Services, also those without a gain.
-                let mut selected = Vec::new();
-                if filter.gains {
-                    selected = survey
-                        .list(&with_all_gains(filter), Sort::Name, Depth::Remedies)
-                        .services;
-                }
-                return self.show_full(&report, &rest, &selected, if_empty, basis);
-            }
+            return self.show_full(&report, &rest, if_empty, basis);
         }
-        let report = survey.list(&with_all_gains(filter), self.sort(), Depth::Remedies);
+        let report = survey.list(filter, self.sort(), Depth::Remedies);
         self.show_list(report, filter, if_empty, survey.settings.mode, basis)
     }
 
@@ -79,13 +54,7 @@ impl ExplainArgs {
     ) -> (Report<ServiceReport>, Vec<ServiceRow>) {
         let full = |filter: &Filter| {
             let keeps_stored = matches!(self.output, ExplainOutput::Slices);
-            // The slices alone need no trade-offs.
-            let depth = if keeps_stored {
-                Depth::Remedies
-            } else {
-                Depth::TradeOffs
-            };
-            survey.record_list(filter, self.sort(), depth, keeps_stored)
+            survey.record_list(filter, self.sort(), Depth::Remedies, keeps_stored)
         };
         if self.services.limit.is_none() {
             return (full(filter), Vec::new());
@@ -106,33 +75,19 @@ impl ExplainArgs {
         (report, rest)
     }
 
-    /// `report` has the rows of [`with_all_gains`].
     pub(super) fn show_list(
         &self,
-        report: Report<ServiceRow>,
+        mut report: Report<ServiceRow>,
         filter: &Filter,
         if_empty: &str,
         mode: Mode,
         mut basis: Basis,
     ) -> Result<(), Failure> {
-        let mut selected = Vec::new();
-        let mut report = report.map(|all| {
-            selected = all;
-            let kept = selected.iter().filter(|row| filter.keeps(row));
-            basis.set_facts(kept.clone());
-            kept.cloned().collect()
-        });
-        // The totals cover the Services that pass the filter, including those that --limit cuts.
-        report.totals = command_totals(report.services.iter());
+        basis.set_facts(report.services.iter());
         basis.add_rows(report.services.iter(), &report.totals);
-        // `--fail-on` conflicts with `--gains`, so nothing is left to check.
-        if filter.gains && !report.services.is_empty() {
-            return self.show_gains(report, &selected, filter, mode, &basis);
-        }
         let rest = cut(&mut report.services, self.services.limit, |row| row);
 
         let listed = report.services.iter().chain(&rest);
-        let rows = selected.iter();
         let print = |out: &mut _| {
             if report.services.is_empty() {
                 print_empty(out, &report, if_empty)?;
@@ -142,53 +97,17 @@ impl ExplainArgs {
             }
             print_mode(out, mode)?;
             render::bypassed(out, listed.clone())?;
-            render::losses(out, rows.clone())?;
+            render::losses(out, listed.clone())?;
             self.print_bytes(out, &report.totals, &basis)
         };
         print(&mut anstream::stdout().lock()).or_else(ignore_closed_pipe)?;
-        Forecast::new(&selected, basis.rewrites).warn(std::iter::empty(), rows);
-        let mut others = selected;
-        others.retain(|row| !filter.keeps(row));
-        explain_absent(&others, &report.capacity, filter.gains)?;
+        warn_of_limit(basis.stored_rewrites, listed.clone());
         // Scripts take an empty standard output to mean that no Service is listed.
         if !report.services.is_empty() && !filter.problems && !self.needed_help {
             let printed = self.point_to_recommend(&mut anstream::stdout(), &[]);
             printed.or_else(ignore_closed_pipe)?;
-        } else if filter.gains {
-            let printed = self.point_to_recommend(&mut anstream::stderr(), &[]);
-            printed.or_else(ignore_closed_pipe)?;
         }
         fail_on::check(&self.fail_on, listed, &basis)
-    }
-
-    /// `report` has the rows of [`with_all_gains`].
-    pub(super) fn show_patch(
-        &self,
-        report: &Report<ServicePatch>,
-        filter: &Filter,
-        if_empty: &str,
-        mut basis: Basis,
-    ) -> Result<(), Failure> {
-        let are_named = !filter.names.is_empty();
-        let file = PatchFile::new(&report.services, are_named, self.services.limit);
-        let printed = file.print(&mut io::stdout().lock());
-        printed.or_else(ignore_closed_pipe)?;
-
-        // Standard output is the patch file, so all explanations go to standard error.
-        let rows: Vec<ServiceRow> = report.services.iter().map(|it| it.row.clone()).collect();
-        let has_no_gain = !file.has_steps() && !rows.iter().any(ServiceRow::would_gain);
-        // For a named Service without `--gains`, `if_empty` would wrongly say that nothing matches.
-        if has_no_gain && (filter.gains || rows.is_empty()) {
-            anstream::eprintln!("{}", words::printable(if_empty));
-        }
-        explain_absent(&rows, &report.capacity, has_no_gain)?;
-        let printed = file.print_notes(&mut anstream::stderr());
-        printed.or_else(ignore_closed_pipe)?;
-        let forecast = Forecast::new(&rows, basis.rewrites);
-        let rows = rows.iter();
-        forecast.warn(file.changed(), rows.clone());
-        basis.add_rows(rows.clone(), &report.totals);
-        fail_on::check(&self.fail_on, rows, &basis)
     }
 
     /// Ends a text with where its bytes come from. Without bytes, `-o wide` says how to get them.
@@ -209,36 +128,29 @@ impl ExplainArgs {
         }
     }
 
-    /// Prints full records. Checks `--fail-on` for them, and for the `rest` that `--limit` has cut. With `--gains`,
-    /// `selected` has the rows of [`with_all_gains`].
+    /// Prints full records. Checks `--fail-on` for them, and for the `rest` that `--limit` has cut.
     pub(super) fn show_full(
         &self,
         report: &Report<ServiceReport>,
         rest: &[ServiceRow],
-        selected: &[ServiceRow],
         if_empty: &str,
         mut basis: Basis,
     ) -> Result<(), Failure> {
         let shown = report.services.iter().map(|record| &record.row);
-        let rows = shown.clone().chain(rest);
+        let rows = shown.chain(rest);
         basis.add_rows(rows.clone(), &report.totals);
 
-        let forecast = Forecast::new(selected, basis.rewrites);
         if self.is_text() {
             let printed = self.print_text(report, rest, if_empty, &basis);
             printed.or_else(ignore_closed_pipe)?;
-            if report.services.iter().any(has_remedy) {
+            let mut verdicts = report.services.iter().flat_map(|it| &it.verdict);
+            if verdicts.any(|it| it.command.is_some()) {
                 self.cluster.warn_about_commands();
             }
         } else {
-            let mut budget = None;
-            if self.services.gains {
-                budget = Some(forecast.budget(selected, basis.bytes.as_ref()));
-            }
-            print_data(report, self.output, &basis, budget).or_else(ignore_closed_pipe)?;
+            print_data(report, self.output, &basis).or_else(ignore_closed_pipe)?;
         }
-        let steps = shown.filter(|row| row.overlap_command().is_some());
-        forecast.warn(steps, rows.clone());
+        warn_of_limit(basis.stored_rewrites, rows.clone());
         fail_on::check(&self.fail_on, rows, &basis)
     }
 
@@ -285,7 +197,7 @@ impl ExplainArgs {
     }
 
     pub(super) fn sort(&self) -> Sort {
-        match self.services.sort() {
+        match self.services.sort {
             Some(sort) => sort,
             None if self.is_text() => Sort::Problems,
             None => Sort::Name,
@@ -298,43 +210,18 @@ fn may_get_action(record: &ServiceReport) -> bool {
     match record.row.recommended.as_deref() {
         Some(recommended) => recommended.has_action(),
         None => {
-            record.row.category == Category::NotOptedIn && record.row.opt_in_command().is_some()
+            let row = &record.row;
+            let may_opt_in = matches!(
+                row.category,
+                Category::NotOptedIn | Category::Stripped | Category::LeftToKubernetes
+            );
+            may_opt_in && row.safety_net.is_none() && row.ready_endpoints > 1
         }
     }
 }
 
-fn has_remedy(record: &ServiceReport) -> bool {
-    let by_demand = record
-        .demand
-        .as_ref()
-        .is_some_and(|demand| demand.remedy.is_some());
-    by_demand || !record.remedies.is_empty() || !record.load_remedies.is_empty()
-}
-
-/// Says on standard error why these Services are not among the gains. Unless there is no gain at all, it names only those
-/// whose advice a caveat withholds.
-pub(super) fn explain_absent(
-    rows: &[ServiceRow],
-    capacity: &CapacityReport,
-    has_no_gain: bool,
-) -> Result<(), Failure> {
-    let out = &mut anstream::stderr();
-    if has_no_gain {
-        no_gain::no_gains(out, rows, capacity).or_else(ignore_closed_pipe)?;
-    }
-    no_gain::withheld(out, rows).or_else(ignore_closed_pipe)
-}
-
-/// Also selects the Services that do not gain, so that a list can say why.
-pub(super) fn with_all_gains(filter: &Filter) -> Filter {
-    Filter {
-        gains: false,
-        ..filter.clone()
-    }
-}
-
 /// Says so if zonewise does not apply its decisions.
-pub(super) fn print_mode(out: &mut impl Write, mode: Mode) -> io::Result<()> {
+fn print_mode(out: &mut impl Write, mode: Mode) -> io::Result<()> {
     let note = match mode {
         Mode::Active => return Ok(()),
         Mode::Observe => {
@@ -350,7 +237,6 @@ fn print_data(
     report: &Report<ServiceReport>,
     output: ExplainOutput,
     basis: &Basis,
-    budget: Option<Budget>,
 ) -> io::Result<()> {
     #[derive(Serialize)]
     struct Document<'a> {
@@ -362,8 +248,6 @@ fn print_data(
         traffic: Option<&'a ByteStatus>,
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         timelines: &'a BTreeMap<String, TimelineReport>,
-        #[serde(skip_serializing_if = "Option::is_none")]
-        budget: Option<Budget>,
         #[serde(rename = "safetyNetPreview", skip_serializing_if = "Option::is_none")]
         preview: Option<&'a NetPreview>,
     }
@@ -372,7 +256,6 @@ fn print_data(
         input: basis.input.as_ref(),
         traffic: basis.bytes.as_ref(),
         timelines: &basis.timelines,
-        budget,
         preview: basis.preview.as_ref(),
     };
     let out = &mut anstream::stdout().lock();
@@ -385,7 +268,7 @@ fn print_data(
             }
             Ok(())
         }
-        ExplainOutput::Table | ExplainOutput::Patch | ExplainOutput::Wide => Ok(()),
+        ExplainOutput::Table | ExplainOutput::Wide => Ok(()),
     }
 }
 

@@ -22,7 +22,7 @@ pub(super) fn timeline(
         paragraph(out, PLAIN, Indent::BLOCK, &peak)?;
     }
     if let Some(time) = &timeline.needed_help {
-        let text = format!("It last needed a spread for busy pods at {}.", time.0);
+        let text = format!("It last had busy pods or a rescue at {}.", time.0);
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }
     if timeline.changes.is_empty() {

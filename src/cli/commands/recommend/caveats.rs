@@ -88,7 +88,7 @@ pub(super) fn of_missing_bytes(answer: &Answer) -> Vec<String> {
     let Some(bytes) = &answer.bytes else {
         return Vec::new();
     };
-    if recommendation.totals.weighed_by != Weighing::Bytes {
+    if recommendation.totals.basis.weighed_by != Weighing::Bytes {
         return Vec::new();
     }
     let missing = recommendation.names(|it| it.in_zone.is_some() && it.share <= 0.0);

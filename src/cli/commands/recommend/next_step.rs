@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use zonewise_client::docs::doc_link;
 use zonewise_hints::words;
 use zonewise_load::Health;
-use zonewise_report::{Action, WhyNoAction};
+use zonewise_report::WhyNoAction;
 
 use super::{Answer, caveats, risk_of_applying};
 use crate::cli::flags::repeat::unused_file;
@@ -124,12 +124,6 @@ impl Answer {
             return None;
         }
         let mut text = String::new();
-        if changed
-            .iter()
-            .any(|it| it.action == Action::Overlap && !it.needs_safe_start)
-        {
-            text.push_str("After ten minutes, this report has any second step. ");
-        }
 
         // A file for Kustomize replaces the earlier one, so one for a few names would undo the
         // changes of all other Services.

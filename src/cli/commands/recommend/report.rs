@@ -109,7 +109,6 @@ fn meaning(action: Action) -> &'static str {
     match action {
         Action::PreferSameZone => "PreferSameZone keeps traffic in its zone, with the safety net.",
         Action::Overlap => "Overlap keeps as much in zone as the pods' headroom allows.",
-        Action::RemoveSpread => "RemoveSpread lets Overlap keep more in zone.",
         Action::SafetyNet => "SafetyNet lets a zone borrow pods before its own are full.",
         Action::None => "",
     }
@@ -272,10 +271,16 @@ pub(in crate::cli) fn print_totals(
         format!("Traffic in zone: {now} now, up to {end} with {changes}.")
     };
     render::wrapped(out, render::BOLD, &text)?;
+    render::unweighed(out, totals.basis)?;
+    // Counters can miss half of the bytes, so dollars from them are no bound.
+    let saves = match totals.estimated_at {
+        Some(_) => format!("{changes} save about"),
+        None => format!("{changes} save up to"),
+    };
     if let Some(cost) = totals.monthly_cost
-        && totals.weighed_by == Weighing::Bytes
+        && totals.basis.weighed_by == Weighing::Bytes
     {
-        let text = format!("Cost a month: {}.", cost_and_saving(cost, changes));
+        let text = format!("Cost a month: {}.", cost_and_saving(cost, &saves));
         render::wrapped(out, render::BOLD, &text)?;
     }
     if let (Some(cost), Some(upper)) = (totals.monthly_cost, totals.upper_monthly_cost)
@@ -284,15 +289,15 @@ pub(in crate::cli) fn print_totals(
             || is_much_more(upper.now - upper.end, cost.now - cost.end))
     {
         let names = recommendation.names(|it| it.has_upper_estimate);
-        bytes.print_upper_estimate(out, &cost_and_saving(upper, changes), &names)?;
+        bytes.print_upper_estimate(out, &cost_and_saving(upper, &saves), &names)?;
     }
     render::wrapped(out, render::DIM, &assumptions(totals, now != end))
 }
 
-fn cost_and_saving(cost: Steps, changes: &str) -> String {
+fn cost_and_saving(cost: Steps, saves: &str) -> String {
     let now = dollars(Some(cost.now));
     match render::amount(Some(cost.now - cost.end)) {
-        Some(saving) if cost.end < cost.now => format!("{now} now; {changes} save up to {saving}"),
+        Some(saving) if cost.end < cost.now => format!("{now} now; {saves} {saving}"),
         Some(_) => worsening(&now, &dollars(Some(cost.end))),
         None => format!("{now} now"),
     }
@@ -304,10 +309,11 @@ fn worsening(now: &str, end: &str) -> String {
 }
 
 fn assumptions(totals: &StepTotals, has_forecast: bool) -> String {
-    let basis = match (totals.weighed_by, totals.estimated_at) {
+    let basis = match (totals.basis.weighed_by, totals.estimated_at) {
         (Weighing::Bytes, Some(price)) => format!(
-            "The bytes are estimated from the pods' counters, at ${price} a GB. One row can be far \
-             off, and pods that have only a headless Service do not count."
+            "The bytes are estimated from the pods' counters, at ${price} a GB. A row can be far \
+             off. It may have a caller's bytes, which its own change does not save. Pods that have \
+             only a headless Service do not count."
         ),
         (Weighing::Bytes, None) => "Each Service counts by its bytes.".to_owned(),
         (Weighing::Cpu, _) => "Each Service counts by its CPU use.".to_owned(),

@@ -18,8 +18,6 @@ pub(in crate::cli) enum Interest {
     Figures,
     /// The remedies of single Services.
     Remedies,
-    /// Which Services to change.
-    Steps,
     /// What the safety net would do.
     Net,
 }
@@ -67,7 +65,7 @@ impl Detection {
     ) -> Vec<String> {
         let mut warnings = Vec::new();
         if let Some(error) = self.unread()
-            && (interest >= Interest::Steps || self.has_failed())
+            && (interest == Interest::Net || self.has_failed())
         {
             warnings.push(format!("{UNKNOWN}: {error}"));
         }
@@ -107,8 +105,8 @@ impl Detection {
         };
         let effect = match guess.ignoring {
             IgnoringNodes::None => "The hints of these Services save nothing",
-            IgnoringNodes::Some | IgnoringNodes::Unknown => "No share or gain below is firm",
-            IgnoringNodes::All => "Hints save nothing, and no gain below is firm",
+            IgnoringNodes::Some | IgnoringNodes::Unknown => "No share below is firm",
+            IgnoringNodes::All => "Hints save nothing",
         };
         let advice = finding.advice.unwrap_or_default();
         warnings.push(format!("{}. {effect}. Fix: {advice}", finding.message));

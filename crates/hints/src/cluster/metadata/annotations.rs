@@ -40,8 +40,6 @@ pub const THREADS: &str = "cpu.zonewise.dev/threads";
 pub const TARGET_CPU: &str = "zonewise.dev/target-cpu-utilization";
 /// The least share of its region's pods that serves each zone.
 pub const SPREAD: &str = "zonewise.dev/spread";
-/// A copy of the [`SPREAD`] that `zonewise recommend` has set, and may remove again.
-pub const STARTING_SPREAD: &str = "recommend.zonewise.dev/starting-spread";
 /// `true` if the owner of a Service has overruled the guesses that speak against its hints. It
 /// affects only reports.
 pub const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";

@@ -4,19 +4,16 @@ use super::open_connections::Port;
 use super::service::has_node_port;
 use super::slice::SliceRecord;
 use crate::cluster::metadata::annotations::{
-    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_AWARE_HINTS,
-    TOPOLOGY_MODE, read_spread,
+    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
 };
 use crate::cluster::parse::loose::Loose;
 use crate::cluster::parse::wire::{Metadata, Service, ServicePort, Wire as _};
 
 /// The annotations that an action of `recommend` can set or remove.
-const CHANGEABLE: [&str; 7] = [
+const CHANGEABLE: [&str; 5] = [
     FOLLOWS_HINTS,
     HEURISTIC,
     SAFETY_NET,
-    SPREAD,
-    STARTING_SPREAD,
     TOPOLOGY_AWARE_HINTS,
     TOPOLOGY_MODE,
 ];
@@ -38,8 +35,6 @@ pub struct ServiceFacts {
     /// Whether it has an `ownerReference`. Operators such as Strimzi revert a change although their
     /// reference says `controller: false`.
     pub has_owner: bool,
-    /// [`STARTING_SPREAD`] in percent, if it is valid.
-    pub starting_spread: Option<u8>,
     /// Whether [`FOLLOWS_HINTS`] is `true`.
     pub follows_hints: bool,
     /// The [`CHANGEABLE`] annotations that the Service has, as they are spelled.
@@ -77,14 +72,10 @@ impl ServiceFacts {
         let class = spec.and_then(|it| it.load_balancer_class.text());
         let owners = wire.metadata().map(|it| it.owner_references.items());
         let distribution = spec.and_then(|it| it.traffic_distribution.text());
-        let starting_spread = wire
-            .metadata()
-            .and_then(|it| it.annotation(STARTING_SPREAD));
         let follows_hints = wire.metadata().and_then(|it| it.annotation(FOLLOWS_HINTS));
         let mut facts = Self {
             has_owner: owners.is_some_and(|it| !it.is_empty()),
             follows_hints: follows_hints.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
-            starting_spread: starting_spread.and_then(|it| read_spread(it).ok()),
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
             has_node_port: spec.is_some_and(has_node_port),
             has_distribution: distribution.is_some_and(|it| !it.is_empty()),

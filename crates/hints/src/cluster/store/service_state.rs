@@ -12,6 +12,7 @@ use crate::cluster::records::service::ServiceRecord;
 use crate::cluster::records::service_facts::ServiceFacts;
 use crate::cluster::records::slice::SliceRecord;
 use crate::cluster::records::slices::Slices;
+use crate::planner::heuristic::Heuristic;
 
 /// A Service and its slices.
 #[derive(Debug, Default, Clone)]
@@ -78,13 +79,10 @@ impl ServiceState {
         Some(self.annotations()?.cpu_capacity.clone()?.ok()?.cores())
     }
 
-    /// The Service's own spread in percent, while it is the one that `zonewise recommend` has set.
-    pub fn starting_spread(&self) -> Option<u8> {
-        let starting = self.facts.starting_spread?;
-        if self.annotations()?.spread != Some(Ok(starting)) {
-            return None;
-        }
-        Some(starting)
+    /// The same Service with the annotation that selects Overlap.
+    #[must_use]
+    pub fn with_overlap(&self) -> Self {
+        self.annotated(|it| it.heuristic = Some(Ok(Heuristic::Overlap)))
     }
 
     /// The same Service with the annotation that turns the safety net on.

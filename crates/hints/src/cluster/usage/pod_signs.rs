@@ -18,6 +18,8 @@ pub enum PodSign {
     NotAmbient,
     /// Kuma's proxy runs beside other containers.
     KumaSidecar,
+    /// Consul has injected its proxy.
+    ConsulProxy,
     /// The pod waits for a load balancer of AWS, which sends to its address.
     TargetGate,
     /// It has a GPU or a similar device.
@@ -26,19 +28,26 @@ pub enum PodSign {
     ResourceClaim,
 }
 
-const SIDECARS: [(&str, PodSign); 2] = [
+const SIDECARS: [(&str, PodSign); 3] = [
     ("istio-proxy", PodSign::IstioSidecar),
     ("kuma-sidecar", PodSign::KumaSidecar),
+    ("consul-dataplane", PodSign::ConsulProxy),
 ];
 
 pub const DATA_PLANE_MODE: &str = "istio.io/dataplane-mode";
 
 /// `None` stands for any value.
-const LABELS: [(&str, Option<&str>, PodSign); 3] = [
+const LABELS: [(&str, Option<&str>, PodSign); 4] = [
     // Only the DaemonSet controller sets this label.
     ("pod-template-generation", None, PodSign::DaemonSet),
     (DATA_PLANE_MODE, Some("ambient"), PodSign::Ambient),
     (DATA_PLANE_MODE, Some("none"), PodSign::NotAmbient),
+    // The proxy has other names before Consul 1.14, and in a pod with several Services.
+    (
+        "consul.hashicorp.com/connect-inject-status",
+        Some("injected"),
+        PodSign::ConsulProxy,
+    ),
 ];
 
 /// Parts of the names of accelerators. Other extended resources don't count, because ordinary pods

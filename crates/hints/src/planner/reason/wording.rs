@@ -11,9 +11,8 @@ use crate::planner::zoneless::Zoneless;
 use crate::words::{self, Explanation, and_more};
 
 const ANNOTATE: &str = "annotate the Service with zonewise.dev/heuristic:";
-/// The recommended opt-in, for a Service that has no other topology setting.
-const OPT_IN: &str =
-    "annotate the Service with service.kubernetes.io/topology-mode: zonewise.dev/Overlap";
+/// Only that command knows which setting is safe for a Service.
+const ASK: &str = "zonewise recommend says whether a setting would help";
 const PORTS_DIFFER: &str = "because the Service's ports have different endpoints";
 const SEPARATE_PORT: &str = "add endpoints to the port, or move it to its own Service";
 const UNTIL_CORRECTED: &str = "until it is corrected, the slice keeps its hints";
@@ -34,7 +33,7 @@ impl Reason {
                     "Zone {zone} has no ready endpoint{}, and PreferZone needs one in each zone to keep traffic in its region",
                     words::behind_port(port.as_deref())
                 ),
-                "add one, or use the Overlap heuristic",
+                "add one",
             ),
             Self::ZoneNotNamed { zone, port } => Explanation::new(
                 format!(
@@ -67,17 +66,16 @@ impl Reason {
             Self::SiblingsOutOfStep { siblings } => siblings_out_of_step(*siblings),
             Self::OptedOut => Explanation::new(
                 "The topology annotation of the Service, or of its Namespace, says Disabled",
-                format!("to use hints, remove it and {OPT_IN}"),
+                "to use hints, first remove it",
             ),
-            Self::NotOptedIn => Explanation::new("Not opted in", OPT_IN),
+            Self::NotOptedIn => Explanation::new("Not opted in", ASK),
             Self::OtherHeuristic { value } => other_heuristic(value),
             Self::LeftToKubernetes => Explanation::new(
                 "Kubernetes writes the hints for the Service's trafficDistribution, with no ceiling on the load of an endpoint",
-                format!("for a ceiling, {ANNOTATE} Overlap"),
+                ASK,
             ),
-            Self::PreferSameNode => Explanation::new(
+            Self::PreferSameNode => Explanation::without_remedy(
                 "trafficDistribution is PreferSameNode, for which Kubernetes writes node hints",
-                format!("to use zone hints, {ANNOTATE} Overlap"),
             ),
             Self::InternalTrafficPolicyLocal => Explanation::new(
                 "internalTrafficPolicy is Local and the Service has no external traffic, so kube-proxy uses only endpoints on \
@@ -152,7 +150,7 @@ impl Reason {
                     worst_overload.percent(),
                     percent(*threshold)
                 ),
-                "spread endpoints over the zones by their shares, or use the Overlap heuristic",
+                "spread endpoints over the zones by their shares",
             ),
             Self::PortOverloaded {
                 port,
@@ -303,7 +301,7 @@ fn other_heuristic(value: &str) -> Explanation {
         "The topology annotation of the Service, or of its Namespace, says {value:?}, which {remark}"
     );
     let remedy = match meant {
-        None => format!("to opt in, {ANNOTATE} Overlap"),
+        None => "to use zonewise, first remove it".to_owned(),
         // These two are Kubernetes' own values, so they belong in the annotation that the user has already set.
         Some(meant @ ("Auto" | "Disabled")) => format!("if you mean {meant}, use that exact value"),
         Some(meant) => format!("if you mean {meant}, {ANNOTATE} {meant}"),

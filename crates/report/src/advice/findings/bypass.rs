@@ -17,13 +17,15 @@ pub(in crate::advice) fn first_sign(advice: &Advice<'_>) -> Option<Bypass> {
     Some(sign)
 }
 
-pub(super) fn kuma_mesh(advice: &Advice<'_>) -> Option<String> {
-    if !advice.has_sign(PodSign::KumaSidecar) {
+/// The finding about the mesh with this `name`, whose pods have the `sign`.
+pub(super) fn mesh(advice: &Advice<'_>, sign: PodSign, name: &str) -> Option<String> {
+    if !advice.has_sign(sign) {
         return None;
     }
-    let sentence = "The pods are in a Kuma mesh, whose proxies ignore hints, so the figures hold \
-                    only for clients outside the mesh.";
-    Some(sentence.into())
+    Some(format!(
+        "The pods are in a {name} mesh, whose proxies ignore hints, so the figures hold only for \
+         clients outside the mesh."
+    ))
 }
 
 pub(super) fn istio_mesh(advice: &Advice<'_>) -> Option<String> {

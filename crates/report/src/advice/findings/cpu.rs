@@ -186,24 +186,10 @@ pub(super) fn busy_pods(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     Some(format!(
-        "The pods use {} of their CPU capacity on average. A higher threshold or moved pods would bring some near {}, so \
+        "The pods use {} of their CPU capacity on average. Moved pods would bring some near {}, so \
          that is not advised.",
         share(advice.utilization?.mean_fullness()),
         share(Some(BUSY))
-    ))
-}
-
-pub(super) fn busy_gain(advice: &Advice<'_>) -> Option<String> {
-    let overload = advice.listed_gain()?.worst_overload;
-    if !advice.makes_pods_busy(overload) {
-        return None;
-    }
-    let mean = advice.utilization?.mean_fullness()?;
-    Some(format!(
-        "The pods use {} of their CPU capacity on average, and Overlap would take one to {}. Add \
-         pods or CPU first.",
-        share(Some(mean)),
-        share(Some(mean * (1.0 + overload)))
     ))
 }
 

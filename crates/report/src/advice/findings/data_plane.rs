@@ -28,10 +28,10 @@ pub(super) fn needs_auto(advice: &Advice<'_>) -> Option<String> {
     Some(format!("{} {RISK_OF_AUTO}", unseen(advice)?))
 }
 
-/// Applies if a Service without hints is advised to opt in.
+/// Applies if a first opt-in would need Auto.
 pub(super) fn would_need_auto(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    let is_first = run.may_opt_in() && !run.is_unseen() && advice.has_advice();
+    let is_first = run.may_opt_in() && !run.is_unseen();
     if !is_first || run.data_plane.requirement != Requirement::Auto {
         return None;
     }

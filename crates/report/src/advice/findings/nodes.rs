@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use zonewise_hints::cluster::metadata::annotations::{CALLERS, ZONE_WEIGHTS};
+use zonewise_hints::cluster::metadata::annotations::CALLERS;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::decide::input::dead_pods::DeadPods;
 use zonewise_hints::decide::policy::Net;
@@ -15,10 +15,9 @@ use crate::advice::Advice;
 use crate::advice::demand::{nodes_left_out, ready};
 use crate::advice::judge::{ChangeVerdict, Source};
 use crate::facts::node_notes;
-use crate::facts::node_notes::{capacity_as_weights, isolation, tainted_share, zone_names};
+use crate::facts::node_notes::{isolation, tainted_share, zone_names};
 use crate::facts::unfit_nodes::without_unfit;
 use crate::outages::dependence::Dependence;
-use crate::trials::command::weights_value;
 
 pub(super) fn no_zones(advice: &Advice<'_>) -> Option<String> {
     node_notes::too_few_zones(advice.run.cluster, advice.run.snapshot.capacity())
@@ -61,25 +60,14 @@ pub(super) fn pods_in_cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     Some(format!("{state} {}", isolation(capacity, &zones)))
 }
 
-/// Applies if counting the control plane gives another demand, so that the sentence has figures.
-pub(super) fn control_plane_with_demand(advice: &Advice<'_>) -> Option<String> {
-    let figures = figures_under(advice, Source::ControlPlane, "With those nodes counted")?;
-    on_control_plane(advice, &figures)
-}
-
-pub(super) fn control_plane_without_demand(advice: &Advice<'_>) -> Option<String> {
-    if advice.demand_of(Source::ControlPlane).is_some() {
-        return None;
-    }
-    on_control_plane(advice, "")
-}
-
-fn on_control_plane(advice: &Advice<'_>, figures: &str) -> Option<String> {
+pub(super) fn control_plane(advice: &Advice<'_>) -> Option<String> {
     // Counting these nodes would not give the cluster two zones.
     if no_zones(advice).is_some() {
         return None;
     }
     let nodes = node_names(advice, Exclusion::ControlPlane)?;
+    let figures = figures_under(advice, Source::ControlPlane, "With those nodes counted");
+    let figures = figures.unwrap_or_default();
     Some(format!(
         "Pods of this Service run on nodes that are left out as control plane: {nodes}.{figures} If clients run there too, count \
          these nodes with --excluded-node-labels ''."
@@ -98,12 +86,10 @@ pub(super) fn pods_on_unselected_nodes(advice: &Advice<'_>) -> Option<String> {
 pub(super) fn tainted_nodes(advice: &Advice<'_>) -> Option<String> {
     let figures = figures_under(advice, Source::Untainted, "Without those nodes")?;
     let capacity = advice.run.snapshot.capacity();
-    let untainted = capacity.facts.without_tainted.as_ref()?;
     Some(format!(
-        "{}{figures} If clients run only on the other nodes, select those with --capacity-node-selector, or set \
-         {ZONE_WEIGHTS}: \"{}\". Otherwise set these weights from measured load, or list {CALLERS}.",
-        tainted_share(capacity),
-        capacity_as_weights(untainted, &[])
+        "{}{figures} If clients run only on the other nodes, select those with \
+         --capacity-node-selector.",
+        tainted_share(capacity)
     ))
 }
 
@@ -115,8 +101,7 @@ pub(super) fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     if !rejects_suggestion && !overloads_without_cordoned_zones(advice) {
         return None;
     }
-    // Weights that omit a zone with pods would lend them to the other zones. `pods_in_cordoned_zone` advises an
-    // isolation instead.
+    // That finding says more.
     if pods_in_cordoned_zone(advice).is_some() {
         return None;
     }
@@ -125,11 +110,9 @@ pub(super) fn cordoned_zone(advice: &Advice<'_>) -> Option<String> {
     let zones = &capacity.facts.cordoned_zones;
     let figures = figures_under(advice, Source::Uncordoned, "Once its clients are gone");
     Some(format!(
-        "Every node in {} is cordoned, so no pod can start there.{} Uncordon the nodes, or once no client runs there, set \
-         {ZONE_WEIGHTS}: \"{}\".",
+        "Every node in {} is cordoned, so no pod can start there.{}",
         zone_names(capacity, zones),
-        figures.unwrap_or_default(),
-        capacity_as_weights(capacity, zones)
+        figures.unwrap_or_default()
     ))
 }
 
@@ -194,32 +177,20 @@ pub(super) fn mostly_windows(advice: &Advice<'_>) -> Option<String> {
 /// Applies if the numbers of nodes give the zones clearly other shares than their CPU.
 pub(super) fn load_balancer(advice: &Advice<'_>) -> Option<String> {
     let figures = figures_under(advice, Source::LoadBalancer, "By the number of nodes")?;
-    let zones = &advice.run.snapshot.capacity().capacity.zones;
-    let nodes = zones.iter().map(|zone| (&*zone.name, zone.nodes.into()));
-    let nodes: Vec<(&str, u64)> = nodes.filter(|(_, count)| *count > 0).collect();
     Some(format!(
-        "A load balancer that sends to node ports gives each node the same traffic, whatever its CPU.{figures} If most \
-         traffic comes that way, set {ZONE_WEIGHTS}: \"{}\". Otherwise list {CALLERS}.",
-        weights_value(&nodes)
+        "A load balancer that sends to node ports gives each node the same traffic, whatever its \
+         CPU.{figures}"
     ))
 }
 
-/// A sentence with the results of the decided hints and of Overlap under a demand, after a space. It is empty if the
+/// A sentence with the result of the decided hints under a demand, after a space. It is empty if the
 /// decided hints have no result. `None` if there is no such demand.
 fn figures_under(advice: &Advice<'_>, source: Source, condition: &str) -> Option<String> {
     let demand = advice.demand_of(source)?;
     let Some(decided) = demand.decided else {
         return Some(String::new());
     };
-
-    let mut sentence = format!(" {condition}: {}", figures(decided));
-    if let Some(overlap) = &advice.overlap
-        && let Some(result) = demand.outcome(advice.run, &overlap.hints.slices)
-    {
-        sentence += "; Overlap, planned with the present settings, would give ";
-        sentence += &figures(result);
-    }
-    Some(sentence + ".")
+    Some(format!(" {condition}: {}.", figures(decided)))
 }
 
 /// The nodes of ready endpoints that are left out for this `cause`. `None` if there are none.

@@ -11,10 +11,8 @@ const RISK: &str = "With Calico's eBPF mode or Cilium before 1.20, its node can 
 pub(super) fn lent_pod(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let address = lent(run, &run.after)?;
-    let annotations = run.overlap_in_words()?;
     Some(format!(
-        "Auto hints pod {address} only for other zones. {RISK} Set {annotations}, which lets each pod serve its own zone \
-         too."
+        "Auto hints pod {address} only for other zones. {RISK}"
     ))
 }
 
@@ -38,13 +36,10 @@ pub(super) fn lending_remedy(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     let change = match lending.kind {
-        Kind::Threshold => "the higher threshold",
         Kind::Endpoints => "the added pods",
-        _ => "the moved pods",
+        Kind::Move | Kind::Spread => "the moved pods",
     };
-    let annotations = run.overlap_in_words()?;
     Some(format!(
-        "With {change}, Auto would hint a pod only for other zones. {RISK} First set {annotations}, which lets each pod \
-         serve its own zone too."
+        "With {change}, Auto would hint a pod only for other zones. {RISK}"
     ))
 }

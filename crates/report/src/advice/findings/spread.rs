@@ -44,10 +44,9 @@ pub(super) fn unused(advice: &Advice<'_>) -> Option<String> {
     if spread <= run.fixed_spread() {
         return None;
     }
-    let annotations = run.overlap_in_words()?;
     Some(format!(
-        "{SPREAD} is {spread}%, which has no effect with the heuristic {heuristic}. Set {annotations}, or the \
-         spread to 100%."
+        "{SPREAD} is {spread}%, which has no effect: the heuristic {heuristic} follows only a spread \
+         of 100%."
     ))
 }
 

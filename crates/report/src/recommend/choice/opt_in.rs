@@ -1,19 +1,90 @@
-//! How a Service gets Overlap: with the webhook's safe start, or else with a starting spread.
+//! Whether a Service gets Overlap. It must gain, and the webhook must give it a safe start.
 
-use zonewise_hints::cluster::metadata::annotations::SPREAD;
-use zonewise_hints::words::share;
+use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::planner::floor::EVEN;
+use zonewise_hints::words::{count, sentence};
 
-use super::{NO_DATA, Subject};
+use super::{FEW_PODS, NO_DATA, Subject};
+use crate::advice::findings::UNSEEN_OPT_IN;
 use crate::advice::judge::MIN_CHANGE;
 use crate::input::recommended::Action;
+use crate::input::survey::{Depth, Survey};
 use crate::preview::{NoForecast, PeakLoad};
 use crate::recommend::change::ServiceChange;
 use crate::recommend::overlap::OverlapPlan;
 use crate::recommend::verdict::{ActionVerdict, WhyNoAction};
+use crate::records::category::Category;
 
 impl Subject<'_> {
+    pub(super) fn opt_in(&self) -> ActionVerdict {
+        if self.row.ready_endpoints < 2 {
+            let pods = count(self.row.ready_endpoints, "ready pod");
+            return ActionVerdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
+        }
+        if let Some(obstacle) = self.snapshot.capacity().capacity.obstacle() {
+            return ActionVerdict::none("the nodes allow no plan", obstacle.message());
+        }
+        if let Some(verdict) = self.caveat() {
+            return verdict;
+        }
+        if let Some(plan) = self.trial.plan(self.own_spread())
+            && let Some(reason) = self.use_of(&plan)
+        {
+            return self.start_overlap(&plan, reason);
+        }
+        self.without_gain()
+    }
+
+    /// Why the `plan` is better than the decided hints. `None` if it is not.
+    fn use_of(&self, plan: &OverlapPlan) -> Option<&'static str> {
+        let decided = self.row.after.in_zone_share?;
+        if plan.quality.in_zone - decided >= MIN_CHANGE {
+            Some("it would gain")
+        } else if self.row.lends_a_pod() {
+            Some("Auto can lose external traffic")
+        } else {
+            None
+        }
+    }
+
+    fn without_gain(&self) -> ActionVerdict {
+        const NO_GAIN: &str = "Overlap would keep no more in zone.";
+        if self.row.category == Category::Hinted {
+            return self.as_it_is();
+        }
+        if let Some(about_pods) = self.about_pods() {
+            let message = format!("{NO_GAIN} {about_pods}");
+            return ActionVerdict::none("too few pods in a zone", message);
+        }
+        if self.row.category == Category::NotOptedIn {
+            return ActionVerdict::none("no gain", NO_GAIN);
+        }
+        self.as_it_is()
+    }
+
+    /// Sentences about the pods that stand in the way of Overlap, if they do.
+    fn about_pods(&self) -> Option<String> {
+        if let Some(futile) = self.row.doubts.iter().find(|it| it.is_futile()) {
+            return Some(self.in_full(futile));
+        }
+        let ask = |survey: &Survey<'_>| survey.records(self.name, Depth::Remedies, false);
+        let records = self
+            .survey
+            .assuming(self.name, ServiceState::with_overlap, ask)?;
+        let record = records
+            .iter()
+            .find(|it| it.row.address_type == self.row.address_type)?;
+        if let Some(placement) = &record.row.placement {
+            return Some(sentence(&placement.summary));
+        }
+        let zones = record.remedies.first()?.zones.iter();
+        let more = zones.map(|(zone, pods)| format!("{} in {zone}", count(*pods as usize, "pod")));
+        let more: Vec<String> = more.collect();
+        Some(format!("Add {}, and ask again.", more.join(", ")))
+    }
+
     /// Overlap, unless its first hints could fill a pod. `plan` is the result without any start.
-    pub(super) fn start_overlap(&self, plan: &OverlapPlan, reason: &'static str) -> ActionVerdict {
+    fn start_overlap(&self, plan: &OverlapPlan, reason: &'static str) -> ActionVerdict {
         let load = match self.measure() {
             Ok(load) => load,
             Err(unknown) => return self.without_sample(plan, &unknown),
@@ -21,11 +92,12 @@ impl Subject<'_> {
         if let Some(caveat) = load.caveat {
             return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, caveat);
         }
-        let verdict = match self.trial.safe_start(Some(&load)) {
-            Some(even) => self.in_one_step(plan, &even, &load, reason),
-            None => self.with_starting_spread(plan, &load, reason),
-        };
-        verdict.noting_guess(&load)
+        match self.trial.safe_start(Some(&load)) {
+            Some(even) => self
+                .in_one_step(plan, &even, &load, reason)
+                .noting_guess(&load),
+            None => self.without_safe_start(plan),
+        }
     }
 
     /// The safe start needs no sample, so a Service whose pods have just changed gets it too.
@@ -63,68 +135,33 @@ impl Subject<'_> {
         verdict
     }
 
-    /// The first of two steps, unless no spread is safe.
-    fn with_starting_spread(
-        &self,
-        plan: &OverlapPlan,
-        load: &PeakLoad,
-        reason: &'static str,
-    ) -> ActionVerdict {
-        let in_one_zone = self.in_one_zone(load);
-        let too_busy = || {
-            let mut pods = format!("the average pod at {}", share(Some(load.mean)));
-            if load.busiest > load.mean {
-                pods = format!("{pods} and the busiest at {}", share(Some(load.busiest)));
-            }
-            let message = format!(
-                "{in_one_zone} With {pods}, no hints both gain and leave headroom wherever the \
-                 clients are."
-            );
-            ActionVerdict::short_of_cpu(&message, load.busiest, load.mean)
+    fn without_safe_start(&self, plan: &OverlapPlan) -> ActionVerdict {
+        let own = self.snapshot.annotations();
+        let has_weights = own.zone_weights.is_some()
+            || own.callers.is_some()
+            || self.snapshot.inherited().zone_weights.is_some();
+        let cause = if has_weights {
+            "A Service with zone-weights or callers gets none, because those say where its clients \
+             are."
+        } else if !plan.learns {
+            "It needs weights that follow the load, as with the chart's defaults and without \
+             zonewise.dev/weights-from=capacity."
+        } else if !self.survey.cluster.options().safe_start {
+            "The installation lacks it, or could not be read. The chart's defaults turn it on."
+        } else if self.trial.plan(EVEN).is_some_and(|it| it.starts) {
+            "The installation's regionOverload keeps even the first hints in their region, whose \
+             pods could not carry all traffic."
+        } else {
+            "A Service gets none if its slices already have such hints."
         };
-
-        let mut spread = None;
-        let mut first = plan.clone();
-        if !plan.is_safe(load) {
-            let Some((least, spread_plan)) = self.trial.least_safe_spread(load) else {
-                return too_busy();
-            };
-            // A starting spread would replace the owner's, and the second step would remove it.
-            if self.snapshot.annotations().spread.is_some()
-                && self.state.starting_spread().is_none()
-            {
-                let message = format!(
-                    "{in_one_zone} Overlap needs a spread of {least}%. Raise {SPREAD} to that, or \
-                     remove it."
-                );
-                return ActionVerdict::none("its spread is too narrow", message);
-            }
-            spread = Some(least);
-            first = spread_plan;
-        }
-        let first_step = first.quality.in_zone;
-        let end = self.trial.in_zone_after(&first, plan.spread, load.mean);
-        let end = end.unwrap_or(first_step);
-        if end - self.row.after.in_zone_share.unwrap_or(0.0) < MIN_CHANGE {
-            return too_busy();
-        }
-
-        let how = match spread {
-            Some(spread) => format!("Overlap starts with a spread of {spread}%, under which"),
-            None => "Overlap needs no starting spread, because".to_owned(),
-        };
-        let message = format!(
-            "{in_one_zone} {how} no pod passes {}, wherever the clients are.",
-            share(Some(load.busiest * first.crowding))
+        let mut message = format!(
+            "Overlap could help, but only a safe start keeps its first hints from filling a pod. \
+             {cause}"
         );
-        let change = ServiceChange::overlap(&plan.opt_in, spread);
-        ActionVerdict {
-            added_rewrites: plan.added_rewrites.max(first.added_rewrites),
-            load: Some(*load),
-            first_step: Some(first_step),
-            end: Some(end),
-            ..ActionVerdict::act(Action::Overlap, change, reason, message)
+        if let Some(unseen) = self.row.caveat(UNSEEN_OPT_IN) {
+            message = format!("{message} {}", self.in_full(unseen));
         }
+        ActionVerdict::none("no safe start", message)
     }
 }
 
@@ -139,7 +176,7 @@ fn safe_start(
         "{about_load} Overlap starts with an even load, and keeps more traffic in zone in steps \
          that fill no pod."
     );
-    let change = ServiceChange::overlap(&plan.opt_in, None);
+    let change = ServiceChange::overlap(&plan.opt_in);
     ActionVerdict {
         added_rewrites: plan.added_rewrites.max(even.added_rewrites),
         needs_safe_start: true,

@@ -62,17 +62,9 @@ pub(super) fn encode_totals(
     let cost = Descriptor {
         name: "zonewise_monthly_cost_dollars",
         help: "Bytes, each counted once, times the planned cross-zone share and the price: withoutHints, now (stored hints), after (pending \
-         hints), withOverlap (with all gains from Overlap) and possible (also with moved pods)",
+         hints) and possible (also with moved pods)",
     };
     gauges(encoder, cost, "stage", stages(&totals.monthly_cost))?;
-
-    let doubted = Descriptor {
-        name: "zonewise_monthly_doubted_saving_dollars",
-        help: "Gains of Services whose traffic may bypass hints, if it followed them. zonewise_monthly_cost_dollars leaves them out",
-    };
-    if let Some(dollars) = savings.doubted_saving {
-        gauge(encoder, doubted, dollars)?;
-    }
 
     let saved = Descriptor {
         name: "zonewise_monthly_saved_dollars",
@@ -90,7 +82,6 @@ fn stages(stages: &Stages) -> impl Iterator<Item = (&'static str, f64)> {
         ("withoutHints", stages.without_hints),
         ("now", stages.now),
         ("after", stages.after),
-        ("withOverlap", stages.with_overlap),
         ("possible", stages.possible),
     ];
     all.into_iter()
@@ -112,7 +103,7 @@ const BY_SERVICE: [(&str, &str, Figure); 3] = [
     ),
     (
         "zonewise_service_monthly_saving_dollars",
-        "Planned fall of a Service's cost from now, by Overlap and moved pods; 0 without a gain, or if its traffic may bypass hints",
+        "Planned fall of a Service's cost from now, by moved pods; 0 without such advice, or if its traffic may bypass hints",
         |it| {
             let saving = it.monthly_cost.saving()?;
             let has_gain = it.monthly_saving > 0.0;

@@ -19,10 +19,6 @@ pub(super) fn goal(service: &ServiceReport) -> &'static str {
 
 pub(super) fn placement(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     if let Some(placement) = &service.row.placement {
-        // Once `recommend` has answered, the report names no other mode.
-        if placement.needs_overlap && service.row.recommended.is_some() {
-            return Ok(());
-        }
         let text = sentence(&placement.summary);
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
     } else if service.row.lacks_ceiling() && !service.placement_steps.is_empty() {
