@@ -237,7 +237,7 @@ image:
   # whole name, unless `image.registry` or `global.imageRegistry` names another host.
   # @section -- Image
   repository: zonewise/zonewise
-  # -- Tag of the image. Quote it: YAML reads `1.0` and `0123` as other numbers.
+  # -- Tag of the image, with or without `@sha256:…`. Quote it: YAML reads `1.0` and `0123` as other numbers.
   # @default -- the chart's appVersion
   # @section -- Image
   tag: ""

@@ -19,6 +19,7 @@ each_helm!(
     a_published_chart_pulls_its_image_by_digest,
     a_repository_with_a_host_is_the_whole_name,
     a_tag_of_digits_keeps_its_digits,
+    a_tag_may_end_with_a_digest,
 );
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -154,6 +155,18 @@ fn a_tag_of_digits_keeps_its_digits(helm: &Helm) {
     }
     // YAML reads the commit 1234e56 as this number.
     refused_by_schema(helm, &at("image.tag", json!(1234e56)), "image.tag");
+}
+
+fn a_tag_may_end_with_a_digest(helm: &Helm) {
+    let pinned = at("image.tag", json!(format!("{VERSION}@{DIGEST}")));
+    let other = DIGEST.replace('0', "f");
+    let with_both = merged(&pinned, &at("image.digest", json!(other)));
+    for (values, digest) in [(pinned, DIGEST), (with_both, &other)] {
+        let image = format!("ghcr.io/zonewise/zonewise:{VERSION}@{digest}");
+        let found = image_and_policy(helm, &Release::usual(), &values);
+        assert_eq!(found, [&image, "IfNotPresent"]);
+    }
+    refused(helm, &at("image.tag", json!("1@sha256:01")), "image.tag");
 }
 
 fn a_published_chart_pulls_its_image_by_digest(helm: &Helm) {

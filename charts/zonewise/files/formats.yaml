@@ -64,8 +64,8 @@
   pattern: '^([a-z0-9][-a-z0-9.]*:[1-9][0-9]{0,4}/)?[a-z0-9][-a-z0-9._/]*$'
   remedy: set it to the image's name in lower case, such as team/zonewise or registry.example.com/team/zonewise; the tag goes into image.tag.
 - values: [image.tag]
-  pattern: '^([A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?$'
-  remedy: set it to a tag such as 0.1.1; a digest goes into image.digest.
+  pattern: '^([A-Za-z0-9_][A-Za-z0-9_.-]{0,127}(@sha256:[a-f0-9]{64})?)?$'
+  remedy: 'set it to a tag such as 0.1.1, which may end with @sha256: and 64 hexadecimal digits.'
 - values: [image.digest]
   pattern: '^(sha256:[a-f0-9]{64})?$'
   remedy: 'set it to sha256: and 64 hexadecimal digits, or leave it empty.'

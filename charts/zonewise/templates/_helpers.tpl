@@ -125,7 +125,7 @@ other value names one. As in container runtimes, a host has a dot or a port, or 
 
 {{/*
 The image. A published chart names its own in Chart.yaml, with a digest. That one replaces the default of the values,
-unless the nodes have a preloaded copy.
+unless the nodes have a preloaded copy. Update bots append the digest to the tag.
 */}}
 {{- define "zonewise.image" -}}
 {{- $image := .Values.image -}}
@@ -133,14 +133,16 @@ unless the nodes have a preloaded copy.
 {{- with include "zonewise.imageRegistry" . -}}
 {{- $name = printf "%s/%s" . $name -}}
 {{- end -}}
-{{- $tag := $image.tag | default .Chart.AppVersion -}}
+{{- $tagParts := splitn "@" 2 $image.tag -}}
+{{- $tag := $tagParts._0 | default .Chart.AppVersion -}}
+{{- $digest := $image.digest | default $tagParts._1 -}}
 {{- $published := index .Chart.Annotations "artifacthub.io/images" -}}
-{{- $isDefault := and (eq $name "ghcr.io/zonewise/zonewise") (eq $tag .Chart.AppVersion) (not $image.digest) -}}
+{{- $isDefault := and (eq $name "ghcr.io/zonewise/zonewise") (eq $tag .Chart.AppVersion) (not $digest) -}}
 {{- if and $published $isDefault (ne $image.pullPolicy "Never") -}}
 {{- (fromYamlArray $published | first).image -}}
 {{- else -}}
 {{- $name }}:{{ $tag -}}
-{{- with $image.digest }}@{{ . }}{{ end -}}
+{{- with $digest }}@{{ . }}{{ end -}}
 {{- end -}}
 {{- end -}}
 
