@@ -37,7 +37,7 @@ async fn finding(server: FixedServer, name: &str) -> Value {
 }
 
 /// Runs the command against `server`.
-async fn run_on(server: FixedServer, arguments: &[&str]) -> Output {
+pub async fn run_on(server: FixedServer, arguments: &[&str]) -> Output {
     let server = server.start();
     let folder = TempDir::new().unwrap();
     let file = folder.path().join("kubeconfig");

@@ -10,6 +10,7 @@ mod installed;
 mod kubelets;
 mod named;
 mod one_step;
+mod ports_and_routes;
 mod random;
 mod readme;
 mod reasons;

@@ -126,6 +126,25 @@ mod tests {
     }
 
     #[test]
+    fn a_traefik_service_names_the_services_that_it_splits_or_mirrors() {
+        let services = json!({"services": [
+            {"name": "a", "weight": 0},
+            {"name": "b", "namespace": "blog"},
+            {"name": "c", "kind": "TraefikService"},
+            {"name": "d", "nativeLB": true},
+        ]});
+        let mirrors = json!([{"name": "b", "namespace": "blog"}]);
+        for spec in [
+            json!({"weighted": services}),
+            json!({"highestRandomWeight": services}),
+            json!({"mirroring": {"name": "a", "mirrors": mirrors}}),
+            json!({"failover": {"service": {"name": "a"}, "fallback": mirrors[0]}}),
+        ] {
+            assert_eq!(backends(&json!({"spec": spec})), ["blog/b", "shop/a"]);
+        }
+    }
+
+    #[test]
     fn a_load_balancer_with_node_ports_as_targets_is_no_route() {
         for (target_type, count) in [("ip", 1), ("instance", 0)] {
             let annotations = json!({"alb.ingress.kubernetes.io/target-type": target_type});

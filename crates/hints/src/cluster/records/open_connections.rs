@@ -6,6 +6,7 @@
 //! 2. istiod's port 15012 has gRPC, although its name and its `appProtocol` say HTTPS.
 //! 3. `appProtocol` shows a side job, a protocol with lasting connections, or HTTP/1.1: `grpc-web`, `kubernetes.io/h2c`, `http`.
 //! 4. The name shows one of these: `redis-metrics`, `tcp-postgresql`, `http-alt`. `kafka-connect` names no protocol.
+//!    Nor does the bare name `http`, which `helm create` gives to a port of any protocol.
 //! 5. The number is that of a lasting protocol. Numbers that other programs often use too, such as 9000, are not listed.
 //!
 //! One such port is enough for a Service, even beside an HTTP port, because all its ports share the hints.
@@ -76,7 +77,8 @@ impl Port<'_> {
         if self.number == ISTIOD_WITH_TLS {
             return true;
         }
-        for text in [self.app_protocol, self.name] {
+        let name = if self.name == "http" { "" } else { self.name };
+        for text in [self.app_protocol, name] {
             if has_word(text, &SIDE_JOBS) {
                 return false;
             }

@@ -196,6 +196,7 @@ mod tests {
             ),
             (json!({"port": 9092}), Some("9092")),
             (json!({"name": "http-alt", "port": 9092}), None),
+            (json!({"name": "http", "port": 6379}), Some("http")),
             (json!({"name": "metrics", "port": 9092}), None),
             (json!({"name": "grpc-health", "port": 50051}), None),
             (json!({"name": "grpc-web", "port": 1}), None),

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::cluster::parse::value::{items, text};
 
 /// Every kind of route, with its API group and its plural.
-pub const ROUTES: [(&str, &str, &str); 19] = [
+pub const ROUTES: [(&str, &str, &str); 21] = [
     ("Ingress", "networking.k8s.io", "ingresses"),
     ("HTTPRoute", "gateway.networking.k8s.io", "httproutes"),
     ("GRPCRoute", "gateway.networking.k8s.io", "grpcroutes"),
@@ -26,10 +26,12 @@ pub const ROUTES: [(&str, &str, &str); 19] = [
     ("IngressRoute", "traefik.io", "ingressroutes"),
     ("IngressRouteTCP", "traefik.io", "ingressroutetcps"),
     ("IngressRouteUDP", "traefik.io", "ingressrouteudps"),
+    ("TraefikService", "traefik.io", "traefikservices"),
     // The group of Traefik 2.
     ("IngressRoute", "traefik.containo.us", "ingressroutes"),
     ("IngressRouteTCP", "traefik.containo.us", "ingressroutetcps"),
     ("IngressRouteUDP", "traefik.containo.us", "ingressrouteudps"),
+    ("TraefikService", "traefik.containo.us", "traefikservices"),
 ];
 
 /// With these annotations, ingress-nginx and F5's NGINX send to the cluster IP, and an ALB to a
@@ -64,6 +66,12 @@ pub(super) fn backends(route: &Value) -> Vec<Backend<'_>> {
     for rule in items(&spec["routes"]).chain([&spec["tcpproxy"]]) {
         backends.extend(items(&rule["services"]));
     }
+    // A TraefikService. One that it names is a route of its own, so no reference is followed.
+    backends.extend(items(&spec["weighted"]["services"]));
+    backends.extend(items(&spec["highestRandomWeight"]["services"]));
+    backends.push(&spec["mirroring"]);
+    backends.extend(items(&spec["mirroring"]["mirrors"]));
+    backends.extend([&spec["failover"]["service"], &spec["failover"]["fallback"]]);
     // A TargetGroupBinding. Targets of the type `instance` are node ports.
     if spec["targetType"] != "instance" {
         backends.push(&spec["serviceRef"]);
