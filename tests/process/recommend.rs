@@ -6,6 +6,7 @@ mod bypass;
 mod fargate;
 mod first_step;
 mod grpc;
+mod input;
 mod installed;
 mod kubelets;
 mod named;

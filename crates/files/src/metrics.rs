@@ -73,7 +73,8 @@ pub(super) fn sampling(
     if usages.is_empty() {
         return None;
     }
-    let now = time_of(&usages, default_namespace, &endpoints.collect(), warnings);
+    let saved_at = times_of(&usages, default_namespace, &endpoints.collect(), warnings);
+    let now = saved_at.values().copied().max().unwrap_or_default();
 
     let mut found: BTreeMap<Box<str>, Usages> = BTreeMap::new();
     // The containers of a pod's earlier samples must not count beside those of its newest.
@@ -93,17 +94,18 @@ pub(super) fn sampling(
     let samples = samples.map(|(namespace, usages)| (namespace, usages.into()));
     let mut samples = samples.collect();
     pods::add_resources(&mut samples, pods, default_namespace, warnings);
-    Some(Sampling::new(samples, now, slices))
+    let mut sampling = Sampling::new(samples, now, slices);
+    sampling.saved_at = saved_at;
+    Some(sampling)
 }
 
-/// Files can be of any age, so their newest sample gives the time. A sample that is far ahead of most others would make
-/// them all stale, so it gets a warning instead.
-fn time_of(
+/// When the samples of each namespace were saved.
+fn times_of(
     usages: &[PodUsage],
     default_namespace: &str,
     endpoints: &HashSet<PodId>,
     warnings: &mut Vec<Warning>,
-) -> Timestamp {
+) -> BTreeMap<Box<str>, Timestamp> {
     // The files can have several samples of a pod, and only its newest one is used.
     let mut ends = BTreeMap::new();
     for usage in usages {
@@ -118,16 +120,29 @@ fn time_of(
     if ends.keys().any(|(_, pod)| is_endpoint(pod)) {
         ends.retain(|(_, pod), _| is_endpoint(pod));
     }
-    let mut sorted: Vec<Timestamp> = ends.values().copied().collect();
-    sorted.sort_unstable();
-    let Some(&median) = sorted.get(sorted.len() / 2) else {
-        return Timestamp::UNIX_EPOCH;
-    };
+    let mut by_namespace: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+    for ((namespace, pod), end) in ends {
+        by_namespace.entry(namespace).or_default().push((end, pod));
+    }
+    let times = by_namespace.into_iter();
+    let times =
+        times.map(|(namespace, ends)| (namespace.into(), time_of(namespace, ends, warnings)));
+    times.collect()
+}
 
+/// Files can be of any age, so the newest of the samples' `ends` gives the time. A sample that is
+/// far ahead of most others would make them all stale, so it gets a warning instead.
+fn time_of(
+    namespace: &str,
+    mut ends: Vec<(Timestamp, &str)>,
+    warnings: &mut Vec<Warning>,
+) -> Timestamp {
+    ends.sort_unstable();
+    let (median, _) = ends[ends.len() / 2];
     let limit = median.checked_add(Samples::MAX_AGE);
     let limit = limit.unwrap_or(Timestamp::MAX);
     let mut now = median;
-    for ((namespace, pod), end) in ends {
+    for (end, pod) in ends {
         if end > limit {
             let pod = excerpt(&format!("{namespace}/{pod}"));
             warnings.push(Warning::new(Problem::FutureMetrics, pod));

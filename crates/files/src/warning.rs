@@ -39,7 +39,7 @@ pub enum Problem {
     MisspeltKind,
     /// The input has the API server's answer to a request that failed.
     FailedRequest,
-    /// A PodMetrics object is much newer than most others.
+    /// A PodMetrics object is much newer than most others of its namespace.
     FutureMetrics,
     /// A caller of the Service is in a namespace that the user may not list.
     ForbiddenCaller,
@@ -106,8 +106,9 @@ impl Problem {
                 "The input has an error of the API server in place of objects: {subjects}. Run that request again."
             ),
             Self::FutureMetrics => format!(
-                "The PodMetrics of {subjects} are over {} minutes newer than most others, so they are \
-                 ignored. Save all PodMetrics at once, and check the clocks of the nodes.",
+                "The PodMetrics of {subjects} are over {} minutes newer than most others of \
+                 their namespace, so they are ignored. Save a namespace's PodMetrics at once, \
+                 and check the clocks of the nodes.",
                 Samples::MAX_AGE.as_secs() / 60
             ),
             Self::ForbiddenCaller => format!(

@@ -37,12 +37,12 @@ impl NamespaceLoad<'_> {
     pub fn timing(&self, name: &str, sampling: &Sampling) -> Timing {
         let mut timing = Timing {
             moment: Moment {
-                now: sampling.now,
+                now: sampling.read_at(name),
                 steady_since: sampling.steady_since(name),
             },
             assumes_small_change: false,
         };
-        let service = self.service(name, sampling.now);
+        let service = self.service(name, timing.moment.now);
         let history = PodHistory::default();
         let fit_since = |since| service.pod_loads(since, &history).map(|it| it.fit);
         if Cover::of(&service.snapshot, name, self.settings).is_none()

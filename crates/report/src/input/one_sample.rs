@@ -77,7 +77,7 @@ fn measure(
         for service in services.iter().filter(|it| filter.selects(cluster, it)) {
             let moment = namespace.timing(service, sampling).moment;
             let mut measurement = namespace.measure(service, moment);
-            let utilization = namespace.utilization(service, sampling.now);
+            let utilization = namespace.utilization(service, moment.now);
             cpu.set(service, utilization);
             let mut reading = None;
             if Cover::of(&Snapshot::take(cluster, Some(service)), service, settings).is_some() {

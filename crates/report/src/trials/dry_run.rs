@@ -333,7 +333,7 @@ impl<'a> DryRun<'a> {
     /// When a command read its samples, if they show pods that are not idle.
     pub fn sampled_with_traffic_at(&self) -> Option<Timestamp> {
         self.survey.loads.load(self.service)?.measurement.ok()?;
-        Some(self.survey.sampling?.now)
+        Some(self.survey.sampling?.read_at(self.service))
     }
 
     /// How often the leader reads the load, if a command has seen the installation set that.

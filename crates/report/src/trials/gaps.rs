@@ -10,9 +10,20 @@ use zonewise_hints::planner::reason::Reason;
 
 use super::dry_run::DryRun;
 use crate::input::known_gaps::Gaps;
+use crate::input::survey::Survey;
 
 /// [`Problem::OtherVersion`] in a few words.
 pub(crate) const SKIPPED: &str = "input has a skipped object";
+
+impl Survey<'_> {
+    /// What the files lack about a Service, as sentences. A row names that only for a Service with
+    /// a plan, but the advice to opt in rests on the same objects.
+    pub(crate) fn missing_input(&self, service: &str) -> Option<String> {
+        let gaps = &self.source?.gaps;
+        let found = self.by_address_type(service, |run| Some(message(gaps.find(run)?, run)));
+        found.into_iter().flatten().next()
+    }
+}
 
 impl<'a> Gaps<'a> {
     fn needs_slices(&self, service: &str) -> bool {

@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::samples::Samples;
 use crate::cluster::metadata::weights::{StoredWeights, WEIGHTS};
 use crate::cluster::records::slice::{SERVICE_NAME_LABEL, TRIGGER_TIME};
+use crate::cluster::split;
 use crate::settings::FIELD_MANAGER;
 
 /// A pod that has just started uses CPU to warm up, and clients take a while to reach it.
@@ -21,8 +22,10 @@ const WARM_UP: Duration = Duration::from_secs(30);
 pub struct Sampling {
     /// By namespace.
     pub samples: BTreeMap<Box<str>, Samples>,
-    /// The time at which the samples were read.
+    /// The time at which the last samples were read.
     pub now: Timestamp,
+    /// The same by namespace, for files. A script can save one namespace after another.
+    pub saved_at: BTreeMap<Box<str>, Timestamp>,
     /// By `namespace/name` of a Service.
     writes: HashMap<Box<str>, LastWrites>,
 }
@@ -105,8 +108,15 @@ impl Sampling {
         Self {
             samples,
             now,
+            saved_at: BTreeMap::new(),
             writes: by_service,
         }
+    }
+
+    /// When the samples of the Service `namespace/name` were read.
+    pub fn read_at(&self, service: &str) -> Timestamp {
+        let saved_at = self.saved_at.get(split(service).0);
+        saved_at.copied().unwrap_or(self.now)
     }
 
     /// The latest time of any slice of the Service `namespace/name`.
