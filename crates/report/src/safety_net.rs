@@ -16,7 +16,7 @@
 //! preview, the state says what would happen once zonewise runs.
 
 mod obstacle;
-mod placement;
+pub(crate) mod placement;
 pub(crate) mod stop;
 
 use std::borrow::Cow;

@@ -11,7 +11,7 @@ use crate::advice::judge::MIN_CHANGE;
 use crate::advice::output::DoubtReport;
 use crate::input::survey::{Depth, Loads, Observer, Survey};
 use crate::records::row::ServiceRow;
-use crate::safety_net::Effect;
+use crate::safety_net::{Effect, placement};
 
 /// What hints can do for a covered Service, whatever its load is.
 #[derive(Debug)]
@@ -22,6 +22,8 @@ pub(crate) struct Outlook {
     pub traffic_caveats: Vec<Cow<'static, str>>,
     /// Whether the only such caveat is that connections stay open.
     pub only_stays_open: bool,
+    /// Why some of its pods would get no help, as sentences.
+    pub placement_caveat: Option<&'static str>,
     /// Against no hints. `None` without a gain, or if no advice can be trusted.
     pub gain: Option<InZoneGain>,
 }
@@ -74,11 +76,13 @@ pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
     if is_sticky {
         traffic_caveats.push("session affinity keeps clients on their pod".into());
     }
+    let placement_caveats = running.by_address_type(service, placement::caveat);
 
     Outlook {
         protection: protection(&rows),
         traffic_caveats,
         only_stays_open,
+        placement_caveat: placement_caveats.into_iter().flatten().next(),
         gain: rows.iter().find_map(gain),
     }
 }

@@ -6,6 +6,7 @@ use zonewise_hints::decide::policy::{Cover, Net, Policy};
 use zonewise_hints::settings::Mode;
 use zonewise_load::{Borrowing, Health, NetInstallation, ReplicaFacts, SampleProblem};
 
+use super::placement;
 use crate::trials::dry_run::DryRun;
 
 /// The cause and the remedy are lowercase clauses.
@@ -48,6 +49,7 @@ impl NetObstacle {
         }
         Self::in_installation(run)
             .or_else(|| Self::in_data_plane(run, mesh))
+            .or_else(|| Self::in_regions(run))
             .or_else(|| Self::in_mode(run, facts.installation))
             .or_else(|| Self::in_health(facts.installation.health))
             .or_else(|| facts.sample_problem.map(Self::in_samples))
@@ -160,6 +162,18 @@ impl NetObstacle {
             return Some(Self::no_help("Nodes", "the nodes allow no plan", remedy));
         }
         None
+    }
+
+    fn in_regions(run: &DryRun<'_>) -> Option<Self> {
+        if !placement::is_each_zone_alone(run) {
+            return None;
+        }
+        Some(Self::no_help(
+            "Regions",
+            "zones borrow only within their region, and no region has pods in two zones",
+            "run pods in a second zone of each region, or, if the regions are close to each \
+             other, set the chart value regionLabel to \"\"",
+        ))
     }
 
     fn in_data_plane(run: &DryRun<'_>, mesh: Option<&'static str>) -> Option<Self> {
