@@ -77,8 +77,9 @@ struct Cli {
 
 /// Builds the command line. Each flag of `serve` has an environment variable.
 ///
-/// `explain`, `check`, `isolate`, `strip` and `cleanup` read the variables of the decision flags, so that they agree
-/// with `serve`. Their other flags have none, so a stray variable can't select a cluster or confirm a write.
+/// The commands that read a cluster also read the variables of their decision flags, so that they
+/// agree with `serve`. Their other flags have none, so a stray variable can't select a cluster or
+/// confirm a write.
 pub fn command() -> clap::Command {
     let decisions = decisions::DecisionArgs::augment_args(clap::Command::new("decisions"));
     Cli::command().mut_subcommands(|command| {
@@ -87,7 +88,7 @@ pub fn command() -> clap::Command {
             let mut decision_flags = decisions.get_arguments();
             let is_decision = decision_flags.any(|flag| flag.get_id() == arg.get_id());
             match (name.as_str(), is_decision) {
-                ("serve", _) | ("check" | "isolate" | "strip" | "cleanup", true) => {
+                ("serve", _) | ("recommend" | "check" | "isolate" | "strip" | "cleanup", true) => {
                     with_variable(arg)
                 }
                 // With --live, the replica decides by its own settings.

@@ -149,6 +149,40 @@ fn the_printed_values_give_a_chart_each_change() {
 }
 
 #[test]
+fn the_printed_check_shows_each_service_that_the_values_reach() {
+    let [_, Case { workload, .. }, _] = cases();
+    let folder = cluster(&workload.annotated("meta.helm.sh/release-name", "store"));
+    let printed = output_of(&print_values(&folder)).unwrap();
+    folder.add("new.yaml", &printed);
+    folder.add("old.yaml", "{}");
+    copy(&root().join(CHART), folder.0.path());
+
+    let check = printed.lines().find(|it| it.contains("diff ")).unwrap();
+    let check = check
+        .trim_start_matches('#')
+        .replace("CHART", "./web")
+        .replace("VALUES", "old.yaml")
+        .replace("THIS_FILE", "new.yaml");
+    let run_check = || {
+        let script = format!("helm() {{ \"$0\" \"$@\"; }}\n{check}");
+        let mut shell = unconfigured(Command::new("bash"));
+        shell.args(["-c", &script]).arg(Helm::four().program());
+        let output = shell.current_dir(&folder.0).output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let opt_in = format!("\n+    {TOPOLOGY_MODE}: ");
+    let diff = run_check();
+    assert_eq!(diff.matches(&opt_in).count(), 1, "{diff}");
+
+    let template = text_of(format!("{CHART}/templates/service.yaml"));
+    let twin = template.replace("name: web", "name: ledger");
+    folder.add("web/templates/ledger.yaml", twin);
+    let diff = run_check();
+    assert_eq!(diff.matches(&opt_in).count(), 2, "{diff}");
+    assert!(diff.contains("name: ledger"), "{diff}");
+}
+
+#[test]
 fn the_manual_shows_the_values_that_are_printed() {
     let [same_zone, overlap, _] = cases();
     let shown = blocks(GITOPS, "yaml");

@@ -15,11 +15,13 @@ mod ports_and_routes;
 mod random;
 mod readme;
 mod reasons;
+mod remedies;
 mod report;
 mod resets;
 mod threads;
 mod tools;
 mod undo;
+mod values;
 
 use serde_json::{Value, json};
 use zonewise_test_support::workloads::{

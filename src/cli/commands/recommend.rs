@@ -18,6 +18,7 @@ use zonewise_report::{Action, Filter, Recommendation, SCHEMA_VERSION, ServiceAct
 
 use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::decisions::NodeArgs;
 use crate::cli::flags::files::FileArgs;
 use crate::cli::flags::price::PriceArgs;
 use crate::cli::flags::prometheus::PrometheusArgs;
@@ -90,6 +91,8 @@ pub(in crate::cli) struct RecommendArgs {
     prometheus: PrometheusArgs,
     #[command(flatten)]
     price: PriceArgs,
+    #[command(flatten)]
+    nodes: NodeArgs,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -213,7 +216,7 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
         retention: Retention::Records,
         shows_slices: false,
     };
-    let mut view = View::read(&request).await?;
+    let mut view = View::read_with(&request, Some(&args.nodes)).await?;
     let cluster = view.surveyor.cluster.clone();
     let known = cluster.service_names();
     let filter = args.selection.filter(None, Some(&known))?;

@@ -29,20 +29,11 @@ pub(in crate::cli) struct DecisionArgs {
     /// ignored, and an existing node keeps its last values
     #[arg(long, default_value = "60s", value_parser = values::duration, value_name = "DURATION")]
     node_grace: Duration,
-    /// Label keys that exclude a node from capacity, separated by commas [default:
-    /// node-role.kubernetes.io/control-plane,node-role.kubernetes.io/master]
-    #[arg(long, default_values = CONTROL_PLANE_LABELS, hide_default_value = true, value_parser = values::label_key, value_delimiter = ',', value_name = "LABEL,...")]
-    excluded_node_labels: Vec<String>,
-    /// Node label that holds the region; an empty value treats the cluster as one region. With two or more regions,
-    /// hints keep traffic in its region while the ceiling allows
-    #[arg(long, default_value = REGION_LABEL, value_parser = values::label_key, value_name = "LABEL")]
-    region_label: String,
+    #[command(flatten)]
+    nodes: NodeArgs,
     /// How to measure a zone's capacity
     #[arg(long, default_value = "cpu", value_parser = values::one_of(values::MEASURES), ignore_case = true)]
     capacity: Measure,
-    /// Count only nodes that match this label selector, such as pool=web,!spot
-    #[arg(long, value_parser = values::node_selector, value_name = "SELECTOR")]
-    capacity_node_selector: Option<Selector>,
     /// Fraction of the counted nodes that may lack zone or CPU; these nodes are ignored. At 0, one such node disables
     /// the hints of all opted-in Services, as in Kubernetes
     #[arg(long, default_value = "0", value_parser = values::tolerance, allow_negative_numbers = true, value_name = "FRACTION")]
@@ -65,6 +56,24 @@ pub(in crate::cli) struct DecisionArgs {
     callers_across_namespaces: bool,
     #[command(flatten)]
     opt_in: OptInArgs,
+}
+
+/// Flags that select the nodes and their regions. Messages name them as remedies, so `recommend`
+/// takes them too.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Decisions")]
+pub(in crate::cli) struct NodeArgs {
+    /// Label keys that exclude a node from capacity, separated by commas [default:
+    /// node-role.kubernetes.io/control-plane,node-role.kubernetes.io/master]
+    #[arg(long, default_values = CONTROL_PLANE_LABELS, hide_default_value = true, value_parser = values::label_key, value_delimiter = ',', value_name = "LABEL,...")]
+    excluded_node_labels: Vec<String>,
+    /// Node label that holds the region; an empty value treats the cluster as one region. With two or more regions,
+    /// hints keep traffic in its region while the ceiling allows
+    #[arg(long, default_value = REGION_LABEL, value_parser = values::label_key, value_name = "LABEL")]
+    region_label: String,
+    /// Count only nodes that match this label selector, such as pool=web,!spot
+    #[arg(long, value_parser = values::node_selector, value_name = "SELECTOR")]
+    capacity_node_selector: Option<Selector>,
 }
 
 /// Flags that select the Services and slices to hint.
@@ -129,6 +138,32 @@ impl PlanArgs {
         let mut options = ClusterOptions::default();
         options.store.freeze_not_ready = self.freeze_not_ready;
         options
+    }
+}
+
+impl NodeArgs {
+    /// Replaces those of the `rules` whose flags the user has set.
+    pub(in crate::cli) fn replace_given(&self, rules: &mut NodeRules) {
+        if is_given("excluded_node_labels") {
+            rules.excluded_labels = without_empty(&self.excluded_node_labels);
+        }
+        if is_given("region_label") {
+            rules.region_label.clone_from(&self.region_label);
+        }
+        if is_given("capacity_node_selector") {
+            rules.selector.clone_from(&self.capacity_node_selector);
+        }
+    }
+
+    /// The chart values for the flags that the user has set.
+    pub(in crate::cli) fn given_values() -> Vec<&'static str> {
+        let all = [
+            ("excluded_node_labels", "excludedNodeLabels"),
+            ("region_label", "regionLabel"),
+            ("capacity_node_selector", "capacityNodeSelector"),
+        ];
+        let given = all.into_iter().filter(|(flag, _)| is_given(flag));
+        given.map(|(_, value)| value).collect()
     }
 }
 
@@ -200,9 +235,9 @@ impl DecisionArgs {
         options.safety_net = self.opt_in.safety_net;
         options.safe_start = self.safe_start;
         options.store.nodes = NodeRules {
-            excluded_labels: without_empty(&self.excluded_node_labels),
-            selector: self.capacity_node_selector.clone(),
-            region_label: self.region_label.clone(),
+            excluded_labels: without_empty(&self.nodes.excluded_node_labels),
+            selector: self.nodes.capacity_node_selector.clone(),
+            region_label: self.nodes.region_label.clone(),
             capacity: CapacityRules {
                 measure: self.capacity,
                 tolerance: self.node_info_tolerance,

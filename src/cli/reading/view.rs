@@ -6,6 +6,7 @@ pub(in crate::cli) mod data_plane;
 pub(in crate::cli) mod input;
 mod listing;
 pub(in crate::cli) mod refusals;
+pub(in crate::cli) mod releases;
 mod routes;
 
 use std::borrow::Cow;
@@ -27,12 +28,13 @@ use self::bytes::ByteStatus;
 use self::input::InputReport;
 use self::listing::Listing;
 use self::refusals::Refusals;
+use self::releases::Releases;
 use super::installed::Discovery;
 use super::invalid;
 use crate::check::data_plane::Detection;
 use crate::cli::flags::bytes::{ByteSource, BytesArgs};
 use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
-use crate::cli::flags::decisions::DecisionArgs;
+use crate::cli::flags::decisions::{DecisionArgs, NodeArgs};
 use crate::cli::flags::files::FileArgs;
 use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
 use crate::cli::flags::repeat::Invocation;
@@ -88,6 +90,7 @@ pub(in crate::cli) struct ListedCluster {
     nodes: Vec<String>,
     kubelet_timeout: Duration,
     proxied: ProxiedServices,
+    releases: Releases,
 }
 
 /// What the installation has, whatever the flags of this run say.
@@ -99,10 +102,18 @@ pub(in crate::cli) struct InstalledFlags {
 
 impl View {
     pub(in crate::cli) async fn read(request: &Request<'_>) -> Result<Self, Failure> {
+        Self::read_with(request, None).await
+    }
+
+    /// `nodes` is for a command that has only those of the decision flags.
+    pub(in crate::cli) async fn read_with(
+        request: &Request<'_>,
+        nodes: Option<&NodeArgs>,
+    ) -> Result<Self, Failure> {
         let view = if request.files.is_empty() {
-            Box::pin(Self::of_cluster(request)).await?
+            Box::pin(Self::of_cluster(request, nodes)).await?
         } else {
-            Self::of_files(request).await?
+            Self::of_files(request, nodes).await?
         };
         // Beyond the limit on zones, the command refuses to run. Any other obstacle is a part of
         // the report.
@@ -115,11 +126,14 @@ impl View {
         Ok(view)
     }
 
-    async fn of_files(request: &Request<'_>) -> Result<Self, Failure> {
+    async fn of_files(request: &Request<'_>, nodes: Option<&NodeArgs>) -> Result<Self, Failure> {
         let sources = bytes::sources_for_files(request.prometheus, request.cluster).await?;
         let of_chart = DecisionArgs::of_chart();
         let decisions = request.decisions.unwrap_or(&of_chart);
-        let options = decisions.cluster_options_in(&request.replicas.zonewise_namespace);
+        let mut options = decisions.cluster_options_in(&request.replicas.zonewise_namespace);
+        if let Some(nodes) = nodes {
+            nodes.replace_given(&mut options.store.nodes);
+        }
         let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
         let mut writer = Writer::with_options(options);
         let namespace = request.selection.namespace();
@@ -147,7 +161,7 @@ impl View {
     }
 
     /// Lists the cluster, with the installation's settings if there is one.
-    async fn of_cluster(request: &Request<'_>) -> Result<Self, Failure> {
+    async fn of_cluster(request: &Request<'_>, nodes: Option<&NodeArgs>) -> Result<Self, Failure> {
         let selection = request.selection;
         let connection = request.cluster.connect().await;
         let connection = connection.map_err(|failure| selection.suggest_file(failure))?;
@@ -161,7 +175,10 @@ impl View {
             None => Discovery::without_own_flags(client, &search).await,
         };
         let decisions = discovery.args_or(own);
-        let options = discovery.options(decisions, &request.replicas.zonewise_namespace);
+        let mut options = discovery.options(decisions, &request.replicas.zonewise_namespace);
+        if let Some(nodes) = nodes {
+            nodes.replace_given(&mut options.store.nodes);
+        }
         let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
 
         let mut writer = Writer::with_options(options);
@@ -211,6 +228,7 @@ impl View {
                 nodes: listing.nodes,
                 kubelet_timeout: request.cluster.request_timeout_or(kubelets::TIMEOUT),
                 proxied,
+                releases: listing.releases,
             })),
         })
     }
@@ -244,6 +262,14 @@ impl View {
             filter,
             &self.own_namespace,
         )
+    }
+
+    /// The Helm releases of the Services. It needs more than [`Retention::Rows`].
+    pub(in crate::cli) fn releases(&self) -> Cow<'_, Releases> {
+        match &self.origin {
+            Origin::Cluster(listed) => Cow::Borrowed(&listed.releases),
+            Origin::Files(input) => Cow::Owned(Releases::of_files(input)),
+        }
     }
 
     /// Files have none.

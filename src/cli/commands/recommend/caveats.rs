@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use zonewise_client::prometheus::peaks::Peaks;
+use zonewise_files::Problem;
 use zonewise_hints::cluster::metadata::annotations::THREADS;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
@@ -10,6 +11,7 @@ use zonewise_load::Health;
 use zonewise_report::{Action, Recommendation, ServiceAction, Weighing, WhyNoAction};
 
 use super::Answer;
+use crate::cli::flags::decisions::NodeArgs;
 use crate::cli::reading::view::data_plane::Interest;
 use crate::cli::reading::view::{Origin, View};
 use crate::cli::render;
@@ -20,7 +22,24 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
     if view.installed.is_some() || !view.surveyor.cluster.options().safe_start {
         return None;
     }
+    if of_node_flags().is_some() {
+        return Some(
+            "These changes need zonewise 0.1.10 or newer, with the chart's other defaults.",
+        );
+    }
     Some("These changes need zonewise 0.1.10 or newer, with the chart's defaults.")
+}
+
+/// The actions are safe only if zonewise counts the same nodes as this run.
+fn of_node_flags() -> Option<String> {
+    let values = NodeArgs::given_values();
+    if values.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Before you apply a change, set the chart's {} as in this run.",
+        values.join(" and ")
+    ))
 }
 
 /// The line below the totals: where dollars come from, or what those from the kubelets assume.
@@ -36,6 +55,9 @@ pub(super) fn of_dollars(answer: &Answer) -> &'static str {
 
 /// Prints what a saved script or file must say about the installation, as comments.
 pub(super) fn comment(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
+    if let Some(values) = of_node_flags() {
+        render::comment(out, &values)?;
+    }
     if let Some(version) = of_version(&answer.view) {
         render::comment(out, version)?;
     }
@@ -129,7 +151,11 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
         .warnings([], Interest::Net, view.files().is_some());
     caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
     caveats.extend(of_unread_objects(recommendation, view));
-    if let Some(obstacle) = view.surveyor.cluster.capacity().capacity.obstacle() {
+    // Files without Nodes say nothing about the zones, and have a warning of their own.
+    let mut warnings = view.files().into_iter().flat_map(|it| &it.warnings);
+    if !warnings.any(|it| it.problem == Problem::NoNodes)
+        && let Some(obstacle) = view.surveyor.cluster.capacity().capacity.obstacle()
+    {
         caveats.push(obstacle.message());
     }
     if let Some(names) = names(ServiceAction::lacks_unready_sample) {
@@ -154,6 +180,7 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
         ));
     }
     if recommendation.has_changes() {
+        caveats.extend(of_node_flags());
         caveats.extend(view.unseen_routes());
     }
     if let Some(names) = names(|it| it.is_large_and_left_out) {

@@ -7,12 +7,12 @@ use zonewise_hints::words;
 use zonewise_report::{Recommendation, ServiceAction};
 
 use super::{Answer, caveats};
+use crate::cli::reading::view::releases::Releases;
 use crate::cli::render;
-use crate::cli::support::Failure;
+use crate::cli::support::{Failure, shell_line};
 
 const HEADING: &str = "\
 # Written by zonewise recommend. Make this change in the values of the Service's chart.
-# A chart ignores values that it does not know, so check the Service with helm template.
 ";
 
 /// Values name no Service, so they can have the change of only one. Without a change this fails
@@ -35,8 +35,40 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer) -> io::Result<()> {
     out.write_all(HEADING.as_bytes())?;
     caveats::comment(out, answer)?;
     for service in answer.recommendation.changed() {
+        print_check(out, service, &answer.view.releases())?;
         caveats::comment_action(out, service)?;
         print_change(out, service)?;
+    }
+    Ok(())
+}
+
+/// zonewise does not see the chart, which can ignore a value, refuse it, or give it to several
+/// Services.
+fn print_check(
+    out: &mut impl Write,
+    service: &ServiceAction,
+    releases: &Releases,
+) -> io::Result<()> {
+    let key = service.key();
+    let others = releases.others(&key);
+    if !others.is_empty() {
+        let others = words::short_list(&others);
+        let text = format!("The values can also reach the release's other Services: {others}.");
+        render::comment(out, &text)?;
+    }
+
+    let (name, namespace) = match releases.of(&key) {
+        Some(release) => (&*release.name, &*release.namespace),
+        None => ("RELEASE", &*service.namespace),
+    };
+    let template = shell_line(&["helm", "template", name, "CHART", "-n", namespace]);
+    for line in [
+        "Many charts have other keys. Compare the result, in bash or zsh:",
+        &format!("  diff -U9 <({template} -f VALUES) <({template} -f VALUES -f THIS_FILE)"),
+        &format!("Only the Service {key} may change, and it must get each value below."),
+        "If not, or if Helm fails, find its keys with helm show values, or use -o kustomize.",
+    ] {
+        render::comment(out, line)?;
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use zonewise_client::api::loader::{Listed, load};
 use zonewise_client::api::{ApiError, call};
 use zonewise_files::{Objects, Retention, is_read_by_lists};
-use zonewise_hints::cluster::parse::wire::{Namespace, Wire as _};
+use zonewise_hints::cluster::parse::wire::Wire as _;
 use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
 use zonewise_hints::cluster::store::{Resource, Writer};
 use zonewise_hints::cluster::usage::sampling::SteadySlice;
@@ -17,13 +17,11 @@ use zonewise_hints::planner::capacity::ZONE_LABEL;
 
 use super::Request;
 use super::refusals::Refusals;
+use super::releases::{MetadataOnly, Releases};
 use crate::check::versions::{Version, kubelet};
 use crate::cli::flags::connect::{ApiConnection, list_failure};
 use crate::cli::reading::invalid;
 use crate::cli::support::Failure;
-
-/// The wire type of a Namespace has only metadata, so it fits every kind.
-type MetadataOnly = Namespace<Box<str>>;
 
 /// What the store does not keep.
 #[derive(Default)]
@@ -35,6 +33,7 @@ pub(super) struct Listing {
     pub nodes: Vec<String>,
     pub kubelets: BTreeSet<Version>,
     pub refusals: Refusals,
+    pub releases: Releases,
 }
 
 impl Listing {
@@ -121,10 +120,11 @@ impl Listing {
             }
             Resource::Namespaces => self.objects.namespaces.push(object.read()),
             Resource::Services if retention == Retention::Rows => {}
-            Resource::Services => self
-                .objects
-                .services
-                .extend(topology_metadata(&object.read())),
+            Resource::Services => {
+                let service = object.read();
+                self.releases.add(&service);
+                self.objects.services.extend(topology_metadata(&service));
+            }
             Resource::EndpointSlices => self.keep_slice(object.read(), is_shown),
         }
     }
