@@ -98,7 +98,8 @@ fn overloads(fallbacks: &[&ServiceFallback]) -> Finding {
             count_and_list(&described)
         ),
         "remove topology-mode: Auto and trafficDistribution from the overloaded Services, in Git too, unless ingress-nginx or Calico \
-         with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints a command for each that keeps it opted in",
+         with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints a command for each. If that ends \
+         an opt-in, ask zonewise recommend for a new one",
     );
     finding.for_services(services)
 }

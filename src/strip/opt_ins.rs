@@ -14,7 +14,6 @@ use zonewise_hints::cluster::store::{Cluster, Resource, StoreRules, Writer};
 use zonewise_hints::decide::policy::{NetSwitch, OptInSource, Policy};
 use zonewise_hints::decide::repair::removal::Strip;
 use zonewise_hints::settings::{Mode, Settings};
-use zonewise_report::fallback_removal;
 
 use super::candidate::Candidate;
 
@@ -125,15 +124,15 @@ impl OptIns {
         mode == Mode::Observe
     }
 
-    /// Those of `names` that no listed Service has, in any namespace.
+    /// Those of `names` that no listed Service has. One without a namespace can be in any.
     pub(crate) fn unknown<'a>(&self, names: &'a [String]) -> Vec<&'a String> {
         let listed = self.cluster.service_names();
-        let is_unknown = |name: &&String| listed.iter().all(|key| split(key).1 != *name);
+        let is_unknown = |name: &&String| !listed.iter().any(|key| is_named(key, name));
         names.iter().filter(is_unknown).collect()
     }
 
     /// The Service `namespace/name` when it was listed.
-    pub(super) fn listed(&self, service: &str) -> Option<Arc<ServiceRecord>> {
+    pub(crate) fn listed(&self, service: &str) -> Option<Arc<ServiceRecord>> {
         self.cluster.service(service)?.service.clone()
     }
 
@@ -164,21 +163,6 @@ impl OptIns {
     pub(super) fn chose_fallback(&self, slice: &Candidate, service: &ServiceRecord) -> bool {
         let policy = self.policy(slice, service, self.flags());
         policy.source == Some(OptInSource::TrafficDistribution)
-    }
-
-    /// The command after which Kubernetes writes no hints for the slice's `service`; `None` if it writes none already.
-    pub(super) fn fallback_removal(
-        &self,
-        slice: &Candidate,
-        service: &ServiceRecord,
-    ) -> Option<String> {
-        let namespace = self.cluster.namespace(&slice.namespace);
-        fallback_removal(
-            &slice.service,
-            service,
-            namespace.as_deref(),
-            self.settings(),
-        )
     }
 
     /// What to remove from a slice; `None` if it stays as it is.
@@ -230,6 +214,11 @@ impl OptIns {
         }
         flags
     }
+}
+
+/// Whether `name`, with or without a namespace, is that of the `service`, which has one.
+pub(super) fn is_named(service: &str, name: &str) -> bool {
+    name == service || name == split(service).1
 }
 
 /// Reads the Service `namespace/name` again, because its opt-in may have changed since it was listed.

@@ -8,16 +8,18 @@ use zonewise_client::api::{ApiError, for_each, objects};
 use zonewise_client::removal::StoredSlice;
 use zonewise_hints::cluster::parse::wire::Namespace;
 use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
+use zonewise_report::fallback_removal;
 
 use super::candidate::{Candidate, Reach};
-use super::opt_ins::{OptIns, Rule};
+use super::opt_ins::{OptIns, Rule, is_named};
 
 /// The filters from the command line.
 #[derive(Debug, Default)]
 pub(crate) struct Selection {
     /// `None` selects all namespaces.
     pub namespace: Option<String>,
-    /// Service names. An empty list selects all Services.
+    /// Services, as `name`, or as `namespace/name` if all namespaces are read. An empty list
+    /// selects all Services.
     pub names: Vec<String>,
     /// A label selector for slices, in kubectl syntax.
     pub selector: Option<String>,
@@ -41,12 +43,21 @@ impl Selection {
         Ok(Some(names))
     }
 
+    /// Whether the names select the Service `namespace/name`.
+    fn has_name(&self, service: &str) -> bool {
+        self.names.is_empty() || self.names.iter().any(|name| is_named(service, name))
+    }
+
     /// Returns the label selector for listing the selected slices.
     fn labels(&self) -> String {
         let services = if self.names.is_empty() {
             SERVICE_NAME_LABEL.to_owned()
         } else {
-            format!("{SERVICE_NAME_LABEL} in ({})", self.names.join(","))
+            let names = self.names.iter().filter_map(|it| it.rsplit('/').next());
+            format!(
+                "{SERVICE_NAME_LABEL} in ({})",
+                names.collect::<Vec<_>>().join(",")
+            )
         };
         match &self.selector {
             Some(selector) => format!("{services},{selector}"),
@@ -70,6 +81,8 @@ pub(crate) struct StripPlan {
     pub returning: BTreeSet<String>,
     /// The other Services that Kubernetes hints once zonewise does not, by `namespace/name`. Each has the command that prevents it.
     pub handed_over: BTreeMap<String, String>,
+    /// The Services that have a slice here, by `namespace/name`.
+    pub services: BTreeSet<String>,
 }
 
 impl StripPlan {
@@ -89,6 +102,7 @@ impl StripPlan {
         for_each(&slices, labelled, |slice| {
             if let Some(candidate) = Candidate::of(&slice.wire, services.settings())
                 && is_selected(&candidate)
+                && scope.has_name(&candidate.service)
             {
                 plan.add(candidate, services);
             }
@@ -103,8 +117,19 @@ impl StripPlan {
         services.filter(|it| self.returning.contains(*it)).collect()
     }
 
+    /// Spares the slices of the Services that `have_auto_hints`, because Kubernetes would write
+    /// those again. A slice with weights stays a candidate.
+    pub(crate) fn leave_to_auto(&mut self, have_auto_hints: impl Fn(&str) -> bool) {
+        let before = self.candidates.len();
+        self.candidates.retain(|slice| {
+            !slice.is_of_controller || slice.weights.is_some() || !have_auto_hints(&slice.service)
+        });
+        self.left_to_kubernetes += before - self.candidates.len();
+    }
+
     /// Files a slice under what happens to its hints. It is a candidate if it loses hints or weights.
     fn add(&mut self, slice: Candidate, services: &OptIns) {
+        self.services.insert(slice.service.clone());
         let service = services.listed(&slice.service);
         let rule = services.rule(&slice, service.as_deref());
         if slice.hints.is_some() {
@@ -129,7 +154,7 @@ impl StripPlan {
         {
             if services.chose_fallback(&slice, &service) {
                 self.returning.insert(slice.service.clone());
-            } else if let Some(command) = services.fallback_removal(&slice, &service) {
+            } else if let Some(command) = fallback_removal(&slice.service, &service) {
                 self.handed_over.insert(slice.service.clone(), command);
             }
         }

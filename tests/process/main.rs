@@ -31,6 +31,7 @@ mod recommend;
 mod released;
 mod serve;
 mod simulate;
+mod strip;
 mod summaries;
 mod terms;
 mod watch;

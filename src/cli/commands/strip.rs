@@ -10,6 +10,7 @@ use std::io::Write as _;
 use kube::Client;
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_link;
+use zonewise_hints::cluster::split;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 
@@ -17,6 +18,7 @@ use self::run::StripRun;
 use crate::cli::flags::connect::ClusterArgs;
 use crate::cli::flags::decisions::{DecisionArgs, OptInArgs};
 use crate::cli::flags::replicas::ReplicaArgs;
+use crate::cli::flags::selection::{SelectionArgs, is_name};
 use crate::cli::flags::values;
 use crate::cli::reading::installed::Discovery;
 use crate::cli::render::interaction;
@@ -38,6 +40,7 @@ use crate::strip::selection::{Selection, StripPlan};
 ///
 /// It also keeps hints that Kubernetes would write again: the Service opts in only by trafficDistribution, the
 /// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone.
+/// It keeps those of Kubernetes' own Auto too, if it may list the nodes and finds no weights.
 ///
 /// Kubernetes then writes its own hints for Services with topology-mode: Auto or a trafficDistribution. Before it writes,
 /// strip names these Services, their predicted load, and the commands that prevent this. A Service that opts in only by
@@ -56,7 +59,7 @@ use crate::strip::selection::{Selection, StripPlan};
 #[derive(Debug, clap::Args)]
 #[command(after_help = concat!("Examples:
   zonewise strip -A --dry-run
-  zonewise strip -n shop web api
+  zonewise strip shop/web shop/api
   zonewise strip -A -l team=shop
   zonewise strip -A --yes --qps 10
 
@@ -71,7 +74,8 @@ Exit status:
 The steps and the permissions: ", doc_link!("upgrading.md#strip")))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(in crate::cli) struct StripArgs {
-    /// Strip only the slices of these Services
+    /// Strip only the slices of these Services; NAMESPACE/NAME replaces -n
+    #[arg(value_name = "[NAMESPACE/]NAME")]
     names: Vec<String>,
     /// Namespace of the Services; defaults to the namespace of the kubeconfig context
     #[arg(short, long, value_name = "NAMESPACE")]
@@ -105,6 +109,40 @@ pub(in crate::cli) struct StripArgs {
     opt_in: OptInArgs,
 }
 
+impl StripArgs {
+    /// `default` is the namespace of the kubeconfig context.
+    fn selection(&self, default: &str) -> Result<Selection, Failure> {
+        // The namespace becomes a part of a URL.
+        if let Some(name) = self
+            .names
+            .iter()
+            .find(|it| it.contains('/') && !is_name(it))
+        {
+            return Err(Failure::usage(format!(
+                "{name} is not a valid Service name"
+            )));
+        }
+        let arguments = SelectionArgs::new(
+            self.names.clone(),
+            self.namespace.clone(),
+            self.all_namespaces,
+        );
+        let mut names = arguments.filter(Some(default.to_owned()), None)?.names;
+        let namespace = arguments
+            .only_namespace(default)
+            .filter(|_| !self.all_namespaces);
+        if namespace.is_some() {
+            names = names.iter().map(|it| split(it).1.to_owned()).collect();
+        }
+        Ok(Selection {
+            namespace,
+            names,
+            selector: self.selector.clone(),
+            namespace_selector: self.namespace_selector.clone(),
+        })
+    }
+}
+
 pub(super) fn run(args: &StripArgs) -> Result<(), Failure> {
     if !args.dry_run && !args.yes {
         interaction::require_terminal("what would be stripped")?;
@@ -122,24 +160,14 @@ enum Caller {
 async fn strip(args: &StripArgs, caller: Caller) -> Result<(), Failure> {
     let connected = args.cluster.connect_to_write().await?;
     let client = connected.client;
-    let namespace = args.namespace.clone().unwrap_or(connected.namespace);
-    let scope = Selection {
-        namespace: if args.all_namespaces {
-            None
-        } else {
-            Some(namespace)
-        },
-        names: args.names.clone(),
-        selector: args.selector.clone(),
-        namespace_selector: args.namespace_selector.clone(),
-    };
+    let scope = args.selection(&connected.namespace)?;
     // 1. Find the slices to strip.
     let unreadable = |error: ApiError| unreadable(&error, &scope);
     let services = opt_ins(args, &client, &scope, caller).await;
     let (services, decisions, discovery) = services.map_err(unreadable)?;
     refuse_unknown(&scope, &services)?;
     let plan = StripPlan::list(&client, &scope, &services);
-    let plan = plan.await.map_err(unreadable)?;
+    let mut plan = plan.await.map_err(unreadable)?;
     // Only the leftovers can belong to an opt-in that strip could not read.
     let mut completeness = Ok(());
     if !plan.leftovers.is_empty() {
@@ -159,7 +187,9 @@ async fn strip(args: &StripArgs, caller: Caller) -> Result<(), Failure> {
         }
         None => handover::Fallbacks::new(),
     };
+    plan.leave_to_auto(|service| fallbacks.get(service).is_some_and(|it| it.has_auto_hints));
     handover::report(args, &plan, &services, &fallbacks);
+    leftovers::report_spreads(&plan, &services);
     if plan.candidates.is_empty() {
         let text = if plan.leftovers.is_empty() {
             "no slice has hints that zonewise may have set"

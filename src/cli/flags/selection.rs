@@ -27,6 +27,20 @@ pub(in crate::cli) struct SelectionArgs {
 }
 
 impl SelectionArgs {
+    /// For a command that declares these arguments itself.
+    pub(in crate::cli) fn new(
+        names: Vec<String>,
+        namespace: Option<String>,
+        all_namespaces: bool,
+    ) -> Self {
+        Self {
+            names,
+            namespace,
+            all_namespaces,
+            selector: None,
+        }
+    }
+
     /// Covers all namespaces, unless `-n` names one.
     pub(in crate::cli) fn default_to_all_namespaces(&mut self) {
         self.all_namespaces |= self.namespace.is_none();

@@ -222,6 +222,11 @@ pub async fn strip_removes_weights_and_its_commands_end_the_hints_of_kubernetes(
         },
     )
     .await;
+    let again = strip(&ns, &["--dry-run", "strip-handover/near"]).await;
+    assert!(
+        again.out.ends_with("1 slice left to Kubernetes\n"),
+        "{again:?}"
+    );
 
     for arguments in output
         .err

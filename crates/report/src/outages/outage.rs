@@ -6,19 +6,15 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zonewise_hints::cluster::facts::opt_in_change::set_mode;
-use zonewise_hints::cluster::metadata::annotations::{AnnotationKey, HEURISTIC, TopologyMode};
-use zonewise_hints::cluster::records::namespace::NamespaceRecord;
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::usage::utilization::BUSY;
 use zonewise_hints::decide::Verdict;
-use zonewise_hints::decide::input::fallback::Fallback;
+use zonewise_hints::decide::input::fallback::{Fallback, are_hints_of_auto};
 use zonewise_hints::decide::input::same_zone::lends;
 use zonewise_hints::decide::input::traffic::{by_port, quality};
 use zonewise_hints::decide::pipeline::safety_net::is_split_by_isolation;
-use zonewise_hints::decide::policy::{OptInSource, Policy, opted_in_heuristic};
-use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::settings::Settings;
+use zonewise_hints::decide::policy::{OptInSource, Policy};
 use zonewise_hints::words::{Keyword, busiest, looks_even};
 use zonewise_load::{MARGIN, Pods, Scale, fullest, is_overload, would_be_nearly_busy};
 
@@ -85,6 +81,9 @@ pub struct ServiceFallback {
     /// For such a Service, whether a zone borrows pods, or should by the stored measurement.
     #[serde(default)]
     pub borrows: bool,
+    /// Whether the stored hints are those of Kubernetes' Auto. Only a command knows this.
+    #[serde(skip)]
+    pub has_auto_hints: bool,
 }
 
 impl ServiceFallback {
@@ -118,6 +117,7 @@ impl ServiceFallback {
         Self {
             is_own_choice,
             borrows: is_own_choice && borrows(run),
+            has_auto_hints: has_auto_hints(run),
             makes_pods_busy,
             service: run.service.to_owned(),
             worst_overload,
@@ -133,6 +133,7 @@ impl ServiceFallback {
             self.worst_overload = other.worst_overload;
         }
         self.borrows |= other.borrows;
+        self.has_auto_hints &= other.has_auto_hints;
         self.overloads |= other.overloads;
         self.is_unknown |= other.is_unknown;
         self.makes_pods_busy = self.makes_pods_busy.max(other.makes_pods_busy);
@@ -195,6 +196,12 @@ impl OutageReport {
         };
         self.message = format!("{} {sentence}", self.message);
     }
+}
+
+fn has_auto_hints(run: &DryRun<'_>) -> bool {
+    let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+    run.record().and_then(Fallback::of) == Some(Fallback::Auto)
+        && are_hints_of_auto(run.snapshot, &slices)
 }
 
 fn borrows(run: &DryRun<'_>) -> bool {
@@ -290,51 +297,21 @@ impl Load {
     }
 }
 
-/// The command after which Kubernetes writes no hints for the Service `namespace/name`; `None` if it writes none already.
-/// The Service keeps its opt-in and its heuristic.
+/// The command after which Kubernetes writes no hints for the Service `namespace/name`; `None` if
+/// it writes none already. It only removes settings.
 ///
-/// It is a single write, because Kubernetes would act on a `trafficDistribution` as soon as `Auto` is gone.
-pub fn fallback_removal(
-    name: &str,
-    service: &ServiceRecord,
-    namespace: Option<&NamespaceRecord>,
-    settings: &Settings,
-) -> Option<String> {
+/// It is a single write, because Kubernetes would act on a `trafficDistribution` as soon as `Auto`
+/// is gone.
+pub fn fallback_removal(name: &str, service: &ServiceRecord) -> Option<String> {
     let fallback = Fallback::of(service)?;
-    let heuristic_of = |service: &ServiceRecord| opted_in_heuristic(service, namespace, settings);
-    let heuristic = heuristic_of(service);
-    let mut changed = service.clone();
-    let mut annotations = BTreeMap::new();
     let mut patch = json!({});
-
-    if changed.traffic_distribution.take().is_some() {
+    if service.traffic_distribution.is_some() {
         patch["spec"] = json!({"trafficDistribution": null});
     }
-    // Cilium follows hints only while the annotation has a value or the field is set, and Kubernetes ignores zonewise's values.
-    let key = match changed.annotations.topology_mode {
-        Some((key, _)) if fallback == Fallback::Auto => Some(key),
-        None if heuristic.is_some() => Some(AnnotationKey::TopologyMode),
-        _ => None,
-    };
-    if let Some(key) = key {
-        // zonewise's Auto has no value of its own there. `zonewise.dev/heuristic` selects it below.
-        let own = heuristic.map(|it| {
-            if it == Heuristic::Auto {
-                Heuristic::Overlap
-            } else {
-                it
-            }
-        });
-        annotations.extend(set_mode(key, own.map(Heuristic::annotation)));
-        changed.annotations.topology_mode = own.map(|it| (key, TopologyMode::Heuristic(it)));
-    }
-    if let Some(heuristic) = heuristic
-        && heuristic_of(&changed) != Some(heuristic)
+    if fallback == Fallback::Auto
+        && let Some((key, _)) = service.annotations.topology_mode
     {
-        annotations.insert(HEURISTIC, Some(heuristic.as_str().to_owned()));
-    }
-
-    if !annotations.is_empty() {
+        let annotations = BTreeMap::from_iter(set_mode(key, None));
         patch["metadata"] = json!({"annotations": annotations});
     }
     Some(command::patch(name, &patch))

@@ -1,9 +1,15 @@
-//! Names the hints that remain after `strip`, and the command that removes them.
+//! Names the hints and the spreads that remain after `strip`.
 
+use std::collections::BTreeSet;
+
+use zonewise_hints::cluster::metadata::annotations::SPREAD;
+use zonewise_hints::cluster::split;
 use zonewise_hints::words;
 
 use super::StripArgs;
-use crate::strip::selection::Selection;
+use crate::cli::support::warn;
+use crate::strip::opt_ins::OptIns;
+use crate::strip::selection::{Selection, StripPlan};
 
 /// `slices` have hints that Kubernetes did not ask for. The command ignores the slices of `ignored_managers`.
 pub(super) fn report(
@@ -36,6 +42,33 @@ pub(super) fn report(
         "zonewise may have set them with other settings. Unless another controller needs them, run this{connection}:\n  {}",
         words::printable(&command(scope, ignored_managers))
     );
+}
+
+/// A spread from an emergency looks as if it still evened the load, and holds back the gain of a
+/// later installation.
+pub(super) fn report_spreads(plan: &StripPlan, opt_ins: &OptIns) {
+    let mut owners = BTreeSet::new();
+    for name in &plan.services {
+        if opt_ins
+            .listed(name)
+            .is_some_and(|it| it.annotations.spread.is_some())
+        {
+            owners.insert(name.clone());
+        }
+        let (name, _) = split(name);
+        let namespace = opt_ins.cluster.namespace(name);
+        if namespace.is_some_and(|it| it.annotations.spread.is_some()) {
+            owners.insert(format!("Namespace {name}"));
+        }
+    }
+    if owners.is_empty() {
+        return;
+    }
+    warn(&format!(
+        "{SPREAD} stays on {}. Kubernetes ignores it, and zonewise follows it whenever it runs. \
+         Remove it unless you want that.",
+        words::short_list(&Vec::from_iter(owners))
+    ));
 }
 
 /// The `zonewise strip --leftovers` command for the same selection.

@@ -2,13 +2,10 @@
 
 use serde_json::{Value, json};
 use zonewise_files::Objects;
-use zonewise_hints::cluster::records::namespace::NamespaceRecord;
 use zonewise_hints::cluster::records::rewrites::Rewrites;
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::records::slice::{MANAGED_BY_LABEL, Manager};
-use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::settings::Settings;
 use zonewise_hints::words::busiest;
 use zonewise_report::{ServiceFallback, Totals, fallback_removal};
 
@@ -133,15 +130,9 @@ fn auto_avoids_a_rewrite_only_if_it_keeps_the_ceiling() {
 }
 
 #[test]
-fn the_removal_of_a_fallback_keeps_the_heuristic() {
-    let settings = Settings {
-        traffic_distribution: Some(Heuristic::Overlap),
-        ..Settings::default()
-    };
+fn the_removal_of_a_fallback_adds_no_setting() {
     let read =
         |service: &Value| ServiceRecord::read(&serde_json::from_value(service.clone()).unwrap());
-    let prefers_zone = json!({"metadata": {"annotations": {KEY: "PreferZone"}}});
-    let prefers_zone = NamespaceRecord::read(&serde_json::from_value(prefers_zone).unwrap());
     let own_modes = [
         json!({}),
         json!({MODE: "Auto"}),
@@ -153,29 +144,24 @@ fn the_removal_of_a_fallback_keeps_the_heuristic() {
     ];
     for annotations in own_modes {
         for distribution in [json!(null), json!("PreferClose"), json!("PreferSameNode")] {
-            for namespace in [None, Some(&prefers_zone)] {
-                let mut service = builders::service("web")
-                    .annotations(&annotations)
-                    .with("/spec/trafficDistribution", distribution.clone());
-                let removal =
-                    |it: &Value| fallback_removal("shop/web", &read(it), namespace, &settings);
-                let heuristic = |it: &Value| {
-                    let policy = Policy::resolve("shop/web", &read(it), namespace, &settings);
-                    policy.params().map(|params| params.heuristic)
-                };
-                let has_fallback =
-                    read(&service).annotations.says_auto() || !distribution.is_null();
-                assert_eq!(removal(&service).is_some(), has_fallback, "{service}");
-                let (Some(command), Some(before)) = (removal(&service), heuristic(&service)) else {
-                    continue;
-                };
+            let service = builders::service("web")
+                .annotations(&annotations)
+                .with("/spec/trafficDistribution", distribution.clone());
+            let removal = |it: &Value| fallback_removal("shop/web", &read(it));
+            let has_fallback = read(&service).annotations.says_auto() || !distribution.is_null();
+            assert_eq!(removal(&service).is_some(), has_fallback, "{service}");
+            let Some(command) = removal(&service) else {
+                continue;
+            };
 
-                let patch = command
-                    .strip_prefix("kubectl patch -n shop svc/web --field-manager=zonewise -p ")
-                    .unwrap();
-                service = service.merged(&serde_json::from_str(patch.trim_matches('\'')).unwrap());
-                assert_eq!(removal(&service), None, "{command}");
-                assert_eq!(heuristic(&service), Some(before), "{command}");
+            let patch = command
+                .strip_prefix("kubectl patch -n shop svc/web --field-manager=zonewise -p ")
+                .unwrap();
+            let changed = service.merged(&serde_json::from_str(patch.trim_matches('\'')).unwrap());
+            assert_eq!(removal(&changed), None, "{command}");
+            let kept = changed["metadata"]["annotations"].as_object();
+            for (key, value) in kept.into_iter().flatten() {
+                assert_eq!(annotations[key], *value, "{command}");
             }
         }
     }

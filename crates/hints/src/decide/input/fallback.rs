@@ -76,6 +76,44 @@ impl Fallback {
     }
 }
 
+/// Whether Kubernetes' Auto would write the stored hints of these `slices`, which have one address
+/// type. It picks the endpoints that it lends at random, so only the counts are compared.
+pub fn are_hints_of_auto(snapshot: &Snapshot<'_>, slices: &[&SliceRecord]) -> bool {
+    let own = slices.iter().filter(|slice| !slice.manager.is_foreign());
+    let stored: Vec<SliceRecord> = own.map(|slice| (*slice).clone()).collect();
+    let in_own_zones: Vec<SliceRecord> = stored.iter().map(with_kubernetes_hints).collect();
+    let capacity = snapshot.cluster.kubernetes_capacity();
+    let (Some(counts), Some(mut zones)) = (
+        hints_by_zone(&stored),
+        capacity.zones_for(ready(&stored).count()),
+    ) else {
+        return false;
+    };
+
+    // Any zone can win a tie.
+    for _ in 0..zones.len() {
+        let planned = redistributed(&in_own_zones, &zones);
+        if planned.and_then(|it| hints_by_zone(&it)).as_ref() == Some(&counts) {
+            return true;
+        }
+        zones.rotate_left(1);
+    }
+    false
+}
+
+/// How many ready endpoints serve each zone, from inside and from outside. `None` unless each has
+/// a zone, and a hint for one zone.
+fn hints_by_zone(slices: &[SliceRecord]) -> Option<BTreeMap<(NameHash, bool), u32>> {
+    let mut counts = BTreeMap::new();
+    for endpoint in ready(slices) {
+        let HintSet::One(zone) = endpoint.hints else {
+            return None;
+        };
+        *counts.entry((zone, zone == endpoint.zone?)).or_default() += 1;
+    }
+    Some(counts)
+}
+
 /// Lends endpoints to other zones, as Kubernetes' Auto does. `zones` has the CPU of each, and the earlier zone wins a tie.
 fn redistributed(slices: &[SliceRecord], zones: &[(NameHash, u64)]) -> Option<Vec<SliceRecord>> {
     let mut located: BTreeMap<Option<NameHash>, u32> = BTreeMap::new();
