@@ -30,7 +30,7 @@ use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::planner::zone_set::ZoneSet;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{sentence, share};
-use zonewise_load::{ONE_THREAD, Silence, float, no_effect_message};
+use zonewise_load::{FullPod, ONE_THREAD, Silence, float, is_among_idle_pods, no_effect_message};
 
 use super::change::{ServiceChange, other_owner};
 use super::guess::guesses;
@@ -146,6 +146,9 @@ impl Subject<'_> {
         }
         if let Some(verdict) = self.exclusion() {
             return verdict;
+        }
+        if let Some(missing) = self.survey.missing_input(self.name) {
+            return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, missing);
         }
         if let Some(caveat) = self.row.doubts.iter().find(|it| it.is_about_device()) {
             return ActionVerdict::none("CPU may not be its limit", self.in_full(caveat));
@@ -315,9 +318,13 @@ impl Subject<'_> {
         verdict.first_step = in_zone.or(Some(even.quality.in_zone));
         verdict.end = verdict.first_step;
         if in_zone.is_none() {
+            let mut advice =
+                "So expect no gain until the load falls, or you add pods or CPU.".to_owned();
+            if is_among_idle_pods(weakest, load.mean) {
+                advice = format!("Other pods have headroom. {}", sentence(FullPod::ADVICE));
+            }
             verdict.message = format!(
-                "{} With a pod at {}, no step away from an even load is safe. So expect \
-                 no gain until the load falls, or you add pods or CPU.",
+                "{} With a pod at {}, no step away from an even load is safe. {advice}",
                 verdict.message,
                 share(Some(weakest))
             );
@@ -451,6 +458,9 @@ impl Subject<'_> {
                     );
                 }
             }
+            if let Some(caveat) = outlook.placement_caveat {
+                message = format!("{message} {caveat}");
+            }
             if !outlook.traffic_caveats.is_empty() {
                 message = format!("{message} Caveat: {}.", outlook.traffic_caveats.join("; "));
             }
@@ -505,7 +515,9 @@ impl Subject<'_> {
             && !self.forecast_steps(&mut verdict, &even, &load)
         {
             verdict.reason = NO_SAFE_STEP.into();
-            verdict.remedy = Some(MORE_CPU);
+            if !is_among_idle_pods(load.counted, load.mean) {
+                verdict.remedy = Some(MORE_CPU);
+            }
             verdict.why_no_action = None;
             return verdict.noting_guess(&load);
         }
