@@ -140,8 +140,7 @@ fn even_traffic(run: &DryRun<'_>) -> Option<String> {
         && !run.is_excluded
         && run.may_be_running();
     if !is_written_by_zonewise {
-        let namespace = run.snapshot.namespace();
-        return fallback_removal(run.service, run.record()?, namespace, run.settings);
+        return fallback_removal(run.service, run.record()?);
     }
     if run.snapshot.fixed_spread() == EVEN {
         return None;
