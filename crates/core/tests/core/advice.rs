@@ -6,7 +6,6 @@ mod followed;
 mod opt_in;
 mod outage;
 mod own_zone;
-mod patches;
 mod placement;
 mod scene;
 mod situations;
@@ -20,9 +19,7 @@ use zonewise_files::Objects;
 use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::settings::Settings;
 use zonewise_hints::words::{busiest, share};
-use zonewise_report::{
-    Depth, Filter, QualityReport, Report, Reporter, ServiceReport, ServiceRow, Sort,
-};
+use zonewise_report::{Depth, Filter, QualityReport, Report, Reporter, ServiceReport, Sort};
 
 const MODE: &str = "service.kubernetes.io/topology-mode";
 const KEY: &str = "zonewise.dev/heuristic";
@@ -39,7 +36,7 @@ fn report_with(objects: &Objects, rules: StoreRules) -> Report {
         objects.load(rules, crate::now()).cluster(),
         Settings::default(),
     );
-    Reporter::new(&cluster, &settings, Depth::TradeOffs).full(&Filter::default(), Sort::Name)
+    Reporter::new(&cluster, &settings, Depth::Remedies).full(&Filter::default(), Sort::Name)
 }
 
 fn report(objects: &Objects) -> Report {
@@ -84,7 +81,7 @@ fn label(object: &mut Value, key: &str, value: &str) {
     object["metadata"]["labels"][key] = value.into();
 }
 
-/// Three equal zones with 2, 2 and 1 endpoints of a Service that gains from Overlap.
+/// Three equal zones with 2, 2 and 1 endpoints of a Service that is not opted in.
 fn plain() -> Objects {
     let mut objects = case("sticky");
     objects.services[0]["spec"]["sessionAffinity"] = "None".into();
@@ -96,16 +93,4 @@ fn assert_names(text: &str, facts: &[&str]) {
     for fact in facts {
         assert!(text.contains(fact), "{fact} in {text}");
     }
-}
-
-/// The annotations that the command of the row's gain sets, in its order. It removes those without
-/// a value.
-fn gain_annotations(row: &ServiceRow) -> Vec<(String, Option<String>)> {
-    let words = row.overlap_command().unwrap_or_default().split(' ');
-    let changes = words.skip_while(|word| !word.starts_with("svc/")).skip(1);
-    let change = |word: &str| match word.split_once('=') {
-        Some((key, value)) => (key.to_owned(), Some(value.to_owned())),
-        None => (word.trim_end_matches('-').to_owned(), None),
-    };
-    changes.map(change).collect()
 }

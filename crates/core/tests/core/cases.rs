@@ -10,7 +10,7 @@ use zonewise_hints::decide::input::stored::StoredHints;
 use zonewise_hints::decide::{Snapshot, decide};
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::settings::Settings;
-use zonewise_report::{Filter, PortsReport, RemedyReport, Report, ServiceReport, summary};
+use zonewise_report::{Filter, PortsReport, Report, ServiceReport, summary};
 
 use crate::decisions::annotate;
 use crate::regions::TWICE;
@@ -136,13 +136,7 @@ fn a_remedy_holds_behind_every_port() {
         service.message,
         "2 ready endpoints behind port \"b\" for 3 zones, and each zone needs one of its own."
     );
-    let [
-        RemedyReport::Endpoints { behind, .. },
-        RemedyReport::Overlap { .. },
-    ] = &service.remedies[..]
-    else {
-        panic!("{:?}", service.remedies);
-    };
+    let behind = &service.remedies[0].behind;
     let [behind] = &behind[..] else {
         panic!("{behind:?}");
     };
@@ -202,11 +196,7 @@ fn one_endpoint_without_a_zone_blocks_auto_but_not_overlap() {
         "{}",
         auto.message
     );
-    assert!(
-        matches!(&auto.remedies[..], [RemedyReport::Overlap { .. }]),
-        "{:?}",
-        auto.remedies
-    );
+    assert!(auto.remedies.is_empty(), "{:?}", auto.remedies);
     let overlap = Case::read("one-endpoint-without-zone")
         .with_heuristic(Heuristic::Overlap)
         .service();

@@ -44,7 +44,7 @@ pub fn report(input: &Input) -> Value {
         source: Some(&SourceObjects::of_files(input)),
         loads: &|service| loads.get(service).cloned(),
         cpu: &cpu,
-        ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
+        ..Reporter::new(&cluster, &settings, Depth::Remedies)
     };
     json!(reporter.full(&Filter::default(), Sort::Name))
 }

@@ -86,7 +86,7 @@ fn the_example_report_matches_the_golden_file() {
     let settings = Settings::default();
     let reporter = Reporter {
         source: Some(&SourceObjects::new(&objects)),
-        ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
+        ..Reporter::new(&cluster, &settings, Depth::Remedies)
     };
     let report = reporter.full(&Filter::default(), Sort::Name);
     let mut report = serde_json::to_value(report).expect("a report is JSON");

@@ -1,4 +1,4 @@
-//! Reports on measured load, from files. Each step that a report names is applied.
+//! Reports on measured load, from files.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::settings::{Settings, WeightsFrom};
 use zonewise_load::Utilizations;
 use zonewise_report::{
-    Depth, Filter, Report, Reporter, ServiceReport, Sort, SourceObjects, measure_once,
+    Condition, Depth, Filter, Report, Reporter, ServiceReport, Sort, SourceObjects, measure_once,
 };
 
 use crate::builders::{self, Build as _, endpoint, node, slice};
@@ -17,8 +17,6 @@ use crate::reports::pasted;
 const ZONES: [&str; 3] = ["a", "b", "c"];
 const HEURISTIC: &str = "zonewise.dev/heuristic";
 const WEIGHTS: &str = "zonewise.dev/weights";
-const WEIGHTS_FROM: &str = "zonewise.dev/weights-from";
-const ZONE_WEIGHTS: &str = "zonewise.dev/zone-weights";
 const SKEWED: [f64; 3] = [0.75, 0.25, 0.0];
 /// The pods of every zone have work.
 const UNEVEN: [f64; 3] = [0.6, 0.2, 0.2];
@@ -92,7 +90,7 @@ fn with_reporter<T>(
         source: Some(&SourceObjects::of_files(&input)),
         loads: &|service| loads.get(service).cloned(),
         cpu: &cpu,
-        ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
+        ..Reporter::new(&cluster, &settings, Depth::Remedies)
     })
 }
 
@@ -126,12 +124,6 @@ fn decided(mut objects: Objects) -> Objects {
 
 fn kinds(service: &ServiceReport) -> Vec<&str> {
     service.load_remedies.iter().map(|it| &*it.kind).collect()
-}
-
-/// The kinds of the first and the last step.
-fn ends(service: &ServiceReport) -> [&str; 2] {
-    let kinds = kinds(service);
-    [kinds[0], kinds[kinds.len() - 1]]
 }
 
 #[track_caller]
@@ -246,54 +238,38 @@ fn nothing_is_measured_without_nodes_or_kube_proxy() {
 }
 
 #[test]
-fn each_step_ends_the_overload_with_the_promised_result() {
-    for (pods, annotations) in [
-        ([4; 3], json!({})),
-        ([1; 3], json!({})),
-        (
-            [4; 3],
-            json!({HEURISTIC: "Overlap", WEIGHTS_FROM: "capacity"}),
-        ),
-        ([4; 3], json!({HEURISTIC: "PreferZone"})),
-        (
-            [4; 3],
-            json!({"service.kubernetes.io/topology-mode": "Auto", WEIGHTS_FROM: "load"}),
-        ),
-        (
-            [4; 3],
-            json!({HEURISTIC: "Overlap", WEIGHTS_FROM: "load", ZONE_WEIGHTS: "a=1,b=1,c=1"}),
-        ),
-    ] {
-        let objects = cluster([8; 3], pods, &annotations);
+fn learned_weights_end_the_overload_with_the_promised_result() {
+    for pods in [[4; 3], [1; 3]] {
+        let mut objects = cluster([8; 3], pods, &json!({HEURISTIC: "Overlap"}));
         let before = lasting(&objects, UNEVEN);
-        assert_eq!(
-            ends(&before),
-            ["WeightsFromLoad", "ZoneWeights"],
-            "{annotations}"
-        );
-        assert!(before.remedies.is_empty() && before.trade_offs.is_empty());
-        let (learn, set) = (
-            &before.load_remedies[0],
-            before.load_remedies.last().unwrap(),
-        );
-        let set_weights = pasted(&set.commands[0], objects.clone());
-        assert_eq!(kinds(&web(&set_weights, UNEVEN)), ["Decision"]);
+        assert_eq!(kinds(&before)[0], "Learning");
+        assert!(before.remedies.is_empty());
 
-        let mut learning = pasted(&learn.commands[0], objects);
-        let waiting = lasting(&learning, UNEVEN);
-        assert!(waiting.weights.learns);
-        assert_eq!(ends(&waiting), ["Learning", "ZoneWeights"]);
-        let learned = set_weights.services[0]["metadata"]["annotations"][ZONE_WEIGHTS].as_str();
-        let learned = format!("2020-01-01T00:00:00Z {}", learned.unwrap());
-        learning.slices[0]["metadata"]["annotations"][WEIGHTS] = learned.into();
-
-        for (objects, step) in [(set_weights, set), (learning, learn)] {
-            let after = web(&decided(objects), UNEVEN);
-            let overload = after.row.measured_overload().unwrap_or(0.0);
-            assert!(overload <= 0.25, "{annotations}: {overload}");
-            assert_near(&json!(step.result.worst_overload), overload);
-        }
+        let learned = "2020-01-01T00:00:00Z a=60,b=20,c=20";
+        objects.slices[0]["metadata"]["annotations"][WEIGHTS] = learned.into();
+        let after = web(&decided(objects), UNEVEN);
+        let overload = after.row.measured_overload().unwrap_or(0.0);
+        assert!(overload <= 0.25, "{pods:?}: {overload}");
+        assert_near(
+            &json!(before.load_remedies[0].result.worst_overload),
+            overload,
+        );
     }
+}
+
+#[test]
+fn the_verdict_gives_a_shell_command_that_evens_the_load() {
+    let objects = even(&json!({HEURISTIC: "Overlap"}));
+    let verdict = web(&objects, UNEVEN).verdict.unwrap();
+    assert_eq!(verdict.state, Condition::HintsOverload);
+
+    let evened = decided(pasted(&verdict.command.unwrap(), objects));
+    let loads = metrics(&evened, UNEVEN);
+    assert!(
+        loads
+            .iter()
+            .all(|it| it["containers"] == loads[0]["containers"])
+    );
 }
 
 #[test]
@@ -301,39 +277,8 @@ fn a_planned_overload_is_no_problem_if_the_measured_load_is_even() {
     let objects = cluster([32, 8, 8], [4; 3], &json!({}));
     let by_cpu = report(&objects, &[]).services.remove(0);
     assert!(by_cpu.row.problem);
-    let overlap = json!(by_cpu.remedies.last());
-    let advised = pasted(overlap["command"].as_str().unwrap(), objects.clone());
-    assert!(web(&decided(advised), [1.0; 3]).row.is_overloaded());
 
     let service = web(&objects, [1.0; 3]);
-    assert!(!service.row.problem && !service.row.would_gain());
+    assert!(!service.row.problem && service.row.placement.is_none());
     assert!(service.remedies.is_empty() && service.placement_steps.is_empty());
-}
-
-#[test]
-fn learning_needs_overlap() {
-    let objects = even(&json!({HEURISTIC: "PreferZone", WEIGHTS_FROM: "load"}));
-    let service = report(&objects, &[]).services.remove(0);
-    assert_eq!(
-        (kinds(&service), service.weights.learns),
-        (vec!["Overlap"], false)
-    );
-    let switched = pasted(&service.load_remedies[0].commands[0], objects);
-    assert!(report(&switched, &[]).services[0].weights.learns);
-}
-
-#[test]
-fn an_overload_within_a_region_has_a_remedy() {
-    let mut objects = cluster([8; 3], [4, 4, 4], &json!({HEURISTIC: "Overlap"}));
-    for (node, region) in objects.nodes.iter_mut().zip(["west", "west", "east"]) {
-        node["metadata"]["labels"]["topology.kubernetes.io/region"] = region.into();
-    }
-    let demand = [0.46, 0.18, 0.36];
-    let service = lasting(&objects, demand);
-    assert_near(&json!(service.row.measured_overload()), 0.38);
-    let fixed = decided(pasted(
-        &service.load_remedies.last().unwrap().commands[0],
-        objects,
-    ));
-    assert!(!web(&fixed, demand).row.is_overloaded());
 }

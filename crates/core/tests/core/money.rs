@@ -125,52 +125,32 @@ fn traffic(objects: &Objects, rates: &ByteRates) -> Value {
 }
 
 #[test]
-fn an_opt_in_saves_what_its_row_promised() {
+fn an_opt_in_saves_the_cost_without_hints() {
     // Half of 6 MB/s count, and without hints two thirds of that cross zones: 2 × $52.56.
-    let objects = cluster(&[("web", &PODS)]);
-    let cost = json!({"withoutHints": 105.12, "now": 105.12, "after": 105.12, "withOverlap": 0, "possible": 0});
+    let mut objects = cluster(&[("web", &PODS)]);
+    let cost = json!({"withoutHints": 105.12, "now": 105.12, "after": 105.12, "possible": 105.12});
     assert_has(
         &traffic(&objects, &six()),
         &json!({
-            "rows": [{"bytesPerSecond": 6e6, "upperBound": true, "monthlySaving": 105.12, "placementSaving": 0,
+            "rows": [{"bytesPerSecond": 6e6, "upperBound": true, "monthlySaving": 0,
                 "monthlyCost": cost, "pods": {"ready": 3, "measured": 3}, "sharedWith": []}],
             "totals": {"services": 1, "bytesPerSecond": 6e6, "upperBound": true, "monthlyCost": cost,
-                "monthlySaved": 0, "monthlySaving": 105.12, "inZoneShare": {"now": 1.0 / 3.0, "possible": 1}},
+                "monthlySaved": 0, "inZoneShare": {"now": 1.0 / 3.0}},
         }),
     );
-    let row = report(&objects, &six()).services.remove(0).row;
-    let objects = decided(crate::reports::pasted(
-        row.opt_in_command().unwrap(),
-        objects,
-    ));
+    annotate(&mut objects.services[0], MODE, "zonewise.dev/Overlap");
     assert_has(
-        &traffic(&objects, &six()),
-        &json!({"rows": [{"monthlySaving": 0}],
-            "totals": {"monthlyCost": {"withoutHints": 105.12, "now": 0}, "monthlySaved": 105.12, "monthlySaving": 0}}),
-    );
-}
-
-#[test]
-fn a_step_that_prevents_a_loss_saves_nothing_from_now() {
-    // Auto would strip these hints, and Overlap keeps them. Only the traffic of c crosses zones today.
-    let mut objects = cluster(&[("web", &["a1", "b1"])]);
-    annotate(&mut objects.services[0], MODE, "Auto");
-    for endpoint in objects.slices[0]["endpoints"].as_array_mut().unwrap() {
-        endpoint["hints"] = json!({"forZones": [{"name": endpoint["zone"]}]});
-    }
-    let expected = json!({"monthlyCost": {"now": 52.56, "after": 105.12, "possible": 52.56},
-        "monthlySaving": 52.56, "monthlySavingFromNow": 0});
-    assert_has(
-        &traffic(&objects, &of_web(3.0, &[])),
-        &json!({"rows": [expected], "totals": expected}),
+        &traffic(&decided(objects), &six())["totals"],
+        &json!({"monthlyCost": {"withoutHints": 105.12, "now": 0}, "monthlySaved": 105.12}),
     );
 }
 
 #[test]
 fn moving_pods_has_its_own_saving() {
     // With Overlap, b and c each borrow one pod, and 1 of 3 MB/s crosses zones. With 2/2/2, nothing does.
-    let objects = cluster(&[("web", &["a1", "a2", "a3", "a4", "b1", "c1"])]);
-    let saving = json!({"monthlySaving": 105.12, "placementSaving": 52.56, "upperBound": false});
+    let mut objects = cluster(&[("web", &["a1", "a2", "a3", "a4", "b1", "c1"])]);
+    annotate(&mut objects.services[0], MODE, "zonewise.dev/Overlap");
+    let saving = json!({"monthlySavingFromNow": 105.12, "monthlySaving": 52.56, "placementSaving": 52.56, "upperBound": false});
     assert_has(
         &traffic(&objects, &of_web(3.0, &[])),
         &json!({"rows": [saving], "totals": saving}),
@@ -178,45 +158,20 @@ fn moving_pods_has_its_own_saving() {
 }
 
 #[test]
-fn bytes_rank_gains_at_any_price() {
-    let objects = cluster(&[
-        ("cache", &PODS),
-        ("idle", &["a2", "b2", "c2", "a3", "b3", "c3"]),
-        (
-            "new",
-            &["a4", "b4", "c4", "a5", "b5", "c5", "a6", "b6", "c6"],
-        ),
-    ]);
-    let rates = by_pod(&[("a1", 100.0), ("a2", 0.0)]);
-    let order = |rates| {
-        let list = |it: Reporter<'_>| it.list(&Filter::default(), Sort::Gain).services;
-        let rows = with_reporter(&objects, rates, list);
-        rows.into_iter()
-            .map(|row| row.name)
-            .collect::<Vec<_>>()
-            .join(" ")
-    };
-    assert_eq!(order(None), "new idle cache");
-    for price in [Price::default(), Price::new(0.0).unwrap()] {
-        assert_eq!(order(Some((&rates, price))), "cache idle new");
-    }
-}
-
-#[test]
 fn services_on_the_same_pods_each_show_their_bytes_and_share_their_cost() {
     let mut objects = cluster(&[("admin", &PODS), ("web", &PODS)]);
-    let row = |other| json!({"bytesPerSecond": 6e6, "monthlySaving": 52.56, "sharedWith": [other]});
+    let row = |other| json!({"bytesPerSecond": 6e6, "monthlyCost": {"now": 52.56}, "sharedWith": [other]});
     assert_has(
         &traffic(&objects, &six()),
         &json!({"rows": [row("web"), row("admin")],
-            "totals": {"services": 2, "bytesPerSecond": 6e6, "monthlySaving": 105.12}}),
+            "totals": {"services": 2, "bytesPerSecond": 6e6, "monthlyCost": {"now": 105.12}}}),
     );
     // Half of the bytes are taken to follow the hints of `web`.
     annotate(&mut objects.services[1], MODE, "Auto");
     let objects = decided(objects);
     assert_has(
         &traffic(&objects, &six())["totals"],
-        &json!({"bytesPerSecond": 6e6, "monthlySaved": 52.56, "monthlySaving": 52.56}),
+        &json!({"bytesPerSecond": 6e6, "monthlySaved": 52.56, "monthlyCost": {"now": 52.56}}),
     );
     let only_web = Filter {
         names: vec!["web".to_owned()],
@@ -250,17 +205,13 @@ fn the_pods_of_a_gateway_count_for_none_of_its_services() {
         &traffic(&objects, &six()),
         &json!({"rows": [nothing, nothing], "totals": nothing}),
     );
-    let once = json!({"doubtedSaving": 105.12});
-    assert_has(&savings(&objects, &six()), &once);
-    make_gateway(&mut objects.services[0]);
-    assert_has(&savings(&objects, &six()), &once);
 }
 
 #[test]
 fn savings_are_unknown_without_bytes() {
     assert_eq!(
         savings(&cluster(&[("web", &PODS)]), &by_pod(&[])),
-        json!({"monthlySavedByZonewise": null, "doubtedSaving": null})
+        json!({"monthlySavedByZonewise": null})
     );
 }
 
@@ -268,30 +219,27 @@ fn savings_are_unknown_without_bytes() {
 fn a_service_for_metrics_takes_nothing_from_its_neighbour() {
     let mut objects = cluster(&[("metrics", &PODS), ("web", &PODS)]);
     objects.slices[0]["ports"][0]["name"] = "metrics".into();
-    let saving = |dollars| json!({"monthlySaving": dollars, "monthlyCost": {"now": dollars}});
+    let cost = |dollars| json!({"monthlyCost": {"now": dollars}});
     assert_has(
         &traffic(&objects, &six()),
-        &json!({"rows": [saving(0.0), saving(105.12)], "totals": saving(105.12)}),
+        &json!({"rows": [cost(0.0), cost(105.12)], "totals": cost(105.12)}),
     );
-    assert_has(&savings(&objects, &six()), &json!({"doubtedSaving": 0}));
 }
 
 #[test]
-fn a_headless_twin_leaves_the_cost_and_doubts_the_saving() {
+fn a_headless_twin_leaves_the_cost_as_without_hints() {
     let mut objects = cluster(&[("peers", &PODS), ("web", &PODS)]);
     objects.services[0]["spec"]["clusterIP"] = "None".into();
-    let doubted = |rates| savings(&objects, &rates);
+    annotate(&mut objects.services[1], MODE, "zonewise.dev/Overlap");
     assert_has(
         &traffic(&objects, &six())["totals"],
-        &json!({"monthlyCost": {"now": 105.12, "possible": 105.12}, "monthlySaving": 0}),
+        &json!({"monthlyCost": {"now": 105.12, "after": 105.12}}),
     );
-    assert_has(&doubted(six()), &json!({"doubtedSaving": 105.12}));
     // The bytes of the Service itself lift the doubt.
     assert_has(
         &traffic(&objects, &of_web(3.0, &[]))["totals"],
-        &json!({"monthlySaving": 105.12}),
+        &json!({"monthlyCost": {"now": 105.12, "after": 0}}),
     );
-    assert_has(&doubted(of_web(3.0, &[])), &json!({"doubtedSaving": 0}));
 }
 
 #[test]
@@ -365,19 +313,6 @@ fn a_missing_rate_differs_from_a_rate_of_zero() {
 }
 
 #[test]
-fn a_pending_gain_leaves_the_possible_cost_unknown() {
-    let objects = cluster(&[("web", &PODS)]);
-    let totals = with_reporter(&objects, Some((&six(), Price::default())), |mut it| {
-        it.depth = Depth::Decisions;
-        it.list(&Filter::default(), Sort::Gain).totals
-    });
-    assert_has(
-        &json!(totals.traffic),
-        &json!({"monthlyCost": {"now": 105.12, "possible": null}, "monthlySaving": null}),
-    );
-}
-
-#[test]
 fn an_existing_row_takes_new_bytes() {
     let objects = cluster(&[("web", &PODS)]);
     with_reporter(&objects, Some((&six(), Price::default())), |reporter| {
@@ -401,7 +336,7 @@ fn an_existing_row_takes_new_bytes() {
 }
 
 #[test]
-fn bytes_without_zones_change_nothing_else_in_a_report() {
+fn bytes_without_zones_change_nothing_else_in_a_record() {
     let objects = Objects::read(&["../../examples/cluster.yaml".into()]).unwrap();
     let full = |it: Reporter<'_>| it.full(&Filter::default(), Sort::Name);
     let bare = with_reporter(&objects, None, full);
@@ -419,5 +354,5 @@ fn bytes_without_zones_change_nothing_else_in_a_report() {
         assert!(priced.row.traffic.take().is_some());
         assert_eq!(priced.stored, bare.stored);
     }
-    assert_eq!(json!(priced), json!(bare));
+    assert_eq!(json!(priced.services), json!(bare.services));
 }

@@ -30,5 +30,4 @@ pub mod remedies;
 mod rivals;
 mod rounds;
 mod spread;
-mod trade_offs;
 mod traffic;

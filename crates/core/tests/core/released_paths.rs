@@ -24,7 +24,7 @@ use zonewise_core::planner::keep::KeepRules;
 use zonewise_core::planner::reason::Reason;
 use zonewise_core::planner::regions::RegionLimit;
 use zonewise_core::report::{
-    CapacityReport, Category, Depth, Filter, Gain, QualityReport, Report, Reporter, SCHEMA_VERSION,
+    CapacityReport, Category, Depth, Filter, QualityReport, Report, Reporter, SCHEMA_VERSION,
     ServiceReport, ServiceRow, Sort, Totals, ZoneCapacityReport,
 };
 use zonewise_core::settings::{Mode, Settings, Validation, WeightsFrom};

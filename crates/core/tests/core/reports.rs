@@ -9,9 +9,8 @@ use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::cluster::store::changes::Subscriber;
 use zonewise_hints::cluster::store::{Cluster, StoreRules};
 use zonewise_hints::settings::Settings;
-use zonewise_hints::words::share;
 use zonewise_report::{
-    Category, Depth, Filter, RemedyReport, Report, Reporter, ServiceReport, Sort, Totals,
+    Category, Depth, Filter, ObjectFault, Report, Reporter, ServiceReport, ServiceRow, Sort, Totals,
 };
 
 use crate::builders::{self, Build as _, endpoint, node, slice};
@@ -35,7 +34,7 @@ fn service<'a>(objects: &'a mut Objects, name: &str) -> &'a mut Value {
 
 fn record(objects: &Objects, name: &str) -> ServiceReport {
     let (cluster, settings) = (load(objects), Settings::default());
-    let reporter = Reporter::new(&cluster, &settings, Depth::TradeOffs);
+    let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
     reporter.records(&format!("shop/{name}")).remove(0)
 }
 
@@ -132,29 +131,32 @@ fn the_matrix_and_the_loads_follow_the_hints() {
 }
 
 #[test]
-fn totals_weigh_by_ready_endpoints_and_wait_for_every_gain() {
+fn totals_weigh_by_ready_endpoints_and_count_both_address_types_once() {
     let (cluster, settings) = (load(&example()), Settings::default());
-    let totals = |depth| {
-        let reporter = Reporter::new(&cluster, &settings, depth);
-        let rows = ["shop/web", "shop/checkout", "shop/database"].map(|name| reporter.rows(name));
-        Totals::of(rows.iter().flatten())
-    };
-    let (cheap, costly) = (totals(Depth::Decisions), totals(Depth::Remedies));
-    assert_eq!((cheap.services, cheap.problems, cheap.drifted), (3, 2, 1));
-    // web has 12 endpoints of each address type, and checkout has 5.
-    assert_near(
-        cheap.now.in_zone_share.unwrap(),
-        (24.0 / 3.0 + 5.0 * 0.35) / 29.0,
-    );
-    assert_near(
-        cheap.after.in_zone_share.unwrap(),
-        (20.0 + 5.0 * 0.35) / 29.0,
-    );
+    let reporter = Reporter::new(&cluster, &settings, Depth::Decisions);
+    let rows = ["shop/web", "shop/checkout", "shop/database"].map(|name| reporter.rows(name));
+    let totals = Totals::of(rows.iter().flatten());
     assert_eq!(
-        (cheap.with_overlap.in_zone_share, cheap.after),
-        (None, costly.after)
+        (totals.services, totals.problems, totals.drifted),
+        (3, 2, 1)
     );
-    assert!(costly.with_overlap.in_zone_share > costly.after.in_zone_share);
+    // web has 12 endpoints of each address type, and checkout has 5.
+    let [now, after] = [totals.now, totals.after].map(|it| it.in_zone_share.unwrap());
+    assert_near(now, (12.0 / 3.0 + 5.0 * 0.35) / 17.0);
+    assert_near(after, (10.0 + 5.0 * 0.35) / 17.0);
+}
+
+#[test]
+fn the_flaw_of_a_row_survives_its_json() {
+    let mut objects = small(&json!({}), &[("a", "a"), ("b", "b")]);
+    objects.slices[0]["ports"] = json!([]);
+    let row = record(&objects, "web").row;
+    assert_eq!(row.fault, Some(ObjectFault::NoPortNumber));
+    assert!(row.why.contains(ObjectFault::NoPortNumber.brief()));
+    assert_eq!(
+        serde_json::from_value::<ServiceRow>(json!(row)).unwrap(),
+        row
+    );
 }
 
 #[test]
@@ -168,8 +170,12 @@ fn an_opt_in_changes_neither_the_figures_now_nor_the_ceiling() {
         let checkout = service(&mut objects, "checkout");
         checkout["metadata"]["annotations"] = json!({key: value});
         let before = record(&objects, "checkout");
-        let command = before.row.opt_in_command().unwrap();
-        let after = record(&pasted(command, objects), "checkout");
+        annotate(
+            service(&mut objects, "checkout"),
+            "zonewise.dev/heuristic",
+            "Overlap",
+        );
+        let after = record(&objects, "checkout");
         let [before, after] = [before, after].map(|it| {
             json!([
                 it.row.now,
@@ -194,7 +200,6 @@ fn an_excluded_slice_does_not_change() {
         (api.category, api.problem, api.drifted, api.after),
         (Category::Excluded, true, false, api.now)
     );
-    assert_eq!(reporter.rows("shop/blog")[0].opt_in_command(), None);
 }
 
 #[test]
@@ -252,35 +257,6 @@ pub fn apply_arguments<'a>(service: &mut Value, changes: impl Iterator<Item = &'
     }
 }
 
-#[test]
-fn commands_work_with_the_old_annotation_and_a_hostile_name() {
-    let (mut objects, name) = (example(), "it's $(echo x); y");
-    let checkout = service(&mut objects, "checkout");
-    annotate(
-        checkout,
-        "service.kubernetes.io/topology-aware-hints",
-        "auto",
-    );
-    checkout["metadata"]["name"] = name.into();
-    for slice in &mut objects.slices {
-        let label = &mut slice["metadata"]["labels"]["kubernetes.io/service-name"];
-        if label == "checkout" {
-            *label = name.into();
-        }
-    }
-    let stripped = record(&objects, name);
-    let remedies = stripped.remedies.iter().filter_map(|remedy| match remedy {
-        RemedyReport::Endpoints { .. } => None,
-        RemedyReport::Threshold { command, .. } | RemedyReport::Overlap { command, .. } => {
-            Some(command)
-        }
-    });
-    let commands = remedies.chain(stripped.trade_offs.iter().map(|point| &point.command));
-    let results = commands
-        .map(|command| share(record(&pasted(command, objects.clone()), name).in_zone_share));
-    assert_eq!(results.collect::<Vec<_>>(), ["100%", "65%", "100%"]);
-}
-
 /// Zones a, b and c with 8, 4 and 3 CPUs, and the Service `web`. Each endpoint has a zone and one letter for each hint.
 fn small(annotations: &Value, endpoints: &[(&str, &str)]) -> Objects {
     let node = |(zone, cpu)| node(zone, zone, cpu);
@@ -294,20 +270,6 @@ fn small(annotations: &Value, endpoints: &[(&str, &str)]) -> Objects {
         nodes: [("a", 8), ("b", 4), ("c", 3)].map(node).into(),
         services: vec![web.distribution("PreferSameZone")],
         slices: vec![slice("web-1", "web", endpoints).by_controller()],
-    }
-}
-
-#[test]
-fn each_trade_off_holds_with_the_stored_hints() {
-    let overlap = json!({"service.kubernetes.io/topology-mode": "zonewise.dev/Overlap"});
-    // A fresh plan at 0.1 gives 63%, which is too little to replace these hints at 60%.
-    let objects = small(&overlap, &[("a", "ac"), ("b", "bc"), ("c", "c")]);
-    let points = record(&objects, "web").trade_offs;
-    assert!(points.len() > 1, "{points:?}");
-    for point in points {
-        let applied = record(&pasted(&point.command, objects.clone()), "web");
-        assert_near(point.in_zone_share, applied.in_zone_share.unwrap());
-        assert_near(point.worst_overload, applied.worst_overload.unwrap());
     }
 }
 

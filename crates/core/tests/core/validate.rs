@@ -267,17 +267,15 @@ fn a_heuristic_beside_an_opt_out_has_no_effect() {
 
 #[test]
 fn the_opt_in_that_a_warning_names_is_whole_and_ends_it() {
-    let spread = json!({"zonewise.dev/spread": "60%"});
-    for annotations in [
-        spread,
-        json!({"zonewise.dev/spread": "60%", MODE: "zonewise.dev/PreferZone"}),
-    ] {
-        let web = service("web", &annotations);
-        let warning = warnings_for(&web).concat();
-        assert!(warning.contains("topology-mode"), "{warning}");
-        assert!(warning.ends_with(" zonewise.dev/Overlap"), "{warning}");
-        assert!(warnings_for(&web.annotated(MODE, "zonewise.dev/Overlap")).is_empty());
-    }
+    let annotations = json!({"zonewise.dev/spread": "60%", MODE: "zonewise.dev/PreferZone"});
+    let web = service("web", &annotations);
+    let warning = warnings_for(&web).concat();
+    assert!(warning.contains("topology-mode"), "{warning}");
+    assert!(warning.ends_with(" zonewise.dev/Overlap"), "{warning}");
+    assert!(warnings_for(&web.annotated(MODE, "zonewise.dev/Overlap")).is_empty());
+
+    let plain = service("web", &json!({"zonewise.dev/spread": "60%"}));
+    assert!(warnings_for(&plain).concat().contains("zonewise recommend"));
 }
 
 #[test]

@@ -10,8 +10,7 @@ use zonewise_hints::settings::Settings;
 use zonewise_hints::words::busiest;
 use zonewise_load::{TOLERANCE, Utilizations};
 use zonewise_report::{
-    Category, Depth, Filter, QualityReport, Reporter, ServiceReport, Sort, SourceObjects,
-    measure_once,
+    Category, Depth, Filter, Reporter, ServiceReport, Sort, SourceObjects, measure_once,
 };
 
 use super::scene::{Scene, Seen};
@@ -33,7 +32,7 @@ fn with_reporter<T>(input: &Input, build: impl FnOnce(Reporter<'_>) -> T) -> T {
         source: Some(&SourceObjects::of_files(input)),
         loads: &|service| loads.get(service).cloned(),
         cpu: &cpu,
-        ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
+        ..Reporter::new(&cluster, &settings, Depth::Remedies)
     })
 }
 
@@ -55,30 +54,20 @@ fn add_pods(input: &mut Input, zones: &[&str]) {
     }
 }
 
-/// Asserts that a measured overload gets only the loop and callers, and no certain result.
+/// Asserts that a measured overload gets no advice on pods.
 #[track_caller]
 fn assert_promises_nothing(service: &ServiceReport, measured: &str) {
     assert_eq!(busiest(service.row.measured_overload()), measured);
-    assert!(service.row.problem && !service.row.would_gain());
-    assert_eq!(
-        service.row.gain.as_ref().unwrap().overlap.in_zone_share,
-        None
-    );
+    assert!(service.row.problem && service.row.placement.is_none());
     assert!(service.remedies.is_empty() && service.placement_steps.is_empty());
-    assert!(service.trade_offs.is_empty());
-    assert_eq!(load_steps(service), ["WeightsFromLoad", "Callers"]);
-    assert_eq!(json!(service.load_remedies[0])["conditional"], true);
-    assert_eq!(service.load_remedies[1].result, QualityReport::default());
+    assert!(service.load_remedies.is_empty());
     let details = service.row.measured.as_ref().unwrap().details.as_ref();
     assert_names(&details.unwrap().message, &["One sample"]);
 }
 
 #[test]
-fn failing_pods_get_no_fixed_weights_even_if_the_overload_lasts() {
-    let input = read("failing-zone");
-    assert_promises_nothing(&service(&input), "+47%");
-    let lasting = with_reporter(&input, |it| it.records_of_lasting_overload("shop/pay"));
-    assert!(!load_steps(&lasting[0]).contains(&"ZoneWeights"));
+fn failing_pods_get_no_advice() {
+    assert_promises_nothing(&service(&read("failing-zone")), "+47%");
 }
 
 #[test]
@@ -87,22 +76,13 @@ fn one_hot_connection_gives_no_gain_and_no_pods() {
 }
 
 #[test]
-fn uneven_local_pods_are_a_problem_with_two_ways_out() {
+fn uneven_local_pods_are_a_problem_that_more_pods_end() {
     let mut input = read("local-but-uneven");
     let before = service(&input);
-    assert!(before.row.problem && !before.row.would_gain());
+    assert!(before.row.problem && before.row.placement.is_none());
     assert_eq!(figures(before.row.now), "100% +33%");
-    assert_eq!(before.row.possible(), Some(before.row.now));
-    assert_eq!(
-        remedies(&before),
-        ["Endpoints 100% even", "Overlap 58% even"]
-    );
-    let gains = Filter {
-        gains: true,
-        ..Filter::default()
-    };
-    let patches = with_reporter(&input, |it| it.patch_list(&gains, Sort::Name));
-    assert_eq!(patches.services, []);
+    assert_eq!(before.row.possible(), before.row.now);
+    assert_eq!(remedies(&before), ["Endpoints 100% even"]);
 
     let zones = json!({"zone-a": 1, "zone-b": 1});
     assert_eq!(json!(before.remedies[0])["zones"], zones);
@@ -117,8 +97,8 @@ fn a_sample_that_disagrees_with_the_weights_gives_no_gain() {
     let row = service(&read("gain-that-loses")).row;
     assert_eq!(busiest(row.measured_overload()), "+22%");
     assert_eq!([row.now, row.after].map(figures), ["100% +38%", "90% +10%"]);
-    assert!(row.loses_by_decision() && !row.would_gain());
-    assert_eq!(row.possible(), Some(row.after));
+    assert!(row.loses_by_decision() && row.placement.is_none());
+    assert_eq!(row.possible(), row.after);
 }
 
 #[test]
@@ -128,23 +108,20 @@ fn the_bound_of_the_loop_is_no_result() {
     assert!(!json!(service).to_string().contains(&bound));
     let mut results: Vec<_> = service.placement_steps.iter().map(|it| it.result).collect();
     results.extend(service.load_remedies.iter().map(|it| it.result));
-    results.extend(service.row.possible());
+    results.push(service.row.possible());
     for result in results {
         assert_ne!(busiest(result.worst_overload), bound);
     }
-    assert!(!service.row.would_gain());
+    assert!(service.row.placement.is_none());
 }
 
 #[test]
 fn an_overloaded_region_gets_a_pod_or_an_opt_in() {
     let input = read("distant-regions");
     let before = service(&input);
-    assert!(before.row.problem && !before.row.would_gain());
+    assert!(before.row.problem && before.row.placement.is_none());
     assert_names(&before.cause, &["east", "3.0"]);
-    assert_eq!(
-        remedies(&before),
-        ["Endpoints 100% even", "Overlap 78% even"]
-    );
+    assert_eq!(remedies(&before), ["Endpoints 100% even"]);
     assert_eq!(json!(before.remedies[0])["zones"], json!({"zone-a": 1}));
 
     let mut opted_in = read("distant-regions");
@@ -156,13 +133,13 @@ fn an_overloaded_region_gets_a_pod_or_an_opt_in() {
 }
 
 #[test]
-fn a_sidecar_in_the_pod_metrics_withholds_the_gain() {
+fn a_sidecar_in_the_pod_metrics_withholds_all_advice() {
     let mut input = read("sidecar");
     let in_mesh = service(&input);
     assert_eq!(doubts(&in_mesh), ["IstioMesh"]);
-    assert!(!in_mesh.row.would_gain() && in_mesh.remedies.is_empty());
+    assert!(in_mesh.row.placement.is_none() && in_mesh.remedies.is_empty());
     input.sampling = None;
-    assert!(service(&input).row.would_gain());
+    assert!(service(&input).row.doubts.is_empty());
 }
 
 #[test]
@@ -172,6 +149,7 @@ fn the_pods_of_a_daemon_set_do_not_move() {
         [(true, true), (true, false), (false, true), (false, false)]
     {
         let mut input = read("daemonset");
+        annotate(&mut input.objects.services[0], KEY, "Overlap");
         if !has_metrics {
             input.sampling = None;
         }
@@ -192,10 +170,6 @@ fn the_pods_of_a_daemon_set_do_not_move() {
         assert!(
             service.row.placement.is_none() && service.placement_steps.is_empty(),
             "{case}"
-        );
-        assert_names(
-            &service.notes[0],
-            &["PreferSameNode", "internalTrafficPolicy: Local"],
         );
     }
 }
@@ -231,11 +205,7 @@ fn the_gains_of_pods_behind_a_proxy_are_in_doubt() {
             ("store", vec!["RouteBackend"])
         ]
     );
-    assert!(
-        services
-            .iter()
-            .all(|it| it.row.would_gain() && it.row.may_bypass_hints())
-    );
+    assert!(services.iter().all(|it| it.row.may_bypass_hints()));
 }
 
 #[test]
@@ -247,11 +217,10 @@ fn a_misspelt_kind_is_named_and_withdraws_the_decision() {
         &Warning::sentences(&input.warnings)[0],
         &["EndpointSlices", "shop/web-2"],
     );
-    assert!(!service(&input).row.would_gain());
     annotate(&mut input.objects.services[0], KEY, "Overlap");
     let row = service(&input).row;
     assert_eq!(row.reason.as_deref(), Some("IncompleteInput"));
-    assert!(!row.would_gain() && row.now.in_zone_share.is_none());
+    assert!(row.placement.is_none() && row.now.in_zone_share.is_none());
 }
 
 #[test]
@@ -318,15 +287,18 @@ fn the_routes_of_aws_traefik_and_contour_raise_the_doubt() {
             assert_names(&service.notes.concat(), &[kind]);
         }
         assert!(thumbs.row.doubts.is_empty());
-        assert_eq!(figures(thumbs.row.first_gain().unwrap()), "100% even");
     }
 }
 
 #[test]
 fn above_eight_zones_overlap_keeps_own_zone_hints_that_are_even() {
-    let [cache, kept] = services(&read("nine-zones")).try_into().unwrap();
+    let mut input = read("nine-zones");
+    for service in &mut input.objects.services {
+        annotate(service, KEY, "Overlap");
+    }
+    let [cache, kept] = services(&input).try_into().unwrap();
     assert_eq!(figures(cache.row.now), "11% even");
-    assert_eq!(figures(cache.row.first_gain().unwrap()), "33% even");
+    assert_eq!(figures(cache.row.after), "33% even");
     assert_eq!(kept.row.category, Category::Hinted);
     assert_eq!(figures(kept.row.after), "33% even");
     assert!(!kept.row.changes);

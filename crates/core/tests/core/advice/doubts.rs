@@ -8,14 +8,13 @@ use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::cluster::store::changes::Subscriber;
 use zonewise_hints::settings::Settings;
-use zonewise_report::{Category, Depth, RemedyReport, Reporter, ServiceReport};
+use zonewise_report::{Depth, Reporter, ServiceReport};
 
 use super::{
     KEY, MODE, OVERLAP, assert_names, case, doubts, figures, label, plain, report, report_with, web,
 };
 use crate::builders::Build as _;
 use crate::decisions::annotate;
-use crate::loads::Loads;
 
 const WEIGHTS: &str = "zonewise.dev/zone-weights";
 
@@ -23,15 +22,13 @@ const WEIGHTS: &str = "zonewise.dev/zone-weights";
 fn assert_withheld(service: &ServiceReport, kind: &str) {
     assert_eq!(doubts(service), [kind]);
     assert!(service.row.doubts[0].withholds_advice);
-    assert!(service.remedies.is_empty() && service.trade_offs.is_empty());
-    assert_eq!(service.row.opt_in_command(), None);
-    assert!(!service.message.contains("Overlap"), "{}", service.message);
+    assert!(service.remedies.is_empty());
 }
 
 #[track_caller]
-fn assert_advised(service: &ServiceReport, expected: &[&str]) {
+fn assert_accompanied(service: &ServiceReport, expected: &[&str]) {
     assert_eq!(doubts(service), expected);
-    assert!(service.row.opt_in_command().is_some());
+    assert!(!service.row.doubts.iter().any(|it| it.withholds_advice));
 }
 
 /// Sets the `zone-weights` that a note quotes.
@@ -50,30 +47,22 @@ fn selecting(selector: &str) -> StoreRules {
 }
 
 #[test]
-fn a_tainted_pool_withholds_overlap_and_each_step_ends_the_overload() {
-    let mut objects = case("tainted-pool");
+fn a_tainted_pool_gets_no_pods_and_leaving_it_out_ends_the_overload() {
+    let objects = case("tainted-pool");
     let (service, all) = (web(&objects), report(&objects));
-    assert_withheld(&service, "TaintedNodes");
+    assert_accompanied(&service, &["TaintedNodes"]);
+    assert!(service.remedies.is_empty() && service.placement_steps.is_empty());
     assert_names(
         &service.notes[0],
         &["84%", "100%, busiest even", "--capacity-node-selector"],
     );
     assert_names(&all.capacity.notes[0], &["84%"]);
-    assert_eq!(
-        (all.totals.withheld, all.totals.with_overlap),
-        (1, all.totals.after)
-    );
     let selected = report_with(&objects, selecting("pool=web"))
         .services
         .remove(0);
-    set_weights(&mut objects, &service.notes[0]);
     // Without weights, nothing shows that Kubernetes' hints give an even load.
-    for (service, expected) in [(selected, "100% -"), (web(&objects), "100% even")] {
-        assert_eq!(
-            (figures(service.row.now), doubts(&service).len()),
-            (expected.into(), 0)
-        );
-    }
+    assert_eq!(figures(selected.row.now), "100% -");
+    assert!(selected.row.doubts.is_empty());
 }
 
 #[test]
@@ -81,7 +70,8 @@ fn a_service_that_is_opted_in_keeps_its_hints_and_names_the_taints() {
     let mut objects = case("tainted-pool");
     annotate(&mut objects.services[0], KEY, "Overlap");
     let tainted = web(&objects);
-    assert_withheld(&tainted, "TaintedNodes");
+    assert_accompanied(&tainted, &["TaintedNodes"]);
+    assert!(tainted.remedies.is_empty() && tainted.placement_steps.is_empty());
     for node in &mut objects.nodes {
         node["spec"].take();
     }
@@ -112,26 +102,9 @@ fn only_taints_that_reserve_nodes_and_shift_the_shares_are_a_doubt() {
         node["spec"] = json!({"taints": [{"key": "batch", "effect": "NoSchedule"}]});
         spread.nodes.push(node);
     }
-    assert_advised(&web(&spread), &[]);
+    assert_accompanied(&web(&spread), &[]);
     spread.nodes.drain(..3);
-    assert_advised(&web(&spread), &[]);
-}
-
-#[test]
-fn a_gain_that_holds_with_and_without_the_tainted_nodes_stays() {
-    let mut objects = case("tainted-pool");
-    objects.nodes.pop();
-    objects.nodes[3]["status"]["allocatable"]["cpu"] = "3".into();
-    objects.services[0]["spec"]["trafficDistribution"].take();
-    annotate(
-        &mut objects.services[0],
-        "zonewise.dev/overload-threshold",
-        "0.3",
-    );
-    for endpoint in objects.slices[0]["endpoints"].as_array_mut().unwrap() {
-        endpoint["hints"].take();
-    }
-    assert_advised(&web(&objects), &["TaintedNodes"]);
+    assert_accompanied(&web(&spread), &[]);
 }
 
 #[test]
@@ -146,11 +119,12 @@ fn a_new_taint_reaches_the_status_api() {
 }
 
 #[test]
-fn pods_on_the_control_plane_withhold_overlap_and_counting_it_ends_the_overload() {
+fn pods_on_the_control_plane_get_no_advice_and_counting_it_ends_the_overload() {
     for name in ["all-control-plane", "pods-on-control-plane"] {
         let objects = case(name);
         let service = web(&objects);
-        assert_withheld(&service, "PodsOnControlPlane");
+        assert_accompanied(&service, &["PodsOnControlPlane"]);
+        assert!(service.remedies.is_empty() && service.placement_steps.is_empty());
         assert_names(
             &service.notes[0],
             &[
@@ -179,22 +153,21 @@ fn pods_on_a_small_or_unselected_node_keep_their_advice() {
     let unselected = report_with(&objects, selecting("pool!=db"))
         .services
         .remove(0);
-    assert_advised(&unselected, &["PodsOnUnselectedNodes"]);
-    assert_advised(&web(&objects), &[]);
+    assert_accompanied(&unselected, &["PodsOnUnselectedNodes"]);
+    assert_accompanied(&web(&objects), &[]);
     label(&mut objects.nodes[3], "node-role.kubernetes.io/master", "");
-    assert_advised(&web(&objects), &["PodsOnControlPlane"]);
+    assert_accompanied(&web(&objects), &["PodsOnControlPlane"]);
 }
 
 #[test]
-fn sticky_clients_accompany_the_same_advice() {
+fn sticky_clients_are_a_caveat() {
     let sticky = web(&case("sticky"));
-    assert_advised(&sticky, &["StickyClients"]);
+    assert_accompanied(&sticky, &["StickyClients"]);
     assert_names(&sticky.notes[0], &["ClientIP"]);
-    assert_eq!(sticky.row.gain, web(&plain()).row.gain);
 }
 
 #[test]
-fn two_local_policies_withhold_the_gain_until_one_is_cluster() {
+fn two_local_policies_withhold_all_advice_until_one_is_cluster() {
     assert_withheld(&web(&case("load-balancer-local")), "BothPoliciesLocal");
     for (policy, doubt) in [
         ("internalTrafficPolicy", "ExternalPolicyLocal"),
@@ -202,12 +175,12 @@ fn two_local_policies_withhold_the_gain_until_one_is_cluster() {
     ] {
         let mut objects = case("load-balancer-local");
         objects.services[0]["spec"][policy] = "Cluster".into();
-        assert_advised(&web(&objects), &[doubt]);
+        assert_accompanied(&web(&objects), &[doubt]);
     }
 }
 
 #[test]
-fn a_namespace_in_an_istio_mesh_withholds_the_gain() {
+fn a_namespace_in_an_istio_mesh_withholds_all_advice() {
     for (labels, is_in_mesh) in [
         (json!({"istio-injection": "enabled"}), true),
         (json!({"istio.io/rev": "canary"}), true),
@@ -227,7 +200,7 @@ fn a_namespace_in_an_istio_mesh_withholds_the_gain() {
         if is_in_mesh {
             assert_withheld(&web(&objects), "IstioMesh");
         } else {
-            assert_advised(&web(&objects), &[]);
+            assert_accompanied(&web(&objects), &[]);
         }
     }
 }
@@ -258,64 +231,35 @@ fn no_remedy_adds_pods_to_a_cordoned_zone() {
     annotate(&mut objects.services[0], MODE, "Auto");
     let stripped = web(&objects);
     assert_eq!(doubts(&stripped), ["CordonedZone"]);
-    assert!(matches!(
-        stripped.remedies[..],
-        [RemedyReport::Overlap { .. }]
-    ));
-    set_weights(&mut objects, &stripped.notes[0]);
-    assert_eq!(web(&objects).row.category, Category::Hinted);
+    assert!(stripped.remedies.is_empty());
 }
 
 #[test]
 fn a_service_outside_the_selectors_is_told_so_before_it_opts_in() {
     let objects = case("excluded-namespace");
-    assert_advised(&web(&objects), &[]);
+    assert_accompanied(&web(&objects), &[]);
 
     let cluster = objects.load(StoreRules::default(), crate::now()).cluster();
     let settings = Settings::default();
     let reporter = Reporter {
         excludes: &|_, _| true,
-        ..Reporter::new(&cluster, &settings, Depth::TradeOffs)
+        ..Reporter::new(&cluster, &settings, Depth::Remedies)
     };
     let service = reporter.records("platform/resolver").remove(0);
     assert_withheld(&service, "Excluded");
-    assert_eq!(
-        service.row.doubt_against_opt_in(),
-        service.row.doubts.first()
-    );
     assert_eq!(service.notes.len(), 1);
 }
 
-/// The busiest pod once the Service is opted in, if east and west send the same traffic.
-fn overload_under_even_zones(mut objects: Objects) -> f64 {
-    annotate(&mut objects.services[0], MODE, OVERLAP);
-    let number = |zone: &str| usize::from(zone == "west");
-    let mut hints = Vec::new();
-    for endpoint in &web(&objects).slices[0].endpoints {
-        let zones = endpoint.hints.iter().map(|zone| 1 << number(zone)).sum();
-        hints.push((endpoint.zone.as_deref().map(number), zones));
-    }
-    Loads::of(&[1, 1], &hints).worst_overload()
-}
-
 #[test]
-fn a_load_balancer_over_uneven_nodes_withholds_overlap_until_the_weights_count_nodes() {
-    // With 3/2 pods, the zones share so many that the hints also fit the load balancer.
+fn a_load_balancer_over_uneven_nodes_is_a_caveat_with_its_overload() {
+    // With 4/1 pods, each zone keeps its own traffic, and the one pod gets half of it.
     let mut objects = case("load-balancer-nodes");
-    assert_advised(&web(&objects), &["LoadBalancerNodes"]);
-    assert!(overload_under_even_zones(objects.clone()) <= 0.2 + 1e-9);
-
-    // With 4/1 pods, each zone would keep its own traffic.
     objects.slices[0]["endpoints"][4]["zone"] = "east".into();
     objects.slices[0]["endpoints"][4]["nodeName"] = "east-0".into();
+    annotate(&mut objects.services[0], MODE, OVERLAP);
     let service = web(&objects);
-    assert_withheld(&service, "LoadBalancerNodes");
+    assert_accompanied(&service, &["LoadBalancerNodes"]);
     assert_names(&service.notes[0], &["+150%"]);
-    assert!((overload_under_even_zones(objects.clone()) - 1.5).abs() < 1e-9);
-
-    set_weights(&mut objects, &service.notes[0]);
-    assert_advised(&web(&objects), &[]);
-    assert!(overload_under_even_zones(objects) <= 0.2 + 1e-9);
 }
 
 #[test]
@@ -345,7 +289,7 @@ fn the_number_of_nodes_counts_only_for_traffic_that_crosses_them() {
     ] {
         let mut objects = case("load-balancer-nodes");
         json_patch::merge(&mut objects.services[0], &change);
-        assert_advised(&web(&objects), expected);
+        assert_accompanied(&web(&objects), expected);
     }
 }
 
@@ -361,19 +305,19 @@ fn no_flag_is_blamed_for_the_slice_of_helm_test() {
 }
 
 #[test]
-fn connections_that_stay_open_doubt_a_gain_but_not_its_dollars() {
+fn connections_that_stay_open_are_a_caveat_but_no_bypass() {
     for (name, number, expected) in [
         ("grpc", 8080, &["OpenConnections"][..]),
         ("", 5432, &["OpenConnections"]),
-        ("http", 5432, &[]),
+        ("http", 5432, &["OpenConnections"]),
+        ("http-api", 5432, &[]),
         ("grpc-health", 8080, &[]),
     ] {
         let mut objects = plain();
         objects.slices[0]["ports"] =
             json!([{"name": "api", "port": 80}, {"name": name, "port": number}]);
         let service = web(&objects);
-        assert_advised(&service, expected);
-        assert_eq!(service.row.has_uncertain_gain(), !expected.is_empty());
+        assert_accompanied(&service, expected);
         assert!(!service.row.may_bypass_hints());
     }
 }

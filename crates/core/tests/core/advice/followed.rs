@@ -2,17 +2,13 @@
 
 use std::sync::Arc;
 
-use serde_json::json;
 use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
 use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::words::looks_even;
 use zonewise_load::{MARGIN, TOLERANCE};
-use zonewise_report::{
-    Depth, Filter, LoadRemedy, QualityReport, RemedyReport, ServiceReport, Sort,
-};
+use zonewise_report::{Depth, Filter, LoadRemedy, QualityReport, ServiceReport, Sort};
 
 use super::scene::{Scene, Seen, WEB};
-use super::{KEY, MODE};
 use crate::dice::Dice;
 use crate::for_all::cases;
 use crate::loads::Loads;
@@ -95,26 +91,6 @@ fn assert_pods_give(changed: Scene, demand: &[u64], printed: QualityReport, case
     assert!(is_met, "{case}: {found:?} is not {printed:?}");
 }
 
-/// The scenes after each printed gain, with their kind and their figures. zonewise has not decided them yet.
-fn gains(scene: &Scene, record: &ServiceReport) -> Vec<(&'static str, Scene, QualityReport)> {
-    let row = &record.row;
-    let mut gains = Vec::new();
-    if let Some(command) = row.overlap_command() {
-        let mut changed = scene.clone();
-        changed.run(command);
-        gains.push(("Overlap", changed, row.with_overlap().unwrap()));
-    }
-    if let Some(placement) = &row.placement {
-        let mut changed = scene.clone();
-        changed.change_pods(&record.placement_steps[0].message);
-        if placement.needs_overlap {
-            changed.select_overlap(record);
-        }
-        gains.push(("Placement", changed, placement.result));
-    }
-    gains
-}
-
 #[test]
 fn every_gain_keeps_the_printed_share_in_zone_and_no_less_than_today() {
     let (mut dice, tally) = (Dice(41), Tally::default());
@@ -129,65 +105,33 @@ fn every_gain_keeps_the_printed_share_in_zone_and_no_less_than_today() {
         let record = scene.record();
         let today = scene.loads(&weights);
         assert_gives(&today, record.row.now, ROUNDING, &case);
-        let has_no_setting = record.row.reason.as_deref() == Some("NotOptedIn");
-        if scene.follows_hints() {
-            for (key, _) in super::gain_annotations(&record.row) {
-                assert_eq!(key, if has_no_setting { MODE } else { KEY }, "{case}");
-            }
-        } else if record.row.would_gain() && !has_no_setting {
-            tally.add(["unseen"]);
-        }
-        for (kind, mut changed, printed) in gains(&scene, &record) {
-            let case = format!("{case}: {kind}");
-            tally.add([kind]);
-            tally.add(record.row.changes.then_some("from other hints"));
-            let in_zone = changed.clone().decided().loads(&weights).in_zone();
-            assert!(in_zone >= today.in_zone() - ROUNDING, "{case}: {in_zone}");
-            if kind == "Placement" {
-                // The figures are those of a fresh plan.
-                assert_pods_give(changed.clone(), &weights, printed, &case);
-                changed.remove_hints();
-            }
-            let changed = changed.decided();
-            assert_gives(&changed.loads(&weights), printed, ROUNDING, &case);
-            let ceiling = record.threshold + ROUNDING;
-            assert!(printed.worst_overload.unwrap() <= ceiling, "{case}");
-            if let Some(bytes) = &scene.bytes {
-                tally.add(["under bytes"]);
-                let (before, after) = (scene.loads(bytes), changed.loads(bytes));
-                assert!(after.in_zone() >= before.in_zone() - SLACK, "{case}");
-                assert!(after.worst_overload() <= ceiling + MARGIN + SLACK, "{case}");
-            }
+        let Some(placement) = &record.row.placement else {
+            continue;
+        };
+        tally.add(["Placement"]);
+        tally.add(record.row.changes.then_some("from other hints"));
+        let mut changed = scene.clone();
+        changed.change_pods(&record.placement_steps[0].message);
+        let in_zone = changed.clone().decided().loads(&weights).in_zone();
+        assert!(in_zone >= today.in_zone() - ROUNDING, "{case}: {in_zone}");
+        // The figures are those of a fresh plan.
+        assert_pods_give(changed.clone(), &weights, placement.result, &case);
+        changed.remove_hints();
+        let changed = changed.decided();
+        assert_gives(&changed.loads(&weights), placement.result, ROUNDING, &case);
+        let ceiling = record.threshold + ROUNDING;
+        assert!(
+            placement.result.worst_overload.unwrap() <= ceiling,
+            "{case}"
+        );
+        if let Some(bytes) = &scene.bytes {
+            tally.add(["under bytes"]);
+            let (before, after) = (scene.loads(bytes), changed.loads(bytes));
+            assert!(after.in_zone() >= before.in_zone() - SLACK, "{case}");
+            assert!(after.worst_overload() <= ceiling + MARGIN + SLACK, "{case}");
         }
     }
-    let situations = [
-        "Overlap",
-        "Placement",
-        "from other hints",
-        "under bytes",
-        "unseen",
-    ];
-    tally.assert_often(&situations, 60);
-}
-
-/// Follows `remedy`, and returns its kind.
-fn check_remedy(scene: &Scene, weights: &[u64], remedy: &RemedyReport, case: &str) -> &'static str {
-    let printed = serde_json::from_value(json!(remedy)).unwrap();
-    let mut changed = scene.clone();
-    let (kind, command) = match remedy {
-        RemedyReport::Endpoints { zones, .. } => {
-            for (zone, more) in zones {
-                changed.add(zone, *more);
-            }
-            assert_pods_give(changed, weights, printed, case);
-            return "Endpoints";
-        }
-        RemedyReport::Threshold { command, .. } => ("Threshold", command),
-        RemedyReport::Overlap { command, .. } => ("Overlap", command),
-    };
-    changed.run(command);
-    assert_gives(&changed.decided().loads(weights), printed, ROUNDING, case);
-    kind
+    tally.assert_often(&["Placement", "from other hints", "under bytes"], 60);
 }
 
 #[test]
@@ -199,39 +143,31 @@ fn every_planned_step_gives_its_figure_and_loses_locality_only_for_a_problem() {
         let today = scene.loads(&weights).in_zone();
         let mut shares = Vec::new();
         for remedy in &record.remedies {
-            let case = format!("{case}: {remedy:?}");
-            tally.add([check_remedy(&scene, &weights, remedy, &case)]);
-            shares.extend(json!(remedy)["inZoneShare"].as_f64());
-        }
-        for point in &record.trade_offs {
+            tally.add(["Endpoints"]);
             let mut changed = scene.clone();
-            changed.run(&point.command);
-            let printed = serde_json::from_value(json!(point)).unwrap();
-            assert_gives(&changed.decided().loads(&weights), printed, ROUNDING, &case);
+            for (zone, more) in &remedy.zones {
+                changed.add(zone, *more);
+            }
+            assert_pods_give(
+                changed,
+                &weights,
+                remedy.result,
+                &format!("{case}: {remedy:?}"),
+            );
+            shares.extend(remedy.result.in_zone_share);
         }
         if let Some(step) = record.placement_steps.first() {
             tally.add(["Move"]);
             let mut changed = scene.clone();
             changed.change_pods(&step.message);
-            let is_with_overlap = match &record.row.placement {
-                Some(placement) => placement.needs_overlap,
-                None => ["needs Overlap", "To opt in"]
-                    .iter()
-                    .any(|it| step.message.contains(it)),
-            };
-            if is_with_overlap {
-                changed.select_overlap(&record);
-            }
             assert_pods_give(changed, &weights, step.result, &case);
             shares.extend(step.result.in_zone_share);
         }
         if shares.iter().any(|it| *it < today - ROUNDING) {
-            tally.add(["loses locality"]);
             assert!(record.row.problem, "{case}");
         }
     }
-    tally.assert_often(&["Endpoints", "Overlap", "Move", "loses locality"], 60);
-    tally.assert_often(&["Threshold"], 10);
+    tally.assert_often(&["Endpoints", "Move"], 60);
 }
 
 /// The demand that the measurement shows. Samples can leave a part of the true one open.
@@ -252,32 +188,13 @@ fn check_step(
     case: &str,
 ) -> &'static str {
     let mut changed = scene.clone();
-    for command in &step.commands {
-        changed.run(command);
-    }
     match &*step.kind {
         "Pods" => {
             changed.change_pods(&step.message);
             assert_pods_give(changed, &measured_demand(scene, record), step.result, case);
             "Pods"
         }
-        "ZoneWeights" => {
-            let changed = changed.decided();
-            let loads = changed.loads(&measured_demand(scene, record));
-            assert_gives(&loads, step.result, SLACK, case);
-            assert!(
-                loads.worst_overload() <= record.threshold + MARGIN,
-                "{case}"
-            );
-            for (before, after) in scene.zone_loads().into_iter().zip(changed.zone_loads()) {
-                let is_idle = before < 0.5 - SLACK;
-                assert!(!is_idle || after <= before + SLACK, "{case}: {after}");
-            }
-            "ZoneWeights"
-        }
         _ if step.conditional => {
-            // A step without the upgrade counts on the chart's default.
-            changed.settings.weights_from = WeightsFrom::Load;
             let start = changed.decided();
             let at_first = start.loads(&scene.demand).worst_overload();
             let (learned, is_paused) = start.after_the_loop();
@@ -308,18 +225,17 @@ fn every_measured_step_gives_its_figure_and_one_sample_promises_nothing() {
     for needs in data_planes(2000) {
         let (scene, _, case) = random(&mut dice, &seen, needs);
         let record = scene.record();
-        let by_bytes = record.demand.iter().flat_map(|it| &it.remedy);
-        for step in record.load_remedies.iter().chain(by_bytes) {
+        for step in &record.load_remedies {
             let case = format!("{case}: {step:?}");
             let kind = check_step(&scene, &record, step, &case);
             tally.add([kind]);
             kinds.push(kind);
-            if kind == "Pods" || kind == "ZoneWeights" {
+            if kind == "Pods" {
                 assert!(matches!(scene.seen, Seen::Lasting | Seen::Bytes), "{case}");
             }
         }
     }
-    tally.assert_often(&["Loop", "ZoneWeights"], 60);
+    tally.assert_often(&["Loop"], 60);
     tally.assert_often(&["Pods"], 10);
     let count = |kind| kinds.iter().filter(|it| **it == kind).count();
     let paused = count("Paused");
@@ -332,9 +248,9 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
     for needs in data_planes(2000) {
         let (scene, _, case) = random(&mut dice, &Seen::ALL, needs);
         let row = scene.with_survey(|survey| {
-            let mut list = survey.list(&Filter::default(), Sort::Name, Depth::TradeOffs);
+            let mut list = survey.list(&Filter::default(), Sort::Name, Depth::Remedies);
             let mut full =
-                survey.record_list(&Filter::default(), Sort::Name, Depth::TradeOffs, true);
+                survey.record_list(&Filter::default(), Sort::Name, Depth::Remedies, true);
             assert_eq!(list.totals, full.totals, "{case}");
             let row = list.services.remove(0);
             let mut record = full.services.remove(0);
@@ -342,19 +258,8 @@ fn the_row_the_record_and_the_totals_agree_also_after_a_new_measurement() {
                 Arc::make_mut(measured).details = None;
             }
             assert_eq!(row, record.row, "{case}");
-            assert_eq!(list.totals.gains, usize::from(row.would_gain()), "{case}");
-            let patch = survey.patches(WEB).remove(0);
-            assert_eq!(row, patch.row, "{case}");
-            if let Some(command) = row.overlap_command() {
-                let remedy = json!(record.remedies.last());
-                assert_eq!(remedy["command"], command, "{case}");
-                let step = patch.step.unwrap();
-                assert_eq!(Some(step.result), row.with_overlap(), "{case}");
-                let annotations = super::gain_annotations(&row).into_iter().collect();
-                assert_eq!(step.annotations, annotations, "{case}");
-            } else {
-                assert!(patch.step.is_none() || row.problem, "{case}");
-            }
+            let is_misplaced = row.placement.is_some();
+            assert_eq!(list.totals.misplaced, usize::from(is_misplaced), "{case}");
             row
         });
         if scene.seen == Seen::Bytes {
@@ -384,6 +289,6 @@ fn where_all_nodes_ignore_hints_no_gain_is_firm_and_no_overload_is_planned() {
         for printed in [row.now, row.after] {
             assert_gives(&scene.loads(&weights), printed, ROUNDING, &case);
         }
-        assert!(row.has_uncertain_gain() && !row.lacks_ceiling(), "{case}");
+        assert!(row.may_bypass_hints() && !row.lacks_ceiling(), "{case}");
     }
 }

@@ -4,12 +4,14 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use zonewise_files::Objects;
+use zonewise_hints::cluster::facts::data_plane::Requirement;
+use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
+use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_report::{Category, RemedyReport};
+use zonewise_report::Category;
 
-use super::{KEY, MODE, OVERLAP, assert_names, figures, plain, web};
+use super::{KEY, MODE, OVERLAP, assert_names, plain, web};
 use crate::decisions::annotate;
-use crate::reports::pasted;
 
 pub const OLD: &str = "service.kubernetes.io/topology-aware-hints";
 
@@ -20,36 +22,26 @@ pub fn with(annotations: &Value, distribution: Option<&str>) -> Objects {
     objects
 }
 
-/// Pastes the command of the remedy Overlap, checks its figures, and returns the annotations that opt the Service in.
-fn after_overlap(objects: Objects) -> Value {
-    let service = web(&objects);
-    let Some(RemedyReport::Overlap {
-        command,
-        in_zone_share,
-        worst_overload,
-    }) = service.remedies.last()
-    else {
-        panic!("{}: {:?}", service.message, service.remedies);
+/// Makes the change that selects Overlap, and returns the annotations that opt the Service in.
+fn after_overlap(mut objects: Objects) -> Value {
+    let cluster = objects.load(StoreRules::default(), crate::now()).cluster();
+    let state = cluster.service(&web(&objects).row.key()).unwrap();
+    let change = OptInChange {
+        heuristic: Heuristic::Overlap,
+        requirement: Requirement::None,
     };
-    let objects = pasted(command, objects);
-    let applied = web(&objects);
-    assert_eq!(
-        (
-            applied.row.category,
-            applied.in_zone_share,
-            applied.worst_overload
-        ),
-        (
-            Category::Hinted,
-            Some(*in_zone_share),
-            Some(*worst_overload)
-        )
-    );
+    let annotations = &mut objects.services[0]["metadata"]["annotations"];
+    for (key, value) in change.values(state.service.as_ref().unwrap()) {
+        json_patch::merge(annotations, &json!({key: value}));
+    }
+    let row = web(&objects).row;
+    assert_eq!(row.category, Category::Hinted);
+    assert_eq!(row.heuristic.as_deref(), Some("Overlap"));
     objects.services[0]["metadata"]["annotations"].clone()
 }
 
 #[test]
-fn the_command_sets_the_topology_mode_unless_another_setting_is_in_its_way() {
+fn the_opt_in_sets_the_topology_mode_unless_another_setting_is_in_its_way() {
     let mode = || json!({MODE: OVERLAP});
     let key = || json!({KEY: "Overlap"});
     let beside = |name: &str, value: &str| json!({name: value, KEY: "Overlap"});
@@ -144,30 +136,17 @@ fn auto_is_not_removed_where_it_can_not_name_every_zone() {
 }
 
 #[test]
-fn the_key_that_a_reason_names_opts_the_service_in() {
-    let (mode, key) = ((MODE, OVERLAP), (KEY, "Overlap"));
-    for (annotations, distribution, (name, value)) in [
-        (json!({MODE: "Disabled"}), None, mode),
-        (json!({OLD: "disabled"}), None, mode),
-        (json!({MODE: "Disabled"}), Some("PreferClose"), key),
-        (json!({MODE: "Disabled", KEY: "Auto"}), None, key),
-        (json!({MODE: "Overlap"}), None, key),
-        (json!({MODE: "example.com/ring"}), None, key),
-        (json!({}), Some("PreferSameNode"), key),
+fn no_reason_proposes_an_opt_in() {
+    for (annotations, distribution) in [
+        (json!({}), None),
+        (json!({}), Some("PreferSameZone")),
+        (json!({}), Some("PreferSameNode")),
+        (json!({MODE: "Disabled"}), None),
+        (json!({MODE: "example.com/ring"}), None),
+        (json!({KEY: "PreferZone"}), None),
     ] {
-        let mut objects = with(&annotations, distribution);
-        let service = web(&objects);
-        assert_names(&service.message, &[&format!("{name}: {value}")]);
-        assert_eq!(service.row.opt_in_command(), None);
-        if service.row.reason.as_deref() == Some("OptedOut") {
-            objects.services[0]["metadata"]["annotations"] = json!({});
-        }
-        annotate(&mut objects.services[0], name, value);
-        assert_eq!(
-            figures(web(&objects).row.after),
-            "73% +17%",
-            "{annotations}"
-        );
+        let message = web(&with(&annotations, distribution)).message;
+        assert!(!message.contains("Overlap"), "{message}");
     }
 }
 

@@ -1,10 +1,8 @@
 //! What `explain` says about a pod behind a load balancer that could be hinted only for other zones.
 
-use std::path::Path;
-
 use zonewise_files::Objects;
 
-use super::{KEY, MODE, OVERLAP, assert_names, case, doubts, figures, remedies, web};
+use super::{KEY, MODE, assert_names, case, doubts, figures, web};
 use crate::builders::hints;
 use crate::decisions::annotate;
 
@@ -22,23 +20,15 @@ fn overlap_keeps_each_pod_in_its_own_zone() {
 }
 
 #[test]
-fn the_gain_of_an_opt_in_follows_the_rule() {
-    let mut objects = door();
-    objects.services[0]["metadata"]["annotations"] = serde_json::json!({});
-    assert_eq!(remedies(&web(&objects))[0], "Overlap 75% +17%");
-}
-
-#[test]
-fn where_auto_lends_a_pod_the_advised_overlap_ends_the_risk() {
+fn where_auto_lends_a_pod_overlap_ends_the_risk() {
     let mut objects = door();
     objects.services[0]["metadata"]["annotations"] = serde_json::json!({MODE: "Auto"});
     let service = web(&objects);
     assert_eq!(figures(service.row.after), "83% even");
     assert!(doubts(&service).contains(&LENT));
-    assert_names(&service.row.why, &["external traffic", "Overlap"]);
-    let facts = ["10.2.0.3", "Calico", KEY, "Overlap"];
+    assert_names(&service.row.why, &["external traffic"]);
+    let facts = ["10.2.0.3", "Calico"];
     assert_names(&service.notes.concat(), &facts);
-    assert_eq!(remedies(&service), ["Overlap 75% +17%"]);
 
     let mut inside = objects.clone();
     inside.services[0]["spec"] = serde_json::json!({"clusterIP": "10.96.0.10"});
@@ -65,20 +55,6 @@ fn stored_hints_that_lend_a_pod_explain_why_less_stays_in_zone() {
 }
 
 #[test]
-fn under_an_inherited_auto_the_warning_names_the_key_that_the_command_sets() {
-    let mut objects = door();
-    objects.services[0]["metadata"]["annotations"] = serde_json::json!({});
-    let namespace = serde_json::json!({"kind": "Namespace", "metadata": {"name": "edge", "annotations": {KEY: "Auto"}}});
-    objects
-        .add_text(Path::new("test"), &namespace.to_string())
-        .unwrap();
-    let service = web(&objects);
-    assert_names(&service.notes[0], &["Calico", MODE, OVERLAP]);
-    let remedies = format!("{:?}", service.remedies);
-    assert_names(&remedies, &[&format!("{MODE}={OVERLAP}")]);
-}
-
-#[test]
 fn a_remedy_under_which_auto_would_lend_a_pod_has_a_warning() {
     // Auto has no plan for 3/1/1 pods. One more gives 3/2/1, where it lends a pod of the first zone.
     let mut objects = door();
@@ -91,7 +67,7 @@ fn a_remedy_under_which_auto_would_lend_a_pod_has_a_warning() {
     endpoints.remove(3);
     let service = web(&objects);
     assert!(doubts(&service).contains(&"LendingRemedy"));
-    assert_names(&service.notes.concat(), &["added pods", "Calico", KEY]);
+    assert_names(&service.notes.concat(), &["added pods", "Calico"]);
 
     objects.services[0]["spec"] = serde_json::json!({"clusterIP": "10.96.0.10"});
     assert!(!doubts(&web(&objects)).contains(&"LendingRemedy"));

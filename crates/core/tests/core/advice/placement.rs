@@ -2,15 +2,14 @@
 
 use serde_json::{Value, json};
 use zonewise_files::Objects;
-use zonewise_report::{Category, RemedyReport, ServiceReport};
+use zonewise_report::{Category, ServiceReport};
 
 use super::scene::Scene;
-use super::{KEY, MODE, OVERLAP, doubts, figures, web};
+use super::{KEY, MODE, figures, web};
 use crate::builders::{self, Build as _, node, service, slice};
 use crate::decisions::annotate;
 use crate::dice::Dice;
 use crate::properties::remedies::settle;
-use crate::reports::pasted;
 
 pub const ZONES: [&str; 4] = ["a", "b", "c", "d"];
 
@@ -61,34 +60,19 @@ fn moved(mut objects: Objects, service: &ServiceReport) -> Objects {
         let new = (zone.pods..zone.target).zip(&mut numbers);
         endpoints.extend(new.map(|(_, number)| endpoint(&zone.name, number)));
     }
-    if placement.needs_overlap {
-        match service.row.overlap_command() {
-            Some(command) => return pasted(command, objects),
-            None => annotate(&mut objects.services[0], MODE, OVERLAP),
-        }
-    }
     objects
 }
 
 #[test]
 fn uneven_pods_keep_all_traffic_in_its_zone_once_moved() {
-    for mode in [
-        "Auto",
-        "zonewise.dev/Overlap",
-        "zonewise.dev/PreferZone",
-        "",
-    ] {
+    for mode in ["Auto", "zonewise.dev/Overlap", "zonewise.dev/PreferZone"] {
         let objects = settle(cluster(&[4; 3], &[4, 1, 1], mode));
         let before = web(&objects);
         assert_eq!(targets(&before).unwrap(), [2, 2, 2], "{mode}");
         assert_eq!(steps(&before), ["Move 100% even", "Spread 100% even"]);
-        assert_eq!(
-            before.row.placement.as_ref().unwrap().needs_overlap,
-            mode.is_empty()
-        );
         let after = web(&moved(objects, &before));
         assert_eq!(figures(after.row.after), "100% even");
-        assert!(!after.row.would_gain());
+        assert!(after.row.placement.is_none());
     }
 }
 
@@ -97,7 +81,7 @@ fn prefer_same_zone_needs_no_opt_in_to_even_out_its_load() {
     let mut scene = Scene::new(&[4; 3], &[4, 1, 1], "PreferSameZone");
     let before = scene.record();
     assert_eq!(figures(before.row.now), "100% +100%");
-    assert!(before.row.problem && !before.row.would_gain());
+    assert!(before.row.problem && before.row.placement.is_none());
     assert_eq!(steps(&before), ["Move 100% even", "Spread 100% even"]);
     scene.change_pods(&before.placement_steps[0].message);
     let after = scene.decided().record().row;
@@ -192,12 +176,13 @@ fn no_advice_moves_pods_that_can_not_move_or_would_not_gain() {
 #[test]
 fn added_pods_go_to_the_best_zones() {
     let stripped = web(&cluster(&[8, 4, 4], &[2, 2, 1], "Auto"));
-    let RemedyReport::Endpoints { zones, result, .. } = &stripped.remedies[0] else {
-        panic!("{:?}", stripped.remedies);
-    };
-    assert_eq!(json!(zones), json!({"a": 1, "c": 1}));
+    let remedy = &stripped.remedies[0];
+    assert_eq!(json!(remedy.zones), json!({"a": 1, "c": 1}));
     let grown = web(&cluster(&[8, 4, 4], &[3, 2, 2], "Auto"));
-    assert_eq!([*result, grown.row.after].map(figures), ["100% +17%"; 2]);
+    assert_eq!(
+        [remedy.result, grown.row.after].map(figures),
+        ["100% +17%"; 2]
+    );
 }
 
 #[test]
@@ -212,43 +197,14 @@ fn a_placement_lists_zones_without_pods() {
 }
 
 #[test]
-fn pods_in_one_zone_gain_from_a_move_and_the_opt_in() {
-    let mut scene = Scene::new(&[12; 2], &[4, 0], "");
+fn pods_in_one_zone_gain_from_a_move_only_once_they_are_opted_in() {
+    assert_eq!(targets(&Scene::new(&[12; 2], &[4, 0], "").record()), None);
+    let mut scene = Scene::new(&[12; 2], &[4, 0], "Overlap");
     let before = scene.record();
     assert_eq!(targets(&before).unwrap(), [2, 2]);
     assert_eq!(steps(&before), ["Move 100% even", "Spread 100% even"]);
-    assert_eq!(before.row.overlap_command(), None);
 
     scene.change_pods(&before.placement_steps[0].message);
-    scene.select_overlap(&before);
     let loads = scene.decided().loads(&[1, 1]);
     assert!(loads.in_zone() > 0.999 && loads.worst_overload() < 0.001);
-}
-
-#[test]
-fn three_pods_in_two_zones_gain_from_a_fourth_and_the_opt_in() {
-    let mut scene = Scene::new(&[12; 2], &[2, 1], "");
-    let before = scene.record();
-    assert_eq!(doubts(&before), ["OneMorePod"]);
-    assert!(before.notes[0].contains("100%"), "{}", before.notes[0]);
-
-    scene.change_pods(&before.notes[0]);
-    scene.set_annotation(&before.notes[0]);
-    let loads = scene.decided().loads(&[1, 1]);
-    assert!(loads.in_zone() > 0.999 && loads.worst_overload() < 0.001);
-}
-
-#[test]
-fn only_prefer_same_zone_keeps_the_new_pods_of_a_growing_zone() {
-    let advice = Scene::new(&[4; 3], &[4, 1, 1], "").record();
-    assert!(advice.placement_steps[0].message.contains("PreferSameZone"));
-
-    // The clients of zone a triple, and its autoscaler follows them.
-    let overload = |setup| {
-        let mut scene = Scene::new(&[4; 3], &[2, 2, 2], setup);
-        scene.add("a", 4);
-        scene.decided().loads(&[3, 1, 1]).worst_overload()
-    };
-    assert!(overload("Overlap") > 0.2);
-    assert!(overload("PreferSameZone") < 0.001);
 }

@@ -1,6 +1,5 @@
 //! One Service with a true demand. It applies advice as an owner would, and computes the loads without zonewise.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
@@ -13,7 +12,7 @@ use zonewise_hints::cluster::usage::byte_rates::{ByteRates, ServiceRate};
 use zonewise_hints::cluster::usage::pod_metrics::IDLE_CORES;
 use zonewise_hints::cluster::usage::samples::{Sample, Samples};
 use zonewise_hints::cluster::usage::sampling::Sampling;
-use zonewise_hints::settings::{Settings, WeightsFrom};
+use zonewise_hints::settings::Settings;
 use zonewise_load::{Hold, Moment, NamespaceLoad, ServiceLoad, Stance, Tracker, Utilizations};
 use zonewise_report::{
     Category, Depth, Price, Reporter, ServiceReport, SourceObjects, Survey, TrafficTable,
@@ -139,29 +138,7 @@ impl Scene {
     }
 
     pub fn run(&mut self, command: &str) {
-        if command.starts_with("helm upgrade") {
-            self.settings.weights_from = WeightsFrom::Load;
-        } else {
-            apply_arguments(&mut self.objects.services[0], command.split(' ').skip(7));
-        }
-    }
-
-    /// Follows the words of a step, such as `To opt in, set KEY to VALUE.`
-    pub fn set_annotation(&mut self, message: &str) {
-        let (_, rest) = message.rsplit_once(" set ").unwrap();
-        let sentence = rest.split(". ").next().unwrap().trim_end_matches('.');
-        for setting in sentence.split(" and ") {
-            let (key, value) = setting.split_once(" to ").unwrap();
-            annotate(&mut self.objects.services[0], key, value);
-        }
-    }
-
-    /// Selects Overlap for a step that moves pods.
-    pub fn select_overlap(&mut self, record: &ServiceReport) {
-        match record.row.overlap_command() {
-            Some(command) => self.run(command),
-            None => self.set_annotation(&record.placement_steps[0].message),
-        }
+        apply_arguments(&mut self.objects.services[0], command.split(' ').skip(7));
     }
 
     pub fn hint_own_zones(&mut self) {
@@ -257,17 +234,6 @@ impl Scene {
         cores
     }
 
-    /// The mean of [`Self::pod_loads`] in each zone that has pods.
-    #[expect(clippy::cast_precision_loss)]
-    pub fn zone_loads(&self) -> Vec<f64> {
-        let mut zones: BTreeMap<_, Vec<f64>> = BTreeMap::new();
-        for ((zone, _), load) in self.hints().into_iter().zip(self.pod_loads()) {
-            zones.entry(zone).or_default().push(load);
-        }
-        let mean = |loads: &Vec<f64>| loads.iter().sum::<f64>() / loads.len() as f64;
-        zones.values().map(mean).collect()
-    }
-
     fn samples(&self, to: Timestamp) -> Samples {
         let endpoints = self.objects.slices[0]["endpoints"]
             .as_array()
@@ -329,7 +295,7 @@ impl Scene {
             loads: &|service| load.clone().filter(|_| service == WEB),
             cpu: &cpu,
             traffic: (self.seen == Seen::Bytes || self.bytes.is_some()).then_some(&table),
-            ..Reporter::new(&cluster, &self.settings, Depth::TradeOffs)
+            ..Reporter::new(&cluster, &self.settings, Depth::Remedies)
         })
     }
 
@@ -345,7 +311,7 @@ impl Scene {
 
     pub fn record(&self) -> ServiceReport {
         let lasts = self.seen == Seen::Lasting;
-        self.with_survey(|it| it.records(WEB, Depth::TradeOffs, lasts).remove(0))
+        self.with_survey(|it| it.records(WEB, Depth::Remedies, lasts).remove(0))
     }
 
     /// The scene after the leader has watched the load for some windows, and whether the loop has paused.

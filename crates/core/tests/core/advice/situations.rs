@@ -3,20 +3,13 @@
 use serde_json::{Value, json};
 use zonewise_hints::settings::WeightsFrom;
 use zonewise_load::Hold;
-use zonewise_report::{Category, Filter, RemedyReport, ServiceReport, Sort};
+use zonewise_report::{Category, Filter, ServiceReport, Sort};
 
-use super::scene::{Scene, Seen, WEIGHTS_FROM};
-use super::{MODE, assert_names, doubts, figures, load_steps, remedies, report};
-use crate::builders::{Build as _, endpoint};
+use super::scene::{Scene, Seen};
+use super::{assert_names, doubts, figures, load_steps, report};
 use crate::decisions::annotate;
 
 const EVEN: [u32; 3] = [8; 3];
-
-/// The keys that the listed command sets.
-fn keys(service: &ServiceReport) -> Vec<String> {
-    let changes = super::gain_annotations(&service.row).into_iter();
-    changes.map(|(key, _)| key).collect()
-}
 
 fn targets(service: &ServiceReport) -> Vec<u32> {
     let zones = service.row.placement.iter().flat_map(|it| &it.zones);
@@ -42,88 +35,17 @@ fn order(scene: &Scene, sort: Sort) -> Vec<Box<str>> {
 }
 
 #[test]
-fn the_opt_in_has_one_annotation_whatever_the_source_of_the_weights() {
-    let scene = Scene::new(&EVEN, &[2, 2, 2], "");
-    assert_eq!(keys(&scene.record()), [MODE]);
-    assert_names(&scene.record().notes.concat(), &["planned"]);
-    let mut by_default = scene.clone();
-    by_default.settings.weights_from = WeightsFrom::Load;
-    assert_eq!(keys(&by_default.record()), [MODE]);
-    for (key, value) in [
-        (WEIGHTS_FROM, "capacity"),
-        ("zonewise.dev/zone-weights", "a=1,b=1,c=1"),
-    ] {
-        let mut chosen = scene.clone();
-        annotate(&mut chosen.objects.services[0], key, value);
-        assert_eq!(keys(&chosen.record()), [MODE]);
-    }
-}
-
-#[test]
 fn an_installation_whose_loop_is_off_is_told_to_turn_it_on() {
-    let mut plain = Scene::new(&EVEN, &[2, 2, 2], "");
     let mut hot = Scene::new(&EVEN, &[2, 2, 2], "Overlap").under(&[3, 1, 1], Seen::OneSample);
-    for scene in [&mut plain, &mut hot] {
-        scene.settings.own_service = Some("tools/zonewise".into());
-    }
-    assert_eq!(doubts(&plain.record()), ["LoopOff"]);
-    assert_eq!(keys(&plain.record()), [MODE]);
-    let [upgrade] = hot
-        .record()
-        .load_remedies
-        .remove(0)
-        .commands
-        .try_into()
-        .unwrap();
-    assert_names(&upgrade, &["--namespace tools", "weightsFrom=auto"]);
-    plain.run(&upgrade);
-    hot.run(&upgrade);
-    assert!(doubts(&plain.record()).is_empty());
-    let learning = hot.record().load_remedies.remove(0);
-    assert_eq!((&*learning.kind, learning.commands.len()), ("Learning", 0));
-    assert_names(&learning.message, &["explain --live"]);
-}
+    hot.settings.own_service = Some("tools/zonewise".into());
+    assert_eq!(doubts(&hot.record()), ["LoopOff"]);
+    assert_names(&hot.record().notes[0], &["weightsFrom=auto"]);
 
-#[test]
-fn a_step_that_prevents_the_loss_by_a_decision_is_a_gain_only_if_it_prevents_all_of_it() {
-    for (pods, now, is_gain) in [
-        ([1, 1, 0], "67% even", true),
-        ([1, 1, 2], "100% +33%", false),
-    ] {
-        let mut scene = Scene::new(&EVEN, &pods, "Auto");
-        scene.hint_own_zones();
-        let service = scene.record();
-        let row = &service.row;
-        assert_eq!([row.now, row.after].map(figures), [now, "33% even"]);
-        assert!(row.problem && row.loses_by_decision());
-        assert!(matches!(
-            service.remedies.last(),
-            Some(RemedyReport::Overlap { .. })
-        ));
-        assert_eq!(row.would_gain(), is_gain);
-        assert!(row.score().unwrap() < 1e-9);
-    }
-}
-
-#[test]
-fn only_a_strong_measurement_supports_a_higher_threshold() {
-    // Own-zone hints give +25 %.
-    let scene = Scene::new(&[5, 3], &[1, 1], "Overlap");
-    let has_remedy = |it: &ServiceReport| {
-        it.remedies
-            .iter()
-            .any(|it| matches!(it, RemedyReport::Threshold { .. }))
-    };
-    for seen in [Seen::Never, Seen::OneSample] {
-        let service = scene.clone().under(&[5, 3], seen).record();
-        assert_eq!(doubts(&service), ["UnmeasuredThreshold"]);
-        assert!(has_remedy(&service) && !service.trade_offs.is_empty());
-        assert!(!format!("{} {}", service.row.why, service.message).contains("threshold"));
-    }
-    let supported = scene.clone().under(&[5, 3], Seen::Bytes).record();
-    assert!(has_remedy(&supported) && doubts(&supported).is_empty());
-    assert_names(&supported.row.why, &["threshold 25%"]);
-    assert!(!has_remedy(&scene.under(&[7, 1], Seen::Bytes).record()));
+    hot.settings.weights_from = WeightsFrom::Load;
+    let learning = hot.record();
+    assert!(doubts(&learning).is_empty());
+    assert_eq!(load_steps(&learning), ["Learning"]);
+    assert_names(&learning.load_remedies[0].message, &["explain --live"]);
 }
 
 #[test]
@@ -132,9 +54,8 @@ fn a_pod_at_its_cpu_limit_does_not_lower_the_weight_of_its_zone() {
     scene.cpu_limit = 1.875;
     let service = scene.record();
     assert!(service.row.is_overloaded());
-    assert!(!service.row.would_gain() && service.load_remedies.is_empty());
+    assert!(service.row.placement.is_none() && service.load_remedies.is_empty());
     assert_eq!(figures(service.placement_steps[0].result), "100% even");
-    assert_eq!(remedies(&service), ["Overlap 78% even"]);
 }
 
 #[test]
@@ -145,11 +66,7 @@ fn a_sample_that_agrees_with_the_plan_leaves_its_advice() {
         scene.under(&[34, 35, 31], Seen::OneSample).record(),
     );
     assert!(measured.row.is_overloaded());
-    assert_eq!(
-        (&measured.row.gain, targets(&measured)),
-        (&planned.row.gain, vec![1, 1, 1])
-    );
-    assert!(!load_steps(&measured).contains(&"ZoneWeights"));
+    assert_eq!([&measured, &planned].map(targets), [[1, 1, 1]; 2]);
 }
 
 #[test]
@@ -162,65 +79,45 @@ fn a_sample_that_agrees_with_the_plan_leaves_its_placement() {
 }
 
 #[test]
-fn no_gain_leads_to_an_overload_that_the_loop_tolerates() {
-    let mut scene = Scene::new(&EVEN, &[7, 6, 5], "Auto");
-    let command = scene.record().row.overlap_command().unwrap().to_owned();
-    scene = scene.under(&[315, 315, 370], Seen::Window);
+fn bytes_that_differ_from_the_weights_reject_a_move() {
+    let mut scene = Scene::new(&EVEN, &[4, 1, 1], "Overlap");
+    assert_eq!(targets(&scene.record()), [2, 2, 2]);
+    scene.bytes = Some(vec![4, 1, 1]);
     let service = scene.record();
-    assert!(!service.row.is_overloaded() && service.row.overlap_command().is_none());
+    assert!(service.row.placement.is_none());
     assert_eq!(doubts(&service), ["MeasuredDemand"]);
-    scene.run(&command);
-    let busiest = scene
-        .clone()
-        .decided()
-        .loads(&scene.demand)
-        .worst_overload();
-    assert!(busiest > 0.33, "{busiest}");
-}
-
-#[test]
-fn the_loop_does_not_learn_the_bytes() {
-    let mut scene = Scene::new(&EVEN, &[7, 6, 5], "Auto").under(&[1; 3], Seen::Window);
-    assert!(scene.record().row.overlap_command().is_some());
-    scene.bytes = Some(vec![3, 1, 1]);
-    let service = scene.record();
-    assert_eq!(service.row.overlap_command(), None);
-    assert_names(&service.notes[0], &["Overlap", "busiest +54%"]);
+    assert_names(&service.notes[0], &["busiest +100%"]);
 }
 
 #[test]
 fn other_demands_leave_an_overload_its_steps() {
-    let mut scene = Scene::new(&EVEN, &[3, 3, 3], "Overlap").under(&[4, 1, 1], Seen::OneSample);
+    let mut scene = Scene::new(&EVEN, &[3, 3, 3], "Following").under(&[4, 1, 1], Seen::OneSample);
     let mut tainted = scene.clone();
     tainted.objects.nodes[0]["spec"] = json!({"taints": [{"key": "gpu", "effect": "NoSchedule"}]});
     assert_eq!(load_steps(&tainted.record()), load_steps(&scene.record()));
     scene.bytes = Some(vec![1; 3]);
-    assert_eq!(load_steps(&scene.record())[0], "WeightsFromLoad");
+    assert_eq!(load_steps(&scene.record())[0], "Learning");
 }
 
 #[test]
 fn the_step_for_the_loop_has_a_result_only_if_the_loop_must_act() {
     // The first overload, of 30%, is within the loop's tolerance.
     for (demand, has_result) in [([26, 17, 17], false), ([3, 1, 1], true)] {
-        let mut scene = Scene::new(&EVEN, &[2, 2, 2], "Overlap").under(&demand, Seen::Window);
+        let scene = Scene::new(&EVEN, &[2, 2, 2], "Following").under(&demand, Seen::Window);
         let step = scene.record().load_remedies.remove(0);
-        assert!(step.kind == "WeightsFromLoad" && step.conditional);
+        assert!(step.kind == "Learning" && step.conditional);
         assert_eq!(step.result.in_zone_share.is_some(), has_result);
-        scene.run(&step.commands[0]);
         let (learned, _) = scene.after_the_loop();
         assert!(!learned.record().row.is_overloaded());
     }
 }
 
 #[test]
-fn bytes_by_client_zone_support_pods_and_fixed_weights() {
+fn bytes_by_client_zone_support_more_pods() {
     let scene = Scene::new(&EVEN, &[2, 2, 2], "PreferSameZone").under(&[3, 1, 1], Seen::Bytes);
     let service = scene.record();
     assert_eq!(load_steps(&service), ["Pods"]);
-    assert!(!service.row.would_gain());
-    let fixed = service.demand.unwrap().remedy.unwrap();
-    assert_names(&fixed.commands[0], &["zone-weights=a=60,b=20,c=20"]);
-    assert_names(&fixed.message, &["do not follow the load"]);
+    assert!(service.row.placement.is_none());
 }
 
 #[test]
@@ -252,7 +149,7 @@ fn the_load_of_a_failing_zone_gives_no_advice() {
         });
         let (before, service) = (scene.record(), failing.record());
         assert_eq!(before.load_remedies.is_empty(), demand == [1; 3]);
-        assert!(service.load_remedies.is_empty() && service.trade_offs.is_empty());
+        assert!(service.load_remedies.is_empty());
         assert_eq!(doubts(&service), ["FailingZone"]);
         assert_names(&service.notes[0], &["pods in c", "zonewise isolate c"]);
         assert!(
@@ -288,35 +185,23 @@ fn only_a_strong_measurement_lifts_the_doubt_about_tainted_nodes() {
 }
 
 #[test]
-fn a_doubted_gain_comes_before_a_service_without_a_gain() {
-    let mut scene = Scene::new(&EVEN, &[2, 2, 2], "");
-    scene.objects.services[0]["spec"]["externalTrafficPolicy"] = "Local".into();
-    add_service(
-        &mut scene,
-        "fine",
-        &Scene::new(&EVEN, &[1, 1, 1], "Overlap"),
-    );
-    assert_eq!(order(&scene, Sort::Gain).join(" "), "web fine");
-}
-
-#[test]
-fn only_a_lasting_overload_gets_pods_and_fixed_weights() {
+fn only_a_lasting_overload_gets_more_pods() {
     let scene = Scene::new(&EVEN, &[3, 3, 3], "PreferSameZone");
-    let all = ["WeightsFromLoad", "Callers", "Pods", "ZoneWeights"];
-    for (seen, count) in [(Seen::OneSample, 2), (Seen::Window, 2), (Seen::Lasting, 4)] {
+    let all = ["Pods"];
+    for (seen, count) in [(Seen::OneSample, 0), (Seen::Window, 0), (Seen::Lasting, 1)] {
         let service = scene.clone().under(&[3, 1, 1], seen).record();
         assert_eq!(load_steps(&service), all[..count], "{seen:?}");
-        assert!(!service.row.would_gain() && service.remedies.is_empty());
+        assert!(service.row.placement.is_none() && service.remedies.is_empty());
     }
 }
 
 #[test]
-fn a_zone_whose_pods_do_little_work_rules_out_fixed_weights_but_not_more_pods() {
+fn a_zone_whose_pods_do_little_work_does_not_rule_out_more_pods() {
     let scene = Scene::new(&EVEN, &[3, 3, 3], "PreferSameZone").under(&[15, 15, 2], Seen::Lasting);
     let service = scene.record();
-    assert_eq!(load_steps(&service), ["WeightsFromLoad", "Callers", "Pods"]);
+    assert_eq!(load_steps(&service), ["Pods"]);
     let mut grown = scene.clone();
-    grown.change_pods(&service.load_remedies[2].message);
+    grown.change_pods(&service.load_remedies[0].message);
     assert_eq!(grown.endpoints().len(), 15);
     let loads = grown.decided().loads(&scene.demand);
     assert!(loads.meets(200_000) && loads.in_zone() > 0.999);
@@ -346,11 +231,12 @@ fn hints_that_can_not_help_are_no_problem_and_get_no_advice() {
                 (vec![doubt], false),
                 "{setup}"
             );
-            assert!(
-                service.row.overlap_command().is_none() && !service.message.contains("Overlap")
-            );
             let moves_pods = !service.remedies.is_empty() || service.row.placement.is_some();
-            assert_eq!(moves_pods, doubt == "OneZone", "{setup} {doubt}");
+            assert_eq!(
+                moves_pods,
+                doubt == "OneZone" && !setup.is_empty(),
+                "{setup} {doubt}"
+            );
         }
     }
     let category = Scene::new(&EVEN, &[1], "Overlap").record().row.category;
@@ -360,7 +246,7 @@ fn hints_that_can_not_help_are_no_problem_and_get_no_advice() {
 #[test]
 fn a_placement_that_concentrates_pods_names_the_loss_and_is_no_gain() {
     let service = Scene::new(&[8, 72], &[3, 3], "Overlap").record();
-    assert!(!service.row.would_gain());
+    assert!(service.row.placement.is_none());
     assert_names(
         &service.placement_steps[0].message,
         &["loss of b", "1 of 6 pods"],
@@ -372,7 +258,7 @@ fn a_placement_that_empties_a_zone_is_no_gain() {
     let mut scene = Scene::new(&EVEN, &[4, 4, 4], "Overlap");
     scene.run("kubectl annotate --overwrite --field-manager=zonewise -n shop svc/web zonewise.dev/zone-weights=a=1,b=1");
     let service = scene.decided().record();
-    assert!(!service.row.would_gain());
+    assert!(service.row.placement.is_none());
     assert_names(&service.placement_steps[0].message, &["6 of 12 pods"]);
 }
 
@@ -411,7 +297,7 @@ fn a_lone_node_without_a_zone_is_named_first() {
 }
 
 #[test]
-fn traffic_that_may_bypass_hints_keeps_its_command_and_comes_last() {
+fn traffic_that_may_bypass_hints_is_a_caveat_unless_its_bytes_are_measured() {
     const AWS: &str = "service.beta.kubernetes.io/aws-load-balancer";
     let plain = Scene::new(&EVEN, &[2, 2, 2], "");
     let annotated = |key: &str, value| {
@@ -436,7 +322,7 @@ fn traffic_that_may_bypass_hints_keeps_its_command_and_comes_last() {
     strangers.add("a", 2);
     strangers.endpoints().drain(..6);
     let status = |value| annotated("cloud.google.com/neg-status", value);
-    for (mut scene, expected) in [
+    for (scene, expected) in [
         (
             annotated(&format!("{AWS}-nlb-target-type"), "ip"),
             Some("PodTargets"),
@@ -482,17 +368,6 @@ fn traffic_that_may_bypass_hints_keeps_its_command_and_comes_last() {
         let service = scene.record();
         assert_eq!(doubts(&service), Vec::from_iter(expected));
         assert_eq!(service.row.may_bypass_hints(), expected.is_some());
-        assert_eq!(service.row.gain, plain.record().row.gain);
-        let mut small = Scene::new(&EVEN, &[], "");
-        let endpoints =
-            [("10.1.0.1", "a"), ("10.1.0.2", "b")].map(|(ip, zone)| endpoint(ip).in_zone(zone));
-        small.objects.slices[0]["endpoints"] = endpoints.into();
-        add_service(&mut scene, "small", &small);
-        assert_eq!(
-            &*order(&scene, Sort::Gain)[0] == "web",
-            expected.is_none(),
-            "{expected:?}"
-        );
         assert!(doubts(&scene.under(&[1; 3], Seen::Bytes).record()).is_empty());
     }
 }

@@ -1,6 +1,6 @@
 //! What reports say about the pods' CPU capacity, and the advice that it rules out.
 
-use zonewise_report::{Depth, RemedyReport, ServiceReport};
+use zonewise_report::Depth;
 
 use super::scene::{Scene, Seen, WEB};
 use super::{assert_names, doubts};
@@ -76,35 +76,17 @@ fn a_row_names_full_pods_and_is_built_again_when_they_have_room() {
 }
 
 #[test]
-fn no_advice_raises_a_threshold_that_would_make_a_pod_busy() {
-    // Own-zone hints give +25 %.
+fn no_advice_moves_pods_if_that_would_make_one_busy() {
+    // With 3/2/2 pods, each zone keeps its traffic, and the busiest pod is 17 % above the average.
     let record = |capacity| {
-        let scene = Scene::new(&[5, 3], &[1, 1], "Overlap").under(&[5, 3], Seen::Window);
-        let mut scene = with(scene, &[(CAPACITY, capacity)]);
-        scene.bytes = Some(vec![5, 3]);
-        scene.record()
-    };
-    let raises = |service: &ServiceReport| {
-        let is_threshold = |it: &RemedyReport| matches!(it, RemedyReport::Threshold { .. });
-        let in_table = service.trade_offs.iter().any(|it| it.threshold > 0.2);
-        (service.remedies.iter().any(is_threshold), in_table)
+        let scene = Scene::new(&[8; 3], &[5, 1, 1], "Overlap").under(&[1; 3], Seen::Window);
+        with(scene, &[(CAPACITY, capacity)]).record()
     };
     let spare = record("2");
-    assert_eq!((raises(&spare), doubts(&spare).len()), ((true, true), 0));
-    let loaded = record("1400m");
-    assert_eq!(raises(&loaded), (false, false));
+    assert!(spare.row.placement.is_some() && doubts(&spare).is_empty());
+    let loaded = record("1350m");
+    assert!(loaded.row.placement.is_none());
     assert_eq!(doubts(&loaded), ["BusyPods"]);
-}
-
-#[test]
-fn a_higher_threshold_is_also_judged_by_the_demand_that_the_bytes_show() {
-    // Own-zone hints give +25 % by the weights, and +29 % by the second bytes.
-    for (bytes, expected) in [([125, 75], &[][..]), ([129, 71], &["BusyPods"])] {
-        let scene = Scene::new(&[5, 3], &[1, 1], "Overlap").under(&[5, 3], Seen::Window);
-        let mut scene = with(scene, &[(CAPACITY, "1490m")]);
-        scene.bytes = Some(bytes.into());
-        assert_eq!(doubts(&scene.record()), expected);
-    }
 }
 
 #[test]
@@ -136,17 +118,6 @@ fn a_raised_threshold_is_shown_with_its_reason_and_overloads_are_judged_by_it() 
     assert!(!service.row.is_overloaded() && doubts(&service).is_empty());
     assert_names(&notes(&scene), &["from 20% to 200%", "80%"]);
     assert_eq!(service.row.why, "threshold raised for spare CPU");
-
-    // Under learned weights, a higher threshold would keep more traffic in its zone. But that choice is the loop's.
-    let scene = with(following(&[3, 1, 1]), &[(CAPACITY, "5"), (TARGET, "80%")]);
-    let service = tuned(scene, "a=59.99,b=20,c=20", "threshold=50").record();
-    assert!(service.trade_offs.is_empty());
-    assert!(
-        !service
-            .remedies
-            .iter()
-            .any(|it| matches!(it, RemedyReport::Threshold { .. }))
-    );
 }
 
 #[test]

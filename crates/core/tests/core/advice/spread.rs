@@ -15,7 +15,7 @@ fn with(mut scene: Scene, key: &str, value: &str) -> Scene {
 }
 
 fn record(scene: &Scene) -> ServiceReport {
-    scene.with_survey(|it| it.records(WEB, Depth::TradeOffs, false).remove(0))
+    scene.with_survey(|it| it.records(WEB, Depth::Remedies, false).remove(0))
 }
 
 /// The pods use one core on average, of a capacity of `millicores`.
@@ -98,13 +98,13 @@ fn the_widest_spread_is_no_problem_but_is_listed_and_gets_no_advice() {
     for setup in ["Auto", "Overlap", "Following"] {
         let found = record(&with(Scene::new(&[8; 3], &[2; 3], setup), SPREAD, "100%"));
         assert_eq!(doubts(&found), ["EvenSpread"]);
-        assert!(found.remedies.is_empty() && !found.row.problem && !found.row.would_gain());
+        assert!(found.remedies.is_empty() && !found.row.problem && found.row.placement.is_none());
         assert_names(&found.row.why, &["100%"]);
     }
 }
 
 #[test]
-fn a_spread_that_the_heuristic_ignores_is_reported_with_a_remedy() {
+fn a_spread_that_the_heuristic_ignores_is_reported() {
     let scene = with(Scene::new(&[8; 3], &[2; 3], "Auto"), SPREAD, "66%");
     let found = record(&scene);
     assert_eq!(doubts(&found), ["UnusedSpread"]);
@@ -162,11 +162,4 @@ fn an_opted_out_service_names_the_hints_of_kubernetes_and_the_spread_that_it_ign
         .notes
         .join(" ");
     assert!(!remedies.iter().any(|it| notes.contains(it)), "{notes}");
-}
-
-#[test]
-fn no_opt_in_is_advised_under_an_even_spread() {
-    let mut objects = super::case("node-port-loses-its-zone");
-    objects.services[0]["metadata"]["annotations"] = serde_json::json!({SPREAD: "100%"});
-    assert!(super::web(&objects).remedies.is_empty());
 }

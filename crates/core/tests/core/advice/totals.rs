@@ -4,54 +4,37 @@ use serde_json::Value;
 use zonewise_files::Objects;
 use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::settings::{Mode, Settings};
-use zonewise_report::{Category, Depth, Filter, Reporter, ServiceRow, Sort};
+use zonewise_report::{Category, Depth, Filter, Reporter, Sort};
 
 use super::placement::cluster;
 use super::{figures, report, web};
 use crate::properties::remedies::settle;
-use crate::reports::pasted;
 
 fn example() -> Objects {
     Objects::read(&["../../examples/cluster.yaml".into()]).unwrap()
 }
 
 #[test]
-fn possible_is_now_plus_the_listed_gains_and_the_other_decisions() {
+fn possible_is_now_plus_the_moves_and_the_other_decisions() {
     let all = report(&example());
-    let rows = || all.services.iter().map(|service| &service.row);
-    let gains = Filter {
-        gains: true,
-        ..Filter::default()
-    };
-    let listed: Vec<_> = rows().filter(|row| gains.keeps(row)).collect();
-    let is_listed = |name: &str| listed.iter().any(|row| &*row.name == name);
-    assert_eq!(
-        ["blog", "checkout", "web", "legacy", "batch"].map(is_listed),
-        [true, true, true, false, false]
-    );
-    let ready = |row: &ServiceRow| f64::from(u32::try_from(row.ready_endpoints).unwrap());
-    let counted = rows().filter(|row| row.after.in_zone_share.is_some());
-    let endpoints: f64 = counted.map(ready).sum();
-    let scores: f64 = listed.iter().filter_map(|row| row.score()).sum();
-    let rise =
-        |row: &ServiceRow| Some(ready(row) * (row.after.in_zone_share? - row.now.in_zone_share?));
-    let decisions: f64 = rows()
-        .filter(|row| !row.would_gain())
-        .filter_map(rise)
-        .sum();
-    let [now, possible] = [all.totals.now, all.totals.possible].map(|it| it.in_zone_share.unwrap());
-    assert!((now + (scores + decisions) / endpoints - possible).abs() < 1e-9);
-}
-
-#[test]
-fn an_auto_service_gets_its_gain_from_the_listed_command() {
-    for pods in [[2, 2, 1], [4, 4, 4]] {
-        let objects = settle(cluster(&[8, 4, 4], &pods, "Auto"));
-        let before = web(&objects).row;
-        let after = web(&pasted(before.overlap_command().unwrap(), objects)).row;
-        assert_eq!(before.with_overlap(), Some(after.after));
-        assert_eq!(after.overlap_command(), None);
+    let rows = all.services.iter().map(|service| &service.row);
+    let counted = rows.filter(|row| row.after.in_zone_share.is_some());
+    let mut endpoints = 0.0;
+    let mut rise = 0.0;
+    let mut moved = Vec::new();
+    for row in counted.filter(|row| row.address_type == "IPv4") {
+        let ready = f64::from(u32::try_from(row.ready_endpoints).unwrap());
+        endpoints += ready;
+        if let Some(placement) = &row.placement {
+            moved.push(&*row.name);
+            rise += placement.score;
+        } else {
+            rise += ready * (row.after.in_zone_share.unwrap() - row.now.in_zone_share.unwrap());
+        }
     }
+    assert_eq!(moved, ["search", "web"]);
+    let [now, possible] = [all.totals.now, all.totals.possible].map(|it| it.in_zone_share.unwrap());
+    assert!((now + rise / endpoints - possible).abs() < 1e-9);
 }
 
 #[test]

@@ -117,7 +117,6 @@ fn no_gain_is_firm_if_half_of_the_cpu_is_on_windows() {
     for (cpu, expected) in [("23", &[][..]), ("24", &["MostlyWindows"])] {
         objects.nodes[3]["status"]["allocatable"]["cpu"] = cpu.into();
         let service = web(&objects);
-        assert!(service.row.would_gain());
         assert_eq!(doubts(&service), expected);
         assert_eq!(service.row.may_bypass_hints(), !expected.is_empty());
         assert_eq!(service.notes.concat().matches("Windows nodes").count(), 1);

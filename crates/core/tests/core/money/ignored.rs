@@ -7,7 +7,7 @@ use super::{PODS, cluster, decided, of_web, with_reporter};
 use crate::decisions::annotate;
 
 #[test]
-fn ignored_hints_save_nothing_and_their_gains_are_doubted() {
+fn ignored_hints_save_nothing() {
     let plain = cluster(&[("web", &PODS)]);
     let mut by_key = plain.clone();
     annotate(&mut by_key.services[0], "zonewise.dev/heuristic", "Overlap");
@@ -21,16 +21,13 @@ fn ignored_hints_save_nothing_and_their_gains_are_doubted() {
         requirement,
         ..DataPlane::default()
     };
-    // Two thirds of 3 MB/s cross zones without hints, which costs $105. The figures are the saving of the present hints,
-    // the firm gain and the doubted gain.
+    // Two thirds of 3 MB/s cross zones without hints, which costs $105.
     for (objects, ignored, expected) in [
-        (&by_key, on(IgnoringNodes::None), [105.0, 0.0, 0.0]),
-        (&by_key, on(IgnoringNodes::All), [0.0; 3]),
-        (&by_key, on(IgnoringNodes::Some), [0.0; 3]),
-        (&by_key, needing(Requirement::Annotation), [0.0, 0.0, 105.0]),
-        (&plain, on(IgnoringNodes::None), [0.0, 105.0, 0.0]),
-        (&plain, on(IgnoringNodes::All), [0.0, 0.0, 105.0]),
-        (&plain, needing(Requirement::Auto), [0.0, 0.0, 105.0]),
+        (&by_key, on(IgnoringNodes::None), 105.0),
+        (&by_key, on(IgnoringNodes::All), 0.0),
+        (&by_key, on(IgnoringNodes::Some), 0.0),
+        (&by_key, needing(Requirement::Annotation), 0.0),
+        (&plain, on(IgnoringNodes::None), 0.0),
     ] {
         let rates = of_web(3.0, &[]);
         let report = with_reporter(objects, Some((&rates, Price::default())), |reporter| {
@@ -42,13 +39,8 @@ fn ignored_hints_save_nothing_and_their_gains_are_doubted() {
         });
         let totals = report.totals.traffic.unwrap();
         let savings = Savings::of(report.services.iter().map(|row| (row, None)));
-        let dollars = [
-            totals.monthly_saved,
-            totals.monthly_saving,
-            savings.doubted_saving,
-        ];
-        let dollars = dollars.map(|it| it.unwrap().round());
-        assert_eq!(dollars.as_slice(), expected, "{ignored:?}");
+        let saved = totals.monthly_saved.unwrap();
+        assert!((saved - expected).abs() < 0.5, "{ignored:?}: {saved}");
         assert_eq!(savings.monthly_saved_by_zonewise, totals.monthly_saved);
     }
 }

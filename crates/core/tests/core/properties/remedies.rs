@@ -13,7 +13,6 @@ use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::decide::input::stored::StoredHints;
 use zonewise_hints::decide::{Snapshot, decide};
 use zonewise_hints::patch::patch;
-use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::settings::Settings;
 use zonewise_report::{Filter, RemedyReport, Report, ServiceReport};
 
@@ -24,13 +23,11 @@ use crate::dice::Dice;
 use crate::for_all::for_all;
 use crate::geography::{Geography, SOURCES};
 use crate::now;
-use crate::reports::{apply_arguments, assert_routing_adds_up};
+use crate::reports::assert_routing_adds_up;
 use crate::tally::Tally;
 
 pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 pub const THRESHOLD: &str = "zonewise.dev/overload-threshold";
-
-const KINDS: [&str; 3] = ["Endpoints", "Threshold", "Overlap"];
 
 /// A world, its topology mode and its threshold.
 type RemedyCase = (World, &'static str, &'static str);
@@ -63,15 +60,13 @@ fn objects((world, mode, threshold): RemedyCase) -> Objects {
     objects
 }
 
-/// Applies each remedy. Returns the kind of each, and the reason that it removed.
+/// Applies each remedy. Returns the kind of each.
 fn check_remedies(objects: &Objects) -> Result<Vec<&'static str>, TestCaseError> {
     let mut seen = Vec::new();
     for service in report(objects).services {
         assert_routing_adds_up(&service);
         for remedy in &service.remedies {
-            let (kind, promised) = promise(remedy);
-            seen.push(kind);
-            seen.extend(Reason::names().find(|name| service.row.reason.as_deref() == Some(name)));
+            seen.push("Endpoints");
             let helped = report(&settle(applied(remedy, &service, objects.clone())));
             let of_type =
                 |other: &&ServiceReport| other.row.address_type == service.row.address_type;
@@ -83,8 +78,6 @@ fn check_remedies(objects: &Objects) -> Result<Vec<&'static str>, TestCaseError>
                 remedy,
                 helped.message
             );
-            let in_zone = helped.in_zone_share.unwrap_or_default();
-            prop_assert!(in_zone > promised - 1e-9, "{:?} gives {}", remedy, in_zone);
         }
     }
     Ok(seen)
@@ -97,7 +90,7 @@ fn every_remedy_gives_the_hints_that_it_promises() {
         tally.add(check_remedies(&objects(case))?);
         Ok(())
     });
-    tally.assert_often(&KINDS, 500);
+    tally.assert_often(&["Endpoints"], 500);
 }
 
 #[test]
@@ -113,7 +106,7 @@ fn every_remedy_gives_its_hints_with_regions_and_callers() {
         }
         Ok(())
     });
-    tally.assert_often(&[&KINDS[..], &SOURCES].concat(), 30);
+    tally.assert_often(&SOURCES, 30);
 }
 
 /// Leaves the control plane out by a selector. The capacity is the same, and pods on those nodes withhold no advice.
@@ -186,35 +179,12 @@ pub fn settle(mut objects: Objects) -> Objects {
     );
 }
 
-fn promise(remedy: &RemedyReport) -> (&'static str, f64) {
-    match *remedy {
-        // The in-zone share also depends on the addresses of the new endpoints.
-        RemedyReport::Endpoints { .. } => ("Endpoints", 0.0),
-        RemedyReport::Threshold { in_zone_share, .. } => ("Threshold", in_zone_share),
-        RemedyReport::Overlap { in_zone_share, .. } => ("Overlap", in_zone_share),
-    }
-}
-
 fn applied(remedy: &RemedyReport, service: &ServiceReport, mut objects: Objects) -> Objects {
-    match remedy {
-        RemedyReport::Endpoints { zones, behind, .. } if behind.is_empty() => {
-            add(&mut objects.slices, service, None, zones);
-        }
-        RemedyReport::Endpoints { behind, .. } => {
-            for each in behind {
-                add(&mut objects.slices, service, Some(&each.ports), &each.zones);
-            }
-        }
-        RemedyReport::Threshold { threshold, .. } => {
-            annotate(
-                &mut objects.services[0],
-                THRESHOLD,
-                &format!("{threshold:.6}"),
-            );
-        }
-        RemedyReport::Overlap { command, .. } => {
-            apply_arguments(&mut objects.services[0], command.split(' ').skip(7));
-        }
+    if remedy.behind.is_empty() {
+        add(&mut objects.slices, service, None, &remedy.zones);
+    }
+    for each in &remedy.behind {
+        add(&mut objects.slices, service, Some(&each.ports), &each.zones);
     }
     objects
 }
