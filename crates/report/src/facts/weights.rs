@@ -204,7 +204,7 @@ impl CallerReport {
             })
     }
 
-    fn sentence(&self) -> String {
+    pub(crate) fn sentence(&self) -> String {
         let Self { name, factor, .. } = self;
         if let Some(problem) = self.problem {
             return format!("Caller {name} {}.", problem.message());

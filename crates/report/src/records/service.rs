@@ -15,7 +15,7 @@ use crate::advice::output::{DemandReport, LoadRemedy, PlacementStep, RemedyRepor
 use crate::advice::{Advice, Measurements};
 use crate::facts::measured::MeasuredDetails;
 use crate::facts::slices::SliceReport;
-use crate::facts::weights::WeightsReport;
+use crate::facts::weights::{CallerReport, WeightsReport};
 use crate::facts::{node_notes, notes, unfit_nodes};
 use crate::input::recommended::Recommended;
 use crate::input::survey::Depth;
@@ -112,13 +112,16 @@ const UNPLANNED: &str = "zonewise does not plan these hints, so they have no cei
 impl ServiceReport {
     /// Where the zones' shares come from, as sentences.
     pub fn weights_sentences(&self) -> Vec<String> {
-        if self.spread.as_ref().is_some_and(|it| it.starting) {
-            return vec!["Shares are provisional until the start has ended.".into()];
-        }
-        if self.spread.as_ref().is_some_and(|it| it.first_step) {
-            return vec!["Shares are provisional until the load has followed the hints.".into()];
-        }
-        self.weights.sentences()
+        let provisional = match &self.spread {
+            Some(it) if it.starting => "Shares are provisional until the start has ended.",
+            Some(it) if it.first_step => {
+                "Shares are provisional until the load has followed the hints."
+            }
+            _ => return self.weights.sentences(),
+        };
+        // A caller that does not count can be the cause of the start.
+        let callers = self.weights.callers.iter().map(CallerReport::sentence);
+        std::iter::once(provisional.into()).chain(callers).collect()
     }
 }
 
