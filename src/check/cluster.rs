@@ -349,7 +349,7 @@ impl ClusterState {
                 count_and_list(&losing)
             ),
             format!(
-                "to prevent or limit that, apply a patch to each before you install, as from zonewise explain {first} -o patch"
+                "before you install, ask whether a setting limits that, as with zonewise recommend {first}"
             ),
         ))
     }

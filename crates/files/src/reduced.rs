@@ -92,7 +92,7 @@ impl Original {
     }
 }
 
-/// Whether a document can only be a patch of a Service, such as that of `explain -o patch`. The API server refuses a Service
+/// Whether a document can only be a patch of a Service, such as that of `recommend -o kustomize`. The API server refuses a Service
 /// that has none of these fields.
 fn is_patch(service: &Value) -> bool {
     let fields = ["ports", "clusterIP", "clusterIPs", "externalName"];

@@ -257,6 +257,12 @@ impl<'a> Advice<'a> {
         Some((load.now?, load.decided?))
     }
 
+    /// Whether the stored hints overload a pod under the measured demand, which leaves out outliers.
+    pub fn demand_overloads(&self) -> bool {
+        let now = self.load.as_ref().and_then(|it| it.now);
+        now.is_some_and(|it| is_overload(it.worst_overload, self.run.threshold()))
+    }
+
     /// The demand that the clients' bytes show, if enough of them come from known zones.
     fn bytes(&self) -> Option<&AssumedDemand> {
         let clients = self.clients.as_ref()?;

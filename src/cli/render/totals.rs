@@ -38,9 +38,14 @@ fn headline(
     savings: Savings,
     width: usize,
 ) -> io::Result<()> {
-    if let Some((label, figures)) = in_zone(totals) {
+    if let Some((basis, figures)) = in_zone(totals) {
+        let label = match basis.weighed_by {
+            Weighing::Bytes => "Traffic in zone, by bytes",
+            Weighing::Cpu => "Traffic in zone, by CPU",
+            Weighing::Pods => "Traffic in zone",
+        };
         lines(out, BOLD, &format!("{label}: {figures}"), width)?;
-        unweighed(out, totals.basis)?;
+        unweighed(out, basis)?;
     }
     if let Some(measured) = totals.measured {
         let style = if measured.overloaded > uneven {
@@ -80,15 +85,19 @@ pub(in crate::cli) fn bypassed<'a>(
     wrapped(out, YELLOW, &text)
 }
 
-/// The label and the figures of the traffic in zone.
-fn in_zone(totals: &Totals) -> Option<(&'static str, String)> {
+/// The figures of the traffic in zone, and what they rest on.
+fn in_zone(totals: &Totals) -> Option<(WeightBasis, String)> {
     let format = |fraction| share(Some(fraction));
     // A replica weighs its own totals by pods, and has those by bytes beside them.
     if totals.basis.weighed_by == Weighing::Pods
         && let Some(traffic) = totals.traffic
         && let Some(shares) = stages(traffic.in_zone_share, format)
     {
-        return Some(("Traffic in zone, by bytes", shares));
+        let basis = WeightBasis {
+            weighed_by: Weighing::Bytes,
+            unweighed: traffic.without_bytes,
+        };
+        return Some((basis, shares));
     }
     let shares = Stages {
         without_hints: totals.without_hints.in_zone_share,
@@ -96,12 +105,7 @@ fn in_zone(totals: &Totals) -> Option<(&'static str, String)> {
         after: totals.after.in_zone_share,
         ..Stages::default()
     };
-    let label = match totals.basis.weighed_by {
-        Weighing::Bytes => "Traffic in zone, by bytes",
-        Weighing::Cpu => "Traffic in zone, by CPU",
-        Weighing::Pods => "Traffic in zone",
-    };
-    Some((label, stages(shares, format)?))
+    Some((totals.basis, stages(shares, format)?))
 }
 
 /// Says so if the traffic in zone leaves out Services.

@@ -2,28 +2,30 @@
 
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
-use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
+use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{busiest, share};
 
 use super::category::Category;
 use super::row::ServiceRow;
+use crate::advice::Advice;
 use crate::outages::outage::fallback_removal;
-use crate::trials::command::annotate;
+use crate::trials::command::{annotate, quoted};
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::ServiceFigures;
 
 /// The state of a Service. If several apply, it has the first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Condition {
-    /// No pod has headroom.
+    /// No pod of the Service, or of one of its regions, has headroom.
     ShortOfCpu,
     /// A pod is overloaded, and the hints send it more than an even share.
     HintsOverload,
-    /// A pod is overloaded, although the hints favour no pod.
+    /// A pod is overloaded, and the hints are not the cause.
     HotPod,
-    /// It has another problem, such as drifted or missing hints.
+    /// It has another problem, such as drifted or missing hints, or an overload of unknown cause.
     Problem,
     /// It has no problem, but its load is unknown.
     NotMeasured,
@@ -38,41 +40,44 @@ pub struct Diagnosis {
     pub state: Condition,
     /// The verdict as sentences.
     pub message: String,
-    /// The shell command that evens the traffic; `None` unless hints overload a pod.
+    /// The shell command that evens the traffic, if that helps and a setting of the Service does it.
     pub command: Option<String>,
 }
 
 impl Diagnosis {
     /// `now` has the figures of the stored hints. `None` for slices without a Service.
-    pub(super) fn of(run: &DryRun<'_>, row: &ServiceRow, now: &ServiceFigures) -> Option<Self> {
+    pub(super) fn of(
+        run: &DryRun<'_>,
+        row: &ServiceRow,
+        now: &ServiceFigures,
+        advice: &Advice<'_>,
+    ) -> Option<Self> {
         run.record()?;
         let load = load(run, row);
         if row.pressure == Some(Pressure::Full) {
-            let message =
-                format!("All pods are short of CPU, and hints can't help. Add pods or CPU.{load}");
-            return Some(Self::new(Condition::ShortOfCpu, message));
+            return Some(Self::short_of_cpu(run, now, &load));
         }
-        if row.pressure.is_some() || (row.is_overloaded() && !row.uneven) {
-            return Some(Self::overloaded(run, now, &load));
+        if row.pressure.is_some() || has_full_pod(run) || (row.is_overloaded() && !row.uneven) {
+            let is_by_hints = hints_favour_pods(run, now) && !is_only_an_outlier(row, advice);
+            return Some(Self::overloaded(run, is_by_hints, &load));
         }
 
         let is_measured = !load.is_empty();
         let (state, message) = if row.has_faulty_hints() {
-            let message = format!("The hints need attention: {}.", fault(row));
-            (Condition::Problem, message)
-        } else if row.category == Category::Idle {
-            let message = "The Service has no ready endpoint with a port.";
-            (Condition::NotMeasured, message.into())
+            (Condition::Problem, fault(row))
+        } else if row.ready_endpoints == 0 && row.category != Category::Ineligible {
+            let message = "zonewise sees no ready endpoint of the Service.";
+            (Condition::NotMeasured, message)
         } else if !is_measured {
             let message = "No problem is known, but the pods' load is not measured.";
-            (Condition::NotMeasured, message.into())
+            (Condition::NotMeasured, message)
         } else if row.uneven {
             let message = "All is well. The load is uneven, but every pod has headroom.";
-            (Condition::Healthy, message.into())
+            (Condition::Healthy, message)
         } else {
-            (Condition::Healthy, "All is well.".into())
+            (Condition::Healthy, "All is well.")
         };
-        Some(Self::new(state, message))
+        Some(Self::new(state, message.into()))
     }
 
     fn new(state: Condition, message: String) -> Self {
@@ -83,22 +88,70 @@ impl Diagnosis {
         }
     }
 
-    fn overloaded(run: &DryRun<'_>, now: &ServiceFigures, load: &str) -> Self {
-        if run.has_ignored_hints() || !now.favours_pods() {
+    fn short_of_cpu(run: &DryRun<'_>, now: &ServiceFigures, load: &str) -> Self {
+        if run.snapshot.capacity().regions().is_none() || !hints_favour_pods(run, now) {
+            let message =
+                format!("All pods are short of CPU, and hints can't help. Add pods or CPU.{load}");
+            return Self::new(Condition::ShortOfCpu, message);
+        }
+
+        // The pods' CPU is that of the fullest region, so it says nothing about the others.
+        let mut message =
+            format!("All pods of a region are short of CPU. Add pods or CPU there.{load}");
+        let command = if run.net().is_some() {
+            remove_hints_of_kubernetes(run)
+        } else if is_written_by_zonewise(run) && run.settings.region_overload.is_set() {
+            None
+        } else {
+            even_traffic(run)
+        };
+        if command.is_some() {
+            message.push_str(" If other regions have headroom, this command lets them help now:");
+        }
+        Self {
+            state: Condition::ShortOfCpu,
+            message,
+            command,
+        }
+    }
+
+    fn overloaded(run: &DryRun<'_>, is_by_hints: bool, load: &str) -> Self {
+        if run.snapshot.capacity().weights.is_empty() {
             let message = format!(
-                "A pod is overloaded, but the hints do not favour it.{load} Look for a slow pod, or \
-                 for connections that stay open."
+                "A pod is overloaded.{load} Without the zones of the nodes, zonewise can't tell \
+                 whether hints cause that."
+            );
+            return Self::new(Condition::Problem, message);
+        }
+        if !is_by_hints {
+            let message = format!(
+                "A pod is overloaded, but not by hints.{load} Look for a slow pod, or for \
+                 connections that stay open."
             );
             return Self::new(Condition::HotPod, message);
         }
+
         let command = even_traffic(run);
-        let mut message = format!("Hints overload a pod.{load}");
-        if command.is_some() {
-            message.push_str(" This command evens the traffic of new connections now:");
-        }
+        let next = match &command {
+            Some(_) if run.cpu.pods.is_none() => {
+                "Its CPU capacity is unknown. If it lacks headroom, this command evens the traffic \
+                 of new connections now:"
+                    .to_owned()
+            }
+            Some(_) => "This command evens the traffic of new connections now:".to_owned(),
+            None if is_written_by_zonewise(run) => format!(
+                "{SPREAD} already asks for an even load. If the hints do not follow, run zonewise \
+                 check."
+            ),
+            None => format!(
+                "zonewise does not write these hints now. To see how to remove them, run zonewise \
+                 strip {} --dry-run.",
+                quoted(run.service)
+            ),
+        };
         Self {
             state: Condition::HintsOverload,
-            message,
+            message: format!("Hints overload a pod.{load} {next}"),
             command,
         }
     }
@@ -119,31 +172,55 @@ fn load(run: &DryRun<'_>, row: &ServiceRow) -> String {
     }
 }
 
+/// Whether the busiest pod is near a capacity that is known, and is no guess.
+fn has_full_pod(run: &DryRun<'_>) -> bool {
+    let pods = run.cpu.pods;
+    pods.is_some_and(|it| !it.basis.is_guess() && it.busiest > BUSY)
+}
+
+/// Whether the clients follow hints under which some zone uses only a part of the pods.
+fn hints_favour_pods(run: &DryRun<'_>, now: &ServiceFigures) -> bool {
+    run.is_proxied() && !run.has_ignored_hints() && now.favours_pods()
+}
+
+/// Whether the busiest pod is far above those with the same hints, and the hints suit the others.
+fn is_only_an_outlier(row: &ServiceRow, advice: &Advice<'_>) -> bool {
+    let details = row.measured.as_ref().and_then(|it| it.details.as_ref());
+    details.is_some_and(|it| it.hottest_is_outlier) && !advice.demand_overloads()
+}
+
 /// What is wrong with the hints of a row that [has faulty ones](ServiceRow::has_faulty_hints).
 fn fault(row: &ServiceRow) -> &'static str {
     match row.category {
-        Category::Stripped => "the Service asks for hints, and gets none",
-        Category::Kept => "zonewise can't decide, so the stored ones stay",
-        Category::Excluded => "the webhook's selectors exclude the Service",
-        _ if row.drifted => "the stored ones differ from the decision",
-        _ if row.lacks_ceiling() => "by the zones' shares, they overload a pod",
-        _ if row.has_unseen_opt_in() => "the data plane does not see them",
-        _ if row.lends_a_pod() => "they can lose external traffic",
-        _ => "they do not settle",
+        Category::Stripped => "The Service asks for hints, but gets none.",
+        Category::Kept => "zonewise can't plan hints, so the slices keep those that they have.",
+        Category::Excluded => "The Service asks for hints, but the webhook's selectors exclude it.",
+        _ if row.drifted => "The slices do not have the planned hints yet.",
+        _ if row.lacks_ceiling() => "By the zones' shares, Kubernetes' hints overload a pod.",
+        _ if row.has_unseen_opt_in() => "The data plane ignores the Service's hints.",
+        _ if row.lends_a_pod() => "The hints can lose external traffic.",
+        _ => "The hints do not settle.",
     }
+}
+
+/// An invalid annotation does not end that: a spread of 100 % overrides it.
+fn is_written_by_zonewise(run: &DryRun<'_>) -> bool {
+    let policy = Policy::of(run.snapshot, run.service, run.settings);
+    let is_active = policy.source.is_some() && policy.mode == Mode::Active;
+    is_active && !run.is_excluded && run.may_be_running()
 }
 
 /// The command after which all pods share the traffic. `None` if no setting of the Service does that.
 fn even_traffic(run: &DryRun<'_>) -> Option<String> {
-    let is_written_by_zonewise = run.overall.params.is_some()
-        && run.overall.mode == Mode::Active
-        && !run.is_excluded
-        && run.may_be_running();
-    if !is_written_by_zonewise {
-        return fallback_removal(run.service, run.record()?);
+    if !is_written_by_zonewise(run) {
+        return remove_hints_of_kubernetes(run);
     }
     if run.snapshot.fixed_spread() == EVEN {
         return None;
     }
     Some(annotate(run.service, &format!("{SPREAD}={EVEN}%")))
+}
+
+fn remove_hints_of_kubernetes(run: &DryRun<'_>) -> Option<String> {
+    fallback_removal(run.service, run.record()?)
 }

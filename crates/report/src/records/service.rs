@@ -228,7 +228,7 @@ impl<'a> ServiceAnalysis<'a> {
             .iter()
             .map(|slice| SliceReport::cached(slice, &after.capacity));
         ServiceReport {
-            verdict: Diagnosis::of(run, &self.row, &self.now),
+            verdict: Diagnosis::of(run, &self.row, &self.now, advice),
             threshold: run.threshold().as_fraction(),
             weights: WeightsReport::new(run),
             message,

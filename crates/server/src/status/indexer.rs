@@ -69,7 +69,10 @@ impl Indexer {
 
     /// Does some of the pending work and publishes the result. Returns whether work remains.
     pub fn step(&mut self) -> bool {
-        self.update_traffic();
+        if self.outdated.is_empty() {
+            self.take_changes();
+            self.update_traffic();
+        }
         self.update_rows();
         let has_loads = self.update_loads();
         // The first index must have a row for every Service. Later ones may be published halfway.
@@ -117,9 +120,6 @@ impl Indexer {
     }
 
     fn update_rows(&mut self) {
-        if self.outdated.is_empty() {
-            self.take_changes();
-        }
         let began = Instant::now();
         while began.elapsed() < STEP_TIME
             && let Some(name) = self.outdated.pop()

@@ -5,6 +5,7 @@ use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::words::{sentence, share};
 
 use super::{Subject, fine};
+use crate::advice::judge::MIN_CHANGE;
 use crate::facts::weights::WeightsSource;
 use crate::input::survey::Depth;
 use crate::recommend::verdict::{ActionVerdict, WhyNoAction};
@@ -22,7 +23,7 @@ impl Subject<'_> {
         }
 
         let spread = self.snapshot.fixed_spread();
-        if spread > 0 && self.uses_overlap() {
+        if spread > 0 && self.uses_overlap() && self.gains_without_spread() {
             let message = format!("{reached} {SPREAD} is {spread}%, which holds the rest.");
             return ActionVerdict::held_back(
                 WhyNoAction::Done,
@@ -41,6 +42,12 @@ impl Subject<'_> {
             remedy: Some("more pods in that zone"),
             ..ActionVerdict::held_back(WhyNoAction::Done, "a zone borrows pods", message)
         }
+    }
+
+    fn gains_without_spread(&self) -> bool {
+        let now = self.row.now.in_zone_share.unwrap_or(1.0);
+        let plan = self.trial.plan(0);
+        plan.is_some_and(|it| it.quality.in_zone - now >= MIN_CHANGE)
     }
 
     /// A sentence about the zone whose share of the traffic most exceeds its share of the pods.
