@@ -1,6 +1,5 @@
 //! `zonewise explain`. `input.rs` has the files that several commands read.
 
-mod budget;
 mod connection;
 mod flags;
 mod full_pods;
@@ -8,6 +7,7 @@ mod gate;
 mod lists;
 pub mod net_state;
 mod output;
-mod patch;
 mod preview;
 mod remote;
+mod rewrites;
+mod verdict;

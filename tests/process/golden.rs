@@ -24,15 +24,14 @@ const EXAMPLES: [(&str, &[&str], &str); 3] = [
 const TEXTS: [&str; 6] = [
     "explain -A",
     "explain -A -o wide",
-    "explain -A --gains",
+    "explain SERVICE",
     "explain -A --safety-net",
     "recommend",
     "recommend SERVICE",
 ];
 
-const DOCUMENTS: [&str; 4] = [
+const DOCUMENTS: [&str; 3] = [
     "explain -A -o json",
-    "explain -A --gains -o json",
     "explain -A --safety-net -o json",
     "recommend -o json",
 ];

@@ -4,6 +4,7 @@ use std::process::Output;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zonewise_test_support::workloads::Workload;
 
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
@@ -363,18 +364,17 @@ async fn slices_that_do_not_follow_are_a_failure() {
 
 #[test]
 fn no_opt_in_is_advised_during_an_isolation() {
-    let gains = |isolation: &str| {
+    let is_advised = |isolation: &str| {
         let annotated = namespace("zonewise", "zonewise.dev/isolate", isolation);
-        let objects = [sample(), vec![annotated]].concat();
-        let report = parsed(&on_files("explain -A --gains -ojson", &objects));
-        let services = report["services"].as_array().unwrap();
-        let is_advised = services.iter().any(|it| it["name"] == "plain");
-        let list = on_files("explain -A --gains", &objects);
-        assert_eq!(stderr(&list).contains("2999-01-01"), !is_advised);
+        let plain = Workload::new("shop/plain", [2; 3], 100).objects();
+        let objects = [ZONES.map(node).into(), plain, vec![annotated]].concat();
+        let plain = parsed(&on_files("recommend -ojson", &objects))["services"][0].take();
+        let is_advised = plain["action"] != "None";
+        assert_eq!(plain["reason"] == "a zone is isolated", !is_advised);
         is_advised
     };
-    assert!(gains("zone-c until 2001-01-01T00:00:00Z"));
-    assert!(!gains("zone-c until 2999-01-01T00:00:00Z"));
+    assert!(is_advised("zone-c until 2001-01-01T00:00:00Z"));
+    assert!(!is_advised("zone-c until 2999-01-01T00:00:00Z"));
 }
 
 #[test]

@@ -6,6 +6,7 @@ pub mod net_state;
 mod net_switch;
 mod start;
 mod timeline;
+mod verdict;
 
 use std::sync::Arc;
 use std::time::Duration;

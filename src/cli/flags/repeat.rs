@@ -237,10 +237,10 @@ pub(in crate::cli) fn is_repeatable(value: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn patch_command(flags: &[&str]) -> Vec<String> {
+    fn repeated(flags: &[&str]) -> Vec<String> {
         let line = ["zonewise", "explain"].iter().chain(flags);
         let matches = crate::cli::command().get_matches_from(line);
-        let arguments = ["--limit", "7", "-o", "patch"];
+        let arguments = ["--limit", "7", "-o", "json"];
         shlex::split(&Invocation::read(&matches, &[]).command("explain", &[], &arguments)).unwrap()
     }
 
@@ -249,7 +249,7 @@ mod tests {
         let hostile = "it's $(x).yaml";
         let flags = [
             "-Aotable",
-            "--gains",
+            "--problems",
             "--limit=3",
             "--sort=name",
             "--context=-a",
@@ -257,16 +257,16 @@ mod tests {
             "-",
             hostile,
         ];
-        let expected = "zonewise explain -A --gains --context=-a -f - -f FILE --limit 7 -o patch";
+        let expected = "zonewise explain -A --problems --context=-a -f - -f FILE --limit 7 -o json";
         let expected = expected
             .split(' ')
             .map(|word| word.replace("FILE", hostile));
-        assert_eq!(patch_command(&flags), expected.collect::<Vec<_>>());
+        assert_eq!(repeated(&flags), expected.collect::<Vec<_>>());
     }
 
     #[test]
     fn the_command_has_no_secret() {
-        let words = patch_command(&[
+        let words = repeated(&[
             "--token=hush",
             "--prometheus-url=https://me:hush@example.com",
             "--prometheus-header=Authorization: hush",

@@ -13,6 +13,7 @@ use crate::wait::blocking::until;
 
 const DAEMON_SETS: &str = "/apis/apps/v1/daemonsets";
 const HEURISTIC: &str = "zonewise.dev/heuristic";
+const OVERLAP: &str = "zonewise.dev/Overlap";
 
 /// The objects of a file in `cases`. In most, the only Service is `media/thumbs`.
 #[derive(Clone)]
@@ -57,6 +58,25 @@ impl Case {
         let endpoints = self.object("EndpointSlice")["endpoints"].as_array_mut();
         for endpoint in endpoints.unwrap() {
             endpoint["hints"] = hints(endpoint["zone"].as_str());
+        }
+        self
+    }
+
+    /// Makes the annotations that the note on an unseen opt-in asks for.
+    async fn repaired(mut self) -> Self {
+        let (record, _) = self.explain(&[]).await;
+        assert_eq!(doubts(&record), ["UnseenOptIn"]);
+        let note = record["notes"][0].as_str().unwrap();
+        let words: Vec<_> = note
+            .split(' ')
+            .map(|it| it.trim_end_matches(['.', ',']))
+            .collect();
+        for step in words.windows(3) {
+            if let [key, "to", value] = step
+                && key.contains('/')
+            {
+                self = self.annotated("Service", key, value);
+            }
         }
         self
     }
@@ -111,7 +131,7 @@ impl Case {
             (report["services"][0].clone(), warnings(&output))
         });
         assert_eq!(of_cluster.1, of_files.1);
-        for key in ["doubts", "now", "after", "gain"] {
+        for key in ["doubts", "now", "after", "placement"] {
             assert_eq!(of_cluster.0[key], of_files.0[key]);
         }
         of_cluster
@@ -141,12 +161,11 @@ async fn check_calls_its_answer_a_guess() {
 }
 
 #[tokio::test]
-async fn a_gain_is_firm_if_the_data_plane_sees_its_opt_in() {
-    let case = Case::read("cilium-gains");
-    let (record, warnings) = case.explain(&["--gains"]).await;
+async fn a_decision_is_firm_if_the_data_plane_sees_its_opt_in() {
+    let case = Case::read("cilium-gains").annotated("Service", TOPOLOGY_MODE, OVERLAP);
+    let (record, warnings) = case.explain(&[]).await;
     assert_eq!((doubts(&record).len(), warnings.len()), (0, 0));
-    let opt_in = format!("{TOPOLOGY_MODE}=zonewise.dev/Overlap");
-    assert!(has(&record["gain"], "command", &opt_in), "{record:#}");
+    assert_eq!(record["after"]["inZoneShare"], 1.0);
 }
 
 #[tokio::test]
@@ -201,7 +220,7 @@ async fn an_old_kube_proxy_is_one_warning_of_both_commands() {
 }
 
 #[tokio::test]
-async fn the_data_plane_sees_what_commands_and_patches_set() {
+async fn the_data_plane_sees_what_the_note_asks_for() {
     let cilium = Case::read("cilium-gains");
     let antrea = cilium.clone().running("antrea-agent", "v2.1.0");
     let by_key = |case: &Case| {
@@ -209,20 +228,8 @@ async fn the_data_plane_sees_what_commands_and_patches_set() {
             .hinted()
             .annotated("Service", HEURISTIC, "Overlap")
     };
-    for mut case in [by_key(&cilium), by_key(&antrea), antrea.clone()] {
-        let (record, _) = case.explain(&["--gains"]).await;
-        assert_eq!(record["gain"]["inZoneShare"], 1.0, "{record:#}");
-        let command = record["gain"]["command"].as_str().unwrap();
-        for remedy in record["remedies"].as_array().unwrap() {
-            assert_eq!(remedy["command"], command);
-        }
-        let patch = case.explain_files(&["media/thumbs", "-o", "patch"]);
-        let words = command.split(' ').filter(|word| !word.starts_with("--"));
-        for (key, value) in words.filter_map(|word| word.split_once('=')) {
-            assert!(stdout(&patch).contains(&format!("{key}: \"{value}\"")));
-            case = case.annotated("Service", key, value);
-        }
-        let (record, warnings) = case.explain(&[]).await;
+    for case in [by_key(&cilium), by_key(&antrea)] {
+        let (record, warnings) = case.repaired().await.explain(&[]).await;
         assert_eq!((doubts(&record).len(), warnings.len()), (0, 0));
         assert_eq!(record["heuristic"], "Overlap");
         assert_eq!(record["after"]["inZoneShare"], 1.0);
@@ -248,28 +255,11 @@ async fn check_warns_of_the_rewrites_that_the_default_mode_would_cause() {
     }
 }
 
-#[test]
-fn a_patch_replaces_the_deprecated_annotation() {
-    const DEPRECATED: &str = "service.kubernetes.io/topology-aware-hints";
-    let case = Case::read("cilium-gains")
-        .running("antrea-agent", "v2.1.0")
-        .hinted();
-    let case = case.annotated("Service", DEPRECATED, "zonewise.dev/Overlap");
-    let table = case.explain_files(&["--gains"]);
-    assert!(stdout(&table).contains(&format!("{TOPOLOGY_MODE}=Auto {DEPRECATED}- ")));
-    let patch = case.explain_files(&["--gains", "-o", "patch"]);
-    assert!(stdout(&patch).contains(&format!("{DEPRECATED}: null")));
-}
-
 #[tokio::test]
 async fn an_unseen_opt_in_gets_a_step_that_keeps_its_heuristic() {
     let case = Case::read("cilium-gains").hinted();
     let case = case.annotated("Service", HEURISTIC, "Auto");
-    let patch = case.explain_files(&["-A", "--gains", "-o", "patch"]);
-    let patch: Value = serde_saphyr::from_str(stdout(&patch)).unwrap();
-    let mut patched = case.clone();
-    json_patch::merge(patched.object("Service"), &patch);
-    let (record, warnings) = patched.explain(&[]).await;
+    let (record, warnings) = case.clone().repaired().await.explain(&[]).await;
     assert_eq!((doubts(&record).len(), warnings.len()), (0, 0));
     assert_eq!(record["heuristic"], "Auto");
 
@@ -295,7 +285,10 @@ async fn a_lent_pod_is_a_problem_where_the_data_plane_drops_its_traffic() {
     last["nodeName"] = "east-0".into();
     assert_eq!(case.check(&[]).await["status"], "ok");
     let long = case.explain_files(&["media/thumbs"]);
-    assert!(stdout(&long).contains("To lose no external traffic"));
+    assert!(
+        stdout(&long).contains("Auto hints pod 10.2.2.3"),
+        "{long:?}"
+    );
 
     let old = case.running("cilium", "v1.19.3");
     assert_eq!(old.explain(&[]).await.0["problem"], true);
@@ -314,18 +307,14 @@ async fn a_node_config_with_a_selector_may_apply_to_no_node() {
 }
 
 #[tokio::test]
-async fn no_gain_is_firm_on_a_data_plane_that_ignores_hints() {
+async fn no_figure_is_firm_on_a_data_plane_that_ignores_hints() {
     let case = Case::read("cilium-managed");
-    let (record, warnings) = case.explain(&["--gains"]).await;
+    let (record, warnings) = case.explain(&[]).await;
     assert_eq!(doubts(&record), ["DataPlane"]);
     assert_eq!(warnings.len(), 1);
 
-    let table = case.explain_files(&["--gains"]);
-    assert!(stderr(&table).starts_with(&warnings[0]));
-    assert_eq!(stdout(&table).matches("ignores").count(), 1);
+    assert!(stderr(&case.explain_files(&[])).starts_with(&warnings[0]));
     assert!(stdout(&case.explain_files(&["media/thumbs"])).contains("ignores"));
-    let patch = case.explain_files(&["--gains", "-o", "patch"]);
-    assert!(!stdout(&patch).contains("Overlap"), "{}", stdout(&patch));
 }
 
 #[tokio::test]
@@ -348,7 +337,7 @@ async fn a_node_config_overrides_the_config_map() {
 }
 
 #[tokio::test]
-async fn explain_warns_of_a_data_plane_that_it_can_not_read_and_only_a_refusal_leaves_gains_firm() {
+async fn explain_warns_of_a_data_plane_that_it_can_not_read_and_only_a_refusal_leaves_no_doubt() {
     const OVERRIDES: &str = "/apis/cilium.io/v2/namespaces/kube-system/ciliumnodeconfigs";
     let case = Case::read("cilium-gains");
     let forbidden = || Fault::status(403, "Forbidden");
@@ -362,10 +351,11 @@ async fn explain_warns_of_a_data_plane_that_it_can_not_read_and_only_a_refusal_l
         (OVERRIDES, failing(), false),
     ] {
         let server = case.added_to(FixedServer::new().with_fault(path, fault));
-        let output = run_on(server, &["explain", "-A", "--gains", "-opatch"]).await;
+        let output = run_on(server, &["explain", "-A", "--safety-net", "-ojson"]).await;
         assert!(output.status.success());
         assert!(stderr(&output).contains("data plane is unknown"), "{path}");
-        assert_eq!(stdout(&output).contains("Overlap"), is_firm, "{path}");
+        let report: Value = serde_json::from_str(stdout(&output)).unwrap();
+        assert_eq!(doubts(&report["services"][0]).is_empty(), is_firm, "{path}");
     }
 }
 
@@ -378,14 +368,14 @@ fn advice_comes_with_the_risks_of_the_data_plane() {
         (without_settings, "may ignore"),
         (without_fallback, "1.18.0"),
     ] {
-        let advice = case.explain_files(&["-A", "--gains"]);
+        let advice = case.explain_files(&["media/thumbs"]);
         assert!(stderr(&advice).contains(risk), "{advice:?}");
         assert!(!stderr(&case.explain_files(&["-A"])).contains(risk));
     }
 }
 
 #[tokio::test]
-async fn a_malformed_daemon_set_puts_gains_in_doubt_only_if_it_may_be_the_data_plane() {
+async fn a_malformed_daemon_set_is_a_doubt_only_if_it_may_be_the_data_plane() {
     for (name, expected) in [("cilium", &["DataPlane"][..]), ("logs", &[])] {
         let mut case = Case::read("cilium-gains").running(name, "v1.20.0");
         case.object("DaemonSet")["spec"]["template"] = 7.into();
@@ -394,32 +384,24 @@ async fn a_malformed_daemon_set_puts_gains_in_doubt_only_if_it_may_be_the_data_p
 }
 
 #[tokio::test]
-async fn the_annotation_that_cilium_needs_beside_the_field_is_a_gain() {
-    let mut case = Case::read("gain-denied-on-cilium");
-    let (record, _) = case.explain(&["--gains"]).await;
+async fn a_field_that_cilium_does_not_see_keeps_nothing_in_zone() {
+    let (record, warnings) = Case::read("gain-denied-on-cilium").explain(&[]).await;
     assert_eq!(record["now"], record["withoutHints"]);
-    assert_eq!(record["gain"]["inZoneShare"], 1.0);
-
-    let patch = case.explain_files(&["-A", "--gains", "-opatch"]);
-    let patch: Value = serde_saphyr::from_str(stdout(&patch)).unwrap();
-    json_patch::merge(case.object("Service"), &patch);
-    let (record, warnings) = case.explain(&[]).await;
-    assert_eq!((doubts(&record).len(), warnings.len()), (0, 0));
-    assert_eq!(record["after"]["inZoneShare"], 1.0);
+    assert_eq!((doubts(&record), warnings.len()), (vec!["UnseenOptIn"], 1));
 }
 
 #[tokio::test]
-async fn ignored_hints_overload_no_pod_and_moved_pods_need_the_annotation() {
+async fn ignored_hints_overload_no_pod_and_moved_pods_gain_nothing() {
     let (record, _) = Case::read("overload-of-ignored-hints").explain(&[]).await;
     assert_eq!(record["problem"], false);
     assert_eq!(record["after"]["worstOverload"], 0.0);
-    assert_eq!(record["placement"]["needsOverlap"], true);
+    assert_eq!(record["placement"], Value::Null);
 }
 
 #[test]
 fn every_sentence_names_the_opt_in_that_an_old_antrea_sees() {
     let output = Case::read("opt-in-for-old-antrea").explain_files(&["-ojson"]);
-    assert!(stdout(&output).contains(&format!("{TOPOLOGY_MODE} to Auto")));
+    assert!(stdout(&output).contains("topology-mode: Auto"));
     assert!(!stdout(&output).contains("zonewise.dev/Overlap"));
 }
 
@@ -447,7 +429,7 @@ fn a_replica_and_explain_agree_on_each_data_plane() {
         let get = |path: &str| serve.status().get(&format!("/api/v1/{path}")).json();
         until("the replica is synced", || get("summary")["synced"] == true);
         let [full, rows] =
-            ["full", "gains"].map(|it| get(&format!("services?sort=name&detail={it}&{query}")));
+            ["full", "rows"].map(|it| get(&format!("services?sort=name&detail={it}&{query}")));
 
         let explained = case.explain_files(&["-ojson"]);
         let mut explained: Value = serde_json::from_str(stdout(&explained)).unwrap();
@@ -457,10 +439,10 @@ fn a_replica_and_explain_agree_on_each_data_plane() {
             // A replica keeps too little of a slice for its patch.
             record["slices"][0]["patch"] = Value::Null;
             assert_eq!(full["services"][index], *record, "{name}");
-            for key in ["doubts", "now", "gain", "why"] {
+            for key in ["doubts", "now", "after", "placement", "why"] {
                 assert_eq!(rows["services"][index][key], record[key], "{name}");
             }
         }
-        assert!(get("services?requirement=Auto")["error"].is_string());
+        assert!(get("services?problems=true&requirement=Auto")["error"].is_string());
     }
 }

@@ -33,6 +33,8 @@ fn listed(input: &str, arguments: &str) -> String {
     let output = explain(input, arguments);
     let lines = assert_success(&output).lines();
     let names = lines.filter_map(|line| line.strip_prefix("shop/")?.split(' ').next());
+    // The long form names a Service twice, first in its verdict.
+    let names = names.filter(|name| !name.ends_with(':'));
     names.collect::<Vec<_>>().join(" ")
 }
 
@@ -47,11 +49,11 @@ fn with_feed(hints: &[&str]) -> String {
 #[test]
 fn a_limit_shortens_the_list_but_not_the_totals_or_the_check() {
     let input = example();
-    assert_eq!(listed(&input, "--gains --limit 2"), "search web");
-    let report = explain(&input, "--gains --limit 1 -o json");
+    assert_eq!(listed(&input, "--problems --limit 2"), "cart checkout");
+    let report = explain(&input, "--problems --limit 1 -o json");
     let report: Value = serde_json::from_str(assert_success(&report)).unwrap();
     assert_eq!(report["services"].as_array().unwrap().len(), 1);
-    assert_eq!(report["totals"]["services"], 5);
+    assert_eq!(report["totals"]["services"], 9);
     for output in ["table", "json"] {
         let arguments = format!("--sort name --limit 1 --fail-on strip -o {output}");
         assert_eq!(explain(&input, &arguments).status.code(), Some(1));
@@ -65,10 +67,10 @@ fn the_list_has_one_line_per_service_and_arrows_only_for_changes() {
     let lines: Vec<_> = assert_success(&output).lines().map(unwrapped).collect();
     for line in [
         "NAMESPACE/NAME OPT-IN DECISION IN ZONE BUSIEST WHY",
-        "shop/checkout zonewise's Auto No hints 35% even needs 2 more pods, or Overlap (65% in zone)",
-        "shop/cart zonewise's Auto Strip 75% → 38% +25% → even drifted; less stays in zone; needs 2 more pods, or Overlap (75% in zone)",
+        "shop/checkout zonewise's Auto No hints 35% even needs 2 more pods",
+        "shop/cart zonewise's Auto Strip 75% → 38% +25% → even drifted; less stays in zone; needs 2 more pods",
         "shop/blog - - 33% even not opted in",
-        "shop/feed PreferSameZone - 100% +50% left to Kubernetes; planned overload; try 1 more pod (100% in zone), or Overlap (58% in zone)",
+        "shop/feed PreferSameZone - 100% +50% left to Kubernetes; planned overload; try 1 more pod (100% in zone)",
     ] {
         assert!(lines.iter().any(|own| own == line), "{line} in {lines:#?}");
     }
@@ -112,7 +114,6 @@ fn flags_select_and_order_services() {
             "--problems --mode Observe",
             "cart checkout console partners orders feed",
         ),
-        ("--gains", "search web blog checkout cart"),
         ("-l team=news", "feed"),
         ("-l team!=news shop/feed svc/api", "api"),
         ("--sort name cart api", "api cart"),
@@ -122,8 +123,6 @@ fn flags_select_and_order_services() {
     ] {
         assert_eq!(listed(&input, arguments), expected, "{arguments}");
     }
-    let command = "  kubectl annotate --overwrite --field-manager=zonewise -n shop svc/blog service.kubernetes.io/topology-mode=zonewise.dev/Overlap\n";
-    assert!(stdout(&explain(&input, "--gains")).contains(command));
     assert_eq!(
         stderr(&explain(&input, "-l a=b")),
         "no Service matches the selector\n"
@@ -137,30 +136,19 @@ fn flags_select_and_order_services() {
 }
 
 #[test]
-fn gains_name_their_doubts_and_the_services_that_a_doubt_leaves_out() {
-    let gains = |case: &str| {
-        let file = repository(&format!("crates/core/tests/cases/{case}.yaml"));
-        explain(&std::fs::read_to_string(file).unwrap(), "--gains")
-    };
-    let sticky = gains("sticky");
-    let text = assert_success(&sticky);
-    assert!(
-        text.contains("kubectl annotate") && text.contains("sticky"),
-        "{text}"
-    );
-    for (case, step) in [
+fn the_list_names_the_caveats_of_a_service() {
+    for (case, caveat) in [
+        ("sticky", "sticky"),
         ("tainted-pool", "--capacity-node-selector"),
         ("pods-on-control-plane", "--excluded-node-labels"),
         ("all-control-plane", "--excluded-node-labels"),
         ("load-balancer-local", "Local"),
     ] {
-        let output = gains(case);
-        assert!(
-            output.status.success() && !stdout(&output).contains("shop/web"),
-            "{case}"
-        );
-        let note = stderr(&output);
-        assert!(note.contains("shop/web") && note.contains(step), "{note}");
+        let file = repository(&format!("crates/core/tests/cases/{case}.yaml"));
+        let output = explain(&std::fs::read_to_string(file).unwrap(), "");
+        let list = assert_success(&output);
+        let row = list.lines().find(|line| line.starts_with("shop/web"));
+        assert!(row.is_some_and(|it| it.contains(caveat)), "{list}");
     }
 }
 
@@ -176,28 +164,6 @@ fn only_a_service_with_stored_hints_would_be_stripped() {
         let names: Vec<_> = stripped.filter_map(|it| it.split(' ').next()).collect();
         assert_eq!(names.join(" "), expected);
     }
-}
-
-#[test]
-fn an_empty_list_of_gains_says_why_for_each_service() {
-    for form in ["table", "wide"] {
-        let output = explain(
-            &example(),
-            &format!("--gains -o {form} api legacy database orders"),
-        );
-        let causes: Vec<_> = stderr(&output).lines().skip(1).map(str::trim).collect();
-        let expected = [
-            "shop/database: not eligible",
-            "shop/legacy: opted out",
-            "shop/api: the decision already keeps all traffic in zone",
-            "shop/orders: zonewise can't decide",
-            "For the changes that are safe: zonewise recommend -f -",
-        ];
-        assert_eq!(causes, expected);
-        assert_eq!((output.status.code(), stdout(&output)), (Some(0), ""));
-    }
-    let off = explain(&example(), "--gains --mode Off");
-    assert!(stderr(&off).contains("more: the mode is Off"), "{off:?}");
 }
 
 #[test]
@@ -241,8 +207,6 @@ fn fail_on_exits_with_1_after_the_output() {
         );
         assert!(stdout(&output).contains("shop"));
     }
-    let only_gains = explain("", "--gains --fail-on strip");
-    assert_failure(&only_gains, 2, &["cannot be used with"]);
 }
 
 #[test]
@@ -272,7 +236,7 @@ fn json_and_yaml_have_the_same_full_records_with_or_without_a_name() {
         .map(|arguments| serde_saphyr::from_str::<Value>(&text(arguments)).unwrap());
     assert_eq!(all, as_yaml);
     let checkout = &named["services"][0];
-    assert_eq!(checkout["tradeOffs"][0]["threshold"], 0.25);
+    assert_eq!(checkout["remedies"][0]["endpoints"], 2);
     assert!(all["services"].as_array().unwrap().contains(checkout));
 }
 
@@ -338,10 +302,10 @@ fn control_characters_in_zone_and_port_names_are_escaped() {
 fn only_the_wide_output_has_legends_and_no_remark_is_beside_the_point() {
     let demo = std::fs::read_to_string(repository("examples/demo.yaml")).unwrap();
     let text = |arguments| unwrapped(assert_success(&explain(&demo, arguments)));
-    let [list, gains, wide] = ["-A", "-A --gains", "-A -owide"].map(text);
-    for legend in ["An arrow", "weighted by", "--prometheus-url"] {
-        assert!(wide.contains(legend) && !list.contains(legend) && !gains.contains(legend));
+    let [list, wide] = ["-A", "-A -owide"].map(text);
+    for legend in ["An arrow", "shares are planned", "--prometheus-url"] {
+        assert!(wide.contains(legend) && !list.contains(legend), "{legend}");
     }
-    assert!(!gains.contains("rewrite"), "{gains}");
+    assert!(!list.contains("rewrite"), "{list}");
     assert!(!text("shop/payments").contains("use trafficDistribution"));
 }

@@ -71,7 +71,7 @@ fn the_gate_calls_a_load_what_the_totals_call_it() {
             "a",
             documents(&annotated(objects, CAPACITY, Some(capacity))),
         );
-        for form in ["-A", "web", "-owide", "-ojson", "web -opatch"] {
+        for form in ["-A", "web", "-owide", "-ojson", "web -oslices"] {
             let output = folder.run(&format!("explain {form} --fail-on overload -f a"));
             assert_eq!(output.status.code(), Some(1), "{form}");
             assert!(stderr(&output).contains(cause), "{}", stderr(&output));

@@ -1,11 +1,10 @@
-//! A rollout through Git: `-o patch` and `--fail-on invalid`.
+//! A rollout through Git: `--fail-on invalid`, and patches in the input.
 
-use std::collections::BTreeSet;
 use std::process::Output;
 
 use serde_json::{Value, json};
 
-use crate::binary::{run, run_with_input, stderr, stdout};
+use crate::binary::{run_with_input, stderr, stdout};
 use crate::builders::{self, Build as _};
 
 fn service(annotations: &Value) -> Value {
@@ -119,45 +118,4 @@ fn a_patch_is_merged_into_its_service_in_any_order() {
         assert_eq!(output.status.code(), Some(1));
         assert!(stderr(&output).contains("zonewise.dev/sprad"));
     }
-}
-
-/// The `namespace/name` of each manifest, in their order.
-fn patched(output: &Output) -> Vec<String> {
-    assert!(output.status.success(), "{}", stderr(output));
-    let all: Vec<Value> = serde_saphyr::from_multiple(stdout(output)).unwrap();
-    let name = |it: &Value| {
-        ["namespace", "name"].map(|key| it["metadata"][key].as_str().unwrap().to_owned())
-    };
-    all.iter().map(|it| name(it).join("/")).collect()
-}
-
-#[test]
-fn a_patch_has_the_selected_services() {
-    let patch = |more: &[&str], changed: &Value| {
-        let common = [
-            "--gains",
-            "-opatch",
-            "-f",
-            "examples/cluster.yaml",
-            "-f",
-            "-",
-        ];
-        run_with_input(
-            &[&["explain"], more, &common].concat(),
-            &changed.to_string(),
-        )
-    };
-    let mut blog = service(&json!({}));
-    blog["metadata"] = json!({"namespace": "shop", "name": "blog", "labels": {"team": "a"}});
-    let all = patched(&patch(&["-A"], &blog));
-    assert!(all.contains(&"shop/blog".to_owned()) && all.contains(&"shop/api".to_owned()));
-    // The limit leaves out the gain of blog, but no opt-in that a Service has already.
-    let mut limited = patched(&patch(&["-A", "--limit=1"], &blog));
-    limited.push("shop/blog".to_owned());
-    assert_eq!(BTreeSet::from_iter(&limited), BTreeSet::from_iter(&all));
-    assert_eq!(patched(&patch(&["-lteam=a"], &blog)), ["shop/blog"]);
-
-    let output = run(&["explain", "-opatch", "-f", "examples/cluster.yaml"]);
-    assert_eq!(output.status.code(), Some(2));
-    assert!(stderr(&output).contains("--gains"));
 }

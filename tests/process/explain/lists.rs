@@ -96,34 +96,16 @@ fn a_service_that_opts_out_shows_the_removal_of_its_hints() {
 }
 
 #[test]
-fn a_dual_stack_service_has_one_gain() {
+fn a_dual_stack_service_has_two_rows_and_counts_once() {
     let mut slice = slice_of("blog");
     slice["metadata"]["name"] = "blog-ipv6".into();
     slice["addressType"] = "IPv6".into();
     for (index, endpoint) in (1..).zip(slice["endpoints"].as_array_mut().unwrap()) {
         endpoint["addresses"] = json!([format!("fd00::{index}")]);
     }
-    assert!(explain(&["-A"], &slice).contains("shop/blog IPv6"));
-    let gains = explain(&["-A", "--gains"], &slice);
-    assert_eq!(gains.matches("svc/blog").count(), 1, "{gains}");
-}
-
-#[test]
-fn a_patch_gives_the_figures_in_its_comment() {
-    let patch = explain(&["shop/cart", "--gains", "-opatch"], &slice_of("cart"));
-    let manifest: Value = serde_saphyr::from_str(&patch).unwrap();
-    let patched = service("cart", &manifest["metadata"]["annotations"]);
-    let after = &record("shop/cart", &patched)["after"];
-    let percent = |key: &str| (100.0 * after[key].as_f64().unwrap()).round();
-    let figures = row(&patch, "# shop/cart");
-    assert!(
-        figures.contains(&format!("in zone {}%,", percent("inZoneShare"))),
-        "{figures}"
-    );
-    assert!(
-        percent("worstOverload") == 0.0 && figures.ends_with("→ even"),
-        "{figures}"
-    );
-    // The stored hints keep more in zone than zonewise's decision does.
-    assert!(row(&patch, "# Note").contains("38%"), "{patch}");
+    let list = explain(&["-A"], &slice);
+    assert_eq!(list.matches("shop/blog").count(), 2, "{list}");
+    assert!(list.contains("shop/blog IPv6"), "{list}");
+    let report: Value = serde_json::from_str(&explain(&["blog", "-ojson"], &slice)).unwrap();
+    assert_eq!(report["totals"]["services"], 1);
 }

@@ -87,7 +87,7 @@ fn the_fullest_pod_decides_what_an_overload_is() {
         assert_eq!(record["loadRemedies"], Value::Null);
         let list = text(&objects(pods), "-A");
         assert!(
-            list.contains(&format!("{percent}% full")) && list.contains("1 watching"),
+            list.contains(&format!("{percent}% CPU")) && list.contains("1 watching"),
             "{list}"
         );
         let long = text(&objects(pods), "shop/web");

@@ -94,6 +94,7 @@ fn explain_in_json_has_the_stable_keys() {
             "worstOverload",
             "inZoneShare",
             "leastThreshold",
+            "verdict",
             "zones",
             "slices",
         ];
@@ -277,7 +278,7 @@ fn the_file_flag_takes_a_name_with_a_comma_and_may_be_repeated() {
         &["explain", "-f", &file, "-f", "-", "web"],
         &yaml(&balanced()),
     );
-    assert!(assert_success(&output).starts_with("shop/web IPv4  Hints\n"));
+    assert!(assert_success(&output).contains("\nshop/web IPv4  Hints\n"));
     assert_failure(
         &run(&[
             "explain",
@@ -336,7 +337,7 @@ fn explain_names_the_file_that_is_missing_or_wrong_and_the_line() {
     assert_failure(
         &run(&["explain", "-o", "xml"]),
         2,
-        &["[possible values: table, wide, json, yaml, slices, patch]"],
+        &["[possible values: table, wide, json, yaml, slices]"],
     );
 }
 

@@ -168,6 +168,14 @@ fn preview(objects: Vec<Value>) -> Value {
     dump(&[objects]).report("--safety-net -f a")["safetyNetPreview"].take()
 }
 
+/// The value of `trafficDistribution` that `recommend` sets for the first Service.
+fn recommended_field(folder: &Folder) -> Option<String> {
+    let output = folder.run("recommend -o json -f a");
+    let report: Value = serde_json::from_str(stdout(&output)).unwrap();
+    let field = report["services"][0]["change"]["trafficDistribution"].as_str();
+    field.map(str::to_owned)
+}
+
 /// The percentages of the first forecast, and its risk.
 fn figures(preview: &Value) -> String {
     let forecast = &preview["services"][0];

@@ -52,12 +52,7 @@ fn missing_objects_allow_no_decision() {
         );
         assert_eq!(web["zones"], json!([]));
         assert_eq!(report["input"]["complete"], false);
-        for command in [
-            "explain",
-            "explain -o wide",
-            "explain --gains",
-            "demo --once",
-        ] {
+        for command in ["explain", "explain -o wide", "demo --once"] {
             let output = folder.run(&format!("{command} -f a"));
             assert!(
                 output.status.success() && stderr(&output).contains(warning),
@@ -147,13 +142,7 @@ fn a_caller_without_its_slices_allows_no_decision() {
 #[test]
 fn missing_nodes_are_reported_once() {
     let folder = Folder::with("a", documents(&objects()[3..]));
-    for command in [
-        "explain",
-        "explain web",
-        "explain -o wide",
-        "explain --gains",
-        "demo --once",
-    ] {
+    for command in ["explain", "explain web", "explain -o wide", "demo --once"] {
         let output = folder.run(&format!("{command} -f a"));
         let text = [stdout(&output), stderr(&output)].concat();
         assert_eq!(text.matches("has no Nodes").count(), 1, "{command}: {text}");
@@ -161,7 +150,7 @@ fn missing_nodes_are_reported_once() {
 }
 
 #[test]
-fn gains_name_the_flaw_that_prevents_advice() {
+fn the_list_names_the_flaw_that_prevents_advice() {
     for (index, path, value, flaw) in [
         (4, "/ports", json!([{"port": "http"}]), "malformed object"),
         (4, "/ports", json!([]), "no port number"),
@@ -176,9 +165,10 @@ fn gains_name_the_flaw_that_prevents_advice() {
         let mut all = objects();
         all[3] = service("web");
         all[index] = all[index].clone().with(path, value);
-        let output = run_with_input(&["explain", "-A", "--gains", "-f", "-"], &documents(&all));
-        let text = stderr(&output);
-        assert!(text.contains(&format!("shop/web: {flaw}")), "{text}");
+        let output = run_with_input(&["explain", "-A", "-f", "-"], &documents(&all));
+        let list = stdout(&output);
+        let row = list.lines().find(|line| line.starts_with("shop/web"));
+        assert!(row.is_some_and(|it| it.contains(flaw)), "{list}");
     }
 }
 

@@ -73,7 +73,10 @@ async fn busy_pods_that_get_no_help_count_as_needing_it_after_they_recover() {
         (&json!(1), &json!("web"))
     );
     let why = page["services"][0]["why"].as_str().unwrap();
-    assert!(why.starts_with("last needed a spread at 20"), "{why}");
+    assert!(
+        why.starts_with("last had busy pods or a rescue at 20"),
+        "{why}"
+    );
 }
 
 #[tokio::test]

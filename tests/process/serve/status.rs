@@ -6,7 +6,7 @@ use crate::binary::{Serve, Setup, replace, run};
 use crate::cluster::{ZONES, balanced, endpoints, hinted, sample, slice_of};
 use crate::wait::blocking::until;
 
-/// `api` has one pod, which is no problem, `plain` would gain, and `web` has this slice.
+/// `api` has one pod, which is no problem, `plain` has not opted in, and `web` has this slice.
 fn cluster(web: &Value) -> String {
     let api = slice_of("api", endpoints(&ZONES[..1]));
     let plain = slice_of("plain", endpoints(&ZONES));
@@ -15,9 +15,8 @@ fn cluster(web: &Value) -> String {
 
 fn start(setup: Setup) -> Serve {
     let serve = setup.cluster(&cluster(&balanced())).start();
-    until("all gains are known", || {
-        let summary = get(&serve, "summary");
-        summary["synced"] == true && summary["pendingGains"] == 0
+    until("the replica is synced", || {
+        get(&serve, "summary")["synced"] == true
     });
     serve
 }
@@ -89,7 +88,6 @@ fn the_list_is_filtered_sorted_and_paged() {
         ("", "web plain api", 3, None),
         ("sort=name&reverse=true", "web plain api", 3, None),
         ("problems=true", "web", 1, None),
-        ("gains=true", "plain", 1, None),
         ("search=P%2FW", "web", 1, None),
         ("namespace=other", "", 0, None),
         ("labelSelector=team", "", 0, None),
@@ -121,6 +119,8 @@ fn errors_are_sentences_and_a_panic_affects_one_service() {
         ("pods", 404, "no such path"),
         ("services?limit=1001", 400, "between 1 and 1000"),
         ("services?sort=size", 400, "`in-zone`"),
+        ("services?gains=true", 400, "unknown field `gains`"),
+        ("services?problems=true&requirement=Auto", 400, "data plane"),
         ("services?page=2", 400, "unknown field `page`"),
         ("services?labelSelector=(", 400, "labelSelector: "),
         ("services?after=shop", 400, "needs sort=name"),
@@ -200,7 +200,7 @@ fn misplaced_pods_are_a_gain_in_the_api_and_the_metrics() {
     until("the gain is known", || {
         get(&serve, "summary")["totals"]["misplaced"] == 1
     });
-    let row = &get(&serve, "services?gains=true")["services"][0];
+    let row = &get(&serve, "services?names=web")["services"][0];
     assert_eq!(
         row["placement"]["zones"][0],
         json!({"name": ZONES[0], "pods": 4, "target": 2})

@@ -16,14 +16,15 @@ const SECRET: &str = "hunter2";
 const COST: &str = "zonewise_monthly_cost_dollars";
 const FAILING: &str = "zonewise_traffic_source_failing";
 
-/// `web` opts in and has no bytes. `cache` has pods 10 to 12, and `idle` has pods 20 to 31.
+/// `web` has no bytes. `cache` has pods 10 to 12, and its hints are pending. `idle` has pods 20 to
+/// 31, and has not opted in.
 fn cluster(cache_pods: std::ops::Range<usize>) -> String {
     let slice = |name, pods: std::ops::Range<usize>| {
         slice_of(name, pods.map(|it| endpoint(it, ZONES[it % 3])).collect())
     };
     let services = [
         service("web").mode("Auto"),
-        service("cache"),
+        service("cache").mode("Auto"),
         service("idle"),
     ];
     let services: String = services.iter().map(document).collect();
@@ -73,7 +74,7 @@ fn assert_near(actual: Option<f64>, expected: f64) {
 }
 
 #[test]
-fn bytes_rank_and_price_the_services_as_in_explain() {
+fn bytes_price_the_services_as_in_explain() {
     let Some(prometheus) = Prometheus::with(&series()).start() else {
         return;
     };
@@ -85,18 +86,20 @@ fn bytes_rank_and_price_the_services_as_in_explain() {
     // Half of the bytes count, and two thirds of those leave their zone, for 730 hours.
     let monthly = |rate: f64| rate / 3.0 * 730.0 * 3600.0 / 1e9 * 0.04;
 
-    let ranked = get(&serve, "services?gains=true&sort=gain")["services"].take();
-    assert_eq!([&ranked[0]["name"], &ranked[1]["name"]], ["cache", "idle"]);
+    let row = get(&serve, "services?names=cache")["services"][0].take();
     let record = get(&serve, "services/shop/cache")["services"][0].take();
-    assert_eq!(record["traffic"], ranked[0]["traffic"]);
-    assert_near(record["traffic"]["monthlySaving"].as_f64(), monthly(3e6));
+    assert_eq!(record["traffic"], row["traffic"]);
+    assert_near(
+        record["traffic"]["monthlySavingFromNow"].as_f64(),
+        monthly(3e6),
+    );
     let selected = get(&serve, "services?names=idle")["totals"]["traffic"].take();
     assert_near(selected["bytesPerSecond"].as_f64(), 12e3);
 
     let metrics = serve.metrics();
     let value = |name, labels| metrics.values(name, labels).first().copied();
     assert_near(value(COST, &[("stage", "now")]), monthly(3.012e6));
-    assert_eq!(value(COST, &[("stage", "possible")]), Some(0.0));
+    assert_near(value(COST, &[("stage", "possible")]), monthly(12e3));
     assert_eq!(value("zonewise_monthly_saved_dollars", &[]), Some(0.0));
     assert_near(value("zonewise_traffic_bytes_per_second", &[]), 3.012e6);
     assert_eq!(value("zonewise_traffic_upper_bound", &[]), Some(1.0));
@@ -111,7 +114,11 @@ fn bytes_rank_and_price_the_services_as_in_explain() {
         metrics.label_values(saving, "service_name"),
         ["cache"].into()
     );
-    assert_near(value(saving, &[]), monthly(3e6));
+    assert_eq!(value(saving, &[]), Some(0.0), "no pod has to move");
+    assert_near(
+        value("zonewise_service_monthly_cost_dollars", &[]),
+        monthly(3e6),
+    );
 
     replace(&serve.path("cluster.yaml"), cluster(40..46));
     let cache = || get(&serve, "services?names=cache")["services"][0].take();
@@ -130,8 +137,30 @@ fn bytes_rank_and_price_the_services_as_in_explain() {
     let file = file.to_str().unwrap();
     let explained = run(&["explain", "-ojson", "--price-per-gb=0.04", &url, "-f", file]);
     let explained: Value = serde_json::from_slice(&explained.stdout).unwrap();
-    let total = |report: &Value| report["totals"]["traffic"]["monthlySaving"].as_f64();
+    let total = |report: &Value| report["totals"]["traffic"]["monthlySavingFromNow"].as_f64();
     assert_near(total(&summary), total(&explained).unwrap());
+}
+
+#[test]
+fn a_move_of_pods_has_its_saving_in_the_metrics() {
+    let Some(prometheus) = Prometheus::with(&series()).start() else {
+        return;
+    };
+    let zones = [0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 2, 2].map(|zone| ZONES[zone]);
+    let pods = (20..32).zip(zones).map(|(pod, zone)| endpoint(pod, zone));
+    let objects = [
+        service("idle").mode("Auto"),
+        slice_of("idle", pods.collect()),
+    ];
+    let objects = nodes(&ZONES.map(|zone| (zone, 4))) + &objects.each_ref().map(document).concat();
+    let setup = setup(prometheus.url()).cluster(&objects);
+    let serve = setup.flag("--service-metrics", "1").start();
+    wait_for_costs(&serve);
+    // With 4/4/4 pods, no byte leaves its zone. Today a third of the 12 kB/s does.
+    let savings = serve
+        .metrics()
+        .values("zonewise_service_monthly_saving_dollars", &[]);
+    assert_near(savings.first().copied(), 4e3 * 730.0 * 3600.0 / 1e9 * 0.02);
 }
 
 #[test]

@@ -104,12 +104,6 @@ const KEYS: &[[&str; 4]] = &[
         "The load loop's spread, the required pod count, and the threshold that it allowed. The spread and the threshold are in percent. `cause=start` marks a safe start, whose first value has a time in 1970 if the webhook writes it. `hints=test` marks the uneven first step from a spread of 100 %. The annotation counts only beside weights of the same time",
     ],
     [
-        "recommend.zonewise.dev/starting-spread",
-        "Service",
-        "as `zonewise.dev/spread`",
-        "Marks the spread that `zonewise recommend` has set. Its [second step](actions.md#the-starting-spread) removes the spread only while both values are equal",
-    ],
-    [
         "recommend.zonewise.dev/follows-hints",
         "Service",
         "`true`",

@@ -1,4 +1,4 @@
-//! Which Services can take `PreferSameZone`, and their patch.
+//! Which Services can take `PreferSameZone`.
 
 use super::*;
 
@@ -6,16 +6,12 @@ fn is_candidate(objects: Vec<Value>) -> bool {
     preview(objects)["candidates"] != json!([])
 }
 
-/// `name=value` for each Service of a patch.
-fn fields(patch: &str) -> Vec<String> {
-    let field = |document: &str| {
-        let service: Value = serde_saphyr::from_str(document).unwrap();
-        let value = service["spec"]["trafficDistribution"]
-            .as_str()
-            .unwrap_or_default();
-        format!("{}={value}", service["metadata"]["name"].as_str().unwrap())
-    };
-    patch.split("---\n").skip(1).map(field).collect()
+/// The candidates in the JSON that `explain` has printed, in their order.
+fn names(output: &std::process::Output) -> Vec<String> {
+    let report: Value = serde_json::from_str(stdout(output)).unwrap();
+    let candidates = report["safetyNetPreview"]["candidates"].as_array().unwrap();
+    let names = candidates.iter().map(|it| it["service"].as_str().unwrap());
+    names.map(str::to_owned).collect()
 }
 
 #[test]
@@ -115,7 +111,7 @@ fn trying_the_field_changes_no_other_report() {
 }
 
 #[test]
-fn the_patch_has_the_candidates_and_repeats_present_fields() {
+fn the_candidates_lack_the_field_and_the_largest_comes_first() {
     let folder = dump(&[
         unhinted("busy", HEALTHY),
         unhinted("small", QUIET),
@@ -128,24 +124,8 @@ fn the_patch_has_the_candidates_and_repeats_present_fields() {
     ]);
     let answer = text(&folder, "-A --safety-net -f a");
     assert!(answer.contains("2 Services can take"), "{answer}");
-    let command = "explain -A --safety-net -f a -o patch";
-    let output = folder.run(command);
-    let mut expected = vec![
-        "web=PreferClose",
-        "small=PreferClose",
-        "new=PreferSameZone",
-        "old=PreferClose",
-    ];
-    assert_eq!(fields(stdout(&output)), expected);
-    assert!(stderr(&output).contains("safetyNet.enabled"), "{output:?}");
-
-    assert_eq!(folder.status(&format!("{command} --problems")), 2);
-    expected.remove(1);
-    assert_eq!(
-        fields(stdout(&folder.run(&format!("{command} --limit 1")))),
-        expected
-    );
-    assert_eq!(folder.status("explain --safety-net=false -o patch -f a"), 2);
+    let output = folder.run("explain -A --safety-net -f a -o json");
+    assert_eq!(names(&output), ["shop/web", "shop/small"]);
 }
 
 #[test]
@@ -160,54 +140,39 @@ fn the_value_suits_the_version_and_the_data_plane() {
     let mut deaf = cilium.clone();
     deaf[1]["data"] = json!({"enable-service-topology": "false"});
     for (version, data_plane, expected) in [
-        ("v1.34.0", &kube_proxy, "web=PreferSameZone"),
-        ("v1.31.0", &kube_proxy, "web=PreferClose"),
-        ("", &kube_proxy, "web=PreferClose"),
-        ("v1.34.0", &Vec::new(), "web=PreferClose"),
-        ("v1.34.0", &cilium, "web=PreferClose"),
-        ("v1.34.0", &deaf, "web="),
-        ("v1.30.9", &cilium, "web="),
+        ("v1.34.0", &kube_proxy, Some("PreferSameZone")),
+        ("v1.31.0", &kube_proxy, Some("PreferClose")),
+        ("", &kube_proxy, Some("PreferClose")),
+        ("v1.34.0", &Vec::new(), Some("PreferClose")),
+        ("v1.34.0", &cilium, Some("PreferClose")),
+        ("v1.34.0", &deaf, None),
+        ("v1.30.9", &cilium, None),
     ] {
         let node = node("extra", "zone-a", 1).with("/status/nodeInfo/kubeletVersion", version);
         let folder = dump(&[vec![node], data_plane.clone(), unhinted("web", QUIET)]);
-        let output = folder.run("explain --safety-net -o patch -f a");
-        assert_eq!(fields(stdout(&output)), [expected], "{version} {output:?}");
+        let output = folder.run("explain --safety-net -o json -f a");
+        assert_eq!(
+            names(&output).is_empty(),
+            expected.is_none(),
+            "{version} {output:?}"
+        );
+        assert_eq!(recommended_field(&folder).as_deref(), expected, "{version}");
     }
 }
 
 /// Beyond 50 Services, a plain report reads no pods.
 #[tokio::test]
-async fn the_patch_of_a_large_cluster_warns_unless_the_installed_net_is_on() {
+async fn the_preview_of_a_large_cluster_reads_the_pods_of_all_candidates() {
     let objects: Vec<_> = (0..51)
         .flat_map(|it| unhinted(&format!("web{it}"), [&[100]; 3]))
         .collect();
-    for (flags, ready, warns) in [
-        (&["serve"][..], 1, true),
-        (&["serve", "--safety-net", "--mode=Observe"], 1, true),
-        (&["serve", "--safety-net"], 0, true),
-        (&["serve", "--safety-net"], 1, false),
-    ] {
-        let deployment = json!({
-            "metadata": {"namespace": "zonewise", "name": "zonewise"},
-            "status": {"readyReplicas": ready},
-            "spec": {"selector": {}, "template": {"spec": {"containers": [{"name": "zonewise", "args": flags}]}}},
-        });
-        let mut server = serving(&objects).with_list(
-            "/apis/apps/v1/namespaces/zonewise/deployments",
-            &[deployment],
-        );
-        for pod in objects.iter().filter(|it| it["kind"] == "Pod") {
-            let name = pod["metadata"]["name"].as_str().unwrap();
-            server = server.with(&format!("/api/v1/namespaces/shop/pods/{name}"), pod);
-        }
-        let output = ask(server, "-o patch").await;
-        assert_eq!(fields(stdout(&output)).len(), 51, "{}", stderr(&output));
-        assert_eq!(
-            stderr(&output).contains("safetyNet.enabled"),
-            warns,
-            "{flags:?}"
-        );
+    let mut server = serving(&objects);
+    for pod in objects.iter().filter(|it| it["kind"] == "Pod") {
+        let name = pod["metadata"]["name"].as_str().unwrap();
+        server = server.with(&format!("/api/v1/namespaces/shop/pods/{name}"), pod);
     }
+    let output = ask(server, "-o json").await;
+    assert_eq!(names(&output).len(), 51, "{}", stderr(&output));
 }
 
 #[test]
@@ -217,8 +182,8 @@ fn guessed_room_is_marked() {
         preview(objects.clone())["candidates"][0]["capacityAssumed"],
         true
     );
-    let output = dump(&[objects]).run("explain --safety-net -o patch -f a");
-    assert!(stderr(&output).contains("guess: shop/web"), "{output:?}");
+    let answer = text(&dump(&[objects]), "--safety-net -f a");
+    assert!(answer.contains("guess: shop/web"), "{answer}");
 }
 
 #[tokio::test]
@@ -240,7 +205,7 @@ async fn routes_that_were_not_seen_are_named() {
             true,
         ),
     ] {
-        let output = ask(server, "-o patch").await;
+        let output = ask(server, "-o json").await;
         assert_eq!(stderr(&output).contains("Ingresses"), warns, "{output:?}");
     }
 }

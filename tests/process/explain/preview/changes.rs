@@ -83,10 +83,10 @@ fn a_large_service_that_has_just_changed_is_judged_with_a_note() {
     assert_eq!(preview["candidates"][0]["service"], "shop/plain");
     assert_eq!(preview["justChanged"], json!(["shop/plain", "shop/web"]));
     assert!(text(&folder, "--safety-net -f a").contains("Just changed: shop/plain"));
-    let patch = folder.run("explain --safety-net -o patch -f a");
+    let json = folder.run("explain --safety-net -o json -f a");
     assert!(
-        stderr(&patch).contains("Just changed: shop/plain"),
-        "{patch:?}"
+        stderr(&json).contains("Just changed: shop/plain"),
+        "{json:?}"
     );
 
     for objects in [workload("web", NINETEEN), lending(workload("web", TWENTY))] {

@@ -64,8 +64,8 @@ async fn the_version_of_a_node_without_a_zone_does_not_count() {
     let web = annotated("zonewise.dev/cpu-capacity", "1", unhinted("web", QUIET));
     let mut nodes = ZONES.map(|zone| node(zone, zone, 4)).to_vec();
     nodes.push(virtual_node());
-    let output = ask(serving(&web).with_list("/api/v1/nodes", &nodes), "-o patch").await;
-    assert!(stdout(&output).contains("PreferClose"), "{output:?}");
+    let output = ask(serving(&web).with_list("/api/v1/nodes", &nodes), "-o table").await;
+    assert!(stdout(&output).contains("1 Service can take"), "{output:?}");
     assert_eq!(candidates([nodes, web].concat()), 1);
 }
 
@@ -116,12 +116,7 @@ async fn an_unknown_data_plane_is_named() {
 #[test]
 fn all_advice_comes_with_the_risks_of_the_data_plane() {
     let folder = dump(&[cilium("v1.20.4"), unhinted("web", QUIET)]);
-    for flags in [
-        "--safety-net",
-        "--safety-net -o patch",
-        "--gains",
-        "shop/web",
-    ] {
+    for flags in ["--safety-net", "--safety-net -o json", "shop/web"] {
         let output = folder.run(&format!("explain {flags} -f a"));
         assert!(
             stderr(&output).contains("#open-connections"),

@@ -1,3 +1,5 @@
+use std::collections::HashSet;
+
 use axum::body::{Body, to_bytes};
 use axum::http::Request;
 use jiff::Timestamp;
@@ -54,24 +56,16 @@ impl Indexer {
 }
 
 #[tokio::test]
-async fn a_gain_is_null_until_it_is_computed_or_requested() {
+async fn the_list_is_an_error_until_all_rows_exist() {
     let (_, mut indexer) = start();
     assert_eq!(indexer.get("summary").await["synced"], false);
     let error = "the replica is still reading the cluster; try again in a few seconds";
     assert_eq!(indexer.get("services").await["error"], error);
-    while indexer.services.len() < 2 {
-        indexer.update_rows();
-    }
-    indexer.publish();
-    let pending = indexer.get("services").await;
-    assert_eq!(pending["pendingGains"], 2);
-    assert_eq!(pending["services"][0].get("gain"), Some(&Value::Null));
-    let requested = indexer.get("services?detail=gains").await;
-    assert_eq!(requested["services"][0]["gain"]["inZoneShare"], 1.0);
     indexer.settle();
-    let computed = indexer.get("services").await;
-    assert_eq!(computed["pendingGains"], 0);
-    assert_eq!(computed["services"][0], requested["services"][0]);
+    assert_eq!(indexer.get("summary").await["synced"], true);
+    let page = indexer.get("services").await;
+    assert_eq!(page["total"], 2);
+    assert_eq!(page["services"][0]["after"]["inZoneShare"], 1.0);
 }
 
 #[tokio::test]
@@ -145,16 +139,15 @@ fn rows_follow_the_selectors_and_the_labels_of_a_namespace() {
 }
 
 #[test]
-fn a_gain_follows_the_zones_of_the_clients() {
+fn the_advice_on_pods_follows_the_zones_of_the_clients() {
     let (mut writer, mut indexer) = start();
-    let mut plain = service("web", "");
-    plain["metadata"]["annotations"] = json!({});
-    writer.apply_service(&from_value(plain).unwrap());
+    writer.apply_service(&from_value(service("web", "zonewise.dev/Overlap")).unwrap());
+    writer.apply_slice(&from_value(slice("web", "web", "aaab", 11)).unwrap());
     indexer.settle();
-    for (a, b, is_skewed) in [
-        (7.0, 3.0, true),
+    for (a, b, are_at_the_pods) in [
+        (7.5, 2.5, true),
         (5.0, 5.0, false),
-        (3.0, 7.0, true),
+        (7.5, 2.5, true),
         (0.0, 0.0, false),
     ] {
         let by_client_zone = [("a".into(), a), ("b".into(), b)].into();
@@ -167,12 +160,9 @@ fn a_gain_follows_the_zones_of_the_clients() {
         indexer.state.set_sample_traffic(table);
         let services = indexer.settle();
         let row = &services["shop/web"].rows[0];
-        let expected = indexer.state.inputs().rows("shop/web", Depth::Remedies);
+        let expected = indexer.state.inputs().rows("shop/web");
         assert_eq!(*row, expected[0]);
-        let is_plain = row
-            .overlap_command()
-            .is_some_and(|it| !it.contains("zone-weights"));
-        assert_eq!(is_plain, !is_skewed, "{row:?}");
+        assert_eq!(row.placement.is_none(), are_at_the_pods, "{row:?}");
     }
 }
 
@@ -258,7 +248,11 @@ async fn rows_records_and_totals_agree_after_each_measurement() {
             assert_eq!(service.rows[0].details, record.details, "{step}");
         }
         let totals = indexer.get("summary").await["totals"].take();
-        assert_eq!(totals["gains"], Totals::of(records.iter()).gains, "{step}");
+        assert_eq!(
+            totals["misplaced"],
+            Totals::of(records.iter()).misplaced,
+            "{step}"
+        );
         assert_eq!(
             indexer.state.index.load().totals,
             Totals::of(records.iter()),
