@@ -8,6 +8,7 @@ mod failures;
 mod quirks;
 mod replaced;
 
+use std::collections::BTreeSet;
 use std::process::Output;
 
 use serde_json::{Value, json};
@@ -70,6 +71,27 @@ impl Shop {
         run(&[&["explain", "-f", &self.path("cluster.json")], arguments].concat())
     }
 
+    /// Runs `recommend` on the cluster [with its pods](with_pods).
+    #[track_caller]
+    fn recommend(&self, url: &str, arguments: &[&str]) -> String {
+        let cluster = std::fs::read(self.path("cluster.json")).unwrap();
+        let mut cluster: Value = serde_json::from_slice(&cluster).unwrap();
+        cluster["items"] = with_pods(cluster["items"].as_array().unwrap()).into();
+        let file = self.file("with-pods.json", cluster.to_string());
+        let output = run(&[
+            &["recommend", "-f", &file, "--prometheus-url", url],
+            arguments,
+        ]
+        .concat());
+        assert!(output.status.success(), "{}", stderr(&output));
+        stdout(&output).to_owned()
+    }
+
+    #[track_caller]
+    fn advice(&self, url: &str, arguments: &[&str]) -> Value {
+        serde_json::from_str(&self.recommend(url, &[&["-ojson"], arguments].concat())).unwrap()
+    }
+
     fn report(&self, url: &str, arguments: &[&str]) -> Report {
         let output = self.explain(&[&["-ojson", "--prometheus-url", url], arguments].concat());
         assert!(output.status.success(), "{}", stderr(&output));
@@ -109,8 +131,7 @@ struct Report {
 
 impl Report {
     fn service(&self, name: &str) -> &Value {
-        let mut services = self.json["services"].as_array().unwrap().iter();
-        services.find(|it| it["name"] == name).unwrap()
+        entry(&self.json, name)
     }
 
     fn bytes(&self, service: &str) -> Option<f64> {
@@ -140,6 +161,39 @@ impl Report {
     }
 }
 
+/// What the changes save in a month, by the totals of `recommend` or by one of its entries.
+fn saving(figures: &Value) -> f64 {
+    let [now, end] = ["now", "end"].map(|key| figures["monthlyCost"][key].as_f64().unwrap_or(0.0));
+    now - end
+}
+
+/// The entry of a Service in the JSON output of either command.
+fn entry<'a>(report: &'a Value, name: &str) -> &'a Value {
+    let mut services = report["services"].as_array().unwrap().iter();
+    services.find(|it| it["name"] == name).unwrap()
+}
+
+/// The `objects`, and for each endpoint a pod that uses a tenth of its limit. Without those,
+/// `recommend` gives no action.
+fn with_pods(objects: &[Value]) -> Vec<Value> {
+    let slices = objects.iter().filter_map(|it| it["endpoints"].as_array());
+    let names = slices
+        .flatten()
+        .filter_map(|it| it["targetRef"]["name"].as_str());
+    let mut all = objects.to_vec();
+    for name in names.collect::<BTreeSet<_>>() {
+        let metadata = json!({"name": name, "namespace": "shop"});
+        let container = json!({"name": "app", "resources": {"limits": {"cpu": "1"}}});
+        all.push(json!({"kind": "Pod", "metadata": metadata, "spec": {"containers": [container]}}));
+        all.push(json!({
+            "kind": "PodMetrics", "metadata": metadata,
+            "containers": [{"name": "app", "usage": {"cpu": "100m"}}],
+            "timestamp": "2026-01-01T01:00:00Z", "window": "15s",
+        }));
+    }
+    all
+}
+
 /// The counters of a Service's first pod.
 fn pod(service: &str, bytes_per_second: f64) -> Vec<Series> {
     cadvisor("shop", &format!("{service}-0"), bytes_per_second)
@@ -150,7 +204,7 @@ fn each(series: Vec<Series>, change: impl Fn(Series) -> Series) -> Vec<Series> {
 }
 
 #[test]
-fn one_command_prints_the_five_largest_savings_with_their_commands() {
+fn one_command_prints_the_largest_savings_first() {
     let megabytes = [
         ("auth", 2.0),
         ("cache", 70.0),
@@ -168,10 +222,11 @@ fn one_command_prints_the_five_largest_savings_with_their_commands() {
     };
     let shop = Shop::with(&megabytes.map(|(name, _)| name));
 
-    let output = shop.explain(&["--gains", "--limit=5", "--prometheus-url", server.url()]);
-    assert_eq!((stderr(&output), server.queries()), ("", 4));
+    let list = shop.explain(&["--prometheus-url", server.url()]);
+    assert_eq!((stderr(&list), server.queries()), ("", 4));
+    let text = shop.recommend(server.url(), &[]);
     // Half of three pods' bytes count, and two thirds of that stop crossing zones. 1 MB/s for 730 hours at $0.02 a GB is $52.56.
-    let mut rest = stdout(&output);
+    let mut rest = &*text;
     for (name, saving) in [
         ("cache", "$3,679"),
         ("logs", "$2,628"),
@@ -179,18 +234,45 @@ fn one_command_prints_the_five_largest_savings_with_their_commands() {
         ("web", "$1,051"),
         ("search", "$526"),
     ] {
-        for part in [name, saving, "kubectl", name] {
+        for part in [name, saving, "PreferSameZone"] {
             let found = rest.split_once(part);
             rest = found
-                .unwrap_or_else(|| panic!("no {part} in order: {}", stdout(&output)))
+                .unwrap_or_else(|| panic!("no {part} in order: {text}"))
                 .1;
         }
     }
-    assert!(!stdout(&output).contains("auth"), "{}", stdout(&output));
 
-    let report = shop.report(server.url(), &["--price-per-gb=0.04"]);
-    let saving = report.service("mail")["traffic"]["monthlySaving"].as_f64();
-    assert!((saving.unwrap() - 105.12).abs() < 0.01, "{saving:?}");
+    let advice = shop.advice(server.url(), &["--price-per-gb=0.04"]);
+    assert!(
+        (saving(entry(&advice, "mail")) - 105.12).abs() < 0.01,
+        "{advice}"
+    );
+}
+
+#[test]
+fn only_dollars_from_exact_bytes_are_a_bound() {
+    let labels = [("namespace", "shop"), ("service", "web")];
+    let mut series = vec![Series::counter("flow_bytes_total", &labels, 3e6)];
+    series.extend((0..3).flat_map(|pod| cadvisor("shop", &format!("web-{pod}"), 2e6)));
+    let Some(server) = Prometheus::with(&series).start() else {
+        return;
+    };
+    let shop = Shop::with(&["web"]);
+    for (flag, saves, is_estimate) in [
+        ("-A", "save about $105", true),
+        (
+            "--traffic-query=rate(flow_bytes_total[$window])",
+            "save up to $105",
+            false,
+        ),
+    ] {
+        let advice = shop.recommend(server.url(), &[flag]).replace('\n', " ");
+        assert!(advice.contains(saves), "{advice}");
+        let list = shop.explain(&["--prometheus-url", server.url(), flag]);
+        for text in [&advice, stdout(&list)] {
+            assert_eq!(text.contains("caller's"), is_estimate, "{text}");
+        }
+    }
 }
 
 #[test]

@@ -13,6 +13,7 @@ mod named;
 mod one_step;
 mod ports_and_routes;
 mod random;
+mod reached;
 mod readme;
 mod reasons;
 mod remedies;
@@ -22,11 +23,10 @@ mod threads;
 mod tools;
 mod undo;
 mod values;
+mod weighing;
 
 use serde_json::{Value, json};
-use zonewise_test_support::workloads::{
-    SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_MODE, Workload, dump, nodes,
-};
+use zonewise_test_support::workloads::{SAFETY_NET, SPREAD, TOPOLOGY_MODE, Workload, dump, nodes};
 
 use crate::binary::{stderr, stdout};
 use crate::builders::Build as _;
@@ -91,6 +91,11 @@ fn outcomes(report: &Value) -> String {
     let services = report["services"].as_array().unwrap().iter();
     let items = services.map(|it| format!("{}={}", it["name"].as_str().unwrap(), outcome(it)));
     items.collect::<Vec<_>>().join(", ")
+}
+
+/// The words of a text, with one space between them.
+fn in_one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// The percentages now, after the first step and in the end.

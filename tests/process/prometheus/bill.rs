@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::company::{Company, Hints, Kind};
-use super::{Report, Shop};
+use super::{Report, Shop, entry, saving};
 use crate::binary::stdout;
 use crate::builders::{Build as _, endpoint, service, slice};
 use crate::cluster::ZONES;
@@ -29,6 +29,14 @@ fn report(shop: &Shop, server: &Prometheus, cluster: &str, arguments: &[&str]) -
     report
 }
 
+fn advice(shop: &Shop, server: &Prometheus, cluster: &str, arguments: &[&str]) -> Value {
+    let matcher = format!("--prometheus-match=cluster={cluster}");
+    shop.advice(
+        server.url(),
+        &[&["--prometheus-window=30m", &matcher], arguments].concat(),
+    )
+}
+
 impl Report {
     fn rows(&self) -> &[Value] {
         self.json["services"].as_array().unwrap()
@@ -42,15 +50,26 @@ impl Report {
     }
 }
 
-/// Runs a command such as `kubectl annotate -n shop svc/web KEY=VALUE KEY-` on `objects`.
-fn annotate(objects: &mut [Value], command: &str) {
-    let (_, arguments) = command.split_once(" svc/").unwrap();
-    let mut words = arguments.split(' ');
-    let name = words.next().unwrap();
-    let is_service = |it: &&mut Value| it["kind"] == "Service" && it["metadata"]["name"] == name;
-    let service = objects.iter_mut().find(is_service).unwrap();
-    for (key, value) in words.filter_map(|it| it.split_once('=')) {
-        service["metadata"]["annotations"][key] = value.into();
+fn find<'a>(objects: &'a mut [Value], kind: &str, name: &Value) -> &'a mut Value {
+    let is_it = |it: &&mut Value| it["kind"] == kind && it["metadata"]["name"] == *name;
+    objects.iter_mut().find(is_it).unwrap()
+}
+
+fn hint_own_zones(slice: &mut Value) {
+    for endpoint in slice["endpoints"].as_array_mut().unwrap() {
+        endpoint["hints"] = json!({"forZones": [{"name": endpoint["zone"]}]});
+    }
+}
+
+/// Gives a Service the hints of its action, which is an `entry` of `recommend`.
+fn follow(objects: &mut [Value], entry: &Value) {
+    let name = &entry["name"];
+    if entry["action"] == "PreferSameZone" {
+        find(objects, "Service", name)["spec"]["trafficDistribution"] = "PreferSameZone".into();
+        hint_own_zones(find(objects, "EndpointSlice", name));
+    } else if entry["action"] == "Overlap" {
+        let annotations = entry["change"]["annotations"].clone();
+        find(objects, "Service", name)["metadata"]["annotations"] = annotations;
     }
 }
 
@@ -93,10 +112,8 @@ fn the_bill_and_the_saving_are_near_the_truth() {
     for (name, company) in companies {
         let mut objects = company.objects("aws");
         let shop = shop(&objects);
-        let (all, gains) = (
-            report(&shop, &server, &name, &[]),
-            report(&shop, &server, &name, &["--gains"]),
-        );
+        let all = report(&shop, &server, &name, &[]);
+        let advice = advice(&shop, &server, &name, &[]);
         for key in [
             "/monthlySaving",
             "/monthlySavingFromNow",
@@ -111,29 +128,20 @@ fn the_bill_and_the_saving_are_near_the_truth() {
                 "{name}: {key}"
             );
         }
-        assert!(
-            (all.total("/monthlySaving") - gains.total("/monthlySaving")).abs() < 0.01,
-            "{name}"
-        );
-        for row in &gains.rows()[..10] {
-            let service = row["name"].as_str().unwrap();
-            assert!(
-                service.starts_with("api") || service.starts_with("local"),
-                "{name}: {service}"
-            );
+        let entries = advice["services"].as_array().unwrap();
+        let promised = saving(&advice["totals"]);
+        let of_rows: f64 = entries.iter().map(saving).sum();
+        assert!((of_rows - promised).abs() < 0.01, "{name}");
+        for entry in entries {
+            let service = entry["name"].as_str().unwrap();
+            let can_save = service.starts_with("api") || service.starts_with("local");
+            assert!(can_save || saving(entry) < 0.01, "{name}: {entry}");
+            follow(&mut objects, entry);
         }
 
-        for command in gains
-            .rows()
-            .iter()
-            .filter_map(|it| it["gain"]["command"].as_str())
-        {
-            annotate(&mut objects, command);
-        }
         let bill = company.bill(&company.first_hints());
-        let saving = bill - company.bill(&hints(&objects));
-        let promised = all.total("/monthlySavingFromNow") - all.total("/placementSaving");
-        let shown = [all.total("/monthlyCost/now") / bill, promised / saving];
+        let saved = bill - company.bill(&hints(&objects));
+        let shown = [all.total("/monthlyCost/now") / bill, promised / saved];
         println!(
             "company {name}: of the truth, the bill is {:.2} and the saving {:.2}",
             shown[0], shown[1]
@@ -176,26 +184,19 @@ fn each_hop_counts_once_and_a_reader_of_a_bucket_moves_no_other_service() {
     for server in Prometheus::each_kind(&series) {
         // Two thirds of 10 MB/s cost $350.40.
         for (name, company) in &companies {
-            let report = report(&shop(&company.objects("aws")), &server, name, &[]);
-            assert!(
-                (report.total("/monthlySaving") - 2.0 * 350.4).abs() < 1.0,
-                "{name}: {}",
-                report.json["totals"]
-            );
+            let shop = shop(&company.objects("aws"));
+            let report = report(&shop, &server, name, &[]);
+            let advice = advice(&shop, &server, name, &[]);
+            let total = saving(&advice["totals"]);
+            assert!((total - 2.0 * 350.4).abs() < 1.0, "{name}: {advice}");
             for (service, expected) in [("gateway0", 0.0), ("api1", 350.4), ("api2", 350.4)] {
                 report.assert_bytes(service, 20e6);
-                let saving = report.service(service)["traffic"]["monthlySaving"].as_f64();
+                let saving = saving(entry(&advice, service));
                 assert!(
-                    (saving.unwrap() - expected).abs() < 1.0,
-                    "{name}: {service}: {saving:?}"
+                    (saving - expected).abs() < 1.0,
+                    "{name}: {service}: {saving}"
                 );
             }
-            // Only the gateway's gain is doubted. The worker has none.
-            let doubted = 350.4;
-            assert!(
-                (report.json["traffic"]["doubtedSaving"].as_f64().unwrap() - doubted).abs() < 2.0,
-                "{name}"
-            );
         }
     }
 }
@@ -258,8 +259,7 @@ fn large_answers_get_an_upper_estimate_and_keep_their_rank() {
     // Two thirds of 103 MB/s cross zones.
     let truth = 103.0 * 35.04;
 
-    let report = report(&shop, &server, "a", &["--gains", "--sort=gain"]);
-    assert_eq!(report.rows()[0]["name"], "api0");
+    let report = report(&shop, &server, "a", &[]);
     let usual = report.service("api0")["traffic"]["monthlyCost"]["now"].as_f64();
     assert!(usual.unwrap() < truth / 20.0, "{usual:?}");
     let upper = report.json["traffic"]["upperMonthlyCost"]
@@ -298,40 +298,26 @@ fn large_answers_get_an_upper_estimate_and_keep_their_rank() {
 }
 
 #[test]
-fn the_list_marks_doubted_savings_and_warns_of_a_loss() {
+fn the_list_warns_of_a_loss() {
     let company = chain(Some(Kind::Worker));
     let Some(server) = Prometheus::with(&company.series("a")).start() else {
         return;
     };
-    let print = |objects: &[Value]| {
-        let output = shop(objects).explain(&["--prometheus-url", server.url(), "--gains"]);
-        stdout(&output).to_owned()
-    };
     let mut objects = company.objects("aws");
-    let text = print(&objects);
-    // Only the gateway's row has such a saving.
-    assert!(text.contains("maybe $350"), "{text}");
-    assert_eq!(text.matches("maybe").count(), 1, "{text}");
+    let list = shop(&objects).explain(&["--prometheus-url", server.url()]);
+    let text = stdout(&list);
     assert!(
         text.contains("$701 now") && !text.contains("with pending hints"),
         "{text}"
     );
 
     // With four pods, Auto would remove the stored hints of api1.
-    annotate(
-        &mut objects,
-        " svc/api1 service.kubernetes.io/topology-mode=Auto",
-    );
-    let is_slice =
-        |it: &&mut Value| it["kind"] == "EndpointSlice" && it["metadata"]["name"] == "api1";
-    let slice = objects.iter_mut().find(is_slice).unwrap();
-    let endpoints = slice["endpoints"].as_array_mut().unwrap();
-    endpoints.truncate(4);
-    for endpoint in endpoints {
-        endpoint["hints"] = json!({"forZones": [{"name": endpoint["zone"]}]});
-    }
-    // Overlap would keep less in zone than these hints do, so api1 is no gain.
-    assert!(!print(&objects).contains("svc/api1"));
+    let name = json!("api1");
+    find(&mut objects, "Service", &name)["metadata"]["annotations"] =
+        json!({"service.kubernetes.io/topology-mode": "Auto"});
+    let slice = find(&mut objects, "EndpointSlice", &name);
+    slice["endpoints"].as_array_mut().unwrap().truncate(4);
+    hint_own_zones(slice);
     let list = shop(&objects).explain(&["--prometheus-url", server.url()]);
     let list = stdout(&list)
         .split_whitespace()
@@ -400,11 +386,14 @@ fn the_price_follows_the_cloud_unless_it_is_set() {
     ] {
         let shop = shop(&company.objects(provider));
         let report = report(&shop, &server, "a", &[flag]);
-        assert!(
-            (report.total("/monthlySaving") - price * 35_040.0).abs() < 1.0,
-            "{provider} {flag}"
-        );
-        for form in ["-otable", "--gains", "-owide"] {
+        let saving = saving(&advice(&shop, &server, "a", &[flag])["totals"]);
+        for dollars in [report.total("/monthlyCost/now"), saving] {
+            assert!(
+                (dollars - price * 35_040.0).abs() < 1.0,
+                "{provider} {flag}: {dollars}"
+            );
+        }
+        for form in ["-otable", "-owide"] {
             let output = shop.explain(&["--prometheus-url", server.url(), flag, form]);
             let text = stdout(&output);
             assert_eq!(text.contains('$'), price > 0.0, "{text}");

@@ -114,11 +114,11 @@ fn a_server_that_is_down_changes_no_decision_and_no_exit_status() {
     let (shop, port) = (Shop::with(&["web"]), Port::reserve());
     let url = format!("http://127.0.0.1:{}", port.number());
     shop.assert_fails(&url, &[], &["can't be reached", "refused"]);
-    let with = shop.explain(&["--gains", "--prometheus-url", &url]);
+    let with = shop.explain(&["--prometheus-url", &url]);
     assert!(with.status.success() && stdout(&with).contains("shop"));
     // The commands at the end repeat the flags.
     let (table, _) = stdout(&with).split_once("zonewise recommend").unwrap();
-    assert!(stdout(&shop.explain(&["--gains"])).starts_with(table));
+    assert!(stdout(&shop.explain(&[])).starts_with(table));
     shop.assert_fails(
         "monitoring/prometheus:9090",
         &["--kubeconfig=/nonexistent"],

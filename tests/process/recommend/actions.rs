@@ -10,6 +10,12 @@ fn namespace(key: &str, value: &str) -> Value {
     namespace.annotated(key, value)
 }
 
+/// With Overlap, and hints that keep all traffic in zone.
+fn with_overlap(mut workload: Workload) -> Workload {
+    workload.hint_own_zones();
+    workload.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap")
+}
+
 #[test]
 fn a_candidate_gets_the_field_and_the_net_unless_that_is_on() {
     let advice = advice_for(quiet("shop/web"));
@@ -23,26 +29,22 @@ fn a_candidate_gets_the_field_and_the_net_unless_that_is_on() {
 }
 
 #[test]
-fn without_a_safe_start_overlap_gets_the_spread_that_explain_suggests() {
-    for (pods, millicores) in [(TWO_EACH, 450), ([40; 3], 450), ([4, 3, 3], 600)] {
-        let web = without_start(Workload::new("shop/web", pods, millicores));
-        let annotations = &advice_for(web.clone())["change"]["annotations"];
-        assert_eq!(annotations[TOPOLOGY_MODE], "zonewise.dev/Overlap");
-        assert_eq!(annotations[STARTING_SPREAD], annotations[SPREAD]);
-
-        let opted_in = web.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
-        let explained = cluster(&[], &[opted_in]).report("-f a");
-        let percent = &explained["services"][0]["spread"]["safe"]["percent"];
-        assert_eq!(annotations[SPREAD], format!("{percent}%"));
-    }
-}
-
-#[test]
-fn overlap_needs_no_spread_if_its_own_plan_is_safe() {
-    // One pod could not carry all traffic, but Overlap gives its zone more.
-    let advice = advice_for(without_start(Workload::new("shop/web", [5, 5, 1], 150)));
-    let annotations = json!({TOPOLOGY_MODE: "zonewise.dev/Overlap"});
-    assert_eq!(advice["change"]["annotations"], annotations);
+fn auto_that_lends_a_pod_gets_overlap_only_behind_a_node_port() {
+    let node_port = json!({"spec": {"type": "NodePort", "ports": [{"nodePort": 30000}]}});
+    // Auto gives a pod of zone-a to zone-c. Overlap would keep no more in zone.
+    let auto = Workload::new("shop/web", [5, 4, 3], 450).annotated(TOPOLOGY_MODE, "Auto");
+    let with_hints = |mut web: Workload| {
+        let decided = cluster(&[], std::slice::from_ref(&web)).run("explain -o slices -f a");
+        web.take_hints(&serde_saphyr::from_multiple(stdout(&decided)).unwrap());
+        let mut pods = web.pods.iter().zip(&web.hints);
+        assert!(pods.any(|((zone, _), hints)| hints.len() == 1 && hints[0] != *zone));
+        web
+    };
+    let inside = advice_for(with_hints(auto.clone()));
+    assert_eq!(inside["action"], "None", "{inside}");
+    let exposed = advice_for(with_hints(auto).merged(&node_port));
+    assert_eq!(outcome(&exposed), "Overlap", "{exposed}");
+    assert_eq!(exposed["reason"], "Auto can lose external traffic");
 }
 
 #[test]
@@ -79,7 +81,7 @@ fn the_cpu_of_unready_pods_counts_as_traffic() {
 fn a_service_without_an_action_has_its_reason() {
     let web = || loaded("shop/web");
     let with_spec = |spec: Value| web().merged(&json!({"spec": spec}));
-    let mut one_hot_pod = Workload::new("shop/web", [4; 3], 300);
+    let mut one_hot_pod = with_overlap(Workload::new("shop/web", [1; 3], 300));
     one_hot_pod.pods[0].1 = 950;
     for (workload, reason) in [
         (Workload::new("shop/web", [1, 0, 0], 100), "too few pods"),
@@ -87,15 +89,12 @@ fn a_service_without_an_action_has_its_reason() {
             Workload::new("shop/web", [3, 0, 0], 100),
             "too few pods in a zone",
         ),
+        (without_start(web()), "no safe start"),
         (
-            without_start(Workload::new("shop/web", [1; 3], 600)),
+            with_overlap(Workload::new("shop/web", TWO_EACH, 990)),
             "too busy",
         ),
-        (
-            without_start(Workload::new("shop/web", [40; 3], 900)),
-            "too busy",
-        ),
-        (without_start(one_hot_pod), "a hot pod"),
+        (one_hot_pod, "a hot pod"),
         (
             with_spec(json!({"ports": [{"name": "grpc"}]})),
             "open connections",
@@ -209,65 +208,18 @@ fn a_service_with_another_owner_is_left_out_unless_it_is_annotated() {
 }
 
 #[test]
-fn the_starting_spread_goes_only_once_the_loop_has_stored_it() {
-    let started = || loaded("shop/web").started_with("66%");
-    let stored = |tuning| started().storing(EVEN_WEIGHTS, tuning);
-    for (workload, expected) in [
-        (started(), "waits for the load loop"),
-        (stored("spread=65"), "waits for the load loop"),
-        (stored("spread=66"), "RemoveSpread"),
-        (stored("spread=100"), "RemoveSpread"),
-        (
-            stored("spread=66").annotated(SAFETY_NET, "false"),
-            "opted out",
-        ),
-        (
-            stored("spread=66").annotated("zonewise.dev/weights-from", "capacity"),
-            "the load loop is off",
-        ),
-    ] {
-        assert_eq!(outcome(&advice_for(workload)), expected);
-    }
-    let removal = json!({"annotations": {SPREAD: null, STARTING_SPREAD: null}});
-    assert_eq!(advice_for(stored("spread=66"))["change"], removal);
-}
-
-#[test]
-fn the_second_step_needs_samples() {
-    let web = loaded("shop/web").started_with("66%");
-    let mut objects = web.storing(EVEN_WEIGHTS, "spread=66").objects();
-    objects.retain(|it| it["kind"] != "PodMetrics");
-    let report = recommend(&cluster(&objects, &[]), "");
-    assert_eq!(outcomes(&report), "web=not enough data");
-}
-
-#[test]
-fn full_pods_stop_the_second_step_and_show_after_it() {
-    let mut full = Workload::new("shop/web", TWO_EACH, 990).storing(EVEN_WEIGHTS, "spread=66");
-    full.hint_own_zones();
-    let after_second_step = full
-        .clone()
-        .annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
-    for workload in [full.started_with("66%"), after_second_step] {
-        assert_eq!(outcome(&advice_for(workload)), "too busy");
-    }
-}
-
-#[test]
 fn a_users_own_spread_is_never_removed_or_lowered() {
-    let changed = loaded("shop/web")
-        .started_with("66%")
-        .annotated(SPREAD, "83%");
-    let changed = changed.storing(EVEN_WEIGHTS, "spread=83");
-    assert_eq!(advice_for(changed.clone())["action"], "None");
-    // The earlier file has set the annotation, so a file without it would remove it.
-    assert!(output(&cluster(&[], &[changed]), "-o kustomize").contains("83%"));
+    let opt_in = json!({"annotations": {TOPOLOGY_MODE: "zonewise.dev/Overlap"}});
+    for spread in ["20%", "66%"] {
+        let web = loaded("shop/web").annotated(SPREAD, spread);
+        assert_eq!(advice_for(web.clone())["change"], opt_in);
 
-    let wide = advice_for(without_start(loaded("shop/web")).annotated(SPREAD, "66%"));
-    let opt_in = json!({TOPOLOGY_MODE: "zonewise.dev/Overlap"});
-    assert_eq!(wide["change"]["annotations"], opt_in);
-    let narrow = advice_for(without_start(loaded("shop/web")).annotated(SPREAD, "20%"));
-    assert_eq!(outcome(&narrow), "its spread is too narrow");
+        let opted_in = web.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
+        let opted_in = opted_in.storing(EVEN_WEIGHTS, "spread=66");
+        assert_eq!(advice_for(opted_in.clone())["action"], "None");
+        let file = output(&cluster(&[], &[opted_in]), "-o kustomize");
+        assert!(!file.contains("zonewise.dev~1spread"), "{file}");
+    }
 }
 
 /// A Service under the net whose 90 pods are nearly busy, with the hints that zonewise decides for
@@ -283,18 +235,16 @@ fn borrowing(weights: &str) -> Workload {
 }
 
 #[test]
-fn a_service_that_borrows_gets_overlap_only_for_ten_points_more() {
-    let advice = advice_for(borrowing("zone-a=50.0,zone-b=25.0,zone-c=25.0"));
-    assert_eq!(outcome(&advice), "Overlap", "{advice}");
-    let [now, _, end] = steps(&advice["inZone"]);
-    assert_eq!([now, end], ["65", "89"]);
-    // With the field, another topology-mode would keep Kubernetes rewriting the slices.
-    let annotations = &advice["change"]["annotations"];
-    assert_eq!(annotations["zonewise.dev/heuristic"], "Overlap");
-    assert!(annotations[SPREAD].is_string());
-
-    let advice = advice_for(borrowing("zone-a=60.0,zone-b=20.0,zone-c=20.0"));
-    assert_eq!(outcome(&advice), "fine as it is", "{advice}");
+fn a_service_that_borrows_stays_under_the_net() {
+    for weights in [
+        "zone-a=50.0,zone-b=25.0,zone-c=25.0",
+        "zone-a=60.0,zone-b=20.0,zone-c=20.0",
+    ] {
+        let advice = advice_for(borrowing(weights));
+        assert_eq!(outcome(&advice), "fine as it is", "{advice}");
+        let [now, _, end] = steps(&advice["inZone"]);
+        assert_eq!(now, end);
+    }
 }
 
 /// The outcome and the net's state, if pods changed so many `seconds` before the samples, and the
@@ -363,13 +313,9 @@ fn a_pod_at_its_limit_hides_the_demand_so_its_service_is_too_busy() {
 
 #[test]
 fn a_full_pod_needs_more_pods_only_if_the_others_are_loaded_too() {
-    let kinds: [fn(Workload) -> Workload; 3] = [
-        without_start,
+    let kinds: [fn(Workload) -> Workload; 2] = [
         |web| web.in_same_zone().annotated(SAFETY_NET, "true"),
-        |mut web| {
-            web.hint_own_zones();
-            web.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap")
-        },
+        with_overlap,
     ];
     for kind in kinds {
         for (others, needs_pods) in [(300, false), (700, true)] {
@@ -409,15 +355,6 @@ fn an_uneven_load_is_fine_while_every_pod_has_headroom() {
 }
 
 #[test]
-fn the_starting_spread_suits_the_slowest_pods() {
-    let mut web = Workload::new("shop/web", TWO_EACH, 150);
-    web.pods[0].1 = 600;
-    web.pods[1].1 = 600;
-    let advice = advice_for(without_start(web));
-    assert_eq!(advice["change"]["annotations"][SPREAD], "66%");
-}
-
-#[test]
 fn an_opt_in_before_the_installation_gets_a_caveat_if_it_could_fill_a_pod() {
     for (mode, spread) in [("zonewise.dev/Overlap", "=66%"), ("Auto", "=100%")] {
         let web = without_start(loaded("shop/web")).annotated(TOPOLOGY_MODE, mode);
@@ -452,14 +389,6 @@ fn a_node_that_keeps_overlap_from_planning_is_named() {
         report["caveats"].to_string().contains("node-new"),
         "{report}"
     );
-}
-
-#[test]
-fn a_starting_spread_that_an_undo_has_left_leads_to_overlap_again() {
-    let web = quiet("shop/web")
-        .annotated(SPREAD, "66%")
-        .annotated(STARTING_SPREAD, "66%");
-    assert_eq!(outcome(&advice_for(web)), "Overlap");
 }
 
 #[test]
@@ -533,11 +462,14 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
     ];
     let folder = cluster(&[], &workloads);
     let by_cpu = recommend(&folder, "");
-    assert_eq!(outcomes(&by_cpu), "busy=too busy, peaky=PreferSameZone");
+    assert_eq!(
+        outcomes(&by_cpu),
+        "busy=no safe start, peaky=PreferSameZone"
+    );
     assert_eq!(steps(&by_cpu["totals"]["inZone"]), ["33", "40", "40"]);
 
     let by_bytes = recommend(&folder, &format!("--prometheus-url {}", prometheus.url()));
-    assert_eq!(outcomes(&by_bytes), "peaky=Overlap, busy=too busy");
+    assert_eq!(outcomes(&by_bytes), "peaky=Overlap, busy=no safe start");
     // At the peak of 60 %, the two pods of a zone could not carry all traffic.
     let message = by_bytes["services"][0]["message"].as_str().unwrap();
     assert!(message.contains("180%"), "{message}");
@@ -554,11 +486,13 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
 
     // Half of 18 and of 6 MB/s count, and two thirds of those cross zones.
     let text = output(&folder, &format!("--prometheus-url {}", prometheus.url()));
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = in_one_line(&text);
     for part in [
         "shop/peaky $315 $315 33% → 100% Overlap",
-        "shop/busy $105 too busy",
-        "$420 now; these changes save up to $315.",
+        "shop/busy $105 no safe start",
+        // Counters can miss bytes, and can't tell a Service's own from those of its calls.
+        "$420 now; these changes save about $315.",
+        "It may have a caller's bytes",
     ] {
         assert!(text.contains(part), "{part} in {text}");
     }

@@ -1,80 +1,215 @@
-//! For a Service without hints, `explain` repeats the action of `recommend`, and gives no other.
+//! `explain` repeats the action of `recommend`, and proposes no other setting.
 
 use std::collections::BTreeSet;
+
+use zonewise_test_support::for_all::cases;
 
 use super::installed::serving;
 use super::*;
 use crate::dice::Dice;
 use crate::program::zonewise;
 
+/// Parts of the names of settings, in lowercase.
+const SETTINGS: [&str; 11] = [
+    "overlap",
+    "prefersamezone",
+    "preferclose",
+    "trafficdistribution",
+    "topology-mode",
+    "heuristic",
+    "threshold",
+    "zone-weights",
+    "weights-from",
+    "safety net",
+    "safety-net",
+];
+
+/// Words that turn a clause about a setting into a proposal, or into the forecast for one.
+const PROPOSING: [&str; 17] = [
+    "use", "set", "try", "add", "raise", "lower", "switch", "enable", "turn", "annotate", "opt",
+    "remove", "choose", "consider", "would", "could", "should",
+];
+
+/// The clauses of the `text` that name a setting beside a proposing word.
+fn proposals(text: &str) -> Vec<String> {
+    // A passive `set` says where a present setting comes from.
+    let text = text.to_lowercase().replace("set by", "by");
+    // Two spaces end a cell of a table.
+    let text = text.replace("  ", "\n");
+    let clauses = text.split(". ").flat_map(|it| it.split([';', '\n']));
+    let is_proposal = |clause: &&str| {
+        let mut words = clause.split(|it: char| !it.is_alphanumeric() && it != '-');
+        SETTINGS.iter().any(|it| clause.contains(it)) && words.any(|it| PROPOSING.contains(&it))
+    };
+    clauses.filter(is_proposal).map(str::to_owned).collect()
+}
+
+/// Every string in a JSON value, each on its own line.
+fn strings(value: &Value) -> String {
+    match value {
+        Value::String(text) => format!("{text}\n"),
+        Value::Array(items) => items.iter().map(strings).collect(),
+        Value::Object(fields) => fields.values().map(strings).collect(),
+        _ => String::new(),
+    }
+}
+
+/// The only texts of a `record` that may propose a setting.
+fn allowed(record: &Value) -> Vec<String> {
+    if let Some(command) = record["verdict"]["command"].as_str() {
+        let evens = command.contains(&format!("{SPREAD}=100%")) || command.contains("null");
+        assert!(evens && !command.contains("Overlap"), "{command}");
+    }
+    let paths = [
+        "/recommended/message",
+        "/verdict/command",
+        "/spread/safe/command",
+    ];
+    let texts = paths
+        .into_iter()
+        .filter_map(|it| record.pointer(it)?.as_str());
+    texts.map(in_one_line).collect()
+}
+
+#[track_caller]
+fn assert_proposes_only(allowed: &[String], text: &str) {
+    let mut rest = text.to_owned();
+    for part in allowed {
+        rest = rest.replace(part, "");
+    }
+    for command in [
+        "kubectl annotate",
+        "kubectl patch",
+        "kubectl label",
+        "kubectl apply",
+    ] {
+        assert!(!rest.contains(command), "{command} in {rest}");
+    }
+    assert_eq!(proposals(&rest), [""; 0], "{rest}");
+}
+
+/// A report as one line, with its commands whole.
+fn unwrapped(report: &str) -> String {
+    in_one_line(&report.replace("\\\n", " "))
+}
+
 /// Compares the commands that `run` runs. Returns the actions that were compared.
 fn compare(run: impl Fn(&str) -> String) -> BTreeSet<String> {
     let json = |line: &str| serde_json::from_str::<Value>(&run(line)).unwrap();
     let (advice, records) = (json("recommend -o json"), json("explain -A -o json"));
+    let shares = [
+        &advice["totals"]["inZone"]["now"],
+        &records["totals"]["now"]["inZoneShare"],
+    ];
+    let [advised, explained] = shares.map(|it| it.as_f64().unwrap());
+    assert!((advised - explained).abs() < 1e-9, "{shares:?}");
+
     let list = run("explain -A");
     let mut actions = BTreeSet::new();
+    let mut all_allowed = Vec::new();
     for record in records["services"].as_array().unwrap() {
         let [namespace, name] = ["namespace", "name"].map(|key| record[key].as_str().unwrap());
         let mut entries = advice["services"].as_array().unwrap().iter();
         let entry = entries
             .find(|it| it["namespace"] == namespace && it["name"] == name)
             .unwrap();
-        let is_warning = entry["reason"] == "set a spread first";
-        if record["reason"] != "NotOptedIn" && record["category"] != "Stripped" && !is_warning {
-            assert!(record["recommended"].is_null(), "{record}");
-            continue;
+        let service = format!("{namespace}/{name}");
+        let long = unwrapped(&run(&format!("explain {service}")));
+        let row = list
+            .lines()
+            .find(|it| it.starts_with(&format!("{service} ")))
+            .unwrap();
+        let allowed = allowed(record);
+        for text in [&long, row, &strings(record)] {
+            assert_proposes_only(&allowed, text);
         }
-        if record["recommended"].is_null() && !is_warning {
-            // It has chosen its heuristic, and neither command suggests another.
+        all_allowed.extend(allowed);
+
+        let action = entry["action"].as_str().unwrap();
+        let printed = format!("recommend: {}", action.replace("None", "no action"));
+        for text in [row, &long] {
             assert_eq!(
-                [&record["category"], &entry["action"]],
-                ["Stripped", "None"]
+                text.matches("recommend: ").count(),
+                text.matches(&printed).count(),
+                "{text}"
             );
-            assert!(!record["why"].to_string().contains("Overlap"), "{record}");
+        }
+        if record["recommended"].is_null() {
+            assert_eq!(action, "None", "{record}");
             continue;
         }
         for key in ["action", "reason", "message"] {
             assert_eq!(record["recommended"][key], entry[key], "{name}");
         }
-
-        let action = entry["action"].as_str().unwrap();
-        let printed = format!("recommend: {}", action.replace("None", "no action"));
-        let service = format!("{namespace}/{name}");
-        let row = list
-            .lines()
-            .find(|it| it.starts_with(&format!("{service} ")))
-            .unwrap();
-        let long = run(&format!("explain {service}")).replace("\n ", "");
-        assert!(
-            row.contains(&printed) && long.contains(&printed),
-            "{row}\n{long}"
-        );
-        assert_eq!(row.contains("Overlap"), action == "Overlap", "{row}");
-        for other_advice in ["use Overlap", "Overlap would take", "with Overlap would"] {
-            assert!(!long.contains(other_advice), "{long}");
+        if action != "None" {
+            assert!(
+                row.contains(&printed) && long.contains(&printed),
+                "{row}\n{long}"
+            );
         }
-        assert!(!long.contains(&format!("explain {service}")), "{long}");
         actions.insert(action.to_owned());
     }
+    // A short message can be the beginning of a longer one.
+    all_allowed.sort_by_key(|it| std::cmp::Reverse(it.len()));
+    assert_proposes_only(&all_allowed, &list);
+    assert_proposes_only(&all_allowed, &unwrapped(&run("explain -A -o wide")));
     actions
 }
 
-fn random_workloads(seed: u64) -> Vec<Workload> {
-    let mut dice = Dice(seed);
-    let mut workloads = Vec::new();
-    for number in 0..12 {
-        let pods = [dice.below(5), dice.below(5), 1 + dice.below(4)];
-        let millicores = dice.pick(&[50, 150, 300, 450, 700, 950]);
-        let workload = Workload::new(&format!("team{}/s{number}", number % 2), pods, millicores);
-        workloads.push(match dice.below(8) {
-            0 => workload.merged(&json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}})),
-            1 => workload.merged(&json!({"metadata": {"ownerReferences": [{"name": "x"}]}})),
-            2 => workload.annotated(TOPOLOGY_MODE, "Auto"),
-            3 => workload.in_same_zone(),
-            _ => workload,
-        });
+fn random_workload(dice: &mut Dice, number: usize) -> Workload {
+    let pods = [dice.below(5), dice.below(5), 1 + dice.below(4)];
+    let millicores = dice.pick(&[50, 150, 300, 450, 700, 950]);
+    let mut workload = Workload::new(&format!("team{}/s{number}", number % 2), pods, millicores);
+    if dice.one_in(4) {
+        workload.pods[0].1 = 980;
     }
-    workloads
+    let workload = match dice.below(10) {
+        0 => workload.merged(&json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}})),
+        1 => workload.merged(&json!({"metadata": {"ownerReferences": [{"name": "x"}]}})),
+        2 => workload.merged(&json!({"spec": {"type": "NodePort"}})),
+        3 => workload.annotated("zonewise.dev/zone-weights", "zone-a=6,zone-b=1,zone-c=1"),
+        4 => workload.annotated(SPREAD, "30%"),
+        _ => workload,
+    };
+    match dice.below(8) {
+        0 => workload.annotated(TOPOLOGY_MODE, "Auto"),
+        1 => workload.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap"),
+        2 => workload.in_same_zone(),
+        3 => workload.in_same_zone().annotated(SAFETY_NET, "true"),
+        _ => workload,
+    }
+}
+
+/// About half of the Services that have opted in have their decided hints.
+fn random_cluster(dice: &mut Dice) -> Folder {
+    let nodes = nodes([(); 3].map(|()| dice.pick(&[8, 8, 8, 12, 32])));
+    let mut workloads: Vec<_> = (0..12).map(|it| random_workload(dice, it)).collect();
+    let decided = Folder::with("a", dump(&nodes, &workloads)).run("explain -o slices -f a");
+    let slices: Vec<Value> = serde_saphyr::from_multiple(stdout(&decided)).unwrap();
+    for workload in &mut workloads {
+        if dice.one_in(2) {
+            workload.take_hints(&slices);
+        }
+    }
+    Folder::with("a", dump(&nodes, &workloads))
+}
+
+#[test]
+fn the_search_for_proposals_tells_advice_from_facts() {
+    for (text, count) in [
+        ("Not opted in. To opt in, use Overlap.", 1),
+        (
+            "too few pods; raise the threshold to 34%; or set zone-weights",
+            2,
+        ),
+        ("Overlap would keep 90% in zone.", 1),
+        (
+            "Overlap, set by topology-mode; threshold 20%. Add 2 pods.",
+            0,
+        ),
+    ] {
+        assert_eq!(proposals(text).len(), count, "{text}");
+    }
 }
 
 #[test]
@@ -96,16 +231,14 @@ fn the_commands_agree_on_the_examples() {
 #[test]
 fn the_commands_agree_on_random_clusters() {
     let mut actions = BTreeSet::new();
-    for seed in 0..3 {
-        let folder = cluster(&[], &random_workloads(seed));
+    for seed in cases(10) {
+        println!("seed {seed}");
+        let folder = random_cluster(&mut Dice(seed.into()));
         actions.extend(compare(|line| {
             stdout(&folder.run(&format!("{line} -f a"))).to_owned()
         }));
     }
-    assert_eq!(
-        actions.into_iter().collect::<Vec<_>>(),
-        ["None", "Overlap", "PreferSameZone"]
-    );
+    assert!(actions.len() >= 3, "{actions:?}");
 }
 
 #[tokio::test]
@@ -148,7 +281,7 @@ async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() 
 }
 
 #[test]
-fn without_a_sample_the_long_form_keeps_its_command_and_names_recommend() {
+fn without_a_sample_the_long_form_only_names_recommend() {
     let mut objects = quiet("shop/web").objects();
     objects.retain(|it| it["kind"] != "PodMetrics");
     let folder = cluster(&objects, &[]);
@@ -156,9 +289,11 @@ fn without_a_sample_the_long_form_keeps_its_command_and_names_recommend() {
     assert!(stdout(&list).contains(": zonewise recommend -f a"));
     assert!(!stdout(&list).contains("Overlap"), "{list:?}");
     let long = folder.run("explain shop/web -f a");
-    for command in ["kubectl annotate", "zonewise recommend -f a shop/web"] {
-        assert!(stdout(&long).contains(command), "{long:?}");
-    }
+    assert!(
+        stdout(&long).contains("zonewise recommend -f a shop/web"),
+        "{long:?}"
+    );
+    assert_proposes_only(&[], &unwrapped(stdout(&long)));
 }
 
 #[test]

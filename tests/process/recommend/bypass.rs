@@ -98,6 +98,7 @@ fn guessed(web: &Workload) -> Vec<(&'static str, Vec<Value>)> {
 /// The same for each fact.
 fn certain(web: &Workload) -> Vec<(&'static str, Vec<Value>)> {
     let ambient = with_label("istio.io/dataplane-mode", "ambient");
+    let consul = with_label("consul.hashicorp.com/connect-inject-status", "injected");
     let target_type = "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type";
     vec![
         (
@@ -108,6 +109,15 @@ fn certain(web: &Workload) -> Vec<(&'static str, Vec<Value>)> {
             "Kuma",
             patched(web, "PodMetrics", &with_sidecar("kuma-sidecar")),
         ),
+        (
+            "Consul's container",
+            patched(web, "PodMetrics", &with_sidecar("consul-dataplane")),
+        ),
+        (
+            "Consul's label in metrics",
+            patched(web, "PodMetrics", &consul),
+        ),
+        ("Consul's label", patched(web, "Pod", &consul)),
         ("ambient metrics", patched(web, "PodMetrics", &ambient)),
         ("ambient pod", patched(web, "Pod", &ambient)),
         (
@@ -222,9 +232,6 @@ fn a_twin_keeps_its_action_but_adds_no_gain_until_the_route_is_overruled() {
         let report = recommend(&folder, "");
         assert_eq!(entry(&report, "preview")["action"], "PreferSameZone");
         assert_eq!(steps(&report["totals"]["inZone"])[2], end);
-
-        let possible = folder.report("-f a")["totals"]["possible"]["inZoneShare"].as_f64();
-        assert_eq!(format!("{:.0}", 100.0 * possible.unwrap()), end);
     }
 }
 
@@ -279,11 +286,6 @@ fn an_accelerator_rules_out_every_action_and_is_a_caveat_of_the_preview() {
         assert_eq!(
             outcomes(&recommend(&folder, "")),
             "web=CPU may not be its limit"
-        );
-        let patch = folder.run("explain -f a shop/web -o patch");
-        assert!(
-            !stdout(&patch).contains("zonewise.dev/Overlap"),
-            "{patch:?}"
         );
         let preview = &folder.report("--safety-net -f a")["safetyNetPreview"];
         assert_eq!(preview["candidates"], json!([]));

@@ -1,6 +1,5 @@
 //! What an API server and an installation change.
 
-use super::actions::EVEN_WEIGHTS;
 use super::*;
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
@@ -161,32 +160,37 @@ async fn the_actions_follow_the_settings_of_the_installation() {
     );
     assert_eq!(net["services"][2]["change"]["annotations"], Value::Null);
 
-    // Without a controller, there is no net, and the starting spread stays.
+    // Without a controller, there is neither a net nor a safe start.
     let alone = with(&["--controller=false"]).await;
     assert_eq!(
         outcomes(&alone),
-        "large=Overlap, local=the net can't protect it, web=Overlap"
+        "large=no safe start, local=the net can't protect it, web=no safe start"
     );
-    assert_eq!(steps(&alone["services"][0]["inZone"]), ["33", "50", "50"]);
+    assert_eq!(steps(&alone["services"][0]["inZone"]), ["33"; 3]);
 }
 
 #[tokio::test]
 async fn the_safe_start_is_assumed_only_before_the_installation() {
+    const NO_START: &str = "web=no safe start";
     let server = || serving(&[loaded("shop/web")]);
     let with = |flags| installed_with(server(), flags, 1);
-    for (server, has_spread, names_version) in [
-        (server().with_list(DEPLOYMENTS, &[]), false, true),
-        (with(&["--weights-from=load"]), false, false),
+    for (server, expected, names_version) in [
+        (server().with_list(DEPLOYMENTS, &[]), "web=Overlap", true),
+        (with(&["--weights-from=load"]), "web=Overlap", false),
         (
             with(&["--weights-from=load", "--safe-start=false"]),
-            true,
+            NO_START,
             false,
         ),
-        (with(&["--weights-from=later", "--safe-start"]), true, false),
+        (with(&["--weights-from=capacity"]), NO_START, false),
+        (
+            with(&["--weights-from=later", "--safe-start"]),
+            NO_START,
+            false,
+        ),
     ] {
         let report = ask_json(server).await;
-        let annotations = &report["services"][0]["change"]["annotations"];
-        assert_eq!(annotations[SPREAD].is_string(), has_spread, "{report}");
+        assert_eq!(outcomes(&report), expected, "{report}");
         let caveats = report["caveats"].to_string();
         assert_eq!(caveats.contains("0.1.10"), names_version, "{report}");
     }
@@ -198,8 +202,10 @@ async fn each_heading_names_the_version_that_an_assumed_safe_start_needs() {
         let server = || serving(&[loaded("shop/web")]);
         let missing = ask(server().with_list(DEPLOYMENTS, &[]), format).await;
         assert!(missing.contains("0.1.10"), "{missing}");
-        let older = ask(installed_with(server(), &[], 1), format).await;
-        assert!(!older.contains("0.1.10"), "{older}");
+        let installed = installed_with(server(), &["--weights-from=load"], 1);
+        let installed = ask(installed, format).await;
+        assert!(installed.contains("zonewise.dev/Overlap"), "{installed}");
+        assert!(!installed.contains("0.1.10"), "{installed}");
     }
 }
 
@@ -242,21 +248,4 @@ async fn unknown_settings_are_a_caveat() {
     let server = installed_with(serving(&[quiet("shop/web")]), &["--weights-from=later"], 1);
     let caveats = ask_json(server).await["caveats"].to_string();
     assert!(caveats.contains("the chart's defaults"), "{caveats}");
-}
-
-#[tokio::test]
-async fn the_starting_spread_stays_while_zonewise_writes_no_hints() {
-    let web = loaded("shop/web").started_with("66%");
-    let workloads = [web.storing(EVEN_WEIGHTS, "spread=66")];
-    let with =
-        |mode, ready| installed_with(serving(&workloads), &["--weights-from=load", mode], ready);
-    let waits = "web=waits for the load loop";
-    for (server, expected) in [
-        (with("--mode=Active", 1), "web=RemoveSpread"),
-        (with("--mode=Active", 0), waits),
-        (with("--mode=Observe", 1), waits),
-        (serving(&workloads).with_list(DEPLOYMENTS, &[]), waits),
-    ] {
-        assert_eq!(outcomes(&ask_json(server).await), expected);
-    }
 }

@@ -17,9 +17,9 @@ fn mixed() -> Folder {
 
 #[test]
 fn a_name_gets_the_figures_behind_its_action() {
-    let workloads = [without_start(loaded("shop/web")), quiet("shop/other")];
+    let workloads = [loaded("shop/web"), quiet("shop/other")];
     let report = output(&cluster(&[], &workloads), "web");
-    for figure in ["135%", "66%", "68%"] {
+    for figure in ["135%", "33%", "100%"] {
         assert!(report.contains(figure), "{figure} in {report}");
     }
     assert!(!report.contains("shop/other"), "{report}");

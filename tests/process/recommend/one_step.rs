@@ -103,22 +103,28 @@ fn a_service_that_is_opted_in_needs_no_spread_and_gets_the_same_forecast() {
 }
 
 #[test]
-fn a_service_with_its_own_weights_or_callers_keeps_the_starting_spread() {
+fn a_service_without_a_safe_start_gets_no_overlap_and_is_told_why() {
     for (key, value) in [
-        ("zonewise.dev/zone-weights", "zone-a=1,zone-b=1,zone-c=1"),
-        ("zonewise.dev/callers", "shop/front"),
+        ("zone-weights", "zone-a=1,zone-b=1,zone-c=1"),
+        ("callers", "shop/front"),
+        ("weights-from", "capacity"),
     ] {
-        let workloads = [
-            loaded("shop/web").annotated(key, value),
-            quiet("shop/front"),
-        ];
-        let report = recommend(&cluster(&[], &workloads), "web");
-        let annotations = &report["services"][0]["change"]["annotations"];
-        assert_eq!(annotations[SPREAD], "66%", "{report}");
-        assert!(
-            !report["caveats"].to_string().contains("0.1.10"),
-            "{report}"
-        );
+        // In the second, even the plan without any start would fill no pod.
+        for web in [
+            loaded("shop/web"),
+            Workload::new("shop/web", [5, 5, 1], 150),
+        ] {
+            let web = web.annotated(&format!("zonewise.dev/{key}"), value);
+            let report = recommend(&cluster(&[], &[web, quiet("shop/front")]), "web");
+            assert_eq!(outcomes(&report), "web=no safe start", "{report}");
+            let advice = &report["services"][0];
+            assert!(message(advice).contains(key), "{advice}");
+            assert_eq!(steps(&advice["inZone"]), ["33"; 3]);
+            assert!(
+                !report["caveats"].to_string().contains("0.1.10"),
+                "{report}"
+            );
+        }
     }
 }
 
@@ -134,7 +140,7 @@ async fn a_start_is_safe_in_regions_unless_it_must_keep_all_clients_in_a_small_o
     let changed = changed.objects();
     for (objects, limit, expected) in [
         (&settled, "--region-overload=0", "web=Overlap"),
-        (&settled, "--region-overload=1", "web=too busy"),
+        (&settled, "--region-overload=1", "web=no safe start"),
         (&changed, "--region-overload=0", "web=Overlap"),
         (&changed, "--region-overload=1", "web=not enough data"),
     ] {

@@ -110,23 +110,6 @@ impl World {
             }
         }
     }
-
-    /// The leader stores each fixed spread as its own.
-    fn store_spreads(&mut self) {
-        let cores = self
-            .nodes
-            .iter()
-            .map(|it| it["status"]["allocatable"]["cpu"].as_str());
-        let weights = ZONES.iter().zip(cores);
-        let weights = weights.map(|(zone, cores)| format!("{zone}={}.0", cores.unwrap()));
-        let weights = weights.collect::<Vec<_>>().join(",");
-        for workload in &mut self.workloads {
-            if let Some(spread) = annotation(workload, SPREAD) {
-                let tuning = format!("spread={}", spread.trim_end_matches('%'));
-                *workload = workload.clone().storing(&weights, &tuning);
-            }
-        }
-    }
 }
 
 fn annotation<'a>(workload: &'a Workload, key: &str) -> Option<&'a str> {
@@ -146,7 +129,7 @@ fn random_workload(dice: &mut Dice, number: usize) -> Workload {
         1 => workload.annotated("zonewise.dev/zone-weights", "zone-a=6,zone-b=1"),
         2 => workload.annotated("zonewise.dev/overload-threshold", "1.5"),
         3 => workload.with_even_hints(),
-        // Hints beside a stored value have had their start, so they need a starting spread.
+        // Hints beside a stored value have had their start, so they get no other.
         4 => workload.with_even_hints().storing("", "spread=0"),
         _ => workload,
     }
@@ -168,8 +151,7 @@ fn fullest(workload: &Workload, zone: &str) -> usize {
 }
 
 #[test]
-fn the_first_step_fills_no_pod_and_a_third_run_changes_nothing() {
-    let mut removed_spreads = 0;
+fn the_first_step_fills_no_pod_and_a_second_run_changes_nothing() {
     for seed in cases(20) {
         let mut world = World::random(&mut Dice(seed.into()));
         world.follow();
@@ -180,43 +162,21 @@ fn the_first_step_fills_no_pod_and_a_third_run_changes_nothing() {
             }
         }
 
-        // Until the loop has stored a spread, a second run must keep all settings.
-        let first: Vec<Value> = world
-            .workloads
-            .iter()
-            .map(|it| it.service.clone())
-            .collect();
-        world.follow();
-        for (workload, service) in world.workloads.iter().zip(&first) {
-            assert_eq!(workload.service, *service, "seed {seed}: {workload:?}");
-        }
-
-        world.store_spreads();
-        removed_spreads += world.follow().matches(": RemoveSpread").count();
         for (workload, manifest) in world.workloads.iter().zip(&world.manifests) {
             let own_spread = manifest["metadata"]["annotations"][SPREAD].as_str();
-            // Under fixed weights, no loop would protect the pods, so the starting spread stays.
-            if own_spread.is_some() || annotation(workload, "zonewise.dev/zone-weights").is_none() {
-                assert_eq!(annotation(workload, SPREAD), own_spread, "seed {seed}");
-            }
+            assert_eq!(annotation(workload, SPREAD), own_spread, "seed {seed}");
         }
 
-        let second: Vec<Value> = world
-            .workloads
-            .iter()
-            .map(|it| it.service.clone())
-            .collect();
-        let third = recommend(&world.folder(), "");
-        for service in third["services"].as_array().unwrap() {
+        let second = recommend(&world.folder(), "");
+        for service in second["services"].as_array().unwrap() {
             assert_eq!(service["action"], "None", "seed {seed}: {service}");
         }
+        let first = world.workloads.clone();
         world.follow();
-        assert!(
-            world.workloads.iter().map(|it| &it.service).eq(&second),
-            "seed {seed}"
-        );
+        for (workload, earlier) in world.workloads.iter().zip(&first) {
+            assert_eq!(workload.service, earlier.service, "seed {seed}");
+        }
     }
-    assert!(removed_spreads > 0);
 }
 
 #[test]

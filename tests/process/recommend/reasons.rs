@@ -7,10 +7,6 @@ fn with_port(workload: Workload, name: &str, port: u16) -> Workload {
     workload.merged(&json!({"spec": {"ports": [{"name": name, "port": port}]}}))
 }
 
-fn in_one_line(report: &str) -> String {
-    report.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
 #[test]
 fn only_a_broker_s_port_counts_as_kafka() {
     const KAFKA: &str = "may be Kafka, which ignores hints";
@@ -82,16 +78,5 @@ fn the_printed_command_keeps_each_flag_beside_its_value() {
         let report = output(&folder, &format!("--context {}", "x".repeat(length)));
         assert!(report.contains("-o kubectl"), "{report}");
         assert!(report.contains("> recommended.sh"), "{report}");
-    }
-}
-
-#[test]
-fn no_short_help_advertises_the_gains() {
-    for line in ["-h", "explain -h", "recommend -h"] {
-        let help = cluster(&[], &[]).run(line);
-        assert!(
-            help.status.success() && !stdout(&help).contains("gains"),
-            "{help:?}"
-        );
     }
 }

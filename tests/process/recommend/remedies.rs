@@ -14,10 +14,14 @@ fn gpu_node() -> Value {
 #[test]
 fn the_selector_for_tainted_nodes_works_as_a_flag_and_as_a_variable() {
     let folder = cluster(&[gpu_node()], &[loaded("shop/web")]);
-    assert!(outcomes(&recommend(&folder, "")).contains("--capacity-node-selector"));
+    // The safe start measures, so the node rules nothing out. It only lowers the forecast.
+    let with_node = recommend(&folder, "");
+    assert_eq!(outcomes(&with_node), "web=Overlap");
+    let end = |report: &Value| steps(&report["totals"]["inZone"])[2].clone();
+    assert_ne!(end(&with_node), "100");
 
     let flag = "--capacity-node-selector pool!=gpu";
-    assert_eq!(outcomes(&recommend(&folder, flag)), "web=Overlap");
+    assert_eq!(end(&recommend(&folder, flag)), "100");
     for format in ["table", "json", "kubectl", "kustomize", "values"] {
         let text = output(&folder, &format!("{flag} -o {format}"));
         assert!(text.contains("capacityNodeSelector"), "{text}");
@@ -28,7 +32,7 @@ fn the_selector_for_tainted_nodes_works_as_a_flag_and_as_a_variable() {
     command.args(["recommend", "-fa", "-ojson"]);
     let output = command.current_dir(&folder.0).output().unwrap();
     let report = serde_json::from_str(stdout(&output)).unwrap();
-    assert_eq!(outcomes(&report), "web=Overlap");
+    assert_eq!(end(&report), "100");
 }
 
 #[tokio::test]
@@ -40,15 +44,16 @@ async fn a_flag_replaces_only_its_own_setting_of_the_installation() {
     ]
     .concat();
     let installed = ["--weights-from=load", "--capacity-node-selector=pool!=gpu"];
-    for (flag, action) in [
-        ("--region-label=", "Overlap"),
-        ("--excluded-node-labels=", "Overlap"),
-        ("--capacity-node-selector=pool!=other", "None"),
+    for (flag, counts_the_node) in [
+        ("--region-label=", false),
+        ("--excluded-node-labels=", false),
+        ("--capacity-node-selector=pool!=other", true),
     ] {
         let server = installed_with(serving_objects(&objects), &installed, 1);
         let output = run_on(server, &["recommend", "-ojson", flag]).await;
         let report: Value = serde_json::from_str(stdout(&output)).unwrap();
-        assert_eq!(report["services"][0]["action"], action, "{flag}");
+        let [_, _, end] = steps(&report["totals"]["inZone"]);
+        assert_eq!(end != "100", counts_the_node, "{flag}");
     }
 }
 

@@ -79,8 +79,11 @@ fn the_totals_weigh_each_service_by_the_cpu_of_its_pods() {
 #[test]
 fn totals_that_will_get_worse_read_as_no_gain_and_blame_no_change() {
     // The zone with one pod will have to borrow.
-    let web = Workload::new("shop/web", [2, 2, 1], 450).started_with("66%");
-    let mut web = web.storing(EVEN_WEIGHTS, "spread=66");
+    let web = Workload::new("shop/web", [2, 2, 1], 450);
+    let web = web
+        .annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap")
+        .annotated(SPREAD, "30%");
+    let mut web = web.storing(EVEN_WEIGHTS, "spread=30");
     web.hint_own_zones();
     let folder = cluster(&[], &[web]);
     let text = output(&folder, "");
@@ -331,9 +334,9 @@ fn fail_on_actions_passes_only_if_nothing_is_known_to_be_pending() {
 }
 
 #[test]
-fn the_list_the_gains_and_the_preview_point_to_recommend() {
+fn the_list_and_the_preview_point_to_recommend() {
     let folder = cluster(&[], &[quiet("shop/web")]);
-    for flags in ["-A", "-A -n blog", "-A --gains", "-A --safety-net"] {
+    for flags in ["-A", "-A -n blog", "-A --safety-net"] {
         let output = folder.run(&format!("explain {flags} -f a"));
         let lines = stdout(&output).lines();
         let pointers: Vec<_> = lines
@@ -341,20 +344,5 @@ fn the_list_the_gains_and_the_preview_point_to_recommend() {
             .collect();
         let commands: Vec<_> = pointers.iter().map(|(_, command)| *command).collect();
         assert_eq!(commands, ["recommend -f a"], "{flags}");
-    }
-}
-
-#[test]
-fn a_gain_that_would_make_a_pod_busy_needs_the_name_of_its_service() {
-    // Zone-a sends 17 % more than a third, which would take its pod to 105 %.
-    let web = Workload::new("shop/web", [1; 3], 900);
-    let folder = Folder::with("a", dump(&nodes([14, 11, 11]), &[web]));
-    assert_eq!(
-        folder.report("--gains -f a")["services"][0]["doubts"][0]["kind"],
-        "BusyGain"
-    );
-    for (name, has_patch) in [("", false), (" web", true)] {
-        let output = folder.run(&format!("explain --gains -o patch -f a{name}"));
-        assert_eq!(stdout(&output).contains("zonewise.dev/Overlap"), has_patch);
     }
 }

@@ -1,6 +1,5 @@
 //! No Service gets an action where the data plane is known to reset its connections.
 
-use super::actions::EVEN_WEIGHTS;
 use super::*;
 
 pub(super) const RESETS: &str = "hints would reset connections";
@@ -35,13 +34,11 @@ pub(super) fn calico(tag: &str) -> Vec<Value> {
 }
 
 /// Each Service is named after the action that it would get.
-fn one_for_each_action() -> [Workload; 4] {
-    let started = loaded("shop/removespread").started_with("66%");
+fn one_for_each_action() -> [Workload; 3] {
     [
         quiet("shop/prefersamezone"),
         loaded("shop/overlap"),
         quiet("shop/safetynet").in_same_zone(),
-        started.storing(EVEN_WEIGHTS, "spread=66"),
     ]
 }
 

@@ -85,10 +85,6 @@ fn print_change(out: &mut impl Write, service: &ServiceAction) -> io::Result<()>
         }
         annotations.retain(|_, value| !value.is_null());
     }
-    // Pasted over the chart's values, an empty block would delete the opt-in too.
-    if change == json!({"annotations": {}}) {
-        return render::comment(out, "This file sets nothing. Keep the other values.");
-    }
     let text = serde_saphyr::to_string(&json!({"service": change})).map_err(io::Error::other)?;
     out.write_all(text.as_bytes())
 }
