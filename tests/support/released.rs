@@ -136,11 +136,24 @@ impl Interface {
     pub fn assert_announced<'a>(&self, lost: impl IntoIterator<Item = (&'a str, &'a str)>) {
         let version = &self.version;
         let changelog = text_of("CHANGELOG.md");
+        let lost = Vec::from_iter(lost);
+        let is_named = |name: &str| has_upgrade_step(&changelog, version, name);
+        let mut announced = Vec::new();
+        for &(subject, fact) in &lost {
+            if is_named(&name_of(subject, fact)) || exact_name(fact).is_some_and(is_named) {
+                announced.push((subject, path_of(fact)));
+            }
+        }
         let mut problems = Vec::new();
         for (subject, fact) in lost {
-            let name = name_of(subject, fact);
-            if !has_upgrade_step(&changelog, version, &name) {
-                problems.push(format!("`{name}` ({subject}: {fact})"));
+            // The step for a lost JSON key covers what was inside it.
+            let covers = |&(other, key): &(&str, &str)| {
+                let rest = path_of(fact).strip_prefix(key);
+                other == subject
+                    && rest.is_some_and(|it| it.is_empty() || it.starts_with(['.', '[']))
+            };
+            if !announced.iter().any(covers) {
+                problems.push(format!("`{}` ({subject}: {fact})", name_of(subject, fact)));
             }
         }
         assert!(
@@ -159,6 +172,20 @@ pub fn has_upgrade_step(changelog: &str, version: &str, name: &str) -> bool {
     let is_next_section = |line: &str| line.starts_with("## ") || line.starts_with("### ");
     let mut section = lines.skip(1).take_while(|line| !is_next_section(line));
     section.any(|line| line.contains(&format!("`{name}`")))
+}
+
+/// The path of a JSON key without its type, or else the whole fact.
+fn path_of(fact: &str) -> &str {
+    match fact.split_once(' ') {
+        Some((path, _)) if path.starts_with('.') => path,
+        _ => fact,
+    }
+}
+
+/// A name that excuses less than [`name_of`]: one choice of a flag, or the whole path of a key.
+fn exact_name(fact: &str) -> Option<&str> {
+    fact.strip_prefix("accepts ")
+        .or_else(|| path_of(fact).strip_prefix('.'))
 }
 
 /// The name by which users know what a fact describes.
