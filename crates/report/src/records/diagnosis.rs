@@ -195,6 +195,7 @@ fn fault(row: &ServiceRow) -> &'static str {
         Category::Stripped => "The Service asks for hints, but gets none.",
         Category::Kept => "zonewise can't plan hints, so the slices keep those that they have.",
         Category::Excluded => "The Service asks for hints, but the webhook's selectors exclude it.",
+        Category::NotOptedIn => "The slices still have hints that the Service does not ask for.",
         _ if row.drifted => "The slices do not have the planned hints yet.",
         _ if row.lacks_ceiling() => "By the zones' shares, Kubernetes' hints overload a pod.",
         _ if row.has_unseen_opt_in() => "The data plane ignores the Service's hints.",

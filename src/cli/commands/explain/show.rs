@@ -207,17 +207,15 @@ impl ExplainArgs {
 
 /// Whether `recommend` has an action for the Service, or may have one with metrics.
 fn may_get_action(record: &ServiceReport) -> bool {
-    match record.row.recommended.as_deref() {
-        Some(recommended) => recommended.has_action(),
-        None => {
-            let row = &record.row;
-            let may_opt_in = matches!(
-                row.category,
-                Category::NotOptedIn | Category::Stripped | Category::LeftToKubernetes
-            );
-            may_opt_in && row.safety_net.is_none() && row.ready_endpoints > 1
-        }
+    let row = &record.row;
+    if let Some(recommended) = &row.recommended {
+        return recommended.has_action();
     }
+    let may_opt_in = matches!(
+        row.category,
+        Category::NotOptedIn | Category::Stripped | Category::LeftToKubernetes
+    );
+    may_opt_in && row.safety_net.is_none() && row.ready_endpoints > 1
 }
 
 /// Says so if zonewise does not apply its decisions.
