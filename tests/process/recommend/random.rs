@@ -70,7 +70,10 @@ impl World {
                 workload.hint_own_zones();
             }
         }
-        self.store_starts();
+        // Beside the old hints of another slice, a write can lose its own hints.
+        // The start then comes with the write of another slice.
+        self.store_starts(<[Value]>::last);
+        self.store_starts(|objects| objects.iter().find(|it| it["kind"] == "EndpointSlice"));
         let decided = self
             .folder()
             .run("explain -o slices --weights-from load -f a");
@@ -83,7 +86,7 @@ impl World {
 
     /// Sends a slice of each Service through the webhook, and keeps the spread that a safe start
     /// stores on it. `explain` then plans all slices under that spread.
-    fn store_starts(&mut self) {
+    fn store_starts(&mut self, pick_slice: fn(&[Value]) -> Option<&Value>) {
         let mut options = ClusterOptions::default();
         options.safe_start = true;
         let settings = Settings {
@@ -95,7 +98,7 @@ impl World {
         objects.apply(&mut writer, jiff::Timestamp::now());
 
         for workload in &mut self.workloads {
-            let mut slice = workload.objects().pop().unwrap();
+            let mut slice = pick_slice(&workload.objects()).unwrap().clone();
             let request = review("UPDATE", &slice, Some(&slice)).to_string();
             let answer = mutate(request.as_bytes(), &writer.cluster(), &settings).unwrap();
             let answer: Value = serde_json::from_slice(&answer.body).unwrap();
@@ -106,6 +109,15 @@ impl World {
                 let stored = slice["metadata"]["annotations"].take();
                 if stored["zonewise.dev/tuning"].is_string() {
                     workload.annotations = stored;
+                }
+                for endpoint in slice["endpoints"].as_array().unwrap() {
+                    let pod = endpoint["targetRef"]["name"].as_str().unwrap();
+                    let index: usize = pod.rsplit_once("-p").unwrap().1.parse().unwrap();
+                    if let Some(hints) = workload.hints.get_mut(index)
+                        && endpoint["hints"].is_null()
+                    {
+                        hints.clear();
+                    }
                 }
             }
         }
