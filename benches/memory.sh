@@ -36,7 +36,7 @@ leads() {
 }
 
 has_all_rows() {
-  curl --silent --fail "http://127.0.0.1:$((port + 2))/api/v1/summary" | grep -q '"synced":true.*"optedInServices":'"$1"',.*"pendingGains":0'
+  curl --silent --fail "http://127.0.0.1:$((port + 2))/api/v1/summary" | grep -q '"synced":true.*"optedInServices":'"$1"','
 }
 
 stored_patches() {

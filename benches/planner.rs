@@ -8,7 +8,7 @@
 //! - `evaluate_all`: evaluates many Services of 10 endpoints on 5,000 nodes, as after a capacity change. In
 //!   `two_callers`, each Service has two callers and stored weights.
 //! - `large`: one Service in slices of 100, in each state of `planner/large.rs`.
-//! - `money`: maps, prices, ranks and adds up the bytes of 10,000 Services; see `planner/money.rs`.
+//! - `money`: maps, prices and adds up the bytes of 10,000 Services; see `planner/money.rs`.
 //! - `status`: responses of the status API for 10,000 Services, without the network. The targets are 20 ms for `summary`
 //!   and 100 ms for `list`, which reads all ten pages.
 

@@ -44,7 +44,7 @@ done
 # Prints the wall time and the CPU time of zonewise.
 measure() {
   local TIMEFORMAT='%R %U %S'
-  { time "$zonewise" explain -f "$work/cluster.json" --gains "$@" >"$work/out" 2>"$work/err"; } 2>&1 | awk '{print $1, $2 + $3}'
+  { time "$zonewise" explain -f "$work/cluster.json" "$@" >"$work/out" 2>"$work/err"; } 2>&1 | awk '{print $1, $2 + $3}'
   [ ! -s "$work/err" ] || { cat "$work/err" >&2; exit 1; }
 }
 

@@ -2,9 +2,8 @@
 //!
 //! - `map`: maps the pods' rates to Services
 //! - `price`: puts bytes and costs on existing rows
-//! - `rank`: sorts by gain
 //! - `totals`: adds up the rows
-//! - `all`: these four in turn
+//! - `all`: these three in turn
 //!
 //! In `own`, each Service has its own pods. In `shared`, all Services have the same pods.
 
@@ -30,7 +29,7 @@ const SHAPES: [(&str, ServiceEdit); 2] = [
     ("shared", |_, service, slice| prepare(0, service, slice)),
 ];
 
-/// Removes the opt-in, so that the Service has a gain, and names its pods.
+/// Removes the opt-in, so that the Service is like most, and names its pods.
 fn prepare(first_pod: usize, service: &mut Value, slice: &mut Value) {
     service["metadata"]["annotations"] = json!({});
     for i in 0..PODS {
@@ -50,7 +49,7 @@ impl Setup {
         let (cluster, settings) = (large_cluster(SERVICES, edit), Settings::default());
         let reporter = Reporter::new(&cluster, &settings, Depth::Remedies);
         let rows = reporter.list(&Filter::default(), Sort::Name).services;
-        // The prime factor scatters the rates, so that the list needs sorting.
+        // The prime factor scatters the rates.
         let rate = |pod: usize| ratio(pod as u64 * 7919 % 1_000_003, 1);
         let pods = (0..SERVICES * PODS).map(|pod| (PodId::of(&format!("pod-{pod}")), rate(pod)));
         let rates = ByteRates::Pods([("shop".into(), pods.collect())].into());
@@ -71,12 +70,6 @@ impl Setup {
     }
 }
 
-fn rank(rows: &[ServiceRow]) -> Vec<&ServiceRow> {
-    let mut ranked: Vec<_> = rows.iter().collect();
-    ranked.sort_by(|a, b| Sort::Gain.compare(a, b));
-    ranked
-}
-
 pub(super) fn time(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("money");
     group.sample_size(10);
@@ -84,11 +77,10 @@ pub(super) fn time(criterion: &mut Criterion) {
         let setup = LazyCell::new(|| Setup::new(edit));
         let table = LazyCell::new(|| setup.map());
         let priced = LazyCell::new(|| setup.price(&table));
-        let all = || Totals::of(rank(&setup.price(&setup.map())).into_iter());
-        let tasks: [(&str, &dyn Fn()); 5] = [
+        let all = || Totals::of(setup.price(&setup.map()).iter());
+        let tasks: [(&str, &dyn Fn()); 4] = [
             ("map", &|| drop(black_box(setup.map()))),
             ("price", &|| drop(black_box(setup.price(&table)))),
-            ("rank", &|| drop(black_box(rank(&priced)))),
             ("totals", &|| drop(black_box(Totals::of(priced.iter())))),
             ("all", &|| drop(black_box(all()))),
         ];

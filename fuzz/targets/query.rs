@@ -84,7 +84,7 @@ fn check_page(query: &BTreeMap<String, String>, page: &Value) {
         .map(position)
         .collect();
     // Rows do not show labels, so a page may have fewer rows than `selected`.
-    let is_exact = given("labelSelector").is_empty() && given("gains") != "true";
+    let is_exact = given("labelSelector").is_empty();
     assert!(!is_exact || page["total"] == selected.len(), "{page}");
     selected.retain(|row| row.iter().copied().gt(given("after").split('/')));
     let left = selected

@@ -218,19 +218,6 @@ fn values_are_for_one_service() {
     assert!(output.stdout.is_empty(), "{output:?}");
 }
 
-#[test]
-fn a_removal_prints_only_comments() {
-    let started = Workload::new("shop/web", [2; 3], 450).started_with("66%");
-    let measured = started.storing("zone-a=1,zone-b=1,zone-c=1", "spread=66");
-    let printed = output_of(&print_values(&cluster(&measured))).unwrap();
-    assert!(
-        printed.contains("# Delete zonewise.dev/spread "),
-        "{printed}"
-    );
-    assert!(printed.lines().all(|it| it.starts_with('#')), "{printed}");
-    assert!(printed.ends_with("Keep the other values.\n"), "{printed}");
-}
-
 /// Flux builds a kustomization that has Helm's output and the post-renderer's `patches`.
 #[test]
 #[ignore = "needs kustomize: make ci"]

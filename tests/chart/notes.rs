@@ -158,22 +158,13 @@ fn notes_say_how_to_remove_the_hints_if_there_is_no_cleanup_job() {
 }
 
 #[test]
-fn the_manual_has_the_opt_in_of_explain_and_the_notes_name_only_recommend() {
-    let gains = [
-        "explain",
-        "--gains",
-        // The default of the chart.
-        "--weights-from=load",
-        "-ojson",
-        "-f",
-        "examples/cluster.yaml",
-    ];
-    let output = zonewise().args(gains).output().expect("zonewise runs");
-    let report = output_of(&output).expect("explain succeeds");
-    let (_, rest) = report
-        .split_once("svc/blog ")
-        .expect("shop/blog would gain");
-    let (annotations, _) = rest.split_once('"').expect("the command ends");
+fn the_manual_has_the_opt_in_of_recommend_and_the_notes_name_only_that_command() {
+    let arguments = ["recommend", "shop/web", "-okubectl", "-fexamples/demo.yaml"];
+    let output = zonewise().args(arguments).output().expect("zonewise runs");
+    let script = output_of(&output).expect("recommend succeeds");
+    let is_change = |line: &&str| line.starts_with("kubectl annotate ");
+    let change = script.lines().find(is_change).expect(&script);
+    let (_, annotations) = change.split_once("svc/web ").expect(change);
     let manual = text_of("docs/opt-in.md");
     let is_opt_in = |line: &&str| line.contains(" annotate ") && line.contains(" service ");
     let command = manual.lines().find(is_opt_in);
@@ -286,8 +277,6 @@ fn notes_and_readme_name_one_way_to_choose_services() {
     let readme = text_of("charts/zonewise/README.md.gotmpl");
     for text in [notes(&Helm::four(), &json!({})), readme] {
         assert_eq!(text.matches("zonewise recommend").count(), 1, "{text}");
-        for other in ["--safety-net", "--gains"] {
-            assert!(!text.contains(other), "{text}");
-        }
+        assert!(!text.contains("--safety-net"), "{text}");
     }
 }

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { after, afterEach, test } from "node:test";
 import axe from "axe-core";
 import { Key } from "selenium-webdriver";
-import { ROOT, demo, emulate, eventually, run, serve, startBrowser } from "./harness.js";
+import { ROOT, demo, emulate, eventually, serve, startBrowser } from "./harness.js";
 import { OVERLAP, node, nodes, service, slice, underNet } from "./objects.js";
 import { threeZones } from "./three-zones.js";
 
@@ -87,8 +87,7 @@ test("the demo's page has the figures of its sample", async () => {
   await shows("td.why", /^weights learned from load$/m);
   await audit();
   await click("shop/payments");
-  await shows(".card h2", ["Where the pods run", "What to do", "Planned traffic now"]);
-  await shows(".remedies .effect", ["In zone 100% → 67% Busiest +100% → even"]);
+  await shows(".card h2", ["Where the pods run", "Planned traffic now"]);
   await shows(".over", []);
   await audit();
 });
@@ -96,7 +95,7 @@ test("the demo's page has the figures of its sample", async () => {
 test("the list shows problems first, and the zones", async () => {
   await open(sample);
   await shows(".services tbody tr:is(:nth-child(2), :nth-child(3)) .decision", ["Would be stripped zonewise's Auto", "No hints zonewise's Auto"]);
-  await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% – even needs 2 more pods, or Overlap \(65% in zone\)$/);
+  await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% – even needs 2 more pods$/);
   await shows(".legend", /^No hints: .* Stripped: .* An arrow means/);
   await shows(".zones li:first-child", ["zone-a 16 CPU · 2 nodes 50%"]);
   await click("5 nodes left out");
@@ -116,7 +115,7 @@ test("every Service of the examples has a complete view", async () => {
   }
 });
 
-test("the keyboard reaches a Service, tries a threshold, copies its command and goes back", async () => {
+test("the keyboard reaches a Service and goes back", async () => {
   await open(sample);
   await shows(NAMES, /checkout/);
   await tabTo("Search");
@@ -126,29 +125,21 @@ test("the keyboard reaches a Service, tries a threshold, copies its command and 
   await press(Key.ENTER);
   await shows(".lead", /the zones need at least 7/);
   await shows("h1:focus", ["shop/checkout"]);
-  await shows(".remedies h3", ["Add 2 ready endpoints", "Switch to Overlap"]);
-  await tabTo("Threshold");
-  await press(Key.ARROW_RIGHT);
-  await shows(".result", ["Threshold 25% In zone 35% → 100% Busiest even → +25%"]);
-  await press(Key.TAB, Key.ENTER);
-  await shows(".toast", ["Copied the command."]);
-  await browser.setPermission("clipboard-read", "granted");
-  const command = "kubectl annotate --overwrite --field-manager=zonewise -n shop svc/checkout zonewise.dev/overload-threshold=25%";
-  assert.equal(await inPage(() => navigator.clipboard.readText()), command);
+  await shows(".remedies h3", ["Add 2 ready endpoints"]);
+  await shows(".remedies .effect", ["In zone 35% → 100% Busiest even → +17%"]);
+  await shows(".recommend code", ["zonewise recommend"]);
   await audit();
   await browser.navigate().back();
   await shows(NAMES, ["shop/checkout"]);
   await shows("a:focus", ["shop/checkout"]);
 });
 
-test("a link selects an address type or a threshold, and a wrong link says what is wrong", async () => {
+test("a link selects an address type, and a wrong link says what is wrong", async () => {
   await open(sample, "services/shop/web?type=IPv6");
   await shows("[aria-current]", ["IPv6"]);
   await shows(".matrix tbody tr:first-child", ["zone-a sends 50% 33% 33% 33%", "zone-a sends 50% 67% 17% 17%"]);
   await click("IPv4");
   await shows(".figures", /IPv4/);
-  await open(sample, "services/shop/checkout?threshold=0.25");
-  await shows(".result h3", ["Threshold 25%"]);
   await open(sample, "services/../services");
   await shows(NAMES, /checkout/);
   await open(sample, "?sort=size");
@@ -193,21 +184,20 @@ test("2,000 Services are paged, sorted and filtered, and going back restores the
   await shows(NAMES, ["shop/tiny"]);
 });
 
-test("a Service changes while it is shown, and keeps focus, scroll, selection and slider", async (t) => {
+test("a Service changes while it is shown, and keeps focus, scroll and selection", async (t) => {
   const cluster = (mode) => [...nodes(), ...service("web", [2, 2, 1], { mode })];
   const replica = await serve(t, cluster("Auto"));
   await open(replica, "services/shop/web");
   await shows("h1 + .badge", ["No hints"]);
-  await browser.findElement({ css: "[type=range]" }).sendKeys(Key.END);
   await inPage(() => {
+    [...document.querySelectorAll("a")].find((it) => it.textContent === "← Services").focus();
     getSelection().selectAllChildren(document.querySelector("h1"));
     scrollTo(0, 50);
   });
   replica.write(cluster(OVERLAP));
   await shows(".figures .value", ["33% → 73%", "even → +17%", "Overlap"]);
   await shows(".history li", /^Hints .*\nNo hints /);
-  await shows(".result h3", ["Threshold 67%"]);
-  assert.deepEqual([await focused(), ...(await inPage(() => [scrollY, String(getSelection())]))], ["Threshold", 50, "shop/web"]);
+  assert.deepEqual([await focused(), ...(await inPage(() => [scrollY, String(getSelection())]))], ["← Services", 50, "shop/web"]);
   replica.write(nodes());
   await shows(".empty", /This Service does not exist/);
   await click("← Services");
@@ -260,13 +250,19 @@ test("twelve zones, differing ports and an overloaded endpoint", async (t) => {
   await fits(360);
 });
 
-test("uneven pods get steps to move them", async (t) => {
+test("uneven pods get steps to move them, and the keyboard copies the snippet", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [4, 1, 1], { mode: OVERLAP })]));
   await shows(".totals .value", ["33%", "Not measured", "Not measured"]);
   await shows(".totals p", ["67% with pending hints"]);
   await click("shop/web");
   await shows(".placement tbody tr", ["zone-a 4 2", "zone-b 1 2", "zone-c 1 2"]);
   await shows(".snippet", /matchLabelKeys/);
+  await tabTo("Copy");
+  await press(Key.ENTER);
+  await shows(".toast", ["Copied the snippet."]);
+  await browser.setPermission("clipboard-read", "granted");
+  const snippet = await inPage(() => document.querySelector(".snippet").textContent);
+  assert.equal(await inPage(() => navigator.clipboard.readText()), snippet);
   await audit();
 });
 
@@ -300,7 +296,7 @@ test("regions and callers", async (t) => {
   await audit();
 });
 
-test("a doubt withholds a gain, and a Service says what happens if zonewise is down", async (t) => {
+test("a Service names its caveat, and says what happens if zonewise is down", async (t) => {
   const server = await demo("-f", "crates/core/tests/cases/tainted-pool.yaml");
   t.after(server.stop);
   await open(server);
@@ -317,8 +313,7 @@ test("the examples have a Service whose plan is even and whose measured load is 
   await shows(".services tbody tr:first-child", ["shop/payments Would be hinted Overlap 8 100% +84% even overloaded"]);
   await click("shop/payments");
   await shows(".demand tbody tr", ["zone-a 50% 30% 100% 62%", "zone-b 25% 45% 100% 184%", "zone-c 25% 25% 100% 102%"]);
-  const [{ loadRemedies }] = JSON.parse(run(["explain", "-ojson", "-f", SAMPLE_FILES, "payments"])).services;
-  await shows(".steps code", loadRemedies.flatMap((remedy) => remedy.commands));
+  await shows(".command", []);
   await shows(".pods", /payments-6d9f7c5b8-j4bw8/);
   await audit();
   await open(sample, "services/shop/blog");
@@ -414,17 +409,17 @@ test("a timeline draws no share before it is known, breaks its lines at a gap, a
 test("the overview counts and lists the Services that needed help, and never gives an unknown count as none", async () => {
   const figure = ".totals > :nth-child(3)";
   await open(priced);
-  await shows(figure, /^Needed a spread 2 Services for busy pods, since .*, when this leader began to measure$/);
+  await shows(figure, /^Had busy pods 2 Services for busy pods, since .*, when this leader began to measure$/);
   await click("2 Services");
   await shows(NAMES, ["shop/cart", "shop/checkout"]);
-  await shows(".tabs [aria-current]", ["Needed a spread (2)"]);
-  await shows("td.why", /^last needed a spread at \d{4}-/);
+  await shows(".tabs [aria-current]", ["Had busy pods (2)"]);
+  await shows("td.why", /^last had busy pods or a rescue at \d{4}-/);
   await click("All");
   await shows(NAMES, /search/);
 
   const { load } = await (await fetch(`${priced.url}api/v1/summary`)).json();
   await answerWith({ load: { ...load, neededHelp: { ...load.neededHelp, services: 0, wholeDay: true } } });
-  await shows(figure, ["Needed a spread None for busy pods, in the last day"]);
+  await shows(figure, ["Had busy pods None for busy pods, in the last day"]);
   for (const [state, why] of [["Follower", /Unknown Only the leader/], ["Ok", /Unknown The first window is running/]]) {
     await answerWith({ controller: true, load: { ...load, state, neededHelp: null } });
     await shows(figure, why);
@@ -455,15 +450,14 @@ test("a Service shows its bytes, what limits them, and the demand of each zone",
     bytesPerSecond: 12_340_000, upperBound: true, pricePerGb: 0.02, monthlySavingFromNow: 1234.4, placementSaving: 0.424,
     monthlyCost: { withoutHints: 2000, now: 1500, after: 1500, possible: 265.6 }, pods: { ready: 8, measured: 6 }, sharedWith: ["<i>"],
   };
-  const remedy = { message: "Set the weights.", commands: ["kubectl annotate"], inZoneShare: 0.8, worstOverload: 0.1 };
-  const demand = { zones: [{ name: "zone-a", share: 0.7, plannedShare: 0.5 }], message: "The demand differs.", remedy };
+  const demand = { zones: [{ name: "zone-a", share: 0.7, plannedShare: 0.5 }], message: "The demand differs." };
   await open(sample);
   await answerWith({ services: [{ ...record, traffic, demand }] });
   await click("shop/payments");
   await shows(".figures > :nth-child(3)", /Estimate \$1,500 Present hints save \$500 against no hints\.$/);
   await shows(".basis", /^Only 6 of 8.*<i>.*12\.3 MB\/s/);
   await shows(".clients tbody tr", ["zone-a 50% 70%"]);
-  await shows(".clients code", remedy.commands);
+  await shows(".clients p", /The demand differs/);
   await audit();
 });
 
@@ -491,8 +485,8 @@ test("the safety net shows each Service's state, its fullest pod, and the remedy
   await open(replica, "?sort=name");
   await shows(".net", /3 Services: 1 watching, 1 borrowing, 1 unprotected/);
   await shows("td.decision .badge", ["Unprotected", "Watching", "Borrowing"]);
-  await shows("td.measured", ["–", "10% full", "95% full"]);
-  await shows("td.measured .bad", ["95% full"]);
+  await shows("td.measured", ["–", "10% CPU", "95% CPU"]);
+  await shows("td.measured .bad", ["95% CPU"]);
   await audit();
   await click("1 borrowing");
   await shows(NAMES, ["shop/rescued"]);
@@ -531,14 +525,13 @@ test("the header shows a CPU target only if the installation has one", async () 
   await shows("header", /Threshold 20% CPU target 80%/);
 });
 
-test("brief states: not synced, gains pending, frozen, and a replica that does not lead", async () => {
-  const { capacity, totals } = await (await fetch(`${sample.url}api/v1/summary`)).json();
+test("brief states: not synced, frozen, and a replica that does not lead", async () => {
+  const { capacity } = await (await fetch(`${sample.url}api/v1/summary`)).json();
   await open(sample);
   await answerWith({ synced: false, controller: true, leader: "other" });
   await shows(".empty", /has not synced yet/);
   await shows("header", /Leader other Read from \S/);
-  await answerWith({ pendingGains: 7, totals: { ...totals, possible: {} }, capacity: { ...capacity, frozen: true } });
-  await shows(".totals .pending", ["Still planning 7 Services…"]);
+  await answerWith({ capacity: { ...capacity, frozen: true } });
   await shows(".notice b", ["Mode Observe.", "Capacity is frozen."]);
   await answerWith({ capacity: { ...capacity, isolatedZones: [{ name: "zone-c", until: "2999-06-01T00:00:00Z" }] } });
   await shows(".notice", /zone-c is isolated.*2999.*zonewise isolate zone-c --end/);

@@ -176,7 +176,10 @@ pub async fn explain_finds_an_opt_in_that_kube_proxy_does_not_see(env: &TestEnv)
         let row = output.out.lines().find(|it| it.starts_with("unseen/web"));
         let row = row.unwrap_or_default();
         assert_eq!(row.split_whitespace().nth(3), Some("33%"), "{output:?}");
-        assert!(row.contains("would keep 100% in zone"), "{output:?}");
+        assert!(
+            row.ends_with("only with the annotation topology-mode"),
+            "{output:?}"
+        );
         assert!(output.out.contains("33% now"), "{output:?}");
     }
     let daemon_sets = ns.api::<DaemonSet>();

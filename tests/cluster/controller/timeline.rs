@@ -96,7 +96,7 @@ pub async fn a_spike_of_one_sample_is_explained_thirty_windows_later() {
     }
     let text = explain(&env, "--problems").await;
     assert!(
-        text.contains("1 Service in the cluster needed a spread"),
+        text.contains("1 Service in the cluster had busy pods or a rescue"),
         "{text}"
     );
     assert!(text.contains("--needed-help"), "{text}");

@@ -41,7 +41,6 @@ async fn assert_same(env: &TestEnv, viewer: &Path, arguments: &str, code: i32, p
                 let errors = errors.filter(|line| !line.contains("data plane is unknown"));
                 // The printed commands repeat the flags, which differ.
                 let lines = it.out.split_inclusive('\n');
-                let lines = lines.filter(|line| !line.contains("-o patch"));
                 let lines = lines.filter(|line| !line.contains("zonewise recommend"));
                 lines.chain(errors).collect::<String>()
             });
@@ -80,8 +79,7 @@ pub async fn a_viewer_gets_the_answers_of_a_replica() {
             "3 Services: 1 hinted, 1 left without hints",
         ),
         ("web few", 0, "threshold 30%"),
-        ("--gains", 0, "svc/blog"),
-        ("blog", 0, "--kubeconfig"),
+        ("blog", 0, "live/blog: No problem is known"),
         ("-owide -lteam=a,!tier", 0, "1 Service: 1 not opted in"),
         ("--problems --fail-on=strip", 1, "matches live/few"),
         ("blogg", 2, "blog?"),
@@ -148,7 +146,8 @@ pub async fn a_viewer_gets_all_pages() {
     replica.start().await;
     ns.replica_pod("z", replica.status_port).await;
     let viewer = ns.viewer().await;
-    for format in ["-otable", "-owide"] {
+    // The long form names each Service in its verdict too.
+    for (format, mentions) in [("-otable", 1), ("-owide", 2)] {
         let output = eventually("the replica answers", async || {
             let output = explain(&viewer, "--live --zonewise-namespace=pages", format).await;
             if output.code == Some(0) {
@@ -158,7 +157,7 @@ pub async fn a_viewer_gets_all_pages() {
             }
         })
         .await;
-        assert_eq!(output.out.matches("live/web-").count(), 1001);
+        assert_eq!(output.out.matches("live/web-").count(), 1001 * mentions);
         assert!(output.out.contains("1001 Services"));
         assert!(output.err.contains("has not read the webhook's selectors"));
         let problem = closed.number().to_string();

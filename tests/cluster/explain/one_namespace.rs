@@ -83,7 +83,7 @@ pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
     assert_eq!(called["services"][0]["weights"]["callers"], json!([]));
     let file = tenant.to_str().unwrap();
     for (flags, code, named) in [
-        ("called -opatch --fail-on=strip", 2, "tenant/called"),
+        ("called -oslices --fail-on=strip", 2, "tenant/called"),
         ("web --fail-on=overload", 2, "without metrics"),
         ("called", 0, "IncompleteInput"),
         ("-l no=match", 0, "no Service matches"),

@@ -2,7 +2,6 @@
 
 mod bystanders;
 
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -12,20 +11,21 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 use rustix::process::Signal;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::sleep;
 use zonewise_hints::cluster::metadata::annotations::{CPU_CAPACITY, HEURISTIC, WEIGHTS_FROM};
 use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_test_support::dumps::Folder;
+use zonewise_test_support::workloads::{Workload, dump, nodes};
 
 use self::bystanders::{Bystanders, POLL};
 use crate::chart::helm::output_of;
 use crate::controller::env::{ControllerEnv, metric_is, names, node_name, number};
 use crate::controller::timeline::report_cpu;
-use crate::support::command::run;
 use crate::support::env::say;
 use crate::support::namespaced::{Namespaced, create_all, create_namespace};
 use crate::support::objects::{self, TOPOLOGY_MODE, ZONES};
-use crate::support::plane::{self, Plane};
+use crate::support::plane::Plane;
 use crate::support::replica::Replica;
 use crate::support::slices;
 use crate::support::wait::{eventually, within};
@@ -50,7 +50,7 @@ fn a_whole_cluster_opts_in_and_delays_nobody() {
 
         let plain_restart = bystanders.longest_wait(restart_api_server(&env, 0)).await;
         let restarted = Instant::now();
-        let advised = apply_advice(&env).await;
+        let advised = apply_advice(&shop).await;
         shop.until_hinted(advised).await;
         sleep(BACKOFF_RESET.saturating_sub(restarted.elapsed())).await;
         let advised_restart = restart_api_server(&env, advised);
@@ -162,35 +162,23 @@ fn is_complete(slice: &[EndpointSlice]) -> bool {
     slices::ready_count(slice) == 6
 }
 
-/// Writes the patch with the `--limit` that the table of gains ends with, and applies it with Kustomize. Returns that limit.
-async fn apply_advice(env: &ControllerEnv) -> usize {
-    let kubeconfig = format!("--kubeconfig={}", env.kubeconfig().display());
-    let table = run(&["explain", "-A", "--gains", &kubeconfig]).await;
-    let (_, rest) = table.out.rsplit_once("--limit").expect(&table.out);
-    let limit = rest.split([' ', '=', '\n']).nth(1).unwrap();
-    let patch = [
-        "explain",
-        "-A",
-        "--gains",
-        "-opatch",
-        "--limit",
-        limit,
-        &kubeconfig,
-    ];
-    let patch = run(&patch).await;
+/// Opts in the Services to which `recommend` gives Overlap, and returns their number. The command
+/// reads a dump of the shop, because the real pods have no metrics.
+async fn apply_advice(shop: &Shop) -> usize {
+    let busy = |name: &String| Workload::new(&format!("shop/{name}"), [2; 3], 450);
+    let workloads: Vec<_> = names(SERVICES - 1).iter().map(busy).collect();
+    let folder = Folder::with("dump.json", dump(&nodes([8; 3]), &workloads));
+    let report = output_of(&folder.run("recommend -o json -f dump.json")).unwrap();
+    let report: Value = serde_json::from_str(&report).unwrap();
 
-    let kubectl = |arguments: &[&str]| {
-        let mut command = Command::new(plane::program());
-        command.args(["kubectl", &kubeconfig]).args(arguments);
-        output_of(&command.current_dir(env.dir()).output().unwrap()).unwrap()
-    };
-    let write = |name: &str, text: &str| std::fs::write(env.dir().join(name), text).unwrap();
-    write("base.yaml", &kubectl(&["get", "services", "-A", "-oyaml"]));
-    write("hints.yaml", &patch.out);
-    let kustomization = json!({"resources": ["base.yaml"], "patches": [{"path": "hints.yaml"}]});
-    write("kustomization.yaml", &kustomization.to_string());
-    kubectl(&["apply", "--server-side", "-k", "."]);
-    limit.parse().unwrap()
+    let services = report["services"].as_array().unwrap().iter();
+    let advised: Vec<_> = services.filter(|it| it["action"] == "Overlap").collect();
+    for service in &advised {
+        let patch = json!({"metadata": {"annotations": service["change"]["annotations"]}});
+        let name = service["name"].as_str().unwrap();
+        shop.0.patch::<Service>(name, &patch).await;
+    }
+    advised.len()
 }
 
 /// Ends when the controller has had time to list all objects again, and has sent at least `rewrites` updates.

@@ -5,9 +5,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use zonewise_test_support::builders::{Build as _, service};
 use zonewise_test_support::dumps::{Folder, documents};
-use zonewise_test_support::workloads::{
-    SAFETY_NET, SPREAD, STARTING_SPREAD, TOPOLOGY_MODE, Workload, dump, nodes,
-};
+use zonewise_test_support::workloads::{SAFETY_NET, SPREAD, TOPOLOGY_MODE, Workload, dump, nodes};
 
 use super::tools::kustomize;
 use crate::chart::helm::output_of;
@@ -17,14 +15,8 @@ pub(super) fn quiet(key: &str) -> Workload {
     Workload::new(key, [2; 3], 100)
 }
 
-pub(super) fn loaded(key: &str) -> Workload {
+fn loaded(key: &str) -> Workload {
     Workload::new(key, [2; 3], 450)
-}
-
-/// The load loop has stored its starting spread.
-fn ready_for_second_step(key: &str) -> Workload {
-    let started = loaded(key).started_with("66%");
-    started.storing("zone-a=33.3,zone-b=33.3,zone-c=33.3", "spread=66")
 }
 
 pub(super) fn zonewise(workloads: &[Workload], arguments: &str) -> String {
@@ -146,24 +138,19 @@ fn similar_names_stay_apart_and_a_knative_service_stays_as_it_is() {
 }
 
 #[test]
-fn a_later_file_keeps_the_settings_and_removes_only_the_starting_spread() {
+fn a_later_file_keeps_the_settings_and_leaves_a_spread_to_its_owner() {
     let done = quiet("shop/web")
         .in_same_zone()
         .annotated(SAFETY_NET, "true");
+    let opted_in = |key| loaded(key).annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
     let workloads = [
         done,
-        loaded("shop/waits").started_with("66%"),
-        ready_for_second_step("shop/api"),
-        ready_for_second_step("shop/copied"),
-        ready_for_second_step("shop/own"),
+        opted_in("shop/api"),
+        opted_in("shop/own").annotated(SPREAD, "100%"),
     ];
     let manifests = [
         manifest("web"),
-        manifest("waits"),
         manifest("api"),
-        manifest("copied")
-            .annotated(SPREAD, "66%")
-            .annotated(STARTING_SPREAD, "66%"),
         manifest("own").annotated(SPREAD, "90%"),
     ];
     let file = zonewise(&workloads, "recommend -o kustomize");
@@ -171,9 +158,7 @@ fn a_later_file_keeps_the_settings_and_removes_only_the_starting_spread() {
         settings(&build(&manifests, &in_shop(), &file)),
         [
             "api=zonewise.dev/Overlap",
-            "copied=zonewise.dev/Overlap",
             "own=zonewise.dev/Overlap 90%",
-            "waits=66% zonewise.dev/Overlap 66%",
             "web=true +",
         ]
     );
@@ -192,7 +177,7 @@ fn run_script(plane: &Plane, script: &str) -> Result<String, String> {
     )
 }
 
-pub async fn the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files() {
+pub async fn the_script_and_its_undo_work() {
     let plane = Plane::shared().await;
     let run = |script: &str| run_script(&plane, script);
     let names = ["api", "local", "web"];
@@ -220,19 +205,13 @@ pub async fn the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files() 
     };
 
     let workloads = [
-        loaded("advised/api")
-            .with_even_hints()
-            .storing("", "spread=0"),
+        loaded("advised/api"),
         loaded("advised/local").in_same_zone(),
         quiet("advised/web"),
     ];
-    let first = zonewise(&workloads, "recommend -o kubectl");
-    run(&first).unwrap();
-    let changed = [
-        "api=66% zonewise.dev/Overlap 66%",
-        "local=true",
-        "web=true +",
-    ];
+    let script = zonewise(&workloads, "recommend -o kubectl");
+    run(&script).unwrap();
+    let changed = ["api=zonewise.dev/Overlap", "local=true", "web=true +"];
     assert_eq!(settings(&services()), changed);
     // Flux removes the fields of kubectl's own managers.
     for service in services() {
@@ -243,27 +222,6 @@ pub async fn the_script_and_its_undo_work_and_kubectl_refuses_the_patch_files() 
         assert!(managers.any(|it| it["manager"] == "zonewise"), "{service}");
     }
 
-    let second = zonewise(
-        &[ready_for_second_step("advised/api")],
-        "recommend -o kubectl",
-    );
-    run(&second).unwrap();
-    assert_eq!(
-        services()[0]["metadata"]["annotations"],
-        json!({TOPOLOGY_MODE: "zonewise.dev/Overlap"})
-    );
-    undo(&second);
-    assert_eq!(settings(&services()), changed);
-    undo(&first);
+    undo(&script);
     assert_eq!(settings(&services()), ["api=", "local=", "web="]);
-
-    let before = services();
-    for flag in ["--gains", "--safety-net"] {
-        let file = zonewise(&workloads, &format!("explain -A {flag} -o patch"));
-        let folder = Folder::with("patch.yaml", file);
-        let path = folder.0.path().join("patch.yaml");
-        let refusal = run(&format!("kubectl apply -f {}", path.display())).unwrap_err();
-        assert!(refusal.contains("patch"), "{refusal}");
-        assert_eq!(services(), before);
-    }
 }

@@ -7,14 +7,13 @@ use std::process::Command;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use zonewise_hints::cluster::metadata::annotations::HEURISTIC;
 use zonewise_test_support::builders::{Build as _, service};
 use zonewise_test_support::dumps::{Folder, documents};
 use zonewise_test_support::program::binary;
-use zonewise_test_support::workloads::{
-    SAFETY_NET, SPREAD, STARTING_SPREAD, Workload, dump, nodes,
-};
+use zonewise_test_support::workloads::{SAFETY_NET, Workload, dump, nodes};
 
-use super::outputs::{build, in_shop, loaded, manifest, quiet, settings, zonewise};
+use super::outputs::{build, in_shop, manifest, quiet, settings, zonewise};
 use crate::chart::helm::{Helm, output_of, text};
 use crate::chart::tools::{text_of, tool};
 use crate::support::plane::{self, Plane};
@@ -101,33 +100,6 @@ fn a_target_matches_only_whole_names() {
         settings(&built),
         ["api=", "api=", "old-web=", "web-admin=", "web=true +"]
     );
-}
-
-#[test]
-fn keys_are_removed_with_and_without_a_namespace() {
-    let ready = |key| {
-        let started = loaded(key).started_with("66%");
-        started.storing("zone-a=33.3,zone-b=33.3,zone-c=33.3", "spread=66")
-    };
-    let workloads = [ready("shop/copied"), ready("shop/own"), ready("shop/plain")];
-    let file = zonewise(&workloads, "recommend -n shop -o kustomize");
-    let manifests = [
-        manifest("copied")
-            .annotated(SPREAD, "66%")
-            .annotated(STARTING_SPREAD, "66%"),
-        manifest("own").annotated(SPREAD, "90%"),
-        manifest("plain"),
-    ];
-    for overlay in [in_shop(), json!({})] {
-        assert_eq!(
-            settings(&build(&manifests, &overlay, &file)),
-            [
-                "copied=zonewise.dev/Overlap",
-                "own=zonewise.dev/Overlap 90%",
-                "plain=zonewise.dev/Overlap",
-            ]
-        );
-    }
 }
 
 #[test]
@@ -291,15 +263,11 @@ fn creatable(service: Value) -> Value {
 }
 
 pub async fn the_undo_skips_a_service_that_is_gone_and_restores_the_rest() {
+    let too_small_for_auto = |key| Workload::new(key, [2, 2, 1], 450);
     let workloads = [
         quiet("undone/api"),
-        loaded("undone/leftover")
-            .annotated(SPREAD, "40%")
-            .annotated(STARTING_SPREAD, "40%"),
-        loaded("undone/spelled")
-            .started_with("66%")
-            .annotated(SPREAD, "66%\n")
-            .storing("zone-a=33.3,zone-b=33.3,zone-c=33.3", "spread=66"),
+        too_small_for_auto("undone/replaced").annotated(HEURISTIC, "Auto"),
+        too_small_for_auto("undone/spelled").annotated(HEURISTIC, "Auto\n"),
         quiet("undone/web"),
     ];
     let terminal = Terminal::open("undone", &workloads).await;
