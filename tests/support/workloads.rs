@@ -6,7 +6,6 @@ use crate::builders::{Build as _, endpoint, node, service, slice};
 use crate::cluster::ZONES;
 
 pub const SPREAD: &str = "zonewise.dev/spread";
-pub const STARTING_SPREAD: &str = "recommend.zonewise.dev/starting-spread";
 pub const SAFETY_NET: &str = "zonewise.dev/safety-net";
 pub const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 
@@ -77,13 +76,6 @@ impl Workload {
     pub fn with_even_hints(mut self) -> Self {
         self.hints = vec![ZONES.map(str::to_owned).to_vec(); self.pods.len()];
         self
-    }
-
-    /// As after the first step, with this spread.
-    pub fn started_with(self, spread: &str) -> Self {
-        self.annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap")
-            .annotated(SPREAD, spread)
-            .annotated(STARTING_SPREAD, spread)
     }
 
     /// With what the leader stores on the slices, such as `zone-a=1.0` and `spread=66`.
