@@ -83,7 +83,7 @@ test("the demo's page has the figures of its sample", async () => {
     "zonewise saves $40 against Kubernetes' own hints."]);
   await shows(".recommend code", ["zonewise recommend"]);
   assert.doesNotMatch((await texts("main"))[0], /[Pp]ossible|all advice|Saves|[Ww]ould gain|By gain/);
-  await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average. Full: the fullest pod's share of its CPU capacity."]);
+  await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average. CPU: the fullest pod's share of its CPU capacity."]);
   await shows("td.why", /^weights learned from load$/m);
   await audit();
   await click("shop/payments");
@@ -409,7 +409,7 @@ test("a timeline draws no share before it is known, breaks its lines at a gap, a
 test("the overview counts and lists the Services that needed help, and never gives an unknown count as none", async () => {
   const figure = ".totals > :nth-child(3)";
   await open(priced);
-  await shows(figure, /^Had busy pods 2 Services for busy pods, since .*, when this leader began to measure$/);
+  await shows(figure, /^Had busy pods 2 Services since .*, when this leader began to measure$/);
   await click("2 Services");
   await shows(NAMES, ["shop/cart", "shop/checkout"]);
   await shows(".tabs [aria-current]", ["Had busy pods (2)"]);
@@ -419,7 +419,7 @@ test("the overview counts and lists the Services that needed help, and never giv
 
   const { load } = await (await fetch(`${priced.url}api/v1/summary`)).json();
   await answerWith({ load: { ...load, neededHelp: { ...load.neededHelp, services: 0, wholeDay: true } } });
-  await shows(figure, ["Had busy pods None for busy pods, in the last day"]);
+  await shows(figure, ["Had busy pods None in the last day"]);
   for (const [state, why] of [["Follower", /Unknown Only the leader/], ["Ok", /Unknown The first window is running/]]) {
     await answerWith({ controller: true, load: { ...load, state, neededHelp: null } });
     await shows(figure, why);

@@ -77,6 +77,14 @@ fn the_cpu_of_unready_pods_counts_as_traffic() {
     }
 }
 
+/// One pod is far above those with the same hints.
+fn with_outlier() -> Workload {
+    let mut web = with_overlap(Workload::new("shop/web", [4; 3], 300));
+    web.hint_own_zones();
+    web.pods[0].1 = 950;
+    web
+}
+
 #[test]
 fn a_service_without_an_action_has_its_reason() {
     let web = || loaded("shop/web");
@@ -94,7 +102,8 @@ fn a_service_without_an_action_has_its_reason() {
             with_overlap(Workload::new("shop/web", TWO_EACH, 990)),
             "too busy",
         ),
-        (one_hot_pod, "a hot pod"),
+        (one_hot_pod, "its hints overload a pod"),
+        (with_outlier(), "a hot pod"),
         (
             with_spec(json!({"ports": [{"name": "grpc"}]})),
             "open connections",
@@ -241,7 +250,7 @@ fn a_service_that_borrows_stays_under_the_net() {
         "zone-a=60.0,zone-b=20.0,zone-c=20.0",
     ] {
         let advice = advice_for(borrowing(weights));
-        assert_eq!(outcome(&advice), "fine as it is", "{advice}");
+        assert_eq!(outcome(&advice), "it borrows pods", "{advice}");
         let [now, _, end] = steps(&advice["inZone"]);
         assert_eq!(now, end);
     }
@@ -342,7 +351,7 @@ fn an_uneven_load_is_fine_while_every_pod_has_headroom() {
     for (millicores, is_uneven, reason) in [
         (140, false, "fine as it is"),
         (150, true, "fine as it is"),
-        (950, false, "a hot pod"),
+        (950, false, "its hints overload a pod"),
     ] {
         let folder = cluster(&[], &[with_busiest(millicores)]);
         let record = &folder.report("-f a")["services"][0];

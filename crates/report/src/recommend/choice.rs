@@ -44,7 +44,9 @@ use crate::input::survey::{Depth, Survey};
 use crate::preview::outlook::{Protection, keeps_only_grpc, outlook, stays_open};
 use crate::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
 use crate::records::category::Category;
+use crate::records::diagnosis::Condition;
 use crate::records::row::ServiceRow;
+use crate::records::service::ServiceReport;
 use crate::safety_net::{NetReport, NetState};
 
 const OPTED_OUT: &str = "opted out";
@@ -165,6 +167,9 @@ impl Subject<'_> {
         if self.uses_overlap() && !self.row.has_unseen_opt_in() {
             return self.under_overlap();
         }
+        if self.row.reason_name() == Some(ReasonName::InvalidAnnotation) {
+            return self.as_it_is();
+        }
         let mut preview = NetPreview::default();
         preview.try_candidate(self.survey, self.name);
         if let Some(verdict) = preview.candidates.first().and_then(|it| self.candidate(it)) {
@@ -180,11 +185,27 @@ impl Subject<'_> {
         verdict
     }
 
+    /// The full record behind the row.
+    fn full_record(&self, survey: &Survey<'_>) -> Option<ServiceReport> {
+        let mut records = survey
+            .records(self.name, Depth::Remedies, false)
+            .into_iter();
+        records.find(|it| it.row.address_type == self.row.address_type)
+    }
+
+    /// What the first line of `explain` says.
+    fn condition(&self) -> Option<Condition> {
+        Some(self.full_record(self.survey)?.verdict?.state)
+    }
+
     /// The verdict on a Service with hints, whose `facts` say that a pod is nearly full.
     fn with_full_pod(&self, facts: &str) -> ActionVerdict {
         let pods = self.survey.loads.cpu(self.name).pods;
         let (busiest, mean) = pods.map_or((1.0, 1.0), |it| (it.busiest, it.mean));
         let mut verdict = ActionVerdict::short_of_cpu(facts, busiest, mean);
+        if self.condition() == Some(Condition::HintsOverload) {
+            verdict = verdict.blaming_hints(facts, self.name);
+        }
         if pods.is_some_and(|it| it.assumes_one_thread) {
             verdict.message = format!("{} {ONE_THREAD}", verdict.message);
         }
@@ -349,6 +370,14 @@ impl Subject<'_> {
             self.with_full_pod("A pod is nearly full.")
         } else if self.row.category == Category::Hinted && is_only_uneven {
             fine("Its load is uneven, but every pod has headroom.")
+        } else if self.row.category == Category::Hinted
+            && self.condition() == Some(Condition::HotPod)
+        {
+            let message = format!(
+                "A pod is overloaded, but not by hints. {}",
+                sentence(FullPod::ADVICE)
+            );
+            ActionVerdict::none("a hot pod", message)
         } else if self.row.category == Category::Hinted {
             let message = self.with_why("It has hints, but they do not solve its problem.");
             ActionVerdict::none("its hints do not suffice", message)
@@ -430,7 +459,12 @@ impl Subject<'_> {
         if self.row.is_overloaded() {
             return self.with_full_pod(&format!("{message} A pod is nearly full."));
         }
-        fine(message)
+        if net.borrowing.is_none() {
+            return fine(message);
+        }
+        let in_zone = share(self.row.now.in_zone_share);
+        let message = format!("Its hints keep {in_zone} in zone. {message}");
+        ActionVerdict::held_back(WhyNoAction::Done, BORROWS, message)
     }
 
     fn add_net(&self) -> ActionVerdict {

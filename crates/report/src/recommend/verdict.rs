@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde::Serialize;
-use zonewise_hints::words::Keyword;
+use zonewise_hints::words::{Keyword, sentence};
 use zonewise_load::{FullPod, is_among_idle_pods};
 
 use super::change::ServiceChange;
@@ -90,10 +90,24 @@ impl ActionVerdict {
             };
         }
         let message = format!(
-            "{facts} Other pods have headroom. Unless hints cause that, {}.",
-            FullPod::ADVICE
+            "{facts} Other pods have headroom. {}",
+            sentence(FullPod::ADVICE)
         );
         Self::none("a hot pod", message)
+    }
+
+    /// Adds to a verdict of [`Self::short_of_cpu`] that the hints of the `service` favour the pod.
+    pub(super) fn blaming_hints(mut self, facts: &str, service: &str) -> Self {
+        let relief = format!("To even the traffic now, see zonewise explain {service}.");
+        if self.remedy == Some(MORE_CPU) {
+            self.message = format!("{} {relief}", self.message);
+            return self;
+        }
+        let message = format!(
+            "{facts} Other pods have headroom. {relief} If the pod stays full, {}.",
+            FullPod::ADVICE
+        );
+        Self::none("its hints overload a pod", message)
     }
 
     pub(super) fn act(

@@ -6,12 +6,14 @@ use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
 use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::settings::Mode;
-use zonewise_hints::words::{busiest, share};
+use zonewise_hints::words::{busiest, share, short_list};
+use zonewise_load::Silence;
 
 use super::category::Category;
 use super::row::ServiceRow;
 use crate::advice::Advice;
 use crate::outages::outage::fallback_removal;
+use crate::safety_net::NetState;
 use crate::trials::command::{annotate, quoted};
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::ServiceFigures;
@@ -54,22 +56,41 @@ impl Diagnosis {
     ) -> Option<Self> {
         run.record()?;
         let load = load(run, row);
-        if row.pressure == Some(Pressure::Full) {
-            return Some(Self::short_of_cpu(run, now, &load));
-        }
-        if row.pressure.is_some() || has_full_pod(run) || (row.is_overloaded() && !row.uneven) {
+        let has_overload =
+            row.pressure.is_some() || has_full_pod(run) || (row.is_overloaded() && !row.uneven);
+        if has_overload {
+            if let Some(unclear) = unclear_cause(run, row, now) {
+                let message = format!("A pod is overloaded.{load} {unclear}");
+                return Some(Self::new(Condition::Problem, message));
+            }
+            if row.pressure == Some(Pressure::Full) {
+                return Some(Self::short_of_cpu(run, now, &load));
+            }
             let is_by_hints = hints_favour_pods(run, now) && !is_only_an_outlier(row, advice);
             return Some(Self::overloaded(run, is_by_hints, &load));
         }
 
+        let net = row.safety_net.as_ref();
         let is_measured = !load.is_empty();
         let (state, message) = if row.has_faulty_hints() {
             (Condition::Problem, fault(row))
         } else if row.ready_endpoints == 0 && row.category != Category::Ineligible {
             let message = "zonewise sees no ready endpoint of the Service.";
             (Condition::NotMeasured, message)
+        } else if net.is_some_and(|it| it.state == NetState::Unprotected) {
+            (
+                Condition::Problem,
+                "The safety net can't protect the Service.",
+            )
         } else if !is_measured {
             let message = "No problem is known, but the pods' load is not measured.";
+            (Condition::NotMeasured, message)
+        } else if run
+            .cpu
+            .pods
+            .is_some_and(|it| it.mean_fullness().is_none_or(|mean| mean > BUSY))
+        {
+            let message = "No problem is known, but the pods have no CPU limit, and may be full.";
             (Condition::NotMeasured, message)
         } else if row.uneven {
             let message = "All is well. The load is uneven, but every pod has headroom.";
@@ -116,13 +137,6 @@ impl Diagnosis {
     }
 
     fn overloaded(run: &DryRun<'_>, is_by_hints: bool, load: &str) -> Self {
-        if run.snapshot.capacity().weights.is_empty() {
-            let message = format!(
-                "A pod is overloaded.{load} Without the zones of the nodes, zonewise can't tell \
-                 whether hints cause that."
-            );
-            return Self::new(Condition::Problem, message);
-        }
         if !is_by_hints {
             let message = format!(
                 "A pod is overloaded, but not by hints.{load} Look for a slow pod, or for \
@@ -170,6 +184,35 @@ fn load(run: &DryRun<'_>, row: &ServiceRow) -> String {
         None => String::new(),
         overload => format!(" The busiest pod is at {}.", busiest(overload)),
     }
+}
+
+/// Sentences that say why neither the hints nor the pods can be blamed for an overload, if so.
+fn unclear_cause(run: &DryRun<'_>, row: &ServiceRow, now: &ServiceFigures) -> Option<String> {
+    let capacity = run.snapshot.capacity();
+    if !capacity.isolation.is_empty() && is_written_by_zonewise(run) {
+        let zones: Vec<&str> = capacity.isolation.zones().map(|(zone, _)| zone).collect();
+        return Some(format!(
+            "The isolation of {} can be the cause: such a zone neither lends nor borrows pods, \
+             whatever the spread. Add pods, or run zonewise isolate --end.",
+            short_list(&zones)
+        ));
+    }
+    if row.pressure == Some(Pressure::Full) {
+        return None;
+    }
+    if capacity.weights.is_empty() {
+        return Some(
+            "Without the nodes' zones, zonewise can't tell whether hints cause that.".into(),
+        );
+    }
+
+    let silence = row.measured.as_ref()?.reason.as_deref()?;
+    // Pods that crash from an overload are a recent change too, so hints that favour pods stay suspect.
+    let has_changed = silence == Silence::RecentChange.as_str() && !hints_favour_pods(run, now);
+    if has_changed || silence == Silence::StaleSamples.as_str() {
+        return Some("That sample may not describe the present hints, so take a newer one.".into());
+    }
+    None
 }
 
 /// Whether the busiest pod is near a capacity that is known, and is no guess.

@@ -91,7 +91,7 @@ export function neededHelpTotal({ controller, load }) {
   const { services, since, wholeDay } = load.neededHelp;
   const period = wholeDay ? "in the last day" : ["since ", shortTime(since), ", when this leader began to measure"];
   return figure(label, services > 0 ? h("a", { href: "#/?neededHelp=true" }, count(services, "Service")) : "None",
-    h("p", "for busy pods, ", period));
+    h("p", period));
 }
 
 /** @param {{ measured?: Measured, safetyNet?: Net, uneven?: boolean }} row */

@@ -41,7 +41,7 @@ function legend(rows, isMeasured) {
     stripped.some((it) => it.changes) && "Stripped: opted in, but loses its hints.",
     rows.some((it) => it.category === "Kept") && "Kept: no decision is possible, so the stored hints stay.",
     `${loads} load above the average.`,
-    rows.some(hasFullest) && "Full: the fullest pod's share of its CPU capacity.",
+    rows.some(hasFullest) && "CPU: the fullest pod's share of its CPU capacity.",
     hasArrow && "An arrow means: with the stored hints → as zonewise decides.",
   ];
   return h("p.hint.legend", sentences.filter(Boolean).join(" "));

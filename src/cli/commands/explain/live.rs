@@ -9,8 +9,8 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_hints::words;
 use zonewise_report::{
-    Category, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServiceReport, ServiceRow, Sort,
-    Totals, command_totals,
+    Category, Condition, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServiceReport, ServiceRow,
+    Sort, Totals, command_totals,
 };
 
 use super::fail_on::{Basis, FailOn};
@@ -100,6 +100,13 @@ async fn show(
         let mut records: Vec<ServiceReport> = replica.services(filter, Detail::Full).await?;
         for record in &mut records {
             explain_unmeasured(&replica.summary.totals, &mut record.row);
+            // A replica measures only the Services that it hints.
+            if let Some(verdict) = &mut record.verdict
+                && verdict.state == Condition::NotMeasured
+                && record.row.ready_endpoints > 0
+            {
+                verdict.message += " Without --live, zonewise explain takes a sample.";
+            }
         }
         announce(records.iter().map(|record| &record.row).collect());
         // Each timeline takes a request, so only named Services get theirs.

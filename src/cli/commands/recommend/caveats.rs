@@ -24,10 +24,10 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
     }
     if of_node_flags().is_some() {
         return Some(
-            "These changes need zonewise 0.1.10 or newer, with the chart's other defaults.",
+            "These changes need zonewise 0.2.0 or newer, with the chart's other defaults.",
         );
     }
-    Some("These changes need zonewise 0.1.10 or newer, with the chart's defaults.")
+    Some("These changes need zonewise 0.2.0 or newer, with the chart's defaults.")
 }
 
 /// The actions are safe only if zonewise counts the same nodes as this run.
@@ -210,7 +210,7 @@ fn of_threads(recommendation: &Recommendation) -> Option<String> {
     let points = 100.0 * gain.in_zone;
     let mut added = format!("keeps up to {points:.0} points more in zone");
     if let Some(saving) = render::amount(gain.monthly_saving) {
-        added = format!("{added}, and saves up to {saving} more a month");
+        added = format!("{added}, and saves about {saving} more a month");
     }
     Some(format!(
         "{guess} On the Services or their Namespaces, that statement {added}. It is false for \

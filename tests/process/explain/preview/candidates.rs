@@ -123,7 +123,10 @@ fn the_candidates_lack_the_field_and_the_largest_comes_first() {
         ),
     ]);
     let answer = text(&folder, "-A --safety-net -f a");
-    assert!(answer.contains("2 Services can take"), "{answer}");
+    assert!(
+        answer.contains("2 Services would have headroom"),
+        "{answer}"
+    );
     let output = folder.run("explain -A --safety-net -f a -o json");
     assert_eq!(names(&output), ["shop/web", "shop/small"]);
 }

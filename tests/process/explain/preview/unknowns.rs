@@ -65,7 +65,10 @@ async fn the_version_of_a_node_without_a_zone_does_not_count() {
     let mut nodes = ZONES.map(|zone| node(zone, zone, 4)).to_vec();
     nodes.push(virtual_node());
     let output = ask(serving(&web).with_list("/api/v1/nodes", &nodes), "-o table").await;
-    assert!(stdout(&output).contains("1 Service can take"), "{output:?}");
+    assert!(
+        stdout(&output).contains("1 Service would have headroom"),
+        "{output:?}"
+    );
     assert_eq!(candidates([nodes, web].concat()), 1);
 }
 

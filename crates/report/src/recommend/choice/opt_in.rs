@@ -8,7 +8,7 @@ use super::{FEW_PODS, NO_DATA, Subject};
 use crate::advice::findings::UNSEEN_OPT_IN;
 use crate::advice::judge::MIN_CHANGE;
 use crate::input::recommended::Action;
-use crate::input::survey::{Depth, Survey};
+use crate::input::survey::Survey;
 use crate::preview::{NoForecast, PeakLoad};
 use crate::recommend::change::ServiceChange;
 use crate::recommend::overlap::OverlapPlan;
@@ -67,13 +67,10 @@ impl Subject<'_> {
         if let Some(futile) = self.row.doubts.iter().find(|it| it.is_futile()) {
             return Some(self.in_full(futile));
         }
-        let ask = |survey: &Survey<'_>| survey.records(self.name, Depth::Remedies, false);
-        let records = self
+        let ask = |survey: &Survey<'_>| self.full_record(survey);
+        let record = self
             .survey
-            .assuming(self.name, ServiceState::with_overlap, ask)?;
-        let record = records
-            .iter()
-            .find(|it| it.row.address_type == self.row.address_type)?;
+            .assuming(self.name, ServiceState::with_overlap, ask)??;
         if let Some(placement) = &record.row.placement {
             return Some(sentence(&placement.summary));
         }

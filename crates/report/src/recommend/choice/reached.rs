@@ -7,7 +7,6 @@ use zonewise_hints::words::{sentence, share};
 use super::{Subject, fine};
 use crate::advice::judge::MIN_CHANGE;
 use crate::facts::weights::WeightsSource;
-use crate::input::survey::Depth;
 use crate::recommend::verdict::{ActionVerdict, WhyNoAction};
 use crate::trials::figures::ZoneReport;
 
@@ -52,10 +51,7 @@ impl Subject<'_> {
 
     /// A sentence about the zone whose share of the traffic most exceeds its share of the pods.
     fn shortage(&self) -> Option<String> {
-        let records = self.survey.records(self.name, Depth::Decisions, false);
-        let record = records
-            .iter()
-            .find(|it| it.row.address_type == self.row.address_type)?;
+        let record = self.full_record(self.survey)?;
         let pods = self.row.ready_endpoints;
         let excess = |zone: &ZoneReport| zone.share - ratio(zone.endpoints as u64, pods as u64);
         let zones = record.zones.iter().filter(|zone| excess(zone) > 0.0);

@@ -24,7 +24,9 @@ impl Candidates<'_> {
         let all = &self.preview.candidates;
         if !all.is_empty() {
             let count = words::count(all.len(), "Service");
-            let text = format!("{count} can take PreferSameZone, wherever the clients are.");
+            let text = format!(
+                "{count} would have headroom under PreferSameZone, wherever the clients are."
+            );
             render::wrapped(out, render::BOLD, &text)?;
         }
         if !is_alone {
