@@ -41,6 +41,7 @@ tests![
     timeline::a_spike_of_one_sample_is_explained_thirty_windows_later(),
     opt_out::an_opt_out_strips_all(),
     left_to_kubernetes::hints_do_not_outlive_the_opt_in(),
+    left_to_kubernetes::a_service_in_mode_off_returns_to_the_hints_of_kubernetes(),
     spread::the_leader_applies_and_ends_a_spread(),
     start::a_service_starts_once_and_the_controller_keeps_the_start(),
     rollout::a_rollout_is_left_alone(),

@@ -50,7 +50,7 @@ use crate::strip::selection::{Selection, StripPlan};
 /// The installation's settings and selectors apply, even in mode Off. A flag or a variable wins. At the end, strip names
 /// the slices that still have hints which Kubernetes did not ask for.
 ///
-/// If the selectors are unknown, or a Namespace's own mode is Off or Observe, strip uses only its own flags. If the webhook
+/// If the selectors are unknown, or the mode of a Namespace or a Service is Off or Observe, strip uses only its own flags. If the webhook
 /// has matchConditions, strip ignores the installation's --default-mode. If the cluster's mode was Observe, strip can't
 /// tell which Namespaces were Active, so name them with -n.
 ///

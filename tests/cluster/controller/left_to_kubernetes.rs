@@ -1,5 +1,5 @@
-//! Services with only a trafficDistribution, after an upgrade from the old default and after a Namespace annotation is
-//! removed.
+//! Services with only a trafficDistribution, after an upgrade from the old default, after a Namespace annotation is
+//! removed, and in mode `Off`.
 
 use std::time::{Duration, Instant};
 
@@ -66,6 +66,32 @@ pub async fn hints_do_not_outlive_the_opt_in() {
     env.leader_catches_up().await;
     assert_eq!(env.patches_from(mark), []);
     are_hinted(&env, [4, 4, 1]).await;
+}
+
+pub async fn a_service_in_mode_off_returns_to_the_hints_of_kubernetes() {
+    let mut env = ControllerEnv::start([2; 3]).await;
+    let replica = env.replica("z-1");
+    env.launch(&replica).await;
+    env.leader(&[&replica]).await;
+    env.patch_namespace(&mode("zonewise.dev/Overlap")).await;
+    let services = SERVICES.map(|name| service(name, &[traffic("PreferSameZone")]));
+    env.create_services(&services).await;
+    for name in SERVICES {
+        env.pods(name, [4, 4, 1], 2).await;
+    }
+    are_hinted(&env, [3, 3, 3]).await;
+
+    for (value, counts) in [(Some("Off"), [4, 4, 1]), (None, [3, 3, 3])] {
+        let annotation = json!({"metadata": {"annotations": {"zonewise.dev/mode": value}}});
+        for name in SERVICES {
+            env.patch_service(name, &annotation).await;
+        }
+        are_hinted(&env, counts).await;
+        metric_is(&replica, "zonewise_slices_drifted", &[], 0.0).await;
+        let mark = env.audit().writes();
+        env.leader_catches_up().await;
+        assert_eq!(env.patches_from(mark), []);
+    }
 }
 
 /// Waits until both Services have `counts` hints per zone. Returns the elapsed time.

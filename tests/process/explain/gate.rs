@@ -26,7 +26,7 @@ fn the_gate_fails_on_a_misspelt_key_or_a_bad_value() {
         ("zonewise.dev/heuristc", json!("Overlap"), "heuristic"),
         ("zonewise.io/heuristic", json!("Overlap"), "zonewise.dev/"),
         ("service.kubernetes.io/topology-mod", json!("Auto"), mode),
-        ("zonewise.dev/mode", json!("Active"), "Namespaces"),
+        ("zonewise.dev/mode", json!("Of"), "Off"),
         ("zonewise.dev/heuristic", json!("Overlp"), "Overlp"),
         (mode, json!("Overlap"), "Overlap"),
         (mode, json!("zonewise.dev/Overlp"), "Overlp"),

@@ -293,7 +293,7 @@ fn misspelt_annotations_and_zones_are_reported() {
         "annotations": {"zonewise.dev/zone-weight": "eu-1a=1"}}}"#;
     let added = case.objects.add_text(Path::new("test"), namespace);
     added.expect("it is a Namespace");
-    annotate(&mut case.objects.services[0], "zonewise.dev/mode", "Off");
+    annotate(&mut case.objects.services[0], "zonewise.dev/mod", "Off");
     for (slice, endpoint) in [(0, 0), (0, 1), (1, 0)] {
         let endpoint = &mut case.objects.slices[slice]["endpoints"][endpoint];
         endpoint["nodeName"].take();
@@ -303,15 +303,15 @@ fn misspelt_annotations_and_zones_are_reported() {
             .replace("eu-1a", "EU1A")
             .into();
     }
-    let [zone, misplaced, unknown] =
+    let [zone, misspelt, unknown] =
         <[String; 3]>::try_from(case.service().notes).expect("three notes");
     assert_eq!(
         zone,
         "The zone of endpoint 10.1.0.1 (and 1 more), \"EU1A\", differs from the Node zone eu-1a only in case or punctuation. \
          If they are the same zone, use the value of the Node label."
     );
-    for value in ["Service lb1", "zonewise.dev/mode", "Namespace"] {
-        assert!(misplaced.contains(value), "{value} in {misplaced}");
+    for value in ["Service lb1", "closest is zonewise.dev/mode"] {
+        assert!(misspelt.contains(value), "{value} in {misspelt}");
     }
     assert_eq!(
         unknown,

@@ -320,14 +320,11 @@ fn an_unknown_annotation_is_reported_with_a_suggestion() {
         warning_for(&strange).1,
         "zonewise: unknown annotation zonewise.dev/colour; use heuristic, overload-threshold, zone-weights, callers..."
     );
-    let misplaced = json!({MODE: "Auto", "zonewise.dev/mode": "Off"});
-    assert_eq!(
-        warning_for(&misplaced),
-        (
-            "MisplacedAnnotation",
-            "zonewise: zonewise.dev/mode applies to Namespaces and has no effect on a Service"
-                .to_owned()
-        )
+    let (reason, warning) = warning_for(&json!({MODE: "Auto", "zonewise.dev/mode": "Of"}));
+    assert_eq!(reason, "InvalidAnnotation");
+    assert!(
+        warning.contains("expected Active, Observe or Off"),
+        "{warning}"
     );
 }
 

@@ -18,7 +18,7 @@ mod weights;
 pub use self::effective::Policy;
 pub use self::net::{Cover, CoverGap, Net};
 pub use self::net_switch::NetSwitch;
-pub use self::opt_in::{OptInSource, opted_in_heuristic};
+pub use self::opt_in::OptInSource;
 pub use self::params::PlanParams;
 pub use self::precedence::{Owner, configured_threshold};
 pub(super) use self::terms::Terms;

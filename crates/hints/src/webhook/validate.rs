@@ -106,9 +106,19 @@ fn snapshot<'a>(
     service: &str,
     settings: &Settings,
 ) -> Result<Snapshot<'a>, SkipReason> {
-    settings.inject_panic(service);
     let snapshot = Snapshot::take(cluster, Some(service));
-    let policy = Policy::of(&snapshot, service, settings);
+    check_applies(&snapshot, service, settings)?;
+    Ok(snapshot)
+}
+
+/// Returns the reason to skip the validation of the `service`, if there is one.
+fn check_applies(
+    snapshot: &Snapshot<'_>,
+    service: &str,
+    settings: &Settings,
+) -> Result<(), SkipReason> {
+    settings.inject_panic(service);
+    let policy = Policy::of(snapshot, service, settings);
     if policy.is_reserved {
         return Err(SkipReason(ReasonName::ReservedService.as_str()));
     }
@@ -118,7 +128,7 @@ fn snapshot<'a>(
     if !snapshot.is_synced() {
         return Err(SkipReason(ReasonName::NotSynced.as_str()));
     }
-    Ok(snapshot)
+    Ok(())
 }
 
 /// Builds the response. A denial lists the new faults; existing faults remain warnings.

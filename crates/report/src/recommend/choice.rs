@@ -139,7 +139,10 @@ impl Subject<'_> {
             return ActionVerdict::none("a zone is isolated", message);
         }
         if self.row.mode != Mode::Active {
-            let message = format!("Its Namespace has the mode {}.", self.row.mode.as_str());
+            let message = format!(
+                "It or its Namespace has the mode {}.",
+                self.row.mode.as_str()
+            );
             return ActionVerdict::none(OPTED_OUT, message);
         }
         // This comes first, because an exclusion from the safety net does not end an opt-in.

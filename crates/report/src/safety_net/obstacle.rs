@@ -134,8 +134,8 @@ impl NetObstacle {
             Mode::Off => ("ModeOff", "the mode is Off", Effect::NoHelp),
             Mode::Observe => ("ModeObserve", "the mode is Observe", Effect::OnlyObserved),
         };
-        let remedy = "set the chart value mode to Active, and also the Namespace's \
-                      zonewise.dev/mode if it has one; zonewise explain -A --safety-net shows \
+        let remedy = "set the chart value mode to Active, and also any zonewise.dev/mode of the \
+                      Service or its Namespace; zonewise explain -A --safety-net shows \
                       what the net would do";
         Some(Self {
             name,

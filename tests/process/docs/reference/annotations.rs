@@ -83,7 +83,7 @@ const KEYS: &[[&str; 4]] = &[
         MODE,
         VALIDATED,
         "`Active`, `Observe`, `Off`",
-        "Replaces `--mode`, unless that is `Off`. With `Off`, the leader removes zonewise's hints",
+        "On a Namespace, it replaces `--mode`, unless that is `Off`. On a Service, it can only lower the mode. With `Off`, the leader removes zonewise's hints",
     ],
     [
         ISOLATE,

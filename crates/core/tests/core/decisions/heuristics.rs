@@ -237,6 +237,34 @@ fn services_inherit_and_can_override_namespace_annotations() {
 }
 
 #[test]
+fn the_mode_of_a_service_can_only_lower_that_of_its_namespace_or_the_flag() {
+    use Mode::{Active, Observe, Off};
+    for (flag, inherited, own, expected) in [
+        (Active, None, "Off", (Verdict::Untouched, Off)),
+        (Active, None, "Observe", (Verdict::Hints, Observe)),
+        (Active, None, "Active", (Verdict::Hints, Active)),
+        (Observe, None, "Active", (Verdict::Hints, Observe)),
+        (Observe, Some("Active"), "Active", (Verdict::Hints, Active)),
+        (Observe, Some("Active"), "Off", (Verdict::Untouched, Off)),
+        (Active, Some("Observe"), "Active", (Verdict::Hints, Observe)),
+        (Active, Some("Off"), "Observe", (Verdict::Untouched, Off)),
+        (Off, None, "Active", (Verdict::Untouched, Off)),
+        (Active, Some("Obsrve"), "Off", (Verdict::Untouched, Off)),
+        (Active, Some("Off"), "Of", (Verdict::Untouched, Off)),
+        (Active, None, "Of", (Verdict::Kept, Active)),
+        (Active, Some("Observe"), "Of", (Verdict::Kept, Observe)),
+    ] {
+        let mut env = Fixture::auto();
+        env.settings.mode = flag;
+        env.add(namespace(json!({"zonewise.dev/mode": inherited})));
+        crate::decisions::annotate(&mut env.objects.services[0], "zonewise.dev/mode", own);
+        let decision = env.decide(&slice("abc"), None);
+        let found = (decision.verdict(), decision.mode);
+        assert_eq!(found, expected, "{flag:?} {inherited:?} {own}");
+    }
+}
+
+#[test]
 fn the_namespace_mode_overrides_the_flag_unless_the_flag_is_off() {
     let mode = |flag: Mode, annotation: &str| {
         let mut env = Fixture::auto();

@@ -384,6 +384,26 @@ fn any_write_that_ends_a_borrowing_warns_and_names_the_service() {
 }
 
 #[test]
+fn stopping_a_service_that_borrows_warns_and_names_the_spread() {
+    for opt_in in [json!({}), json!({HEURISTIC: "Overlap"})] {
+        let old = web(&opt_in);
+        for mode in ["Off", "Observe"] {
+            let (is_allowed, warnings) =
+                borrowing().write(&old.clone().annotated(MODE, mode), &old);
+            let warnings = warnings.to_string();
+            assert!(is_allowed && warnings.contains("ends the borrowing of shop/web"));
+            assert!(warnings.contains("zonewise.dev/spread=100%"), "{warnings}");
+        }
+    }
+    let (on, off) = (web(&json!({})), web(&json!({MODE: "Off"})));
+    assert_eq!(
+        net(&json!({}), &json!({})).write(&off, &on),
+        (true, Value::Null)
+    );
+    assert_eq!(borrowing().write(&off, &off), (true, Value::Null));
+}
+
+#[test]
 fn the_settings_that_the_net_follows_get_no_warning() {
     for (key, value) in [
         (SPREAD, "100%"),

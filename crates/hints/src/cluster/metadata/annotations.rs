@@ -45,13 +45,13 @@ pub const SPREAD: &str = "zonewise.dev/spread";
 pub const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
 /// `true` or `false`: whether the safety net covers a Service with `PreferSameZone`.
 pub const SAFETY_NET: &str = "zonewise.dev/safety-net";
-/// The mode for all Services in a Namespace: `Active`, `Observe` or `Off`.
+/// The mode of a Namespace's Services, or of one Service: `Active`, `Observe` or `Off`.
 pub const MODE: &str = "zonewise.dev/mode";
 /// The isolated zones and their expiries. It counts only on zonewise's own Namespace.
 pub const ISOLATE: &str = "zonewise.dev/isolate";
 
 /// The annotations with [`OWN_PREFIX`] that are valid on a Service.
-pub const ON_SERVICES: [&str; 9] = [
+pub const ON_SERVICES: [&str; 10] = [
     HEURISTIC,
     OVERLOAD_THRESHOLD,
     ZONE_WEIGHTS,
@@ -61,6 +61,7 @@ pub const ON_SERVICES: [&str; 9] = [
     TARGET_CPU,
     SPREAD,
     SAFETY_NET,
+    MODE,
 ];
 /// The annotations with [`OWN_PREFIX`] that are valid on a Namespace.
 pub const ON_NAMESPACES: [&str; 8] = [
@@ -88,11 +89,6 @@ pub fn own_keys<T: WireText>(metadata: Option<&Metadata<T>>) -> impl Iterator<It
 /// Explains why a `zonewise.dev/` key is not valid on a Service. The message has no final period. Returns `None` if the
 /// key is valid.
 pub fn misplaced_on_service(key: &str) -> Option<String> {
-    if key == MODE {
-        return Some(format!(
-            "{MODE} applies to Namespaces and has no effect on a Service"
-        ));
-    }
     misplaced(key, &ON_SERVICES)
 }
 
@@ -313,7 +309,7 @@ impl Annotations {
 
     /// The invalid annotations of a Service, including those that do not affect its decision.
     pub fn errors(&self) -> impl Iterator<Item = InvalidValue> {
-        self.all_errors().filter(|invalid| invalid.key != MODE)
+        self.all_errors()
     }
 
     /// The invalid annotations of a Namespace.

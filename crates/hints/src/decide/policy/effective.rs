@@ -23,7 +23,7 @@ use crate::settings::{Mode, Settings, WeightsFrom};
 /// The effective policy of a Service.
 #[derive(Debug)]
 pub struct Policy {
-    /// Controls whether decisions are applied. Falls back to the settings if the Namespace annotation is invalid.
+    /// Controls whether decisions are applied. If an annotation is invalid, it is the inherited one.
     pub mode: Mode,
     /// True for `default/kubernetes` and zonewise's own Service. Their slices are never changed.
     pub is_reserved: bool,
@@ -92,15 +92,17 @@ impl Policy {
         let params = check_eligible(name, service, namespace)
             .and_then(|()| plan_params(name, service, namespace, settings, opt_in));
         let keeps_hints = matches!(&params, Err(no_plan) if !no_plan.strips());
-        let mode = mode(namespace, settings);
+        let mode = mode(service, namespace, settings);
         Self {
-            mode: mode.unwrap_or(settings.mode),
+            mode: mode
+                .clone()
+                .unwrap_or_else(|_| inherited_mode(namespace, settings)),
             is_reserved,
             source,
             params: match mode {
                 // An invalid `zonewise.dev/mode` may be a misspelt `Off` or `Observe`, so keep the hints.
-                Err(invalid) if !keeps_hints => {
-                    Err(invalid_annotation(name, Owner::Namespace, invalid))
+                Err(error) if !keeps_hints => {
+                    Err(invalid_annotation(name, error.owner, &error.invalid))
                 }
                 _ => params,
             },
@@ -160,7 +162,7 @@ impl Policy {
                 Some(invalid_annotation(name, error.owner, &error.invalid).reason)
             }
             // An invalid `zonewise.dev/mode` may be a misspelt `Off`, so nothing overrides it.
-            Err(_) if mode(snapshot.namespace(), settings).is_err() => None,
+            Err(_) if has_invalid_mode(snapshot, settings) => None,
             Err(no_plan) => match no_plan.reason {
                 Reason::InvalidAnnotation { .. } => Some(no_plan.reason.clone()),
                 _ => None,
@@ -282,4 +284,15 @@ impl Cover {
 pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<PlanParams> {
     snapshot.service()?.service.as_ref()?;
     Policy::of(snapshot, name, settings).params()
+}
+
+/// The mode that the Service inherits, or else the global one.
+fn inherited_mode(namespace: Option<&NamespaceRecord>, settings: &Settings) -> Mode {
+    mode(&ServiceRecord::default(), namespace, settings).unwrap_or(settings.mode)
+}
+
+fn has_invalid_mode(snapshot: &Snapshot<'_>, settings: &Settings) -> bool {
+    let unknown = ServiceRecord::default();
+    let service = snapshot.service().and_then(|it| it.service.as_deref());
+    mode(service.unwrap_or(&unknown), snapshot.namespace(), settings).is_err()
 }

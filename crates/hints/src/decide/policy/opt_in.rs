@@ -136,18 +136,6 @@ pub(super) fn read_under(
     }
 }
 
-/// The heuristic that the Service is opted in to, even if another of its annotations is invalid.
-pub fn opted_in_heuristic(
-    service: &ServiceRecord,
-    namespace: Option<&NamespaceRecord>,
-    settings: &Settings,
-) -> Option<Heuristic> {
-    match read_under(NetSwitch::Unset, service, namespace, settings) {
-        Ok(OptIn::Heuristic(_, heuristic)) => Some(heuristic),
-        _ => None,
-    }
-}
-
 /// The value of `zonewise.dev/heuristic`, unless the same object says `Disabled`.
 fn by_own_key(
     annotations: &Annotations,

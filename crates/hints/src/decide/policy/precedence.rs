@@ -78,20 +78,28 @@ pub(super) fn read_threshold(
     Ok(annotated.map_or(settings.threshold, |(_, threshold)| *threshold))
 }
 
-/// The mode for a Namespace. Its annotation overrides the global mode, except that a global `Off` always wins.
+/// The mode of a Service. Its Namespace's annotation replaces the global mode, and its own can only
+/// lower the result. `Off` wins over everything, also over an invalid annotation.
 ///
 /// # Errors
-/// The annotation is invalid.
-pub(super) fn mode<'a>(
-    namespace: Option<&'a NamespaceRecord>,
+/// An annotation is invalid.
+pub(super) fn mode(
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
     settings: &Settings,
-) -> Result<Mode, &'a InvalidValue> {
-    if settings.mode == Mode::Off {
+) -> Result<Mode, AnnotationError> {
+    let read = |owner, value| Ok(first_set([(owner, value)])?.map(|(_, mode)| *mode));
+    let inherited = namespace.and_then(|it| it.annotations.mode.as_ref());
+    let inherited = read(Owner::Namespace, inherited);
+    let own = read(Owner::Service, service.annotations.mode.as_ref());
+    let off = Ok(Some(Mode::Off));
+    if settings.mode == Mode::Off || inherited == off || own == off {
         return Ok(Mode::Off);
     }
-    match namespace.and_then(|namespace| namespace.annotations.mode.as_ref()) {
-        Some(Ok(mode)) => Ok(*mode),
-        Some(Err(invalid)) => Err(invalid),
-        None => Ok(settings.mode),
+
+    let inherited = inherited?.unwrap_or(settings.mode);
+    if own? == Some(Mode::Observe) {
+        return Ok(Mode::Observe);
     }
+    Ok(inherited)
 }

@@ -1,4 +1,4 @@
-//! What the leader withdraws from a Namespace in mode `Off`: zonewise's hints, weights and tuning.
+//! What the leader withdraws from a Service in mode `Off`: zonewise's hints, weights and tuning.
 //!
 //! The EndpointSlice controller does not watch Namespaces, so the hints would go on routing traffic
 //! until each slice's next write.

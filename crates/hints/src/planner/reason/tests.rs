@@ -134,6 +134,7 @@ fn every_reason_has_a_name_and_a_cause_and_most_have_a_remedy() {
             reason,
             Reason::UnsupportedAddressType
                 | Reason::IgnoredManager { .. }
+                | Reason::PreferSameNode
                 | Reason::NotSynced
                 | Reason::NoBetterThanNone { .. }
                 | Reason::NoOverlap { .. }
@@ -186,7 +187,7 @@ fn a_mistyped_heuristic_gets_a_suggestion() {
         ),
         (
             "zonewise.dev/Nearest",
-            "this version does not support; to opt in, annotate the Service with zonewise.dev/heuristic: Overlap.",
+            "this version does not support; to use zonewise, first remove it.",
         ),
     ] {
         let value = value.into();

@@ -115,7 +115,7 @@ impl Reason {
                  counts them"
             )),
             Self::ModeOff => Explanation::new(
-                "zonewise is switched off here, by --mode Off or the Namespace's annotation zonewise.dev/mode",
+                "zonewise is switched off here, by --mode Off or by zonewise.dev/mode on the Service or its Namespace",
                 "to use hints, set that to Active",
             ),
             Self::InvalidAnnotation {

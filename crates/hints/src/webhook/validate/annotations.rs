@@ -2,7 +2,7 @@
 
 use super::Fault;
 use crate::cluster::metadata::annotations::{
-    Annotations, CALLERS, CPU_CAPACITY, ISOLATE, InvalidValue, MODE, TopologyMode, own_keys,
+    Annotations, CALLERS, CPU_CAPACITY, ISOLATE, InvalidValue, TopologyMode, own_keys,
 };
 use crate::cluster::parse::wire::Metadata;
 use crate::cluster::usage::threads::is_only_warned;
@@ -30,7 +30,7 @@ pub(super) fn annotation_faults(
     let misplaced = own_keys(object).filter_map(|key| Some((key, misplaced(key)?)));
     faults.extend(misplaced.take(MAX_REPORTED).map(|(key, sentence)| Fault {
         // Only these keys are valid on some objects and not on others.
-        reason: if [MODE, CALLERS, CPU_CAPACITY, ISOLATE].contains(&key) {
+        reason: if [CALLERS, CPU_CAPACITY, ISOLATE].contains(&key) {
             "MisplacedAnnotation"
         } else {
             "UnknownAnnotation"

@@ -26,6 +26,9 @@ const MAX_NAMED: usize = 10;
 
 const UNDO: &str = "undo this change, and add pods in the zone that borrows before you repeat it";
 
+const EVEN_INSTEAD: &str =
+    "if the Service is slow, undo this and set zonewise.dev/spread=100%, which evens its load";
+
 /// What a write takes from a Service.
 enum Loss {
     /// A zone borrows pods under the safety net, and returns to its own.
@@ -40,7 +43,13 @@ pub(super) fn of_service(
     [new, old]: [&Snapshot<'_>; 2],
     settings: &Settings,
 ) -> Vec<Fault> {
-    match loss(name, [new, old], settings) {
+    let loss = loss(name, [new, old], settings);
+    // Whoever stops zonewise for one Service is often in an incident, which that can make worse.
+    let is_stopped = Policy::of(new, name, settings).mode != Mode::Active;
+    if is_stopped && loss.is_some() && old.slices().any(|slice| lends(slice)) {
+        return ended_borrowings(&[name.to_owned()], EVEN_INSTEAD);
+    }
+    match loss {
         Some(Loss::Borrowing) => ended_borrowings(&[name.to_owned()], UNDO),
         Some(Loss::Ceiling) => vec![handed_over(
             "Kubernetes now hints this Service without a ceiling; for no hints, remove spec.trafficDistribution"

@@ -3,10 +3,11 @@
 use super::annotations::{
     annotation_faults, overridden_heuristic, padded_mode, short, unusable, value,
 };
-use super::{Fault, SkipReason, handover, snapshot};
+use super::{Fault, SkipReason, check_applies, handover};
 use crate::cluster::facts::opt_in_change::OptInChange;
 use crate::cluster::metadata::annotations::{
-    HEURISTIC, ON_SERVICES, OWN_PREFIX, SAFETY_NET, WEIGHTS_FROM, misplaced_on_service, own_keys,
+    HEURISTIC, MODE, ON_SERVICES, OWN_PREFIX, SAFETY_NET, WEIGHTS_FROM, misplaced_on_service,
+    own_keys,
 };
 use crate::cluster::parse::wire::{Metadata, Service, Wire as _};
 use crate::cluster::records::service::{ServiceRecord, TrafficDistribution, is_exposed};
@@ -30,12 +31,19 @@ pub(super) fn faults(
     let object = read(object).ok_or(SkipReason(ReasonName::UnreadableObject.as_str()))?;
     let stored = read(stored);
     let name = request.object_name();
-    let snapshot = snapshot(cluster, &name, settings)?;
+    let snapshot = Snapshot::take(cluster, Some(&name));
 
     let record = ServiceRecord::read(&object);
     // The cache has another version of the Service, so decisions use those from the request.
     let old = stored.as_ref().map(|it| with_version(&snapshot, it));
     let snapshot = with_version(&snapshot, &object);
+    if let Err(reason) = check_applies(&snapshot, &name, settings) {
+        // The write that switches a Service off still gets the warnings about what it ends.
+        let Some(old) = old.filter(|it| check_applies(it, &name, settings).is_ok()) else {
+            return Err(reason);
+        };
+        return Ok(handover::of_service(&name, [&snapshot, &old], settings));
+    }
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors();
     let written = [object.metadata(), stored];
@@ -157,7 +165,7 @@ fn unused_parameters(
     let mut faults = Vec::new();
     for key in ON_SERVICES {
         let has_effect = match key {
-            HEURISTIC | SAFETY_NET => true,
+            HEURISTIC | SAFETY_NET | MODE => true,
             WEIGHTS_FROM => cover == Some(Cover::Unprotected(CoverGap::WeightsFromCapacity)),
             _ => false,
         };
@@ -175,12 +183,12 @@ fn unused_parameters(
     faults
 }
 
-/// The annotation of the safety net does not count, because it asks for no plan.
+/// The annotations of the safety net and of the mode do not count, because they ask for no plan.
 fn has_own_annotations(record: &ServiceRecord, metadata: Option<&Metadata<Box<str>>>) -> bool {
     let mode = record.annotations.topology_mode.as_ref();
     let topology_mode = mode.and_then(|(key, _)| value(metadata, key.key()));
     topology_mode.is_some_and(|mode| mode.trim_start().starts_with(OWN_PREFIX))
-        || own_keys(metadata).any(|key| key != SAFETY_NET)
+        || own_keys(metadata).any(|key| ![SAFETY_NET, MODE].contains(&key))
 }
 
 /// Reports why the Service would get no new hints. An `Untouched` Service is reported only if it has zonewise

@@ -72,6 +72,15 @@ async fn a_new_leader_withdraws_hints_weights_and_tuning_in_one_patch() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_service_that_is_off_by_itself_loses_its_hints_and_weights() {
+    let off = web(Some(OVERLAP)).annotated("zonewise.dev/mode", "Off");
+    let slice = weighted(hinted(Manager::CONTROLLER, LENT));
+    let (slice, patches) = play(&mut start("Active", off, slice, Settings::default())).await;
+    assert_eq!((hints_of(&slice), patches), (NONE.into(), 1));
+    assert_eq!(slice["metadata"]["annotations"], json!({}));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_new_leader_withdraws_the_hints_that_kubernetes_would_not_keep() {
     let same_zone = web(Some(OVERLAP)).distribution("PreferSameZone");
     for (service, zones) in [
