@@ -138,6 +138,11 @@ impl OptIns {
 
     /// `service` is `None` if the slice's Service does not exist.
     pub(super) fn rule(&self, slice: &Candidate, service: Option<&ServiceRecord>) -> Rule {
+        // The write that switched the Service off has made Kubernetes sync its slices.
+        let is_off = service.is_some_and(|it| it.annotations.says_off());
+        if is_off && slice.is_asked_by_kubernetes(service) {
+            return Rule::OfKubernetes;
+        }
         let source = if let Some(record) = service
             && let Some(flags) = self.flags_for(slice)
         {

@@ -255,6 +255,17 @@ mod tests {
     }
 
     #[test]
+    fn a_service_in_mode_off_keeps_only_the_hints_of_kubernetes() {
+        let off = same_zone()
+            .annotated("zonewise.dev/heuristic", "Overlap")
+            .annotated("zonewise.dev/mode", "Off");
+        for (hint, expected) in [("a", Rule::OfKubernetes), ("b", Rule::Remove)] {
+            let hinted = slice(KUBERNETES, &json!([endpoint("a", hint)]));
+            assert_eq!(rule(off.clone(), &hinted), expected);
+        }
+    }
+
+    #[test]
     fn slices_of_ignored_managers_keep_their_hints() {
         let settings = Settings {
             ignored_slice_managers: ["mesh".to_owned()].into(),

@@ -194,6 +194,10 @@ impl NetReport {
         evidence: Evidence,
         mesh: impl FnOnce() -> Option<&'static str>,
     ) -> Option<Self> {
+        // Its owner has taken the Service out, so a missing protection is no fault.
+        if run.snapshot.annotations().says_off() {
+            return None;
+        }
         let cover = Cover::of(run.snapshot, run.service, run.settings)?;
         let mut report = Self {
             state: NetState::Watching,

@@ -137,6 +137,13 @@ fn a_borrowing_zone_is_named_and_the_stored_need_gives_no_figure() {
 }
 
 #[test]
+fn a_service_that_its_owner_has_switched_off_is_not_unprotected() {
+    let record = record(&annotated(objects(UNEVEN), "zonewise.dev/mode", "Off"));
+    assert_eq!(record["reason"], "ModeOff");
+    assert_eq!(record["safetyNet"], Value::Null);
+}
+
+#[test]
 fn an_unprotected_service_has_a_reason_and_a_remedy() {
     let beside = |object: Value| [objects(UNEVEN), vec![object]].concat();
     let shop = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});

@@ -5,7 +5,6 @@ use zonewise_hints::cluster::metadata::annotations::SPREAD;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
 use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::floor::EVEN;
-use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{busiest, share, short_list};
 use zonewise_load::Silence;
 
@@ -73,7 +72,7 @@ impl Diagnosis {
         let net = row.safety_net.as_ref();
         let is_measured = !load.is_empty();
         let (state, message) = if row.has_faulty_hints() {
-            (Condition::Problem, fault(row))
+            (Condition::Problem, fault(run, row))
         } else if row.ready_endpoints == 0 && row.category != Category::Ineligible {
             let message = "zonewise sees no ready endpoint of the Service.";
             (Condition::NotMeasured, message)
@@ -139,8 +138,8 @@ impl Diagnosis {
     fn overloaded(run: &DryRun<'_>, is_by_hints: bool, load: &str) -> Self {
         if !is_by_hints {
             let message = format!(
-                "A pod is overloaded, but not by hints.{load} Look for a slow pod, or for \
-                 connections that stay open."
+                "A pod is overloaded, but not by hints.{load} If the hints have just changed, \
+                 ask again in two minutes. Otherwise, look for a slow pod or lasting connections."
             );
             return Self::new(Condition::HotPod, message);
         }
@@ -233,12 +232,15 @@ fn is_only_an_outlier(row: &ServiceRow, advice: &Advice<'_>) -> bool {
 }
 
 /// What is wrong with the hints of a row that [has faulty ones](ServiceRow::has_faulty_hints).
-fn fault(row: &ServiceRow) -> &'static str {
+fn fault(run: &DryRun<'_>, row: &ServiceRow) -> &'static str {
     match row.category {
         Category::Stripped => "The Service asks for hints, but gets none.",
         Category::Kept => "zonewise can't plan hints, so the slices keep those that they have.",
         Category::Excluded => "The Service asks for hints, but the webhook's selectors exclude it.",
         Category::NotOptedIn => "The slices still have hints that the Service does not ask for.",
+        _ if row.drifted && !run.may_be_active() => {
+            "The slices lack the planned hints, because no zonewise in mode Active writes them."
+        }
         _ if row.drifted => "The slices do not have the planned hints yet.",
         _ if row.lacks_ceiling() => "By the zones' shares, Kubernetes' hints overload a pod.",
         _ if row.has_unseen_opt_in() => "The data plane ignores the Service's hints.",
@@ -250,8 +252,7 @@ fn fault(row: &ServiceRow) -> &'static str {
 /// An invalid annotation does not end that: a spread of 100 % overrides it.
 fn is_written_by_zonewise(run: &DryRun<'_>) -> bool {
     let policy = Policy::of(run.snapshot, run.service, run.settings);
-    let is_active = policy.source.is_some() && policy.mode == Mode::Active;
-    is_active && !run.is_excluded && run.may_be_running()
+    policy.source.is_some() && !run.is_excluded && run.may_be_active()
 }
 
 /// The command after which all pods share the traffic. `None` if no setting of the Service does that.

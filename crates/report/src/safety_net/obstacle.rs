@@ -2,7 +2,7 @@
 //! they do not pass by themselves.
 
 use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
-use zonewise_hints::decide::policy::{Cover, Net, Policy};
+use zonewise_hints::decide::policy::{Cover, Net};
 use zonewise_hints::settings::Mode;
 use zonewise_load::{Borrowing, Health, NetInstallation, ReplicaFacts, SampleProblem};
 
@@ -120,16 +120,7 @@ impl NetObstacle {
 
     /// The preview looks past mode Observe, so the mode must not hide another setting.
     fn in_mode(run: &DryRun<'_>, installation: NetInstallation) -> Option<Self> {
-        let mut mode = run.overall.mode;
-        if mode == Mode::Active
-            && let Some(installed @ (Mode::Off | Mode::Observe)) = installation.mode
-        {
-            // A Namespace can have a mode of its own.
-            let mut settings = run.settings.clone();
-            settings.mode = installed;
-            mode = Policy::of(run.snapshot, run.service, &settings).mode;
-        }
-        let (name, cause, effect) = match mode {
+        let (name, cause, effect) = match run.mode_under(installation) {
             Mode::Active => return None,
             Mode::Off => ("ModeOff", "the mode is Off", Effect::NoHelp),
             Mode::Observe => ("ModeObserve", "the mode is Observe", Effect::OnlyObserved),

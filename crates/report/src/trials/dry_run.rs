@@ -24,12 +24,12 @@ use zonewise_hints::decide::{Action, Decision, Snapshot, Verdict};
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Reason;
-use zonewise_hints::settings::Settings;
-use zonewise_load::{Health, ServiceCpu};
+use zonewise_hints::settings::{Mode, Settings};
+use zonewise_load::{Health, NetInstallation, ServiceCpu};
 
 use super::replay::{Replay, Step};
 use super::trial::{Trial, without_hints};
-use crate::input::survey::{Loads, Observer, Survey};
+use crate::input::survey::{Loads, Survey};
 
 /// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -250,15 +250,27 @@ impl<'a> DryRun<'a> {
         slices.to_vec()
     }
 
-    /// False if zonewise is known not to run.
-    pub fn may_be_running(&self) -> bool {
-        let Observer::Command(installation) = self.survey.observer else {
-            return true;
-        };
-        matches!(
+    /// The Service's mode in the `installation`. A command decides in mode Active by default.
+    pub fn mode_under(&self, installation: NetInstallation) -> Mode {
+        if self.overall.mode == Mode::Active
+            && let Some(installed @ (Mode::Off | Mode::Observe)) = installation.mode
+        {
+            // A Namespace can have a mode of its own.
+            let mut settings = self.settings.clone();
+            settings.mode = installed;
+            return Policy::of(self.snapshot, self.service, &settings).mode;
+        }
+        self.overall.mode
+    }
+
+    /// False if zonewise is known not to run, or to apply no decision for the Service.
+    pub fn may_be_active(&self) -> bool {
+        let installation = self.survey.observer.facts(self.service).installation;
+        let may_run = matches!(
             installation.health,
             Health::Assumed | Health::Running | Health::Unknown
-        )
+        );
+        may_run && self.mode_under(installation) == Mode::Active
     }
 
     /// Whether only an opt-in is missing.

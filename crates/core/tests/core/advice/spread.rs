@@ -1,6 +1,8 @@
 //! What reports say about `zonewise.dev/spread`. The value that they give is applied.
 
-use zonewise_report::{Depth, ServiceReport};
+use zonewise_hints::settings::Mode;
+use zonewise_load::NetInstallation;
+use zonewise_report::{Condition, Depth, Observer, ServiceReport, Survey};
 
 use super::scene::{Scene, Seen, WEB};
 use super::{KEY, MODE, assert_names, doubts};
@@ -162,4 +164,23 @@ fn an_opted_out_service_names_the_hints_of_kubernetes_and_the_spread_that_it_ign
         .notes
         .join(" ");
     assert!(!remedies.iter().any(|it| notes.contains(it)), "{notes}");
+}
+
+#[test]
+fn the_verdict_offers_a_spread_only_if_the_installation_would_apply_it() {
+    let scene = measured(&[2; 3], "Overlap", 2000).under(&[4, 1, 1], Seen::OneSample);
+    for (mode, is_offered) in [
+        (Mode::Active, true),
+        (Mode::Observe, false),
+        (Mode::Off, false),
+    ] {
+        let observer = Observer::Command(NetInstallation {
+            mode: Some(mode),
+            ..NetInstallation::default()
+        });
+        let ask = |it: Survey<'_>| Survey { observer, ..it }.records(WEB, Depth::Remedies, false);
+        let verdict = scene.with_survey(ask).remove(0).verdict.unwrap();
+        assert_eq!(verdict.state, Condition::HintsOverload);
+        assert_eq!(verdict.command.is_some(), is_offered, "{mode:?}");
+    }
 }

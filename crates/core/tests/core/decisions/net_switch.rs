@@ -401,6 +401,8 @@ fn stopping_a_service_that_borrows_warns_and_names_the_spread() {
         (true, Value::Null)
     );
     assert_eq!(borrowing().write(&off, &off), (true, Value::Null));
+    let (_, warnings) = borrowing().write(&off.clone().annotated(SPREAD, "100%"), &off);
+    assert!(warnings.to_string().contains("no effect in mode Off"));
 }
 
 #[test]

@@ -307,6 +307,11 @@ impl Annotations {
         )
     }
 
+    /// Whether [`MODE`] switches zonewise off for this object.
+    pub fn says_off(&self) -> bool {
+        self.mode == Some(Ok(Mode::Off))
+    }
+
     /// The invalid annotations of a Service, including those that do not affect its decision.
     pub fn errors(&self) -> impl Iterator<Item = InvalidValue> {
         self.all_errors()

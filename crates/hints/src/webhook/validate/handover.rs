@@ -51,10 +51,16 @@ pub(super) fn of_service(
     }
     match loss {
         Some(Loss::Borrowing) => ended_borrowings(&[name.to_owned()], UNDO),
-        Some(Loss::Ceiling) => vec![handed_over(
-            "Kubernetes now hints this Service without a ceiling; for no hints, remove spec.trafficDistribution"
-                .to_owned(),
-        )],
+        Some(Loss::Ceiling) => {
+            let cause = if new.annotations().says_auto() {
+                "topology-mode: Auto"
+            } else {
+                "spec.trafficDistribution"
+            };
+            vec![handed_over(format!(
+                "Kubernetes now hints this Service without a ceiling; for no hints, remove {cause}"
+            ))]
+        }
         None => Vec::new(),
     }
 }

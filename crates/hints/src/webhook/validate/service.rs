@@ -38,11 +38,12 @@ pub(super) fn faults(
     let old = stored.as_ref().map(|it| with_version(&snapshot, it));
     let snapshot = with_version(&snapshot, &object);
     if let Err(reason) = check_applies(&snapshot, &name, settings) {
-        // The write that switches a Service off still gets the warnings about what it ends.
-        let Some(old) = old.filter(|it| check_applies(it, &name, settings).is_ok()) else {
-            return Err(reason);
+        let faults = faults_while_off(&name, [&snapshot, old.as_ref().ok_or(reason)?], settings);
+        return if faults.is_empty() {
+            Err(reason)
+        } else {
+            Ok(faults)
         };
-        return Ok(handover::of_service(&name, [&snapshot, &old], settings));
     }
     let stored = stored.as_ref().and_then(|stored| stored.metadata());
     let errors = record.annotations.errors();
@@ -75,6 +76,22 @@ pub(super) fn faults(
         }
     }
     Ok(faults)
+}
+
+/// Warns about what a write to a Service in mode `Off` ends, or can't achieve.
+fn faults_while_off(name: &str, [new, old]: [&Snapshot<'_>; 2], settings: &Settings) -> Vec<Fault> {
+    if !new.annotations().says_off() || !new.is_synced() {
+        return Vec::new();
+    }
+    let mut faults = handover::of_service(name, [new, old], settings);
+    if new.annotations().valid_spread() > old.annotations().valid_spread() {
+        faults.push(Fault {
+            reason: ReasonName::ModeOff.as_str(),
+            sentence: format!("spread has no effect in mode Off; remove {MODE}"),
+            is_new: false,
+        });
+    }
+    faults
 }
 
 fn with_version<'a>(snapshot: &Snapshot<'a>, service: &Service<Box<str>>) -> Snapshot<'a> {
