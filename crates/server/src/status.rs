@@ -72,7 +72,11 @@ pub(crate) async fn run_indexer(state: Arc<StatusState>) {
 }
 
 /// Serves the API on a new thread, until the process exits.
-pub(crate) async fn run_server(state: Arc<StatusState>, listener: TcpListener, metrics: Metrics) {
+pub(crate) fn run_server(
+    state: Arc<StatusState>,
+    listener: TcpListener,
+    metrics: Metrics,
+) -> impl Future<Output = ()> {
     let serve = async move {
         let server = Server {
             name: "status",
@@ -88,5 +92,5 @@ pub(crate) async fn run_server(state: Arc<StatusState>, listener: TcpListener, m
         server.run().await;
         Ok(())
     };
-    on_runtime("status-server", serve).await;
+    on_runtime("status-server", serve)
 }

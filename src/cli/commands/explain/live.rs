@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use zonewise_client::status_api::list::Detail;
+use zonewise_client::status_api::load::LoadState;
 use zonewise_client::status_api::summary::ReplicaSummary;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_client::status_api::traffic::TrafficSummary;
@@ -97,11 +98,14 @@ async fn show(
         warn_of_failing_load(&replica.summary, rows.iter().copied());
     };
     if !args.is_list() {
+        let load = replica.summary.load.as_ref();
+        let measures = load.is_some_and(|it| it.state != LoadState::Off);
         let mut records: Vec<ServiceReport> = replica.services(filter, Detail::Full).await?;
         for record in &mut records {
             explain_unmeasured(&replica.summary.totals, &mut record.row);
-            // A replica measures only the Services that it hints.
+            // A leader measures only the Services that it hints.
             if let Some(verdict) = &mut record.verdict
+                && measures
                 && verdict.state == Condition::NotMeasured
                 && record.row.ready_endpoints > 0
             {

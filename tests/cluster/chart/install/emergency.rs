@@ -340,7 +340,7 @@ pub async fn kubectl_does_not_own_the_annotations_of_an_incident() {
     install(&env, &json!({}));
     env.create(&service("web", &[])).await;
 
-    let [_, spread] = commands("troubleshooting.md", "A Service is slow");
+    let [spread] = commands("troubleshooting.md", "A Service is slow");
     run(&env, &spread).await;
     assert_eq!(
         managers_of(&env, WEB, "zonewise.dev/spread").await,

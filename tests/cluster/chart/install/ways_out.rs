@@ -162,7 +162,7 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     let all = opt_ins().map(|(name, _)| name);
 
     let version = opt_in(&env, &mut proxy).await;
-    let [opt_out] = commands("opt-in.md", "Opt out");
+    let [switch_off, opt_out] = commands("opt-in.md", "Opt out");
     // Without its first step, the opt-out gets a warning.
     for careless in [
         &*opt_out[1],
@@ -174,6 +174,9 @@ pub async fn no_documented_way_out_overloads_a_pod() {
             "{output}"
         );
     }
+    let careless = format!("{} --dry-run=server", switch_off[0]);
+    let output = run(&env, &[careless]).await;
+    assert!(output.contains("Warning: zonewise:"), "{output}");
     let deprecated = json!({}).annotated(TOPOLOGY_AWARE_HINTS, "zonewise.dev/Overlap");
     env.patch::<Service>("web", &deprecated).await;
     run(&env, &opt_out).await;
