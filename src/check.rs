@@ -13,6 +13,7 @@ mod net_state;
 mod openshift;
 pub(crate) mod opt_ins;
 mod outage;
+mod picking;
 mod pre;
 mod probe;
 mod proxies;

@@ -83,6 +83,7 @@ impl Surveyor {
             cluster: &self.cluster,
             settings: &self.settings,
             source,
+            sightings: None,
             excludes: &*self.excludes,
             data_plane: self.data_plane,
             observer: Observer::Command(self.installation),

@@ -6,6 +6,7 @@ use kube::Client;
 use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::{self, Listed};
 use zonewise_client::status_api::list::Detail;
+use zonewise_client::status_api::summary::PickingSummary;
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::records::rewrites::Rewrites;
 use zonewise_hints::cluster::store::{Resource, Writer};
@@ -49,6 +50,8 @@ pub(super) struct ClusterState {
     pub kubelets_error: Option<ApiError>,
     /// Whether the installation may decide by other settings or selectors than the rows do.
     lacks_settings: bool,
+    /// Only a leader knows this.
+    picking: Option<PickingSummary>,
 }
 
 impl ClusterState {
@@ -100,6 +103,7 @@ impl ClusterState {
             others: Ok(()),
             kubelets,
             kubelets_error: listed.err(),
+            picking: replica.summary.picking,
             lacks_settings: false,
         };
         Ok((state, finding))
@@ -171,6 +175,7 @@ impl ClusterState {
             others: Ok(()),
             kubelets: BTreeSet::new(),
             kubelets_error: None,
+            picking: None,
             lacks_settings: false,
         }
     }
@@ -385,7 +390,11 @@ impl ClusterState {
                 "not checked: no Service gets hints with --mode {mode:?}"
             )));
         }
-        [self.services(active, has_webhook), self.drift()]
+        let mut services = self.services(active, has_webhook);
+        if let Some(picking) = &self.picking {
+            services = super::picking::add_to(services, picking);
+        }
+        [services, self.drift()]
     }
 
     /// `active` is the number of Services in mode Active.
@@ -399,12 +408,20 @@ impl ClusterState {
         let foreign = self.names(|row| row.reason_name() == Some(ReasonName::OtherHeuristic));
         let with_reason =
             |rows: &[ServiceRow]| Some(format!("{} ({})", rows[0].key(), no_hints_reason(rows)?));
-        let without: Vec<_> = self.having(is_managed).filter_map(with_reason).collect();
+        let is_skipped = |row: &ServiceRow| row.reason_name() == Some(ReasonName::Skipped);
+        let planned = self.having(|row| is_managed(row) && !is_skipped(row));
+        let without: Vec<_> = planned.filter_map(with_reason).collect();
 
         let all = words::count(active, "Service");
         let mut parts = vec![format!("{opted_in} of {all} opted in")];
         if covered > 0 {
             parts.push(format!("{covered} under the safety net"));
+        }
+        let skipped = self
+            .having(|row| is_managed(row) && is_skipped(row))
+            .count();
+        if skipped > 0 {
+            parts.push(format!("an inherited Overlap skips {skipped} of them"));
         }
         if !without.is_empty() {
             let number = without.len();

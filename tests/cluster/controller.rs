@@ -12,6 +12,7 @@ mod load;
 pub mod load_loop;
 mod nodes;
 mod opt_out;
+mod picks;
 mod replicas;
 mod rollout;
 mod scale;
@@ -44,5 +45,7 @@ tests![
     left_to_kubernetes::a_service_in_mode_off_returns_to_the_hints_of_kubernetes(),
     spread::the_leader_applies_and_ends_a_spread(),
     start::a_service_starts_once_and_the_controller_keeps_the_start(),
+    picks::an_inherited_overlap_follows_the_routes_under_each_leader(),
+    picks::the_largest_services_get_the_places_within_the_limit(),
     rollout::a_rollout_is_left_alone(),
 ];

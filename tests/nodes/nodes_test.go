@@ -31,6 +31,7 @@ func TestOnRealNodes(t *testing.T) {
 		{"quickstart", theQuickstartWorksAsPrinted},
 		// TESTS is a pattern, so either word selects this test.
 		{"recommend-candidate", thePrintedCommandsTakeTwoServicesThereAndBack},
+		{"namespace", oneAnnotationPicksTheServicesOfANamespace},
 		{"safe-start", aBareOptInLosesNoRequest},
 		{"kept-connections", keptConnectionsLoseNoRequestInTwoRestarts},
 		{"unequal-pods", aStartEndsWithPodsThatDiffer},

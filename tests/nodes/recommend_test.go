@@ -288,10 +288,10 @@ func installByTheManual(t *testing.T, terminal terminal) {
 	}
 }
 
-// followReport runs the command that recommend prints to apply its script. It returns the script's name.
+// followReport runs the command that recommend prints to apply its script for single Services. It returns the script's name.
 func followReport(t *testing.T, terminal terminal) string {
 	t.Helper()
-	for _, command := range printedCommands(show(t, terminal, recommend)) {
+	for _, command := range printedCommands(show(t, terminal, recommend+" shop/quiet shop/loaded")) {
 		show(t, terminal, command)
 		if _, script, found := strings.Cut(command, "sh -e "); found {
 			show(t, terminal, "cat "+script)

@@ -10,6 +10,7 @@ mod input;
 mod installed;
 mod kubelets;
 mod named;
+mod namespaces;
 mod one_step;
 mod ports_and_routes;
 mod random;

@@ -21,6 +21,7 @@ pub mod pricing;
 pub mod probe;
 pub mod prometheus;
 pub mod removal;
+pub mod routes;
 pub mod samples;
 mod service_pods;
 pub mod status_api;

@@ -20,7 +20,7 @@
 //! | `records` | a compact record of each object |
 //! | `usage` | samples of CPU and bytes, and how full the pods are |
 //! | `store` | the cache, and its one writer |
-//! | `facts` | conclusions for reports and warnings |
+//! | `facts` | conclusions for reports and warnings, and which Services hints suit |
 //!
 //! Only the `Writer` changes the cache. The cache has these properties:
 //!

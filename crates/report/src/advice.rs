@@ -35,6 +35,8 @@ mod suggestion;
 
 use std::sync::Arc;
 
+use zonewise_hints::cluster::facts::signs::ServiceSigns;
+use zonewise_hints::cluster::facts::skip::{Mesh, Suitability};
 use zonewise_hints::cluster::store::Bypass;
 use zonewise_hints::cluster::usage::byte_rates::ServiceRate;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
@@ -54,7 +56,6 @@ use self::propose::Proposer;
 use self::steps::Step;
 use self::suggestion::{Kind, Suggestion};
 use super::facts::measured::Measured;
-use super::input::signs::ServiceSigns;
 use super::input::survey::Depth;
 use super::trials::dry_run::DryRun;
 use super::trials::figures::ServiceFigures;
@@ -139,7 +140,7 @@ impl<'a> Advice<'a> {
         advice.overloaded_region = overloaded_region(run, after);
         // Bytes that are measured for the Service itself did pass through it.
         if !measurements.has_own_bytes {
-            advice.bypass = findings::bypass::first_sign(&advice);
+            advice.bypass = advice.suitability().and_then(|it| it.bypass());
         }
 
         let tries_changes = depth >= Depth::Remedies;
@@ -438,25 +439,25 @@ impl<'a> Advice<'a> {
 
     /// The code of the finding about the mesh that ignores the hints, if the pods are in one.
     pub fn mesh(&self) -> Option<&'static str> {
-        if findings::bypass::is_in_istio_mesh(self) {
-            Some(findings::ISTIO_MESH)
-        } else if self.has_sign(PodSign::KumaSidecar) {
-            Some(findings::KUMA_MESH)
-        } else if self.has_sign(PodSign::ConsulProxy) {
-            Some(findings::CONSUL_MESH)
-        } else {
-            None
-        }
+        Some(match self.suitability()?.mesh()? {
+            Mesh::Istio => findings::ISTIO_MESH,
+            Mesh::Kuma => findings::KUMA_MESH,
+            Mesh::Consul => findings::CONSUL_MESH,
+        })
+    }
+
+    /// `None` for slices without a Service.
+    fn suitability(&self) -> Option<Suitability<'_>> {
+        Some(Suitability {
+            cluster: self.run.cluster,
+            name: self.run.service,
+            state: self.run.snapshot.service()?,
+            signs: &self.signs,
+        })
     }
 
     fn has_sign(&self, sign: PodSign) -> bool {
         self.signs.pods.contains(&sign)
-    }
-
-    /// Whether the owner has overruled the guesses that speak against hints.
-    fn follows_hints(&self) -> bool {
-        let state = self.run.snapshot.service();
-        state.is_some_and(|it| it.facts.follows_hints)
     }
 
     /// Whether the decided hints lend a pod. Only those of Auto can.

@@ -17,6 +17,7 @@
 //! | `cost` | dollars |
 //! | `lists` | the order and the totals of many Services |
 //! | `preview` | what the safety net would do |
+//! | `picks` | which Services an inherited Overlap hints |
 //! | `recommend` | one action for each Service |
 //! | `reporter` | the library's entry point |
 //!
@@ -34,6 +35,7 @@ mod facts;
 mod input;
 mod lists;
 mod outages;
+mod picks;
 mod preview;
 mod recommend;
 mod records;
@@ -58,6 +60,7 @@ pub use self::input::filter::Filter;
 pub use self::input::history::{History, NoHistory};
 pub use self::input::one_sample::{OneSample, ServiceLoads, measure_once};
 pub use self::input::recommended::{Action, Recommended, RecommendedActions};
+pub use self::input::signs::{SeenPods, Sightings};
 pub use self::input::source::{SourceObjects, slice_name};
 pub use self::input::survey::{BrokenConnections, Depth, Loads, Observer, Platform, Survey};
 pub use self::input::traffic::{
@@ -71,12 +74,14 @@ pub use self::lists::net_totals::{NetCounts, NetReports};
 pub use self::lists::weights::{Weighing, WeightBasis};
 pub use self::outages::dependence::{Borrower, Dependence};
 pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
+pub use self::picks::{Displacement, Picks, ServicePick};
 pub use self::preview::{
     Candidate, InZoneGain, LossForecast, NetPreview, NoForecast, Risk, WithoutForecast,
     may_be_candidate, traffic_distribution,
 };
 pub use self::recommend::{
-    ChangeCommands, Recommendation, ServiceAction, ServiceSettings, StepTotals, Steps, WhyNoAction,
+    ChangeCommands, InheritedOverlap, NamespaceOptIn, Recommendation, ServiceAction,
+    ServiceSettings, SkippedService, StepTotals, Steps, WhyNoAction,
 };
 pub use self::records::build::rewrites_when_decided;
 pub use self::records::category::Category;

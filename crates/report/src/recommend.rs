@@ -13,12 +13,14 @@
 //! | `overlap.rs` | the plan under Overlap, and its safe start |
 //! | `change.rs` | the field and the annotations of an action, and its undo |
 //! | `threads.rs` | what the statement of several threads would add |
+//! | `namespaces.rs` | the annotation for whole Namespaces, and what it has reached |
 //! | `rank.rs` | the order of the Services |
 //! | `totals.rs` | the traffic in zone and the cost of all |
 
 mod change;
 mod choice;
 mod guess;
+mod namespaces;
 mod overlap;
 mod rank;
 mod threads;
@@ -36,6 +38,7 @@ use zonewise_hints::words::Keyword;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
 use self::choice::choose;
+pub use self::namespaces::{InheritedOverlap, NamespaceOptIn, SkippedService};
 use self::threads::threads_gain;
 pub use self::totals::StepTotals;
 use self::verdict::{ActionVerdict, Choice};
@@ -53,9 +56,16 @@ const LARGE: f64 = 0.05;
 
 /// What to do with the selected Services.
 #[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Recommendation {
     /// For all of them.
     pub totals: StepTotals,
+    /// The annotation that takes the place of most actions. `None` if it suits no Namespace.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace_opt_in: Option<NamespaceOptIn>,
+    /// `None` unless a Namespace or the default mode selects Overlap.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inherited_overlap: Option<InheritedOverlap>,
     /// The largest first.
     pub services: Vec<ServiceAction>,
 }
@@ -170,7 +180,9 @@ impl Recommendation {
     /// The actions for other reports.
     pub fn for_reports(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
         let mut all = RecommendedActions::new();
-        for service in Self::new(survey, filter).services {
+        let survey = &with_known_data_plane(survey);
+        let (choices, weights) = choose_all(survey, filter);
+        for service in choices.into_iter().map(|it| it.finish(survey, &weights)) {
             let key = service.key();
             let recommended = Recommended {
                 action: service.action,
@@ -186,38 +198,49 @@ impl Recommendation {
 
     /// For the Services of the `filter`.
     pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
-        let mut survey = *survey;
-        // An unknown data plane is a caveat of the whole report, and stops no action.
-        if survey.data_plane.ignoring == IgnoringNodes::Unknown {
-            survey.data_plane.ignoring = IgnoringNodes::None;
-        }
-
-        // 1. Choose for each Service by itself.
-        let mut choices = Vec::new();
-        for name in filter.services(survey.cluster) {
-            choices.extend(choose(&survey, &name));
-        }
-
-        // 2. Put the largest first, because those get the rewrites that the limit allows.
-        let weights = Weights::of(&survey, choices.iter().map(|it| &it.row));
-        rank::sort(&survey, &weights, &mut choices);
-        if choices.iter().any(|it| it.verdict.added_rewrites > 0) {
-            limit_rewrites(&mut choices, survey.rewrites_when_decided().into());
-        }
-
-        // 3. Find out what only the guess of one thread withholds.
+        let survey = &with_known_data_plane(survey);
+        let (mut choices, weights) = choose_all(survey, filter);
+        // Find out what only the guess of one thread withholds.
         for choice in &mut choices {
-            choice.threads_gain = threads_gain(&survey, choice);
+            choice.threads_gain = threads_gain(survey, choice);
         }
 
         Self {
-            totals: StepTotals::of(&survey, &weights, &choices),
+            totals: StepTotals::of(survey, &weights, &choices),
+            namespace_opt_in: NamespaceOptIn::of(survey, filter, &weights, &choices),
+            inherited_overlap: InheritedOverlap::of(survey, &weights, &choices),
             services: choices
                 .into_iter()
-                .map(|it| it.finish(&survey, &weights))
+                .map(|it| it.finish(survey, &weights))
                 .collect(),
         }
     }
+}
+
+/// An unknown data plane is a caveat of the whole report, and stops no action.
+fn with_known_data_plane<'a>(survey: &Survey<'a>) -> Survey<'a> {
+    let mut survey = *survey;
+    if survey.data_plane.ignoring == IgnoringNodes::Unknown {
+        survey.data_plane.ignoring = IgnoringNodes::None;
+    }
+    survey
+}
+
+/// The verdicts on the Services of the `filter`, the largest first, and their sizes.
+fn choose_all(survey: &Survey<'_>, filter: &Filter) -> (Vec<Choice>, Weights) {
+    // 1. Choose for each Service by itself.
+    let mut choices = Vec::new();
+    for name in filter.services(survey.cluster) {
+        choices.extend(choose(survey, &name));
+    }
+
+    // 2. Put the largest first, because those get the rewrites that the limit allows.
+    let weights = Weights::of(survey, choices.iter().map(|it| &it.row));
+    rank::sort(survey, &weights, &mut choices);
+    if choices.iter().any(|it| it.verdict.added_rewrites > 0) {
+        limit_rewrites(&mut choices, survey.rewrites_when_decided().into());
+    }
+    (choices, weights)
 }
 
 impl Choice {

@@ -69,6 +69,7 @@ impl<'a> From<Reporter<'a>> for Survey<'a> {
             history: None,
             platform: Platform::default(),
             recommended: None,
+            sightings: None,
         }
     }
 }

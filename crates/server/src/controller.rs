@@ -16,6 +16,8 @@
 //! switched off. It also stores weights on the slices once the callers' endpoint counts *settle*:
 //! by default, after 60 s without a change (`decide::settling`).
 //!
+//! `picker` gives and takes the places of an inherited Overlap, which the leader stores like weights.
+//!
 //! `lease` elects the leader in its own task, so a slow evaluation can't block it. Evaluations yield every 10 ms, and use
 //! another thread above 1,000 endpoints. If a decision panics, the Service keeps its hints (`Kept`, reason `Panic`).
 //!
@@ -31,5 +33,6 @@ pub mod lease;
 pub(crate) mod load;
 pub(crate) mod metrics;
 pub(crate) mod owner;
+pub(crate) mod picker;
 pub(crate) mod state;
 pub(crate) mod work_queue;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use kube::Client;
 use tokio::time::timeout;
 use zonewise_client::api::ApiError;
@@ -10,6 +11,8 @@ use zonewise_client::api::loader::{self, Listed};
 use zonewise_files::{DataPlaneEvidence, Input};
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes};
 use zonewise_hints::cluster::store::Resource;
+use zonewise_report::{BrokenConnections, Platform};
+use zonewise_server::config::DataPlaneReading;
 
 use super::{Guess, Source};
 use crate::check::versions::{self, Version};
@@ -58,6 +61,19 @@ impl Detection {
         detection.unwrap_or_else(|_| Self(Err(ApiError::timeout(HASTE))))
     }
 
+    /// For the leader. It takes kube-proxy for a current one unless its image says otherwise,
+    /// because a list of the nodes in each window would cost too much.
+    pub(crate) fn for_leader(client: Client) -> BoxFuture<'static, DataPlaneReading> {
+        Box::pin(async move {
+            let detection = Self::of_cluster(&client, async || None).await;
+            DataPlaneReading {
+                data_plane: detection.data_plane(),
+                platform: detection.platform(None, false),
+                error: detection.unread().cloned(),
+            }
+        })
+    }
+
     pub(crate) fn unread(&self) -> Option<&ApiError> {
         match &self.0 {
             Ok(guess) => guess.unread.as_ref(),
@@ -69,6 +85,38 @@ impl Detection {
     /// The permissions are optional, so a refusal is no failure.
     pub(crate) fn has_failed(&self) -> bool {
         self.unread().is_some_and(|error| !error.is_refusal())
+    }
+
+    pub(crate) fn platform(&self, kubelet: Option<Version>, is_from_files: bool) -> Platform {
+        let mut platform = Platform {
+            field: self.same_zone_field(kubelet),
+            is_from_files,
+            ..Platform::default()
+        };
+        if let Ok(guess) = &self.0 {
+            platform.refuses_unnamed_zones = guess.refuses_unnamed_zones;
+            platform.broken_connections = guess.broken_connections;
+            platform.remedy_for_resets = guess.remedy_for_resets;
+        } else if self.unread().is_some() {
+            platform.broken_connections = BrokenConnections::All;
+        }
+        platform
+    }
+
+    /// The value of `trafficDistribution` that keeps traffic in its zone, if there is one. No API
+    /// server is older than the oldest `kubelet`. All that know the field accept its older name.
+    fn same_zone_field(&self, kubelet: Option<Version>) -> Option<&'static str> {
+        // A guess has advice if it found no data plane that it knows.
+        let is_kube_proxy = self.0.as_ref().is_ok_and(|guess| {
+            !guess.is_replacement && guess.unread.is_none() && guess.finding.advice.is_none()
+        });
+        match kubelet {
+            Some(version) if version < versions::TRAFFIC_DISTRIBUTION => None,
+            Some(version) if version >= versions::PREFER_SAME && is_kube_proxy => {
+                Some("PreferSameZone")
+            }
+            _ => Some("PreferClose"),
+        }
     }
 
     pub(crate) fn data_plane(&self) -> DataPlane {

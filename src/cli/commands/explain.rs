@@ -263,6 +263,7 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
     }
 
     // 3. Decide and print.
+    view.pick();
     if shows_actions {
         view.ask_recommend(&filter);
     }

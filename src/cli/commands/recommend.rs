@@ -4,6 +4,7 @@ mod caveats;
 mod chart_values;
 mod kubectl;
 mod kustomize;
+mod namespaces;
 mod next_step;
 pub(super) mod report;
 
@@ -40,6 +41,9 @@ use crate::survey::metrics::Purpose;
 /// short connections, the changes fill no pod, wherever the clients are. With --prometheus-url,
 /// that load is the week's peak. With that flag or with --bytes-from kubelets, the rows have
 /// dollars.
+///
+/// The next step is one annotation for whole Namespaces, where that suits them. zonewise then picks
+/// their Services by the same rules.
 ///
 /// zonewise starts a Service under Overlap with an even load. A Service that would not get that
 /// safe start gets no Overlap.
@@ -255,6 +259,7 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
     }
     let price = args.price.price_per_gb;
     let bytes = view.read_bytes(&args.bytes, price, &mut invocation).await;
+    view.pick();
     view.surveyor.measure(&filter);
 
     // 3. Choose the actions.
@@ -308,6 +313,12 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
                 report::print_in_full(out, recommendation)?;
             } else {
                 report::print_rows(out, recommendation)?;
+            }
+            if let Some(opt_in) = &recommendation.namespace_opt_in
+                && !opt_in.skipped.is_empty()
+            {
+                writeln!(out)?;
+                render::wrapped(out, render::PLAIN, &namespaces::skips(opt_in))?;
             }
             let mut caveats = caveats::deciding(answer);
             // A source can answer without the counters of some pods, and no warning shows that.

@@ -326,6 +326,7 @@ impl ServeArgs {
         options.lacks_cpu_samples = has_query || !self.controller.is_enabled();
         // Only a leader narrows a spread.
         options.safe_start &= self.has_leader();
+        options.leader_picks = self.has_leader();
         let is_standard_input = |path: &PathBuf| path.as_os_str() == zonewise_files::STANDARD_INPUT;
         if paths.iter().any(is_standard_input) {
             return Err(Failure::usage(

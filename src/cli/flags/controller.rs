@@ -12,6 +12,7 @@ use zonewise_server::config::{
 use super::connect::ApiConnection;
 use super::prometheus::Sources;
 use super::values;
+use crate::check::data_plane::Detection;
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Controller")]
@@ -168,6 +169,7 @@ impl ControllerArgs {
             },
             load,
             load_source,
+            read_data_plane: Detection::for_leader,
         }
     }
 }

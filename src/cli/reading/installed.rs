@@ -146,6 +146,9 @@ impl<A: Args> Discovery<A> {
             let has_leader = installed.flag("controller") != Some("false");
             options.lacks_cpu_samples = installed.flags.contains_key("load-query") || !has_leader;
             options.safe_start &= has_leader;
+            let mode = installed.flag("mode");
+            let mode = mode.and_then(|name| values::named(values::MODES, name));
+            options.leader_picks = has_leader && mode != Some(Mode::Off);
         } else if !self.is_absent() && !is_given("safe_start") {
             // An installation that can't be read may lack the safe start, so no advice relies on it.
             options.safe_start = false;

@@ -7,7 +7,6 @@ pub(in crate::cli) mod input;
 mod listing;
 pub(in crate::cli) mod refusals;
 pub(in crate::cli) mod releases;
-mod routes;
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -16,13 +15,15 @@ use std::time::Duration;
 use zonewise_client::api::Progress;
 use zonewise_client::kubelets::{self, Kubelets};
 use zonewise_client::prometheus::peaks::{self, Peaks};
+use zonewise_client::routes::Routes;
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
 use zonewise_files::{Input, Objects, Retention};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Writer;
-use zonewise_report::{Filter, Price, Recommendation, Recommended, SourceObjects};
+use zonewise_hints::settings::Mode;
+use zonewise_report::{Filter, Picks, Price, Recommendation, Recommended, SourceObjects};
 
 use self::bytes::ByteStatus;
 use self::input::InputReport;
@@ -98,6 +99,7 @@ pub(in crate::cli) struct ListedCluster {
 pub(in crate::cli) struct InstalledFlags {
     /// Whether the chart has given it no permission to read the pods' metrics.
     pub lacks_metrics_role: bool,
+    has_controller: bool,
 }
 
 impl View {
@@ -189,10 +191,17 @@ impl View {
         drop(writer);
         let namespace = only_namespace.unwrap_or(&connection.namespace);
         let kubelet = listing.kubelets.first().copied();
-        let ((proxied, lacks_routes), detection) = tokio::join!(
-            routes::read(client, namespace, only_namespace.is_some()),
+        let (routes, detection) = tokio::join!(
+            Routes::read(client, Some(namespace)),
             Detection::of_cluster(client, async || kubelet)
         );
+        for (kind, error) in &routes.failed {
+            warn(&format!(
+                "the gains of the routes' backends may be too high, because listing {kind} failed: {error}"
+            ));
+        }
+        let lacks_routes =
+            routes.lacks_fallback || (only_namespace.is_none() && !routes.refused.is_empty());
         discovery.announce();
         discovery.warn_if_absent(&request.replicas.zonewise_namespace);
 
@@ -211,6 +220,7 @@ impl View {
                 lacks_metrics_role: installed.flag("measure-load") == Some("false")
                     && installed.flag("weights-from") != Some("load")
                     && !has_net,
+                has_controller: installed.flag("controller") != Some("false"),
             }
         });
         Ok(Self {
@@ -227,7 +237,7 @@ impl View {
                 objects: listing.objects,
                 nodes: listing.nodes,
                 kubelet_timeout: request.cluster.request_timeout_or(kubelets::TIMEOUT),
-                proxied,
+                proxied: routes.proxied,
                 releases: listing.releases,
             })),
         })
@@ -334,6 +344,25 @@ impl View {
     pub(in crate::cli) fn can_recommend(&self, filter: &Filter) -> bool {
         let has_limits = self.files().is_some() || reads_all_limits(&self.surveyor.cluster, filter);
         self.surveyor.sampling.is_some() && has_limits
+    }
+
+    /// Adds the picks of an inherited Overlap to the cluster, once the samples and bytes are read.
+    pub(in crate::cli) fn pick(&mut self) {
+        // Without a controller, only the webhook's rules apply.
+        if self.installed.is_some_and(|it| !it.has_controller) {
+            return;
+        }
+        let source = self.source();
+        let survey = &self.surveyor.survey(Some(&source));
+        let cluster = &self.surveyor.cluster;
+        // For an installation that only observes, a report shows what mode Active would do.
+        let observes = self.surveyor.installation.mode == Some(Mode::Observe);
+        let picked = if cluster.options().leader_picks && !observes {
+            Picks::of(survey).with_reasons(cluster)
+        } else {
+            Picks::forecast(survey)
+        };
+        self.surveyor.cluster = picked.into();
     }
 
     /// Lets the reports repeat what `recommend` says. Without an installation, that command assumes

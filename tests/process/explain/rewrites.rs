@@ -73,15 +73,17 @@ fn every_output_warns_if_the_decisions_pass_the_limit() {
 }
 
 #[test]
-fn the_default_mode_and_a_namespace_get_the_same_warning() {
-    let mut cluster = Cluster::new().plain("web", 201, [1; 3]);
-    assert!(!warns(&cluster.explain("")));
-    assert!(warns(&cluster.explain("--default-mode Overlap")));
-    let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
-    cluster
-        .0
-        .push(namespace.annotated("zonewise.dev/heuristic", "Overlap"));
-    assert!(warns(&cluster.explain("")));
+fn the_default_mode_and_a_namespace_get_the_same_warning_unless_zonewise_keeps_the_limit() {
+    for (heuristic, passes_limit) in [("Auto", true), ("Overlap", false)] {
+        let mut cluster = Cluster::new().plain("web", 201, [1; 3]);
+        assert!(!warns(&cluster.explain("")));
+        let by_default = cluster.explain(&format!("--default-mode {heuristic}"));
+        assert_eq!(warns(&by_default), passes_limit);
+        let namespace = json!({"kind": "Namespace", "metadata": {"name": "shop"}});
+        let namespace = namespace.annotated("zonewise.dev/heuristic", heuristic);
+        cluster.0.push(namespace);
+        assert_eq!(warns(&cluster.explain("")), passes_limit);
+    }
 }
 
 fn doubts(service: &Value, slice: &Value) -> Value {

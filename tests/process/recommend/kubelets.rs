@@ -99,7 +99,7 @@ async fn the_gain_of_the_statement_of_several_threads_has_dollars() {
 
 #[tokio::test]
 async fn both_commands_show_dollars_and_repeat_the_flag() {
-    for command in ["recommend", "explain -A"] {
+    for command in ["recommend shop/web", "explain -A"] {
         let output = run(with_summaries(&summaries()), &format!("{command} {FLAG}")).await;
         let report = stdout(&output);
         for part in ["$210", "its own life", FLAG] {
@@ -514,7 +514,7 @@ async fn a_node_without_a_summary_is_named_and_its_pods_count_like_their_peers()
 
 #[tokio::test]
 async fn a_refusal_gives_one_warning_and_a_report_without_dollars_or_the_flag() {
-    for command in ["recommend", "explain -A"] {
+    for command in ["recommend shop/web", "explain -A"] {
         let mut server = serving_objects(&web());
         for zone in ZONES {
             server = server.with_fault(&path(zone), Fault::status(403, "Forbidden"));

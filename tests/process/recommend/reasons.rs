@@ -75,7 +75,10 @@ async fn a_misspelt_annotation_is_a_caveat_in_files_and_in_a_cluster() {
 fn the_printed_command_keeps_each_flag_beside_its_value() {
     let folder = cluster(&[], &[quiet("shop/web")]);
     for length in (1..50).step_by(3) {
-        let report = output(&folder, &format!("--context {}", "x".repeat(length)));
+        let report = output(
+            &folder,
+            &format!("shop/web --context {}", "x".repeat(length)),
+        );
         assert!(report.contains("-o kubectl"), "{report}");
         assert!(report.contains("> recommended.sh"), "{report}");
     }

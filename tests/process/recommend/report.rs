@@ -210,7 +210,7 @@ fn the_report_prints_no_command_that_would_be_refused() {
 fn no_printed_command_overwrites_an_earlier_script() {
     let cluster = || cluster(&[], &[quiet("shop/web")]);
     for command in [
-        commands(&output(&cluster(), "")).remove(0),
+        commands(&output(&cluster(), "shop/web")).remove(0),
         example("kubectl"),
     ] {
         let folder = cluster();
@@ -222,7 +222,8 @@ fn no_printed_command_overwrites_an_earlier_script() {
         folder.add("a", dump(&nodes(EQUAL_ZONES), &[quiet("shop/other")]));
         assert!(!shell(&folder, &command), "{command}");
         // A later report names another file.
-        assert!(shell(&folder, &commands(&output(&folder, ""))[0]));
+        let later = output(&folder, "shop/other");
+        assert!(shell(&folder, &commands(&later)[0]));
         assert_eq!(script(), written);
     }
 }

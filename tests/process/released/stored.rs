@@ -105,10 +105,11 @@ fn each_form_of_the_annotations_opens_whole() {
             "except": weights.spared_zone(),
             "start": tuning.is_start,
             "test": tuning.is_test,
+            "skip": weights.skip(),
         });
         let unset = json!({
             "confirmed": false, "spread": 0, "threshold": 0, "need": null, "except": null,
-            "start": false, "test": false,
+            "start": false, "test": false, "skip": null,
         });
         let mut expected = unset.as_object().unwrap().clone();
         expected.extend(form["opens"].as_object().unwrap().clone());

@@ -85,3 +85,10 @@
     zonewise.dev/tuning: 2026-01-01T00:00:00Z spread=83,threshold=100,hints=test,need=2.5
   opens: {millionths: [33330000, 33330000, 33330000], spread: 83, threshold: 100, test: true, need: 2.5}
   hints: ab abc bc abc ac abc
+
+# 0.2.0: the leader has taken the place of a Service away. The Service of the test has its own opt-in, which ignores that.
+- stored:
+    zonewise.dev/weights: "2026-01-01T00:00:00Z"
+    zonewise.dev/tuning: 2026-01-01T00:00:00Z spread=0,skip=RouteBackend
+  opens: {millionths: [], skip: RouteBackend}
+  hints: a a b b c c

@@ -61,7 +61,7 @@ impl MetricsApi {
         }
     }
 
-    /// Also reads what the items show about sidecars and DaemonSets. That is slower, and the leader has no use for it.
+    /// Also reads what the items show about sidecars and DaemonSets. That is slower, and the load loop has no use for it.
     #[must_use]
     pub fn with_signs(mut self) -> Self {
         self.reads_signs = true;
@@ -236,14 +236,19 @@ fn is_unavailable(error: &ApiError) -> bool {
     )
 }
 
+/// The error of a cluster that has no metrics API. One whose API is down has the same [`Cause`].
+pub fn not_installed() -> SourceError {
+    SourceError::new(
+        Cause::Absent,
+        "the cluster has no metrics API (metrics.k8s.io)",
+        "install metrics-server",
+    )
+}
+
 /// Explains why the list could not be started.
 fn refused(error: &ApiError) -> SourceError {
     match error {
-        ApiError::NotFound(_) => SourceError::new(
-            Cause::Absent,
-            "the cluster has no metrics API (metrics.k8s.io)",
-            "install metrics-server",
-        ),
+        ApiError::NotFound(_) => not_installed(),
         error if is_unavailable(error) => SourceError::new(
             Cause::Absent,
             format!("the metrics API is unavailable: {error}"),

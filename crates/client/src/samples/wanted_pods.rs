@@ -36,12 +36,7 @@ impl WantedPods {
     }
 
     /// Like [`Self::add`], whatever the annotations say.
-    pub(super) fn add_pods(
-        &mut self,
-        state: &ServiceState,
-        samples: &Samples,
-        must_be_recent: bool,
-    ) {
+    pub fn add_pods(&mut self, state: &ServiceState, samples: &Samples, must_be_recent: bool) {
         let staying = routed_endpoints(state).filter(|endpoint| !endpoint.terminating);
         let pods: Vec<PodId> = staying.filter_map(|endpoint| endpoint.pod).collect();
         for sample in pods.iter().filter_map(|pod| samples.of(*pod)) {

@@ -46,6 +46,18 @@ pub struct ReplicaSummary {
     pub load: Option<LoadSummary>,
     /// `None` without a source of bytes.
     pub traffic: Option<TrafficSummary>,
+    /// Absent unless this replica leads, and a Service inherits Overlap.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub picking: Option<PickingSummary>,
+}
+
+/// What keeps the leader from knowing which Services an inherited Overlap suits.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PickingSummary {
+    /// What it may not read, and takes for empty.
+    pub refused: Vec<String>,
+    /// Why the last read failed, as a lowercase clause. The picks that depend on it stay.
+    pub problem: Option<String>,
 }
 
 /// The Services for which other zones keep using an isolated zone.

@@ -11,6 +11,7 @@ mod many_zones;
 mod net_help;
 mod net_switch;
 mod own_zone;
+mod picks;
 mod resting;
 mod spread;
 

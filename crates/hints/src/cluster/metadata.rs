@@ -4,5 +4,6 @@ pub mod annotations;
 pub(crate) mod callers;
 pub mod isolation;
 pub mod need;
+pub mod pick;
 pub mod tuning;
 pub mod weights;

@@ -85,6 +85,8 @@ pub struct Cluster {
     tables: Arc<Tables>,
     /// These hide the cached states. Only a copy from [`Self::assuming`] has any.
     assumed: BTreeMap<Arc<str>, Arc<ServiceState>>,
+    /// The same for [`Self::assuming_namespaces`].
+    assumed_namespaces: BTreeMap<Box<str>, Arc<NamespaceRecord>>,
 }
 
 /// What the writer keeps up to date.
@@ -202,6 +204,17 @@ impl Cluster {
         copy
     }
 
+    /// Like [`Self::assuming`], for the settings of Namespaces.
+    #[must_use]
+    pub fn assuming_namespaces(
+        &self,
+        changes: impl IntoIterator<Item = (Box<str>, Arc<NamespaceRecord>)>,
+    ) -> Self {
+        let mut copy = self.with_options(self.options.clone());
+        copy.assumed_namespaces.extend(changes);
+        copy
+    }
+
     /// A copy that shares the cache, and decides by other `options`.
     #[must_use]
     pub fn with_options(&self, options: ClusterOptions) -> Self {
@@ -209,6 +222,7 @@ impl Cluster {
             options,
             tables: self.tables.clone(),
             assumed: self.assumed.clone(),
+            assumed_namespaces: self.assumed_namespaces.clone(),
         }
     }
 
@@ -221,7 +235,17 @@ impl Cluster {
 
     /// The settings of a Namespace, if it has any.
     pub fn namespace(&self, name: &str) -> Option<Arc<NamespaceRecord>> {
+        if let Some(record) = self.assumed_namespaces.get(name) {
+            return Some(record.clone());
+        }
         self.tables.namespaces.pin().get(name).cloned()
+    }
+
+    /// Whether any Namespace selects a heuristic, or says anything else about the topology.
+    pub fn has_namespace_opt_in(&self) -> bool {
+        let cached = self.tables.namespaces.pin();
+        let mut all = cached.values().chain(self.assumed_namespaces.values());
+        all.any(|it| it.annotations.heuristic.is_some() || it.annotations.topology_mode.is_some())
     }
 
     /// The labels of a Namespace, if it exists.

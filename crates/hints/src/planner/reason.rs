@@ -6,6 +6,7 @@ mod name;
 mod obstacle;
 mod overload;
 mod shortfall;
+mod skip;
 mod wording;
 
 use std::fmt;
@@ -15,6 +16,7 @@ use strum::{IntoStaticStr, VariantNames};
 
 pub use self::name::ReasonName;
 pub use self::overload::{Overload, percent};
+pub use self::skip::Skip;
 use super::allocation::{Shortfall, Threshold};
 use super::capacity::InsufficientNode;
 use super::regions::{RegionLimit, RegionLoad};
@@ -102,6 +104,8 @@ pub enum Reason {
     OptedOut,
     /// The Service has not opted in.
     NotOptedIn,
+    /// The Service inherits Overlap from its Namespace or the default mode, and that skips it.
+    Skipped(Skip),
     /// The annotation names a heuristic that zonewise does not implement.
     OtherHeuristic {
         /// The annotation's value.

@@ -7,7 +7,7 @@ use super::capacity::MAX_ZONES;
 use super::{decimal, entries};
 
 /// Weights by zone, for traffic that is not proportional to CPU. An unlisted zone has weight 0.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct ZoneWeights {
     by_name: Box<[(Box<str>, u64)]>,
     /// The indices of `by_name`, sorted by name.

@@ -66,7 +66,9 @@ impl DecisionLogEntry {
         }
 
         // It is no news that zonewise leaves a Service alone, unless it has logged another decision for it.
-        let is_unmanaged = before.outcome == 0 && self.decision.verdict() == Verdict::Untouched;
+        let is_skipped = matches!(self.decision.reason, Some(Reason::Skipped(_)));
+        let is_left_alone = is_skipped || self.decision.verdict() == Verdict::Untouched;
+        let is_unmanaged = before.outcome == 0 && is_left_alone;
         Some(if is_unmanaged {
             Level::DEBUG
         } else {

@@ -38,10 +38,10 @@
 //! The `Severity` of a new entry decides what it withholds. The entry also needs a function that writes its sentence, a
 //! test, and a row above unless it is a `Note`.
 
-pub(super) mod bypass;
+mod bypass;
 mod cpu;
 mod data_plane;
-mod nodes;
+pub(crate) mod nodes;
 mod own_zone;
 pub(crate) mod spread;
 
@@ -172,8 +172,8 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
     rule(Blocker, "InvalidAnnotation", INVALID_ANNOTATION, invalid_annotation),
     rule(Blocker, ISTIO_MESH, "Istio ignores hints", bypass::istio_mesh),
-    rule(Blocker, KUMA_MESH, "Kuma ignores hints", |it| bypass::mesh(it, PodSign::KumaSidecar, "Kuma")),
-    rule(Blocker, CONSUL_MESH, "Consul ignores hints", |it| bypass::mesh(it, PodSign::ConsulProxy, "Consul")),
+    rule(Blocker, KUMA_MESH, "Kuma ignores hints", |it| bypass::mesh(it, KUMA_MESH, "Kuma")),
+    rule(Blocker, CONSUL_MESH, "Consul ignores hints", |it| bypass::mesh(it, CONSUL_MESH, "Consul")),
     rule(Blocker, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
     rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),

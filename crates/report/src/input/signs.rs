@@ -1,23 +1,110 @@
-//! Collects what routes and pods show about a Service. Only commands read those objects.
+//! Collects what routes and pods show about a Service. The cache has none of those objects.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 
-use zonewise_hints::cluster::facts::signs::ProxiedServices;
+use zonewise_hints::cluster::facts::signs::{ProxiedServices, ServiceSigns};
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::split;
-use zonewise_hints::cluster::store::{Bypass, Cluster};
+use zonewise_hints::cluster::store::routed::routed_endpoints;
+use zonewise_hints::cluster::store::{Bypass, Cluster, ServiceState};
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
+use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::cluster::usage::sampling::Sampling;
 
-/// What routes and pods show about a Service. The cache has none of this.
+/// What a leader has read beside its cache. It reads only while a Service can be skipped.
+#[derive(Debug, Default)]
+pub struct Sightings {
+    pub proxied: ProxiedServices,
+    /// By `namespace/name`. A Service is missing until its pods have been read.
+    pub pods: HashMap<Arc<str>, SeenPods>,
+    bypassed_pods: Arc<OnceLock<BypassedPods>>,
+}
+
+/// What the pods of a Service show.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ServiceSigns {
-    pub bypass: Option<Bypass>,
-    /// One pod with a sign is enough, except for [`PodSign::NotAmbient`].
-    pub pods: Vec<PodSign>,
+pub struct SeenPods {
+    /// The CPU that the ready ones use. `None` if none has a sample.
+    pub cores: Option<f64>,
+    pub signs: Vec<PodSign>,
+}
+
+impl SeenPods {
+    pub fn of(state: &ServiceState, samples: &Samples) -> Self {
+        let pods = all_pods(state.slices.iter());
+        Self {
+            cores: ready_cores(state, samples),
+            signs: pod_signs(&pods, Some(samples), |_| None),
+        }
+    }
+}
+
+impl Sightings {
+    pub fn new(proxied: ProxiedServices, pods: HashMap<Arc<str>, SeenPods>) -> Self {
+        Self {
+            proxied,
+            pods,
+            bypassed_pods: Arc::default(),
+        }
+    }
+
+    pub(crate) fn signs<'s>(
+        &self,
+        cluster: &Cluster,
+        service: &str,
+        slices: impl Iterator<Item = &'s Arc<SliceRecord>>,
+    ) -> ServiceSigns {
+        let sources = SignSources {
+            proxied: Some(&self.proxied),
+            sampling: None,
+            bypassed_pods: self.bypassed_pods.clone(),
+        };
+        let in_pods = self.pods.get(service).map(|it| it.signs.clone());
+        let pods = all_pods(slices);
+        sources.with_routes(cluster, service, &pods, in_pods.unwrap_or_default())
+    }
+}
+
+/// The CPU that the ready pods of a Service use. `None` if none has a sample.
+pub(crate) fn ready_cores(state: &ServiceState, samples: &Samples) -> Option<f64> {
+    if !samples.is_cpu() {
+        return None;
+    }
+    let ready = routed_endpoints(state).filter(|it| it.is_ready());
+    let pods: BTreeSet<PodId> = ready.filter_map(|it| it.pod).collect();
+    let sampled = pods.into_iter().filter_map(|pod| samples.possible(pod));
+    sampled.map(|it| it.load).reduce(|sum, load| sum + load)
+}
+
+fn all_pods<'s>(slices: impl Iterator<Item = &'s Arc<SliceRecord>>) -> Vec<PodId> {
+    let endpoints = slices.flat_map(|slice| &slice.endpoints);
+    endpoints.filter_map(|it| it.pod).collect()
+}
+
+/// The signs of the `pods` in their `samples`, and those that `in_files` finds.
+fn pod_signs<'s>(
+    pods: &[PodId],
+    samples: Option<&Samples>,
+    in_files: impl Fn(PodId) -> Option<&'s [PodSign]>,
+) -> Vec<PodSign> {
+    let mut all = Vec::new();
+    let mut have_all_left_ambient = true;
+    for pod in pods {
+        let mut signs = in_files(*pod).unwrap_or_default().to_vec();
+        if let Some(samples) = samples
+            && samples.of(*pod).is_some()
+        {
+            signs.extend(samples.signs(*pod));
+            have_all_left_ambient &= signs.contains(&PodSign::NotAmbient);
+        }
+        all.extend(signs);
+    }
+    all.retain(|it| *it != PodSign::NotAmbient || have_all_left_ambient);
+    all.sort_unstable();
+    all.dedup();
+    all
 }
 
 /// A Service through which traffic may reach its pods without hints.
@@ -35,7 +122,7 @@ type BypassedPods = HashMap<(NameHash, PodId), Vec<Entrance>>;
 pub(crate) struct SignSources<'a> {
     proxied: Option<&'a ProxiedServices>,
     sampling: Option<&'a Sampling>,
-    bypassed_pods: OnceLock<BypassedPods>,
+    bypassed_pods: Arc<OnceLock<BypassedPods>>,
 }
 
 impl<'a> SignSources<'a> {
@@ -43,26 +130,42 @@ impl<'a> SignSources<'a> {
         Self {
             proxied: Some(proxied),
             sampling,
-            bypassed_pods: OnceLock::new(),
+            bypassed_pods: Arc::default(),
         }
     }
 
-    pub fn of(
+    pub fn of<'s>(
         &self,
         cluster: &Cluster,
         service: &str,
-        slices: &[Arc<SliceRecord>],
+        slices: impl Iterator<Item = &'s Arc<SliceRecord>>,
     ) -> ServiceSigns {
-        let endpoints = slices.iter().flat_map(|slice| &slice.endpoints);
-        let pods: Vec<PodId> = endpoints.filter_map(|it| it.pod).collect();
+        let (namespace, _) = split(service);
+        let samples = self.sampling.and_then(|it| it.samples.get(namespace));
+        let in_files = |pod| {
+            let signs = self.proxied?.pod_signs.get(&(NameHash::of(namespace), pod));
+            signs.map(Box::as_ref)
+        };
+        let pods = all_pods(slices);
+        self.with_routes(cluster, service, &pods, pod_signs(&pods, samples, in_files))
+    }
+
+    /// Adds what the routes show to the signs `in_pods`.
+    fn with_routes(
+        &self,
+        cluster: &Cluster,
+        service: &str,
+        pods: &[PodId],
+        in_pods: Vec<PodSign>,
+    ) -> ServiceSigns {
         let mut signs = ServiceSigns {
             bypass: self.route(service),
-            pods: self.pod_signs(split(service).0, &pods),
+            pods: in_pods,
         };
         if signs.bypass.is_some() {
             return signs;
         }
-        let twins = self.twins(cluster, service, &pods);
+        let twins = self.twins(cluster, service, pods);
         if let Some(twin) = twins.iter().find(|it| !it.is_overruled) {
             signs.bypass = Some(Bypass::Twin(twin.service.clone()));
         } else if twins.is_empty() && signs.pods.contains(&PodSign::TargetGate) {
@@ -75,28 +178,6 @@ impl<'a> SignSources<'a> {
     fn route(&self, service: &str) -> Option<Bypass> {
         let (namespace, name) = split(service);
         self.proxied?.bypass(namespace, name)
-    }
-
-    fn pod_signs(&self, namespace: &str, pods: &[PodId]) -> Vec<PodSign> {
-        let samples = self.sampling.and_then(|it| it.samples.get(namespace));
-        let mut all = Vec::new();
-        let mut have_all_left_ambient = true;
-        for pod in pods {
-            let key = (NameHash::of(namespace), *pod);
-            let in_files = self.proxied.and_then(|it| it.pod_signs.get(&key));
-            let mut signs = in_files.map(|it| it.to_vec()).unwrap_or_default();
-            if let Some(samples) = samples
-                && samples.of(*pod).is_some()
-            {
-                signs.extend(samples.signs(*pod));
-                have_all_left_ambient &= signs.contains(&PodSign::NotAmbient);
-            }
-            all.extend(signs);
-        }
-        all.retain(|it| *it != PodSign::NotAmbient || have_all_left_ambient);
-        all.sort_unstable();
-        all.dedup();
-        all
     }
 
     /// The other Services through which traffic may reach some of the `pods` without hints.

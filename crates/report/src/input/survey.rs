@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::facts::signs::ServiceSigns;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::cluster::usage::sampling::Sampling;
@@ -20,6 +21,7 @@ use zonewise_load::{
 use super::history::History;
 use super::one_sample::OneSample;
 use super::recommended::RecommendedActions;
+use super::signs::Sightings;
 use super::source::SourceObjects;
 use super::traffic::TrafficTable;
 
@@ -32,6 +34,8 @@ pub struct Survey<'a> {
     pub settings: &'a Settings,
     /// The objects that `cluster` was loaded from; `None` if they were not kept.
     pub source: Option<&'a SourceObjects<'a>>,
+    /// What a leader has read in place of those objects.
+    pub sightings: Option<&'a Sightings>,
     /// Whether the webhook's selectors exclude a slice of a Service.
     pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
     /// Which hints the nodes follow.
@@ -52,8 +56,8 @@ pub struct Survey<'a> {
     pub recommended: Option<&'a RecommendedActions>,
 }
 
-/// What only a command knows about a cluster. The default knows nothing.
-#[derive(Debug, Clone, Copy, Default)]
+/// What the cache does not show about a cluster. The default knows nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Platform {
     /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
     pub field: Option<&'static str>,
@@ -110,6 +114,19 @@ impl Survey<'_> {
         }
         let policy = Policy::of(&snapshot, service, self.settings);
         policy.source.is_some()
+    }
+
+    /// What the routes, and the pods of these `slices`, show about the Service.
+    pub(crate) fn signs<'s>(
+        &self,
+        service: &str,
+        slices: impl Iterator<Item = &'s Arc<SliceRecord>>,
+    ) -> ServiceSigns {
+        match (self.source, self.sightings) {
+            (Some(source), _) => source.signs.of(self.cluster, service, slices),
+            (None, Some(sightings)) => sightings.signs(self.cluster, service, slices),
+            (None, None) => ServiceSigns::default(),
+        }
     }
 
     /// Answers "what if" the Service had this `change`. `None` if the Service is unknown.

@@ -42,34 +42,50 @@ pub(crate) struct Weights {
 }
 
 impl Weights {
-    /// Takes the bytes if any Service has them, else the CPU if most have it, and else the pods.
+    /// For the Services of these `rows`.
     pub(crate) fn of<'a>(survey: &Survey<'_>, rows: impl Iterator<Item = &'a ServiceRow>) -> Self {
         let counted = main_rows(rows.filter(|row| row.can_have_cost()));
-        let bytes = counted
+        let cores = || match survey.sampling {
+            Some(_) => cores(survey, &counted),
+            None => Vec::new(),
+        };
+        Self::of_services(survey, &with_pods(&counted), cores)
+    }
+
+    /// Takes the bytes if any Service has them, else the CPU if most have it, and else the pods.
+    /// Each of the `services` has its ready pods, and `cores` gives their CPU in the same order.
+    pub(crate) fn of_services(
+        survey: &Survey<'_>,
+        services: &[(String, usize)],
+        cores: impl FnOnce() -> Vec<Option<f64>>,
+    ) -> Self {
+        let bytes = services
             .iter()
-            .map(|row| Some(survey.traffic?.bytes(&row.key())?.served));
-        let by_bytes = Self::new(Weighing::Bytes, &counted, bytes);
+            .map(|(name, _)| Some(survey.traffic?.bytes(name)?.served));
+        let by_bytes = Self::new(Weighing::Bytes, services, bytes);
         if by_bytes.total > 0.0 {
             return by_bytes;
         }
-        if survey.sampling.is_some() {
-            let by_cpu = Self::new(Weighing::Cpu, &counted, cores(survey, &counted));
-            if by_cpu.total > 0.0 && 2 * by_cpu.basis.unweighed <= counted.len() {
-                return by_cpu;
-            }
+        let by_cpu = Self::new(Weighing::Cpu, services, cores());
+        if by_cpu.total > 0.0 && 2 * by_cpu.basis.unweighed <= services.len() {
+            return by_cpu;
         }
-        Self::by_pods(counted.into_iter())
+        Self::of_pods(services)
     }
 
     pub(crate) fn by_pods<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Self {
         let counted = main_rows(rows.filter(|row| row.can_have_cost()));
-        let pods = counted.iter().map(|row| row.ready_endpoints as u64);
-        Self::new(Weighing::Pods, &counted, pods.map(|it| Some(ratio(it, 1))))
+        Self::of_pods(&with_pods(&counted))
+    }
+
+    fn of_pods(services: &[(String, usize)]) -> Self {
+        let pods = services.iter().map(|(_, pods)| ratio(*pods as u64, 1));
+        Self::new(Weighing::Pods, services, pods.map(Some))
     }
 
     fn new(
         weighed_by: Weighing,
-        rows: &[&ServiceRow],
+        services: &[(String, usize)],
         values: impl IntoIterator<Item = Option<f64>>,
     ) -> Self {
         let mut weights = Self {
@@ -80,13 +96,13 @@ impl Weights {
             total: 0.0,
             by_service: HashMap::new(),
         };
-        for (row, value) in rows.iter().zip(values) {
+        for ((name, _), value) in services.iter().zip(values) {
             let Some(value) = value else {
                 weights.basis.unweighed += 1;
                 continue;
             };
             weights.total += value;
-            weights.by_service.insert(row.key(), value);
+            weights.by_service.insert(name.clone(), value);
         }
         weights
     }
@@ -98,6 +114,11 @@ impl Weights {
             _ => 0.0,
         }
     }
+}
+
+fn with_pods(rows: &[&ServiceRow]) -> Vec<(String, usize)> {
+    let services = rows.iter().map(|row| (row.key(), row.ready_endpoints));
+    services.collect()
 }
 
 /// The row that stands for each Service: that of the first address type with the most endpoints.

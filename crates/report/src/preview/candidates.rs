@@ -18,7 +18,7 @@ use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::headroom::NET_TARGET;
 use zonewise_hints::decide::policy::{Cover, NetSwitch, Policy};
-use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::settings::Settings;
 use zonewise_load::float;
 
@@ -65,7 +65,11 @@ pub fn may_be_candidate(cluster: &Cluster, name: &str, settings: &Settings) -> b
     let pods = ZonePods::counts(&ZonePods::all(&snapshot));
     pods.values().filter(|count| **count > 0).count() > 1
         && NetSwitch::of(&snapshot) != NetSwitch::Excluded
-        && Policy::of(&snapshot, name, settings).obstacle() == Some(Reason::NotOptedIn)
+        && match Policy::of(&snapshot, name, settings).obstacle() {
+            Some(Reason::NotOptedIn) => true,
+            Some(Reason::Skipped(skip)) => skip != Skip::Waiting,
+            _ => false,
+        }
 }
 
 /// The `trafficDistribution` of the Service `namespace/name`, as its owner has spelled it.

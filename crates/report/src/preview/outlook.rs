@@ -68,7 +68,7 @@ pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
     // A row has the first of these only beside advice, and words the second for an opt-in.
     let state = survey.cluster.service(service).unwrap_or_default();
     let is_sticky = state.service.as_ref().is_some_and(|it| it.policies.sticky);
-    let stays_open = stays_open(&state);
+    let stays_open = state.stays_open();
     let only_stays_open = stays_open && !is_sticky && traffic_caveats.is_empty();
     if stays_open {
         traffic_caveats.push(STAY_OPEN.into());
@@ -87,16 +87,10 @@ pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
     }
 }
 
-/// Whether a port of the Service suggests connections that stay open.
-pub(crate) fn stays_open(state: &ServiceState) -> bool {
-    let mut slices = state.slices.iter();
-    slices.any(|it| state.facts.open_port(it).is_some())
-}
-
-/// Whether it has such ports, and all of them say gRPC.
+/// Whether ports suggest connections that stay open, and all of those say gRPC.
 pub(crate) fn keeps_only_grpc(state: &ServiceState) -> bool {
     let mut slices = state.slices.iter();
-    stays_open(state) && slices.all(|it| state.facts.keeps_only_grpc_open(it))
+    state.stays_open() && slices.all(|it| state.facts.keeps_only_grpc_open(it))
 }
 
 fn gain(row: &ServiceRow) -> Option<InZoneGain> {

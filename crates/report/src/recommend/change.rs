@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::json;
 use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
+use zonewise_hints::cluster::facts::skip::other_owner;
 use zonewise_hints::cluster::metadata::annotations::{
     FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode,
 };
 use zonewise_hints::cluster::records::service::TrafficDistribution;
-use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::planner::heuristic::Heuristic;
 
@@ -87,20 +87,6 @@ impl ServiceChange {
             // Only JSON can hold any earlier value, such as one with a line break, on one line.
             undo: command::patch(name, &undo),
         }
-    }
-}
-
-/// Who would revert a change to the Service, as a reason. An owner that has left
-/// [`FOLLOWS_HINTS`] in place would probably leave a change too.
-pub(super) fn other_owner(name: &str, state: &ServiceState) -> Option<&'static str> {
-    if state.facts.follows_hints {
-        None
-    } else if split(name).0 == "kube-system" {
-        Some("in kube-system")
-    } else if state.facts.has_owner {
-        Some("a controller owns it")
-    } else {
-        None
     }
 }
 

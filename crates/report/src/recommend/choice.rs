@@ -6,6 +6,7 @@
 //! 3. A Service with `PreferSameZone` alone gets `SafetyNet`.
 //! 4. A candidate gets `PreferSameZone`.
 //! 5. Any other Service that would gain gets `Overlap`, if the webhook would give it a safe start.
+//!    One that an inherited Overlap skips gets it only if the data plane needs that annotation.
 //!
 //! No rule gives an action if the data plane is known to reset the Service's connections.
 //! With over eight zones to plan as one, only rule 4 gives an action. No action takes a Service back,
@@ -17,6 +18,7 @@ mod reached;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use zonewise_hints::cluster::facts::skip::other_owner;
 use zonewise_hints::cluster::metadata::annotations::{SPREAD, TopologyMode};
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::store::ServiceState;
@@ -32,7 +34,7 @@ use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{sentence, share};
 use zonewise_load::{FullPod, ONE_THREAD, Silence, float, is_among_idle_pods, no_effect_message};
 
-use super::change::{ServiceChange, other_owner};
+use super::change::ServiceChange;
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
 use super::verdict::{ActionVerdict, Choice, MORE_CPU, WhyNoAction};
@@ -41,7 +43,7 @@ use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN, UNSEEN_O
 use crate::advice::output::DoubtReport;
 use crate::input::recommended::Action;
 use crate::input::survey::{Depth, Survey};
-use crate::preview::outlook::{Protection, keeps_only_grpc, outlook, stays_open};
+use crate::preview::outlook::{Protection, keeps_only_grpc, outlook};
 use crate::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
 use crate::records::category::Category;
 use crate::records::diagnosis::Condition;
@@ -67,7 +69,7 @@ pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
         choice = choice.noting_guesses(overruled.flatten()?, &guesses);
     }
     if let Some(owner) = other_owner(name, &state) {
-        choice = choice.respecting(owner);
+        choice = choice.respecting(owner.brief());
     }
     Some(choice)
 }
@@ -178,7 +180,7 @@ impl Subject<'_> {
         if let Some(verdict) = preview.candidates.first().and_then(|it| self.candidate(it)) {
             return verdict;
         }
-        let verdict = self.opt_in();
+        let verdict = self.respecting_skip(self.opt_in());
         if !verdict.assumes_one_thread
             && !preview.no_headroom_in_one_core.is_empty()
             && let Ok(load) = self.measure()
@@ -565,7 +567,8 @@ impl Subject<'_> {
     /// hints could fill a pod.
     fn unsafe_first_hints(&self) -> Option<ActionVerdict> {
         let has_hints = self.state.slices.iter().any(|it| it.has_zone_hints());
-        if has_hints || !self.row.changes || self.state.stored_weights().is_some() {
+        let stored = self.state.stored_weights();
+        if has_hints || !self.row.changes || stored.is_some_and(|it| it.skip().is_none()) {
             return None;
         }
         // The net starts from Kubernetes' own hints, and hints without effect fill no pod.
@@ -608,7 +611,7 @@ impl Subject<'_> {
         let load = self.measure().ok()?;
         let in_one_zone = self.in_one_zone(&load);
         let mut message = format!("{in_one_zone} So it has headroom wherever its clients are.");
-        if stays_open(self.state) {
+        if self.state.stays_open() {
             message = format!(
                 "Its gRPC connections stay open, but even all of them would take one pod only to \
                  {}. So it has headroom wherever its clients are.",
@@ -650,7 +653,7 @@ impl Subject<'_> {
                            the Service has hints.";
             return Some(ActionVerdict::none("a zone has no pod", message));
         }
-        if stays_open(self.state) {
+        if self.state.stays_open() {
             return Some(self.open_connections());
         }
         if self.record.policies.sticky {

@@ -11,14 +11,13 @@ use super::verdict::{ActionVerdict, Choice, WhyNoAction};
 use crate::advice::findings::{KAFKA, STAY_OPEN};
 use crate::advice::output::DoubtReport;
 use crate::input::recommended::Action;
-use crate::preview::outlook::stays_open;
 use crate::records::row::ServiceRow;
 
 /// The guesses that speak against hints, as lowercase clauses.
 pub(super) fn guesses(row: &ServiceRow, state: &ServiceState) -> Vec<Keyword> {
     let caveats = row.doubts.iter().filter(|it| it.is_guess());
     let mut guesses: Vec<Keyword> = caveats.map(|it| it.summary.clone()).collect();
-    if stays_open(state) {
+    if state.stays_open() {
         guesses.push(STAY_OPEN.into());
     }
     guesses

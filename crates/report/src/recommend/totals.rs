@@ -77,7 +77,8 @@ impl StepTotals {
                 continue;
             }
             let state = survey.cluster.service(&choice.service);
-            totals.knows_some_clients |= state.is_some_and(|it| it.stored_weights().is_some());
+            let stored = state.and_then(|it| it.stored_weights());
+            totals.knows_some_clients |= stored.is_some_and(|it| it.skip().is_none());
             totals
                 .in_zone
                 .get_or_insert_default()

@@ -77,8 +77,8 @@ impl Survey<'_> {
                 .filter(|gap| *gap != Problem::NoCallerSlices);
             measurements.lacks_slice =
                 matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
-            measurements.signs = source.signs.of(run.cluster, run.service, &run.before);
         }
+        measurements.signs = self.signs(run.service, run.before.iter());
         if let Some(table) = self.traffic {
             let bytes = table.bytes(run.service);
             // Only bytes that are summed from pods have a pod count.

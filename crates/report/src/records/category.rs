@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use zonewise_hints::decide::Verdict;
-use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::planner::reason::{Reason, Skip};
 
 use crate::trials::dry_run::DryRun;
 
@@ -19,7 +19,8 @@ pub enum Category {
     Hinted,
     /// Kubernetes writes the hints for its `trafficDistribution`.
     LeftToKubernetes,
-    /// It has no opt-in, opts out, or names the heuristic of another implementation.
+    /// It has no opt-in, opts out, or names the heuristic of another implementation. Or an
+    /// inherited Overlap skips it.
     NotOptedIn,
     /// It is opted in, but no endpoint is ready.
     Idle,
@@ -33,13 +34,15 @@ impl Category {
         if run.gap.is_some() {
             return Self::Kept;
         }
-        if run.is_excluded && run.overall.params.is_some() {
+        let is_waiting = run.overall.reason == Some(Reason::Skipped(Skip::Waiting));
+        if run.is_excluded && (run.overall.params.is_some() || is_waiting) {
             return Self::Excluded;
         }
         match (run.overall.verdict(), &run.overall.reason) {
             (_, Some(Reason::NotOptedIn | Reason::OptedOut | Reason::OtherHeuristic { .. })) => {
                 Self::NotOptedIn
             }
+            (_, Some(Reason::Skipped(_))) => Self::NotOptedIn,
             (Verdict::Kept, _) => Self::Kept,
             (Verdict::Hints | Verdict::Strip, _) if ready == 0 => Self::Idle,
             (Verdict::Hints, _) => Self::Hinted,

@@ -185,7 +185,7 @@ impl ServiceRow {
         };
         let details = RowDetails {
             address_type: run.address_type.as_str().into(),
-            opt_in: params.as_ref().map(|params| params.source.as_str().into()),
+            opt_in: run.opt_in_source().map(|source| source.as_str().into()),
             heuristic: heuristic.map(Into::into),
             requested: requested.map(Into::into),
             mode: *mode,
@@ -395,6 +395,7 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
     }
     let action = recommended.map(Recommended::brief);
     let reason = run.overall.reason.as_ref().map(brief_reason);
+    let is_skipped = matches!(run.overall.reason, Some(Reason::Skipped(_)));
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
         Category::Idle if row.fault.is_some() => {}
@@ -403,6 +404,7 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
         }
         // The finding or the advice below takes the place of the reason.
         Category::Stripped if advice.is_futile() => {}
+        _ if is_skipped => parts.extend(reason.as_deref()),
         _ if brief.is_some() => {}
         Category::NotOptedIn if action.is_some() => {}
         _ => parts.extend(reason.as_deref()),
@@ -451,6 +453,7 @@ fn brief_reason(reason: &Reason) -> String {
     let words = match reason {
         Reason::InRegion { reason, .. } => return brief_reason(reason),
         Reason::InvalidAnnotation { key, .. } => return format!("invalid annotation {key}"),
+        Reason::Skipped(skip) => return format!("skipped: {}", skip.brief()),
         Reason::InsufficientNodeInfo { .. } | Reason::NodesReadyInOneZoneOnly { .. } => {
             "nodes allow no hints"
         }

@@ -23,7 +23,7 @@ use zonewise_hints::decide::repair::drift::SliceWrite;
 use zonewise_hints::decide::{Action, Decision, Snapshot, Verdict};
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::settings::{Mode, Settings};
 use zonewise_load::{Health, NetInstallation, ServiceCpu};
 
@@ -234,7 +234,17 @@ impl<'a> DryRun<'a> {
 
     /// Whether the Service asks for zone hints in a way that the data plane does not see.
     pub fn is_unseen(&self) -> bool {
-        self.hides_hints() && (self.overall.params.is_some() || self.is_left_to_kubernetes())
+        let is_skipped_for_that = self.overall.reason == Some(Reason::Skipped(Skip::DataPlane));
+        let asks = self.overall.params.is_some() || self.is_left_to_kubernetes();
+        self.hides_hints() && (asks || is_skipped_for_that)
+    }
+
+    /// The setting that opts the Service in, also if an inherited Overlap skips it.
+    pub fn opt_in_source(&self) -> Option<OptInSource> {
+        if let Some(Reason::Skipped(_)) = self.overall.reason {
+            return Policy::of(self.snapshot, self.service, self.settings).source;
+        }
+        Some(self.overall.params.as_ref()?.source)
     }
 
     /// Whether no node follows the hints of the Service.
@@ -273,11 +283,11 @@ impl<'a> DryRun<'a> {
         may_run && self.mode_under(installation) == Mode::Active
     }
 
-    /// Whether only an opt-in is missing.
+    /// Whether only an opt-in of the Service's own is missing.
     pub fn may_opt_in(&self) -> bool {
         matches!(
             self.overall.reason,
-            Some(Reason::NotOptedIn | Reason::LeftToKubernetes)
+            Some(Reason::NotOptedIn | Reason::LeftToKubernetes | Reason::Skipped(_))
         )
     }
 

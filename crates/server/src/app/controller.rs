@@ -5,6 +5,7 @@ use std::sync::Arc;
 use kube::Client;
 use prometheus_client::registry::Registry;
 use zonewise_client::connect::ApiConnection;
+use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::SampleSource;
 use zonewise_client::webhook_configuration::ConfigurationName;
 use zonewise_hints::cluster::store::Cluster;
@@ -17,6 +18,7 @@ use crate::controller::load::metrics::LoadCollector;
 use crate::controller::load::{LoadLoop, LoadSettings};
 use crate::controller::metrics::ControllerMetrics;
 use crate::controller::owner::OwnerDeployment;
+use crate::controller::picker::{DataPlaneReader, Picker};
 use crate::server::drain::{Drain, Phase};
 use crate::status::StatusState;
 use crate::thread::on_runtime;
@@ -36,6 +38,7 @@ pub struct ControllerConfig {
     pub drift: DriftSettings,
     pub load: LoadSettings,
     pub load_source: Box<dyn SampleSource>,
+    pub read_data_plane: DataPlaneReader,
 }
 
 /// What the certificate task shares with a running controller.
@@ -51,7 +54,7 @@ impl ControllerConfig {
     /// Returns `None` if the controller is not enabled.
     pub(super) fn start(
         self,
-        status: &StatusState,
+        status: &Arc<StatusState>,
         drain: &Drain,
         registry: &mut Registry,
         tasks: &mut Tasks,
@@ -92,7 +95,21 @@ impl ControllerConfig {
             proposals: Arc::default(),
         };
 
-        measure_load(self.load_source, self.load, &drift, registry, tasks);
+        let with_traffic = status.clone();
+        let metrics = MetricsApi::new(self.connection.separate_client(), self.load.timeout());
+        let picker = Picker {
+            cluster: status.cluster.clone(),
+            decisions: status.settings.clone(),
+            window: self.load.window,
+            leadership: leadership.clone(),
+            proposals: drift.proposals.clone(),
+            state: status.controller.clone(),
+            client: client.clone(),
+            metrics: metrics.with_window(self.load.window).with_signs(),
+            read_data_plane: self.read_data_plane,
+            traffic: Box::new(move || with_traffic.traffic_table()),
+        };
+        measure_load(self.load_source, self.load, picker, &drift, registry, tasks);
         tasks.spawn(
             ELECTION,
             elect(elector, status.cluster.clone(), drain.clone()),
@@ -111,10 +128,12 @@ impl ControllerConfig {
     }
 }
 
-/// Starts the load loop on a thread of its own. It hands new weights to the drift controller.
+/// Starts the load loop and the `picker` on a thread of their own. Both hand new weights to the
+/// drift controller.
 fn measure_load(
     source: Box<dyn SampleSource>,
     settings: LoadSettings,
+    picker: Picker,
     drift: &DriftDeps,
     registry: &mut Registry,
     tasks: &mut Tasks,
@@ -137,7 +156,7 @@ fn measure_load(
     }));
     let run = async move {
         wait_for_sync(&load.cluster).await;
-        load.run().await;
+        tokio::join!(load.run(), picker.run());
         Ok(())
     };
     tasks.spawn("the load loop", on_runtime("load", run));

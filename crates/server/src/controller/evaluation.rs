@@ -39,7 +39,7 @@ pub struct ServiceEvaluation {
     pub(crate) mode: Mode,
     /// The callers' current endpoint counts by zone, if `zonewise.dev/callers` determines the zone weights.
     pub callers: Option<CallerCounts>,
-    /// The slices that store weights from callers or load.
+    /// The slices that store weights from callers or load, or the leader's pick.
     weighted: Vec<Box<str>>,
 }
 
@@ -155,7 +155,7 @@ fn evaluate_slices(
             evaluation.callers = Some(CallerCounts::take(snapshot, service, callers, settings));
         }
         let learns = decision.params.as_ref().is_some_and(PlanParams::learns);
-        if learns || decision.callers().is_some() {
+        if learns || decision.callers().is_some() || decision.follows_pick() {
             evaluation.weighted.push(slice.name.clone());
         }
 

@@ -131,7 +131,8 @@ impl EventState {
             }
             (Verdict::Kept, _) | (_, Some(Reason::SiblingsOutOfStep { .. })) => None,
             (Verdict::Hints, _) => Some(Self::Enabled),
-            (Verdict::Untouched, _) | (Verdict::Strip, Some(Reason::OptedOut) | None) => {
+            (Verdict::Untouched, _)
+            | (Verdict::Strip, Some(Reason::OptedOut | Reason::Skipped(_)) | None) => {
                 Some(Self::Silent)
             }
             (Verdict::Strip, Some(reason)) => Some(Self::Disabled(reason.as_str().into())),

@@ -1,11 +1,16 @@
 //! The controller's state, as the status API shows it.
 
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use kube::Client;
 use tokio::sync::Notify;
+use zonewise_client::status_api::summary::PickingSummary;
 use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::planner::reason::Skip;
+use zonewise_report::{Platform, Sightings};
 
 use super::calls::{self, CONFIGURATION_PERIOD};
 use super::lease::Leadership;
@@ -20,8 +25,20 @@ pub(crate) struct ControllerState {
     pub scopes: Arc<ArcSwap<Vec<Scope>>>,
     pub failing: ArcSwap<FailingSlices>,
     pub loads: Arc<LoadStore>,
+    pub picking: ArcSwap<Picking>,
     /// Signals a change of `scopes`, `failing` or `loads` to one waiter.
     pub changed: Arc<Notify>,
+}
+
+/// What a leader knows while it picks the Services of an inherited Overlap. The default knows nothing.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Picking {
+    pub sightings: Arc<Sightings>,
+    pub data_plane: DataPlane,
+    pub platform: Platform,
+    /// Why each Service without a place gets none. Most of their slices don't store that.
+    pub reasons: HashMap<Arc<str>, Skip>,
+    pub summary: Option<PickingSummary>,
 }
 
 impl Default for ControllerState {
@@ -32,6 +49,7 @@ impl Default for ControllerState {
             scopes: Arc::default(),
             failing: ArcSwap::default(),
             loads: Arc::new(LoadStore::new(changed.clone())),
+            picking: ArcSwap::default(),
             changed,
         }
     }

@@ -5,15 +5,17 @@ use std::sync::Arc;
 
 use zonewise_client::webhook_configuration::scope::{self, Scope};
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::settings::Settings;
 use zonewise_report::{
-    Depth, Exposure, Loads, Observer, Platform, ServiceFallback, ServiceReport, ServiceRow, Survey,
+    Depth, Exposure, Loads, Observer, ServiceFallback, ServiceReport, ServiceRow, Survey,
     TrafficTable,
 };
 
 use super::response::HttpError;
 use crate::controller::load::store::LoadStore;
+use crate::controller::state::Picking;
 
 pub(super) struct ReportInputs<'a> {
     pub cluster: &'a Cluster,
@@ -22,7 +24,8 @@ pub(super) struct ReportInputs<'a> {
     pub scopes: Arc<Vec<Scope>>,
     pub loads: &'a LoadStore,
     pub traffic: Option<Arc<TrafficTable>>,
-    /// A replica does not read it, so only a request can name another than the default.
+    pub picking: Arc<Picking>,
+    /// That of a request. The default stands for the one in `picking`.
     pub data_plane: DataPlane,
 }
 
@@ -63,30 +66,40 @@ impl ReportInputs<'_> {
 
     /// Calls `build` with a survey for `service`. Empty if the Service is unknown, and `None` after a panic.
     fn report<T>(&self, service: &str, build: impl FnOnce(Survey<'_>) -> Vec<T>) -> Option<Vec<T>> {
-        if self.cluster.service(service).is_none() {
+        let Some(state) = self.cluster.service(service) else {
             return Some(Vec::new());
-        }
+        };
+        let with_reason = self.picking.reasons.get(service).map(|skip| {
+            let skipped = state.with_pick(Pick::Skipped(*skip));
+            self.cluster.assuming([(service.into(), Arc::new(skipped))])
+        });
+        let cluster = with_reason.as_ref().unwrap_or(self.cluster);
         let report = || {
             self.settings.inject_panic(service);
-            self.with_survey(build)
+            self.with_survey(|survey| build(Survey { cluster, ..survey }))
         };
         catch_unwind(AssertUnwindSafe(report)).ok()
     }
 
     pub(super) fn with_survey<T>(&self, read: impl FnOnce(Survey<'_>) -> T) -> T {
         let cluster = self.cluster;
+        let mut data_plane = self.data_plane;
+        if data_plane == DataPlane::default() {
+            data_plane = self.picking.data_plane;
+        }
         read(Survey {
             cluster,
             settings: self.settings,
             source: None,
+            sightings: Some(&self.picking.sightings),
             excludes: &|service, slice| scope::is_excluded(&self.scopes, cluster, service, slice),
-            data_plane: self.data_plane,
+            data_plane,
             observer: Observer::Replica(&|service| self.loads.facts(service)),
             loads: Loads::Followed(&|service| self.loads.get(service), &self.loads.cpu),
             traffic: self.traffic.as_deref(),
             sampling: None,
             history: None,
-            platform: Platform::default(),
+            platform: self.picking.platform,
             recommended: None,
         })
     }

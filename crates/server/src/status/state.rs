@@ -57,11 +57,12 @@ impl StatusState {
             settings: &self.settings,
             scopes: self.controller.scopes.load_full(),
             loads: &self.controller.loads,
+            picking: self.controller.picking.load_full(),
             traffic: self.traffic_table(),
         }
     }
 
-    pub(super) fn traffic_table(&self) -> Option<Arc<TrafficTable>> {
+    pub(crate) fn traffic_table(&self) -> Option<Arc<TrafficTable>> {
         self.traffic.load().as_ref()?.table.clone()
     }
 

@@ -63,6 +63,7 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),
         unprotected: unprotected(state, &index),
         rewrites: index.rewrites,
+        picking: controller.picking.load().summary.clone(),
         load: controller.loads.summary(leadership),
         traffic: state
             .traffic

@@ -1,13 +1,14 @@
 //! The end of the report: the state of earlier changes, and what to do next.
 
+use std::collections::HashSet;
 use std::io::{self, Write};
 
 use zonewise_client::docs::doc_link;
 use zonewise_hints::words;
 use zonewise_load::Health;
-use zonewise_report::WhyNoAction;
+use zonewise_report::{ServiceAction, WhyNoAction};
 
-use super::{Answer, caveats, risk_of_applying};
+use super::{Answer, caveats, namespaces, risk_of_applying};
 use crate::cli::flags::repeat::unused_file;
 use crate::cli::render;
 
@@ -15,6 +16,8 @@ use crate::cli::render;
 struct Step {
     text: String,
     commands: Vec<String>,
+    /// What the user must fill in first.
+    note: Option<String>,
 }
 
 impl Answer {
@@ -23,6 +26,9 @@ impl Answer {
         let faults = caveats::of_installation(self);
         for fault in &faults {
             render::wrapped(out, render::RED, &format!("Mend this first: {fault}"))?;
+        }
+        if let Some(inherited) = &self.recommendation.inherited_overlap {
+            render::wrapped(out, render::PLAIN, &namespaces::progress(inherited))?;
         }
         if faults.is_empty() {
             render::wrapped(out, render::PLAIN, &self.state())?;
@@ -41,21 +47,49 @@ impl Answer {
         }
         self.install(out)?;
 
-        let Some(step) = self.apply() else {
+        let steps = self.steps();
+        if steps.is_empty() {
             return Ok(());
-        };
+        }
         if let Some(risk) = risk_of_applying(self.input.as_ref(), &self.view.surveyor.peaks) {
             let text = format!("zonewise writes no script yet: {risk}.");
             return render::wrapped(out, render::PLAIN, &text);
         }
-        if let Some(note) = self.invocation.note() {
-            render::wrapped(out, render::YELLOW, &note)?;
-        }
-        render::wrapped(out, render::PLAIN, &step.text)?;
-        for line in &step.commands {
-            render::command(out, "  ", line, render::width())?;
+        for step in steps {
+            if let Some(note) = &step.note {
+                render::wrapped(out, render::YELLOW, note)?;
+            }
+            render::wrapped(out, render::PLAIN, &step.text)?;
+            for line in &step.commands {
+                render::command(out, "  ", line, render::width())?;
+            }
         }
         Ok(())
+    }
+
+    /// The annotation for whole Namespaces, if it suits any. The script is for what it can't reach.
+    fn steps(&self) -> Vec<Step> {
+        let Some(opt_in) = &self.recommendation.namespace_opt_in else {
+            return Vec::from_iter(self.apply());
+        };
+        let mut steps = vec![Step {
+            text: namespaces::proposal(opt_in, &self.recommendation.totals),
+            commands: vec![namespaces::command(opt_in, &self.invocation)],
+            note: self.invocation.cluster_note(),
+        }];
+        let changed = self.recommendation.changed().map(ServiceAction::key);
+        let hinted: HashSet<&str> = opt_in.hinted.iter().map(|it| &**it).collect();
+        let missed = changed.filter(|it| !hinted.contains(&**it)).count();
+        if missed > 0
+            && let Some(script) = self.apply()
+        {
+            let text = format!(
+                "That misses {missed} of the changes above. To get all of them instead, but none for \
+                 later Services, use -o kustomize, -o values, or a script with their undo:"
+            );
+            steps.push(Step { text, ..script });
+        }
+        steps
     }
 
     /// What has become of earlier changes. It is empty if there is only something new to say.
@@ -144,7 +178,11 @@ impl Answer {
             format!("(set -C; {write} > {script}) &&"),
             format!("sh -e {script}"),
         ];
-        Some(Step { text, commands })
+        Some(Step {
+            text,
+            commands,
+            note: self.invocation.note(),
+        })
     }
 
     /// This command with `-o kubectl`, for the Services `names`, or else for the same selection.

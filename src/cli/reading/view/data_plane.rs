@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 
 use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
-use zonewise_report::{BrokenConnections, Platform, ServiceRow};
+use zonewise_report::ServiceRow;
 
 use crate::check::data_plane::Detection;
 use crate::check::report::Finding;
-use crate::check::versions::{self, Version};
 
 const UNKNOWN: &str = "the data plane is unknown, so it may ignore hints";
 
@@ -23,38 +22,6 @@ pub(in crate::cli) enum Interest {
 }
 
 impl Detection {
-    pub(super) fn platform(&self, kubelet: Option<Version>, is_from_files: bool) -> Platform {
-        let mut platform = Platform {
-            field: self.same_zone_field(kubelet),
-            is_from_files,
-            ..Platform::default()
-        };
-        if let Ok(guess) = &self.0 {
-            platform.refuses_unnamed_zones = guess.refuses_unnamed_zones;
-            platform.broken_connections = guess.broken_connections;
-            platform.remedy_for_resets = guess.remedy_for_resets;
-        } else if self.unread().is_some() {
-            platform.broken_connections = BrokenConnections::All;
-        }
-        platform
-    }
-
-    /// The value of `trafficDistribution` that keeps traffic in its zone, if there is one. No API
-    /// server is older than the oldest `kubelet`. All that know the field accept its older name.
-    fn same_zone_field(&self, kubelet: Option<Version>) -> Option<&'static str> {
-        // A guess has advice if it found no data plane that it knows.
-        let is_kube_proxy = self.0.as_ref().is_ok_and(|guess| {
-            !guess.is_replacement && guess.unread.is_none() && guess.finding.advice.is_none()
-        });
-        match kubelet {
-            Some(version) if version < versions::TRAFFIC_DISTRIBUTION => None,
-            Some(version) if version >= versions::PREFER_SAME && is_kube_proxy => {
-                Some("PreferSameZone")
-            }
-            _ => Some("PreferClose"),
-        }
-    }
-
     /// It reads the `rows` only if the data plane needs a setting on each Service. The risks of a
     /// data plane that follows hints are named only beside advice.
     pub(in crate::cli) fn warnings(

@@ -1,5 +1,5 @@
-//! How many [rewrites](crate::cluster::records::rewrites) are too many. `check`, `explain` and the
-//! validation of Namespaces share this limit.
+//! How many [rewrites](crate::cluster::records::rewrites) are too many. The leader, the commands and
+//! the validation of Namespaces share this limit.
 
 /// The default of kube-controller-manager's `--kube-api-qps`.
 const REQUESTS_PER_SECOND: u32 = 20;

@@ -1,4 +1,4 @@
-//! Signs that hints can't reach a Service's traffic, from objects that only commands read. They affect only advice.
+//! Signs that hints can't reach a Service's traffic, from objects that are not in the cache.
 
 pub mod routes;
 
@@ -12,8 +12,16 @@ use crate::cluster::parse::value::text;
 use crate::cluster::store::Bypass;
 use crate::cluster::usage::pod_signs::PodSign;
 
-/// The Services whose pods get traffic straight from a proxy or a load balancer.
+/// What routes and pods show about a Service. The default is all that the webhook knows.
 #[derive(Debug, Clone, Default)]
+pub struct ServiceSigns {
+    pub bypass: Option<Bypass>,
+    /// One pod with a sign is enough, except for [`PodSign::NotAmbient`].
+    pub pods: Vec<PodSign>,
+}
+
+/// The Services whose pods get traffic straight from a proxy or a load balancer.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProxiedServices {
     bypasses: HashMap<(String, String), Bypass>,
     /// Those of the Pods in files, which may have no metrics. The key has the namespace.

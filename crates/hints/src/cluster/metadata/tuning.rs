@@ -9,12 +9,16 @@ use super::need::Need;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::planner::allocation::Threshold;
 use crate::planner::floor::EVEN;
+use crate::planner::reason::Skip;
 
 /// The annotation that stores a [`Tuning`], such as `2026-01-01T00:00:00Z spread=65`.
 pub const TUNING: &str = "zonewise.dev/tuning";
 
 /// The key of the unlent zone, as in `spread=100,except=eu-1c`. Only the weights have the zone's name, so they write it.
 pub(in crate::cluster) const UNLENT: &str = "except";
+
+/// The key that takes the place of a Service away, as in `spread=0,skip=RouteBackend`.
+pub(in crate::cluster) const SKIP: &str = "skip";
 
 /// A CPU target raises the threshold no further, except under the safety net.
 pub const MAX_RAISED: Threshold = Threshold::from_millionths(2_000_000);
@@ -84,6 +88,15 @@ impl Tuning {
     pub fn raised_threshold(self) -> Threshold {
         Threshold::from_millionths(u32::from(self.threshold) * 10_000)
     }
+}
+
+/// Reads [`SKIP`] in the annotation beside weights of this `time`. A cause that only a later
+/// release knows is still a skip.
+pub(in crate::cluster) fn parse_skip(text: &str, time: &str) -> Option<Skip> {
+    let items = text.strip_prefix(time)?.strip_prefix(' ')?.split(',');
+    let mut pairs = items.filter_map(|item| item.split_once('='));
+    let (_, name) = pairs.find(|(key, _)| *key == SKIP)?;
+    Some(name.parse().unwrap_or(Skip::Waiting))
 }
 
 impl fmt::Display for Tuning {

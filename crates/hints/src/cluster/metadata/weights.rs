@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::tuning::{TUNING, Tuning, UNLENT};
+use super::tuning::{SKIP, TUNING, Tuning, UNLENT, parse_skip};
 use crate::cluster::parse::loose::WireText;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::wire::{EndpointSlice, Wire as _};
 use crate::planner::capacity::{MAX_ZONES, Zone};
 use crate::planner::decimal;
 use crate::planner::floor::EVEN;
+use crate::planner::reason::Skip;
 use crate::planner::zone_weights::ZoneWeights;
 
 /// The annotation that stores weights on a slice, such as `2026-01-01T00:00:00Z eu-1a=5,eu-1b=7`. A time without
@@ -37,8 +38,10 @@ const MAX_SECOND: i64 = 1 << 37;
 
 /// A valid value of [`WEIGHTS`], with the [`Tuning`] that belongs to it. The time has a fixed format, so comparing values
 /// as text orders them by time, then by weights. Of two equal texts, the one that has not lost its tuning is the newer.
+///
+/// A value also gives a Service its place under an inherited Overlap, unless it has a [`Skip`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct StoredWeights(Arc<str>, Tuning);
+pub struct StoredWeights(Arc<str>, Tuning, Option<Skip>);
 
 impl StoredWeights {
     /// Returns `None` for a malformed value, which then counts as absent.
@@ -46,7 +49,7 @@ impl StoredWeights {
         if text.len() > MAX_BYTES {
             return None;
         }
-        let value = Self(text.into(), Tuning::default());
+        let value = Self(text.into(), Tuning::default(), None);
 
         let second = value.second()?;
         if !(0..MAX_SECOND).contains(&second) {
@@ -72,9 +75,10 @@ impl StoredWeights {
     /// Reads the annotations of a slice.
     pub fn read<T: WireText>(slice: &EndpointSlice<T>) -> Option<Self> {
         let metadata = slice.metadata()?;
-        let weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
+        let mut weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
         let text = metadata.annotation(TUNING);
         let tuning = text.and_then(|text| Tuning::parse(text, weights.time()));
+        weights.2 = text.and_then(|text| parse_skip(text, weights.time()));
         Some(weights.with_tuning(tuning.unwrap_or_default()))
     }
 
@@ -82,13 +86,12 @@ impl StoredWeights {
     pub fn annotations(weights: Option<&Self>) -> [(&'static str, Option<String>); 2] {
         let mut tuning = None;
         if let Some(weights) = weights
-            && weights.tuning() != Tuning::default()
+            && (weights.tuning() != Tuning::default() || weights.skip().is_some())
         {
-            let text = format!("{} {}", weights.time(), weights.tuning());
-            tuning = Some(match weights.spared_zone() {
-                Some(zone) => format!("{text},{UNLENT}={zone}"),
-                None => text,
-            });
+            let mut items = vec![weights.tuning().to_string()];
+            items.extend(weights.spared_zone().map(|zone| format!("{UNLENT}={zone}")));
+            items.extend(weights.skip().map(|it| format!("{SKIP}={}", it.as_str())));
+            tuning = Some(format!("{} {}", weights.time(), items.join(",")));
         }
         let weights = weights.map(|weights| weights.as_str().to_owned());
         [(WEIGHTS, weights), (TUNING, tuning)]
@@ -97,6 +100,17 @@ impl StoredWeights {
     /// What the load loop asks of the plan besides the weights.
     pub fn tuning(&self) -> Tuning {
         self.1
+    }
+
+    /// Why the leader has taken the Service's place away.
+    pub fn skip(&self) -> Option<Skip> {
+        self.2
+    }
+
+    /// A value without weights that replaces `previous`, and takes the Service's place away.
+    pub fn skipping(previous: Option<&Self>, now: Timestamp, skip: Skip) -> Option<Self> {
+        let Self(text, ..) = Self::after(previous, now, &ZoneWeights::default())?;
+        Some(Self(text, Tuning::default(), Some(skip)))
     }
 
     /// The zone whose endpoints the spread does not lend to other zones.
@@ -112,14 +126,15 @@ impl StoredWeights {
         if tuning.spread == 0 {
             tuning = tuning.without_spread();
         }
-        let mut value = Self(self.0, tuning);
+        let mut value = Self(self.0, tuning, self.2);
         if value.spared_zone().is_none() {
             value.1.unlent = None;
         }
         value
     }
 
-    /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays.
+    /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays,
+    /// and a skip ends.
     pub fn after(previous: Option<&Self>, now: Timestamp, weights: &ZoneWeights) -> Option<Self> {
         let earliest = match previous.and_then(Self::second) {
             // The newest value wins, so the time must advance even if the clock is behind or the second is the same.

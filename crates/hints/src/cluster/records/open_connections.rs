@@ -1,4 +1,4 @@
-//! Guesses from a port whether its connections stay open. Hints can't move those. It affects only advice.
+//! Guesses from a port whether its connections stay open. Hints can't move those.
 //!
 //! The first of these rules that applies decides:
 //!

@@ -182,7 +182,8 @@ fn has_hints(slice: &SliceRecord) -> bool {
     slice.has_zone_hints() || slice.node_hints.is_some()
 }
 
-pub(crate) fn managed(slices: &Slices) -> impl Iterator<Item = &SliceRecord> {
+/// The slices of Kubernetes' controller.
+pub fn managed(slices: &Slices) -> impl Iterator<Item = &SliceRecord> {
     let slices = slices.iter().map(|slice| &**slice);
     slices.filter(|slice| slice.manager == Manager::EndpointSliceController)
 }
@@ -202,6 +203,11 @@ pub struct ServiceRewrites {
 }
 
 impl ServiceRewrites {
+    /// How many slices the controller rewrites.
+    pub fn slices(self) -> u32 {
+        self.slices.into()
+    }
+
     /// How many of the rewrites `topology-mode: Auto` would avoid.
     pub fn avoidable(self) -> u32 {
         if self.is_avoidable {

@@ -26,7 +26,7 @@ pub enum HintsUnused {
     InternalTrafficPolicyLocal,
 }
 
-/// The settings of a Service that limit what hints can do for it. They affect only advice.
+/// The settings of a Service that limit what hints can do for it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct TrafficPolicies {
     /// `sessionAffinity: ClientIP`.

@@ -1,4 +1,4 @@
-//! The facts about a Service that only advice needs.
+//! The facts about a Service that say whether hints suit it. No plan depends on them.
 
 use super::open_connections::Port;
 use super::service::has_node_port;
@@ -21,7 +21,7 @@ const CHANGEABLE: [&str; 5] = [
 /// Valid values of those annotations are far shorter. The limit bounds the memory of the cache.
 const MAX_VALUE_BYTES: usize = 200;
 
-/// What only advice needs to know about a Service. Services with the same facts share one copy.
+/// What advice and an inherited Overlap need to know about a Service. Services with the same facts share one copy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ServiceFacts {

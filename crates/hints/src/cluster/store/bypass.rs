@@ -1,4 +1,4 @@
-//! The signs that a Service's traffic does not pass kube-proxy, and so follows no hints. They affect only reports.
+//! The signs that a Service's traffic does not pass kube-proxy, and so follows no hints.
 
 use std::sync::Arc;
 

@@ -89,7 +89,7 @@ impl Changes {
     }
 
     /// Only the advice for this Service can have changed, so the controller need not know.
-    pub(super) fn note_advice(&self, service: &str) {
+    pub fn note_advice(&self, service: &str) {
         self.subscriptions[Subscriber::Status as usize].note(|changed| {
             changed.service(service);
         });

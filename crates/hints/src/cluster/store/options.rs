@@ -6,6 +6,7 @@ use crate::cluster::records::node::NodeRules;
 /// The settings of a [`Cluster`](super::Cluster). Every decision and report has the cluster at hand, and can read them.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct ClusterOptions {
     /// How capacity is computed.
     pub store: StoreRules,
@@ -19,6 +20,8 @@ pub struct ClusterOptions {
     /// Whether a Service's first hints have a spread of 100 %, if its weights follow its load. Only
     /// a leader that measures the load narrows that spread.
     pub safe_start: bool,
+    /// Whether a leader picks the Services of an inherited Overlap, so that new ones wait for it.
+    pub leader_picks: bool,
 }
 
 impl ClusterOptions {

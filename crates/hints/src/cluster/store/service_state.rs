@@ -7,10 +7,11 @@ use super::caller_spread::{self, CallerSpread};
 use super::capacity::MeasuredCapacity;
 use crate::cluster::metadata::annotations::{Annotations, ParseResult};
 use crate::cluster::metadata::callers::Callers;
+use crate::cluster::metadata::pick::Pick;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::records::service::ServiceRecord;
 use crate::cluster::records::service_facts::ServiceFacts;
-use crate::cluster::records::slice::SliceRecord;
+use crate::cluster::records::slice::{AddressType, SliceRecord};
 use crate::cluster::records::slices::Slices;
 use crate::planner::heuristic::Heuristic;
 
@@ -30,6 +31,8 @@ pub struct ServiceState {
     pub facts: Arc<ServiceFacts>,
     /// Whether it has node ports, a load balancer or external IPs.
     pub(crate) is_exposed: bool,
+    /// What a report takes for the leader's pick, in place of the stored one. The cache has none.
+    pub(crate) assumed_pick: Option<Pick>,
 }
 
 impl ServiceState {
@@ -46,6 +49,7 @@ impl ServiceState {
             spread: OnceLock::new(),
             facts: self.facts.clone(),
             is_exposed: self.is_exposed,
+            assumed_pick: self.assumed_pick,
         }
     }
 
@@ -116,6 +120,40 @@ impl ServiceState {
         };
         let slices: Vec<_> = self.slices.iter().map(with_weights).collect();
         self.with_slices(slices.into())
+    }
+
+    /// The same Service once the leader has stored this `pick`.
+    #[must_use]
+    pub fn with_pick(&self, pick: Pick) -> Self {
+        Self {
+            assumed_pick: Some(pick),
+            ..self.clone()
+        }
+    }
+
+    /// The ready endpoints of the address type that has the most. Duplicates count twice.
+    pub fn ready_endpoints(&self) -> usize {
+        let count = |address_type| {
+            let slices = self
+                .slices
+                .iter()
+                .filter(|it| it.address_type == address_type);
+            let endpoints = slices.flat_map(|it| &it.endpoints);
+            endpoints.filter(|it| it.is_ready()).count()
+        };
+        count(AddressType::Ipv4).max(count(AddressType::Ipv6))
+    }
+
+    /// Whether a port suggests connections that stay open, unless the owner has overruled that guess.
+    pub fn stays_open(&self) -> bool {
+        // Most slices of a Service have the same ports. Without any, those of the Service count.
+        let mut slices: Vec<&SliceRecord> = self.slices.iter().map(|it| &**it).collect();
+        slices.dedup_by(|a, b| a.ports == b.ports && a.port_numbers == b.port_numbers);
+        let empty = SliceRecord::empty(AddressType::Ipv4);
+        if slices.is_empty() {
+            slices.push(&empty);
+        }
+        slices.iter().any(|it| self.facts.open_port(it).is_some())
     }
 
     /// The same Service with the annotation that overrules the guesses about its traffic.

@@ -44,6 +44,13 @@ pub enum Action {
 }
 
 impl Decision {
+    /// Whether the Service inherits Overlap, so that the leader's pick can give or take its hints.
+    pub fn follows_pick(&self) -> bool {
+        let params = self.params.as_ref();
+        params.is_some_and(PlanParams::is_inherited_overlap)
+            || matches!(self.reason, Some(Reason::Skipped(_)))
+    }
+
     /// A decision that removes all hints.
     pub fn bare(reason: Reason) -> Self {
         Self {

@@ -18,6 +18,7 @@ use jiff::Timestamp;
 
 use super::decision::Decision;
 use super::slice::{decide, decide_all};
+use crate::cluster::metadata::pick::Pick;
 use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::records::slice::SliceRecord;
@@ -30,8 +31,8 @@ use crate::decide::policy::Policy;
 use crate::decide::verdict::Verdict;
 use crate::settings::{Mode, Settings};
 
-/// Like [`decide`], for the webhook. If the write begins a safe start, the `snapshot` gets the
-/// value that the slice must store.
+/// Like [`decide`], for the webhook. If the write begins a safe start, or gives hints to a skipped
+/// Service, the `snapshot` gets the value that the slice must store.
 pub fn decide_write(
     snapshot: &mut Snapshot<'_>,
     service: Option<&str>,
@@ -46,6 +47,20 @@ pub fn decide_write(
     {
         *snapshot = snapshot.with_stored(Some(value));
         return decide(snapshot, service, sent, stored, settings);
+    }
+    // Without this value, the hints of an incident would count as a place once it is over.
+    let previous = snapshot.weights.as_ref();
+    if let Some(name) = service
+        && snapshot.cluster.options().leader_picks
+        && let Some(params) = &decision.params
+        && params.is_inherited_overlap()
+        && !params.stores_weights()
+        && decision.verdict() == Verdict::Hints
+        && previous.is_none_or(|it| it.skip().is_none())
+        && let Some(Pick::Skipped(skip)) = Policy::of(snapshot, name, settings).pick
+    {
+        let value = StoredWeights::skipping(previous, Timestamp::UNIX_EPOCH, skip);
+        *snapshot = snapshot.with_stored(value);
     }
     decision
 }

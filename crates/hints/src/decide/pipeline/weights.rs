@@ -18,7 +18,7 @@ pub enum WeightsAction<'a> {
 
 impl<'a> WeightsAction<'a> {
     /// The slice gets the newest stored weights if the Service is weighted by callers or load, or if no decision is possible
-    /// (`Kept`).
+    /// (`Kept`). A value that only stores the leader's pick stays too.
     pub fn of(snapshot: &'a Snapshot<'_>, decision: &Decision) -> Self {
         let stores_weights = decision
             .params
@@ -32,6 +32,13 @@ impl<'a> WeightsAction<'a> {
             .weights
             .as_ref()
             .is_some_and(StoredWeights::has_counts);
+        let is_pick = snapshot.weights.as_ref().is_some_and(|it| {
+            if let Some(Reason::Skipped(_)) = decision.reason {
+                // Any other value would keep a place for a Service that the rules skip.
+                return it.skip().is_some();
+            }
+            decision.follows_pick() && it.zones().next().is_none()
+        });
         match decision.reason {
             // zonewise does not manage these slices, so it leaves their weights alone too.
             Some(
@@ -44,7 +51,7 @@ impl<'a> WeightsAction<'a> {
             // The counts reveal pods in another Namespace. The write that removes them begins a
             // safe start.
             _ if ignores_callers && has_counts => Self::Set(None),
-            _ if stores_weights || decision.verdict() == Verdict::Kept => {
+            _ if stores_weights || is_pick || decision.verdict() == Verdict::Kept => {
                 Self::Set(snapshot.weights.as_ref())
             }
             _ => Self::Set(None),

@@ -7,9 +7,11 @@ use super::net::{self, Cover, CoverGap, Net};
 use super::net_switch::NetSwitch;
 use super::opt_in::{OptIn, OptInSource, read_under};
 use super::params::PlanParams;
+use super::pick;
 use super::precedence::{Owner, invalid_annotation, mode};
 use super::weights::with_current_weights;
 use crate::cluster::metadata::annotations::HEURISTIC;
+use crate::cluster::metadata::pick::Pick;
 use crate::cluster::records::namespace::NamespaceRecord;
 use crate::cluster::records::service::ServiceRecord;
 use crate::decide::input::snapshot::Snapshot;
@@ -17,7 +19,7 @@ use crate::decide::verdict::NoPlan;
 use crate::planner::allocation::Threshold;
 use crate::planner::floor::EVEN;
 use crate::planner::heuristic::Heuristic;
-use crate::planner::reason::Reason;
+use crate::planner::reason::{Reason, Skip};
 use crate::settings::{Mode, Settings, WeightsFrom};
 
 /// The effective policy of a Service.
@@ -43,6 +45,8 @@ pub struct Policy {
     pub(crate) is_covered_by_switch: bool,
     /// The invalid annotation that an even load overrides, so that no decision names it.
     pub overridden: Option<Reason>,
+    /// Set if the Service inherits Overlap, and can be skipped.
+    pub pick: Option<Pick>,
 }
 
 impl Policy {
@@ -112,10 +116,11 @@ impl Policy {
             cover,
             is_covered_by_switch,
             overridden: None,
+            pick: None,
         }
     }
 
-    /// Like [`Self::resolve`], but also applies the safety net, the spread, and what is stored or
+    /// Like [`Self::resolve`], but also applies a skip, the safety net, the spread, and what is stored or
     /// the weights of the callers. It checks that the zones in `zone-weights` exist.
     /// An unknown Service is treated as one without annotations.
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
@@ -125,8 +130,23 @@ impl Policy {
             .as_deref()
             .and_then(|state| state.service.as_deref());
         let service = known.unwrap_or(&unknown);
-        let policy = NetSwitch::of(snapshot)
-            .policy(name, service, snapshot.namespace(), settings)
+        let policy = NetSwitch::of(snapshot).policy(name, service, snapshot.namespace(), settings);
+        let params = policy.params.as_ref().ok();
+        let pick = params.and_then(|params| pick::of(snapshot, name, params, policy.mode));
+        let mut policy = policy.unpicked(snapshot, name, settings);
+        // An invalid annotation comes before a skip, so that its owner hears of it.
+        if policy.params.is_ok() {
+            policy.pick = pick;
+        }
+        match policy.pick {
+            Some(Pick::Skipped(skip)) => policy.skipped(skip, snapshot),
+            Some(Pick::Placed) | None => policy,
+        }
+    }
+
+    /// The policy of a Service that nothing skips.
+    fn unpicked(self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+        let policy = self
             .with_net(snapshot, settings)
             .with_headroom(snapshot, settings);
         let params = policy
@@ -145,6 +165,23 @@ impl Policy {
             policy.params = Err(NoPlan::kept(reason));
         }
         policy.with_spread(spread)
+    }
+
+    /// A skipped Service has no hints, which meets any spread. But the switches for an incident
+    /// reach it: an isolation and a spread of 100 % give it even hints.
+    fn skipped(mut self, skip: Skip, snapshot: &Snapshot<'_>) -> Self {
+        self.headroom = None;
+        let is_incident =
+            snapshot.fixed_spread() == EVEN || !snapshot.capacity().isolation.is_empty();
+        if is_incident && let Ok(params) = &mut self.params {
+            params.weights_from = WeightsFrom::Capacity;
+            params.zone_weights = None;
+            params.callers = None;
+            return self.with_spread(EVEN);
+        }
+        self.params = Err(NoPlan::strip(Reason::Skipped(skip)));
+        self.spread = 0;
+        self
     }
 
     /// The invalid annotation that keeps an opted-in Service from its plan.

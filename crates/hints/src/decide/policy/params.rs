@@ -57,6 +57,15 @@ impl PlanParams {
         }
     }
 
+    /// Whether the Namespace or the default mode selects Overlap.
+    pub fn is_inherited_overlap(&self) -> bool {
+        self.heuristic == Heuristic::Overlap
+            && matches!(
+                self.source,
+                OptInSource::Namespace | OptInSource::DefaultMode
+            )
+    }
+
     /// Whether the weights follow the measured load. Only those of Overlap can.
     pub fn learns(&self) -> bool {
         self.weights_from == WeightsFrom::Load && strategy(self.heuristic).can_learn()

@@ -41,6 +41,7 @@ pub(super) fn with_current_weights(
     }
 
     let weights: ZoneWeights = if let Some(stored) = &snapshot.weights
+        && stored.skip().is_none()
         && uses_stored(&params, stored, snapshot)
     {
         stored.zones().collect()

@@ -66,6 +66,7 @@ fn every_reason_has_a_name_and_a_cause_and_most_have_a_remedy() {
         Reason::SiblingsOutOfStep { siblings: 1 },
         Reason::OptedOut,
         Reason::NotOptedIn,
+        Reason::Skipped(Skip::OpenConnections),
         Reason::OtherHeuristic { value: text() },
         Reason::LeftToKubernetes,
         Reason::PreferSameNode,

@@ -69,6 +69,7 @@ impl Reason {
                 "to use hints, first remove it",
             ),
             Self::NotOptedIn => Explanation::new("Not opted in", ASK),
+            Self::Skipped(skip) => skip.explanation(),
             Self::OtherHeuristic { value } => other_heuristic(value),
             Self::LeftToKubernetes => Explanation::new(
                 "Kubernetes writes the hints for the Service's trafficDistribution, with no ceiling on the load of an endpoint",

@@ -10,8 +10,9 @@ use crate::cluster::records::namespace::NamespaceRecord;
 use crate::cluster::records::rewrites::{Rewrites, managed};
 use crate::cluster::records::service::ServiceRecord;
 use crate::cluster::split;
-use crate::cluster::store::Cluster;
+use crate::cluster::store::{Cluster, ServiceState};
 use crate::decide::policy::Policy;
+use crate::decide::policy::pick::can_be_skipped;
 use crate::planner::reason::ReasonName;
 use crate::settings::{Mode, Settings};
 
@@ -90,6 +91,11 @@ fn too_many_rewrites(
         let policy = Policy::resolve(key, service, Some(namespace), settings);
         policy.source.is_some() && policy.mode == Mode::Active
     };
+    // The leader keeps these Services within the limit.
+    let is_picked = |key: &str, state: &ServiceState, service: &ServiceRecord| {
+        let params = Policy::resolve(key, service, Some(new), settings).params();
+        cluster.options().leader_picks && params.is_some_and(|it| can_be_skipped(state, &it))
+    };
     let mut added = 0;
     let mut others = Vec::new();
     for key in cluster.service_names() {
@@ -100,6 +106,7 @@ fn too_many_rewrites(
             && service.traffic_distribution.is_none()
             && !is_hinted(&key, service, old)
             && is_hinted(&key, service, new)
+            && !is_picked(&key, &state, service)
         {
             added += managed(&state.slices).count();
         } else {

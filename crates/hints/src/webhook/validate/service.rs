@@ -263,6 +263,7 @@ fn message(reason: &Reason) -> String {
 fn deserves_warning(reason: &Reason, ready: usize) -> bool {
     match reason {
         Reason::OptedOut
+        | Reason::Skipped(_)
         | Reason::ModeOff
         | Reason::NoBetterThanNone { .. }
         | Reason::LeftToKubernetes

@@ -1,25 +1,13 @@
 //! The findings about traffic that does not follow hints.
 
 use zonewise_hints::cluster::metadata::annotations::FOLLOWS_HINTS;
-use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Bypass;
-use zonewise_hints::cluster::usage::pod_signs::{DATA_PLANE_MODE, PodSign};
 
 use crate::advice::Advice;
 
-/// A sign in the cache comes before one that only a command sees.
-pub(in crate::advice) fn first_sign(advice: &Advice<'_>) -> Option<Bypass> {
-    let cached = advice.run.cluster.bypass(advice.run.service);
-    let sign = cached.or_else(|| advice.signs.bypass.clone())?;
-    if advice.follows_hints() && sign.is_guess() {
-        return None;
-    }
-    Some(sign)
-}
-
-/// The finding about the mesh with this `name`, whose pods have the `sign`.
-pub(super) fn mesh(advice: &Advice<'_>, sign: PodSign, name: &str) -> Option<String> {
-    if !advice.has_sign(sign) {
+/// The finding about the mesh with this `name` and this `code`.
+pub(super) fn mesh(advice: &Advice<'_>, code: &str, name: &str) -> Option<String> {
+    if advice.mesh() != Some(code) {
         return None;
     }
     Some(format!(
@@ -29,29 +17,12 @@ pub(super) fn mesh(advice: &Advice<'_>, sign: PodSign, name: &str) -> Option<Str
 }
 
 pub(super) fn istio_mesh(advice: &Advice<'_>) -> Option<String> {
-    if !is_in_istio_mesh(advice) {
+    if advice.mesh() != Some(super::ISTIO_MESH) {
         return None;
     }
     let sentence = "The pods are in an Istio mesh, whose proxies ignore hints, so the figures hold only for clients outside the mesh. \
                     For clients in the mesh, use Istio's locality load balancing.";
     Some(sentence.into())
-}
-
-/// By the pods' sidecars, or by the labels that enable injection or ambient mode. `istio-injection` overrides `istio.io/rev`.
-pub(in crate::advice) fn is_in_istio_mesh(advice: &Advice<'_>) -> bool {
-    const INJECTION: &str = "istio-injection";
-    if advice.has_sign(PodSign::IstioSidecar) || advice.has_sign(PodSign::Ambient) {
-        return true;
-    }
-    let run = advice.run;
-    let (namespace, _) = split(run.service);
-    let Some(labels) = run.cluster.namespace_labels(namespace) else {
-        return false;
-    };
-    let has_value = |key, value: &str| labels.has(key, Some(&[value.to_owned()]));
-    has_value(INJECTION, "enabled")
-        || (has_value(DATA_PLANE_MODE, "ambient") && !advice.has_sign(PodSign::NotAmbient))
-        || (labels.has("istio.io/rev", None) && !labels.has(INJECTION, None))
 }
 
 pub(super) fn both_policies_local(advice: &Advice<'_>) -> Option<String> {

@@ -357,7 +357,7 @@ pub(super) fn accelerator(advice: &Advice<'_>) -> Option<String> {
 }
 
 pub(super) fn resource_claim(advice: &Advice<'_>) -> Option<String> {
-    if !advice.has_sign(PodSign::ResourceClaim) || advice.follows_hints() {
+    if !advice.suitability()?.claims_device() {
         return None;
     }
     let sentence = "The pods claim a device, which may be a GPU. zonewise measures only their \

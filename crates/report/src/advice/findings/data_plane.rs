@@ -43,12 +43,12 @@ fn unseen(advice: &Advice<'_>) -> Option<String> {
     if !run.is_unseen() {
         return None;
     }
-    let Some(params) = &run.overall.params else {
+    if run.is_left_to_kubernetes() {
         let sentence = "The data plane ignores the hints of this Service's trafficDistribution. To \
                         see what it needs, run zonewise check.";
         return Some(sentence.into());
-    };
-    let opt_in = run.opt_in(params.heuristic);
+    }
+    let opt_in = run.opt_in(run.params.as_ref()?.heuristic);
     let annotations = opt_in.in_words(run.record()?, " to ");
     Some(format!("Hints have no effect until you set {annotations}."))
 }

@@ -1,7 +1,10 @@
 //! Whether a Service gets Overlap. It must gain, and the webhook must give it a safe start.
 
+use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::floor::EVEN;
+use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::words::{count, sentence};
 
 use super::{FEW_PODS, NO_DATA, Subject};
@@ -33,6 +36,31 @@ impl Subject<'_> {
             return self.start_overlap(&plan, reason);
         }
         self.without_gain()
+    }
+
+    /// Withdraws an opt-in that would only overrule the leader's pick.
+    pub(super) fn respecting_skip(&self, verdict: ActionVerdict) -> ActionVerdict {
+        let policy = Policy::of(self.snapshot, self.name, self.survey.settings);
+        let Some(Pick::Skipped(skip)) = policy.pick else {
+            return verdict;
+        };
+        if verdict.action != Action::Overlap {
+            return verdict;
+        }
+        let message = Reason::Skipped(skip).message();
+        match skip {
+            // `choose` withdraws the action of a Service that has another owner.
+            Skip::DataPlane | Skip::KubeSystem | Skip::Owned => verdict,
+            Skip::RewriteLimit => {
+                ActionVerdict::held_back(WhyNoAction::RewriteLimit, skip.brief(), message)
+            }
+            Skip::Waiting => ActionVerdict {
+                first_step: verdict.first_step,
+                end: verdict.end,
+                ..ActionVerdict::held_back(WhyNoAction::Waits, skip.brief(), message)
+            },
+            _ => ActionVerdict::none(skip.brief(), message),
+        }
     }
 
     /// Why the `plan` is better than the decided hints. `None` if it is not.

@@ -55,6 +55,10 @@ impl DriftController {
         if proposal.is_withdrawn || self.term.number.is_none() || !evaluation.is_active() {
             return false;
         }
+        if proposal.is_pick {
+            let mut decided = evaluation.address_types.iter();
+            return decided.any(|it| it.decision.follows_pick());
+        }
         let learns = evaluation
             .address_types
             .iter()

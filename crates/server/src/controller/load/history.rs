@@ -463,6 +463,7 @@ impl ServiceHistory {
             weights,
             is_learned,
             event,
+            is_pick: false,
             is_withdrawn: false,
         })
     }

@@ -20,6 +20,8 @@ pub(crate) struct Proposal {
     pub cluster_hold: Option<Hold>,
     /// False for a return to the starting weights.
     pub is_learned: bool,
+    /// Whether it gives or takes a place under an inherited Overlap.
+    pub is_pick: bool,
     /// What to log once the weights are stored.
     pub message: String,
     /// What the timeline gets then.
@@ -100,6 +102,16 @@ impl Proposals {
         }
         let changes = pending.iter().flat_map(|proposal| &proposal.change);
         changes.map(LoopChange::priority).min().unwrap_or_default()
+    }
+
+    /// The Services that have got a place, which no slice has stored yet.
+    pub(crate) fn pending_places(&self) -> Vec<Arc<str>> {
+        let is_place =
+            |it: &Proposal| it.is_pick && !it.is_withdrawn && it.weights.skip().is_none();
+        let state = self.state();
+        let pending = state.pending.iter();
+        let places = pending.filter(|(_, proposals)| proposals.iter().any(is_place));
+        places.map(|(service, _)| service.clone()).collect()
     }
 
     pub(super) fn clear(&self) {

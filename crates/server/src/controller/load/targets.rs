@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Snapshot;
-use zonewise_hints::decide::policy::{Cover, NetSwitch};
+use zonewise_hints::decide::policy::{Cover, NetSwitch, Policy};
 use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
 
 /// A namespace with Services to measure.
@@ -68,6 +69,14 @@ fn find_in_namespace(
         let Some(params) = policy.params() else {
             continue;
         };
+
+        // A skipped Service has no hints, or else even ones that follow no load.
+        if params.is_inherited_overlap() {
+            let pick = Policy::of(&Snapshot::take(cluster, Some(name)), name, settings).pick;
+            if let Some(Pick::Skipped(_)) = pick {
+                continue;
+            }
+        }
 
         if switch == NetSwitch::On {
             match Cover::of(&Snapshot::take(cluster, Some(name)), name, settings) {

@@ -166,7 +166,7 @@ impl Writer {
         let namespace = format!("{}/", split(name).0);
         for (other, state) in &self.cluster.tables.services.pin() {
             if other.starts_with(&namespace) && pods.iter().any(|pods| state.has_any(pods)) {
-                self.cluster.tables.changes.note_advice(other);
+                self.cluster.tables.changes.note_service(other);
             }
         }
     }

@@ -74,6 +74,7 @@ impl Fixture {
             is_learned: true,
             message: weights,
             event: None,
+            is_pick: false,
             is_withdrawn: false,
         };
         self.proposals.add("shop/web".into(), proposal);
@@ -274,6 +275,7 @@ async fn a_confirmation_joins_only_a_short_queue() {
             is_learned: false,
             message: weights.to_owned(),
             event: None,
+            is_pick: false,
             is_withdrawn: false,
         };
         leader.proposals.add("shop/web".into(), proposal);

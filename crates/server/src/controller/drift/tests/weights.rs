@@ -50,6 +50,7 @@ impl Fixture {
             is_learned: true,
             message: weights.to_owned(),
             event: Some(ProposalEvent::WeightsChanged),
+            is_pick: false,
             is_withdrawn: false,
         };
         self.proposals.add("shop/web".into(), proposal);

@@ -1,0 +1,241 @@
+//! What the webhook does with a Service that inherits Overlap.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use zonewise_hints::cluster::metadata::annotations::{FOLLOWS_HINTS, HEURISTIC, ISOLATE, SPREAD};
+use zonewise_hints::cluster::metadata::pick::Pick;
+use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_hints::decide::policy::{Policy, stored_pick};
+use zonewise_hints::planner::reason::Skip;
+use zonewise_hints::settings::WeightsFrom;
+use zonewise_hints::webhook::mutate::mutate;
+
+use super::*;
+use crate::cluster::review;
+
+const TIME: &str = "2026-01-01T00:00:00Z";
+const BARE: &str = "- - - - - -";
+const EVEN: &str = "abc abc abc abc abc abc";
+const LOCAL: &str = "a a b b c c";
+
+fn namespace(name: &str) -> Value {
+    json!({"kind": "Namespace", "metadata": {"name": name}})
+}
+
+/// `shop` selects Overlap, and no leader runs.
+fn inheriting(changes: Value) -> Fixture {
+    let mut env = Fixture::new(changes);
+    env.add(namespace("shop").annotated(HEURISTIC, "Overlap"));
+    env
+}
+
+fn with_leader(changes: Value) -> Fixture {
+    let mut env = inheriting(changes);
+    env.options.leader_picks = true;
+    env.options.safe_start = true;
+    env.settings.weights_from = WeightsFrom::Load;
+    env
+}
+
+fn grpc() -> Value {
+    json!({"spec": {"ports": [{"name": "grpc", "port": 9000}]}})
+}
+
+fn six_pods() -> Value {
+    let endpoints = "aabbcc".chars().zip(1..).map(|(zone, number)| {
+        let endpoint = endpoint(format!("10.0.0.{number}"));
+        endpoint.in_zone(zone).of_pod(format!("web-{number}"))
+    });
+    builders::slice("web-1", "web", endpoints).by_controller()
+}
+
+fn skipped_slice() -> Value {
+    let tuning = format!("{TIME} spread=0,skip=RouteBackend");
+    six_pods()
+        .annotated(WEIGHTS, TIME)
+        .annotated(TUNING, tuning)
+}
+
+impl Fixture {
+    fn pick(&self) -> Option<Pick> {
+        let cluster = self.writer().cluster();
+        let snapshot = Snapshot::take(&cluster, Some("shop/web"));
+        Policy::of(&snapshot, "shop/web", &self.settings).pick
+    }
+
+    /// Caches the `stored` slice, and returns it after a write of Kubernetes' controller, which
+    /// sends no hints.
+    fn sync(&mut self, stored: &Value) -> Value {
+        self.add(stored.clone());
+        let mut sent = stored
+            .clone()
+            .with("/endpoints", six_pods()["endpoints"].take());
+        let body = review("UPDATE", &sent, Some(stored)).to_string();
+        let answer = mutate(body.as_bytes(), &self.writer().cluster(), &self.settings).unwrap();
+        let response: Value = serde_json::from_slice(&answer.body).unwrap();
+        if let Some(patch) = response["response"]["patch"].as_str() {
+            let patch: json_patch::Patch =
+                serde_json::from_slice(&BASE64.decode(patch).unwrap()).unwrap();
+            json_patch::patch(&mut sent, &patch).unwrap();
+        }
+        sent
+    }
+}
+
+fn hints_of(slice: &Value) -> String {
+    let letters = |endpoint: &Value| match endpoint["hints"]["forZones"].as_array() {
+        Some(zones) => zones
+            .iter()
+            .map(|it| it["name"].as_str().unwrap())
+            .collect(),
+        None => "-".to_owned(),
+    };
+    let endpoints = slice["endpoints"].as_array().unwrap().iter();
+    endpoints.map(letters).collect::<Vec<String>>().join(" ")
+}
+
+#[test]
+fn the_rules_that_need_only_the_cache_decide_without_a_leader() {
+    let owner = json!({"metadata": {"ownerReferences": [{"kind": "Kafka", "name": "web"}]}});
+    let local = json!({"spec": {"externalTrafficPolicy": "Local"}});
+    let sticky = json!({"spec": {"sessionAffinity": "ClientIP"}});
+    for (changes, skip, is_guess) in [
+        (grpc(), Skip::OpenConnections, true),
+        (owner, Skip::Owned, true),
+        (local, Skip::Bypass, false),
+        (sticky, Skip::SessionAffinity, false),
+    ] {
+        let mut env = inheriting(changes.clone());
+        assert_eq!(env.pick(), Some(Pick::Skipped(skip)));
+        assert_eq!(hints_of(&env.sync(&hinted(six_pods(), LOCAL))), BARE);
+
+        let mut overruled = inheriting(changes.clone().annotated(FOLLOWS_HINTS, "true"));
+        let expected = if is_guess { LOCAL } else { BARE };
+        assert_eq!(hints_of(&overruled.sync(&six_pods())), expected, "{skip:?}");
+
+        let mut own = inheriting(changes.annotated(HEURISTIC, "Overlap"));
+        assert_eq!(hints_of(&own.sync(&six_pods())), LOCAL, "{skip:?}");
+    }
+    assert_eq!(hints_of(&inheriting(json!({})).sync(&six_pods())), LOCAL);
+}
+
+#[test]
+fn the_default_mode_skips_too_and_other_heuristics_do_not() {
+    for (heuristic, hints) in [(Heuristic::Overlap, BARE), (Heuristic::Auto, LOCAL)] {
+        let mut env = Fixture::new(grpc());
+        env.settings.default_mode = Some(heuristic);
+        assert_eq!(hints_of(&env.sync(&six_pods())), hints);
+    }
+}
+
+#[test]
+fn a_service_that_kubernetes_would_hint_is_never_skipped() {
+    for own in [grpc().distribution("PreferSameZone"), grpc().mode("Auto")] {
+        let mut env = with_leader(own);
+        env.add(skipped_slice());
+        assert_eq!(env.pick(), None);
+        assert_ne!(hints_of(&env.sync(&skipped_slice())), BARE);
+    }
+}
+
+#[test]
+fn a_new_service_waits_for_its_place_and_then_starts_safely() {
+    let mut env = with_leader(json!({}));
+    assert_eq!(env.sync(&six_pods()), six_pods());
+    assert_eq!(env.pick(), Some(Pick::Skipped(Skip::Waiting)));
+
+    let placed = env.sync(&six_pods().annotated(WEIGHTS, TIME));
+    assert_eq!(hints_of(&placed), EVEN);
+    let tuning = placed["metadata"]["annotations"][TUNING].as_str().unwrap();
+    assert!(tuning.ends_with("spread=100,cause=start"), "{tuning}");
+}
+
+#[test]
+fn a_place_stays_stored_if_the_weights_follow_no_load() {
+    let mut env = with_leader(json!({}).annotated("zonewise.dev/weights-from", "capacity"));
+    let placed = env.sync(&six_pods().annotated(WEIGHTS, TIME));
+    assert_eq!(hints_of(&placed), LOCAL);
+    assert_eq!(placed["metadata"]["annotations"], json!({WEIGHTS: TIME}));
+}
+
+#[test]
+fn the_place_of_a_service_with_callers_has_their_counts() {
+    let mut env = with_leader(json!({}).annotated("zonewise.dev/callers", "front"));
+    let in_a = [1, 2].map(|it| endpoint(format!("10.0.1.{it}")).in_zone("a"));
+    env.add(service("front"))
+        .add(builders::slice("front-1", "front", in_a));
+    let cluster = env.writer().cluster();
+    let snapshot = Snapshot::take(&cluster, Some("shop/web"));
+    let now = crate::now();
+    let value = stored_pick(&snapshot, "shop/web", Pick::Placed, &env.settings, now);
+    assert_eq!(value.unwrap().as_str(), format!("{TIME} a=2"));
+}
+
+#[test]
+fn the_hints_of_an_earlier_release_count_as_a_place() {
+    let mut env = with_leader(json!({}));
+    assert_eq!(hints_of(&env.sync(&hinted(six_pods(), LOCAL))), LOCAL);
+}
+
+#[test]
+fn a_stored_skip_removes_the_hints_and_stays() {
+    let mut env = with_leader(json!({}));
+    assert_eq!(env.sync(&hinted(skipped_slice(), LOCAL)), skipped_slice());
+    assert_eq!(env.pick(), Some(Pick::Skipped(Skip::RouteBackend)));
+
+    let unknown = skipped_slice().annotated(TUNING, format!("{TIME} spread=0,skip=Later"));
+    assert_eq!(hints_of(&env.sync(&unknown)), BARE);
+}
+
+#[test]
+fn a_rule_takes_the_place_away_with_the_hints() {
+    let learned = format!("{TIME} a=33.33,b=33.33,c=33.33");
+    let stored = hinted(six_pods(), LOCAL).annotated(WEIGHTS, learned);
+    let written = with_leader(grpc()).sync(&stored);
+    assert_eq!(hints_of(&written), BARE);
+    assert_eq!(written["metadata"]["annotations"], json!({}));
+}
+
+#[test]
+fn an_own_annotation_ends_a_stored_skip_with_a_safe_start() {
+    let written = with_leader(json!({}).annotated(HEURISTIC, "Overlap")).sync(&skipped_slice());
+    assert_eq!(hints_of(&written), EVEN);
+    assert!(!written.to_string().contains("skip="));
+}
+
+#[test]
+fn an_isolation_reaches_a_skipped_service_and_gives_it_no_place() {
+    for changes in [json!({}), grpc()] {
+        let mut env = with_leader(changes);
+        env.settings.own_service = Some("zonewise/zonewise".into());
+        env.add(namespace("zonewise").annotated(ISOLATE, "c until 2026-01-01T01:00:00Z"));
+        let isolated = env.sync(&six_pods());
+        assert_eq!(hints_of(&isolated), "ab ab ab ab c c");
+        assert_eq!(env.sync(&isolated), isolated);
+
+        env.add(namespace("zonewise"));
+        assert_eq!(hints_of(&env.sync(&isolated)), BARE);
+    }
+}
+
+#[test]
+fn a_spread_evens_a_skipped_service_and_never_narrows_it() {
+    for (spread, hints) in [("100%", EVEN), ("50%", BARE)] {
+        let mut env = with_leader(grpc().annotated(SPREAD, spread));
+        assert_eq!(hints_of(&env.sync(&six_pods())), hints);
+    }
+}
+
+#[test]
+fn a_skip_hides_no_invalid_annotation() {
+    let env = with_leader(json!({}).annotated("zonewise.dev/zone-weights", "nowhere=1"));
+    assert_eq!(env.verdict(&six_pods()), "Kept InvalidAnnotation");
+}
+
+#[test]
+fn in_mode_observe_no_service_waits_for_the_leader() {
+    let mut env = with_leader(json!({}));
+    env.settings.mode = Mode::Observe;
+    assert_eq!(env.pick(), Some(Pick::Placed));
+}

@@ -1,0 +1,142 @@
+//! Why an inherited Overlap skips a Service.
+
+use serde::Serialize;
+use strum::{EnumString, IntoStaticStr, VariantArray};
+
+use crate::words::Explanation;
+
+const IF_FOLLOWED: &str = "if hints can move its traffic, annotate the Service with \
+                           recommend.zonewise.dev/follows-hints=true";
+const IF_SAFE: &str =
+    "if hints are safe for it, annotate the Service with zonewise.dev/heuristic=Overlap";
+const ASK: &str = "zonewise recommend says what would help";
+
+/// Why a Service gets no hints, although its Namespace or the default mode selects Overlap.
+///
+/// The slices store these names, in `zonewise.dev/tuning`.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    EnumString,
+    IntoStaticStr,
+    VariantArray,
+)]
+pub enum Skip {
+    /// It is in `kube-system`.
+    KubeSystem,
+    /// It has an `ownerReference`.
+    Owned,
+    /// A port suggests gRPC, a database or a broker.
+    OpenConnections,
+    /// It has `sessionAffinity: ClientIP`.
+    SessionAffinity,
+    /// Its own settings send traffic past the hints, as `externalTrafficPolicy: Local` does.
+    Bypass,
+    /// It has only metrics ports, or a headless Service has its pods.
+    DirectClients,
+    /// An Ingress or another route names it.
+    RouteBackend,
+    /// Its pods are in a service mesh.
+    Mesh,
+    /// Its pods have a GPU or a similar device.
+    Accelerator,
+    /// Its pods claim a device of any kind.
+    ResourceClaim,
+    /// The data plane would ignore its hints, or break its connections.
+    DataPlane,
+    /// Hints would keep no more of its traffic in zone.
+    NoGain,
+    /// Services that save more have used up the limit on rewrites.
+    RewriteLimit,
+    /// The leader has not given it a place.
+    Waiting,
+}
+
+impl Skip {
+    /// The name on the slices and in JSON.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+
+    /// The cause in a few words.
+    pub fn brief(self) -> &'static str {
+        match self {
+            Self::KubeSystem => "in kube-system",
+            Self::Owned => "a controller owns it",
+            Self::OpenConnections => "open connections",
+            Self::SessionAffinity => "session affinity",
+            Self::Bypass => "its traffic bypasses hints",
+            Self::DirectClients => "clients may pick pods themselves",
+            Self::RouteBackend => "backend of an Ingress or a route",
+            Self::Mesh => "in a service mesh",
+            Self::Accelerator => "its pods have an accelerator",
+            Self::ResourceClaim => "its pods claim a device",
+            Self::DataPlane => "hints don't suit the data plane",
+            Self::NoGain => "no gain",
+            Self::RewriteLimit => "limit on rewrites",
+            Self::Waiting => "not picked yet",
+        }
+    }
+
+    pub(super) fn explanation(self) -> Explanation {
+        let (cause, remedy) = match self {
+            Self::KubeSystem => ("it is in kube-system", IF_FOLLOWED),
+            Self::Owned => ("a controller owns it", IF_FOLLOWED),
+            Self::OpenConnections => (
+                "a port suggests connections that stay open, which hints can't move",
+                IF_FOLLOWED,
+            ),
+            Self::SessionAffinity => (
+                "new hints would move clients that rely on session affinity",
+                IF_SAFE,
+            ),
+            Self::Bypass => (
+                "a load balancer, Knative or a Local traffic policy sends traffic past its hints",
+                IF_SAFE,
+            ),
+            Self::DirectClients => (
+                "it has only metrics ports or the pods of a headless Service, so clients may pick \
+                 pods themselves",
+                IF_FOLLOWED,
+            ),
+            Self::RouteBackend => (
+                "it is the backend of an Ingress or a route, whose proxy may pick pods itself",
+                IF_FOLLOWED,
+            ),
+            Self::Mesh => (
+                "its pods are in a service mesh, whose proxies ignore hints",
+                IF_SAFE,
+            ),
+            Self::Accelerator => (
+                "its pods have an accelerator, and zonewise measures only their CPU",
+                IF_SAFE,
+            ),
+            Self::ResourceClaim => (
+                "its pods claim a device, and zonewise measures only their CPU",
+                IF_FOLLOWED,
+            ),
+            Self::DataPlane => (
+                "the data plane would ignore its hints or break its connections",
+                ASK,
+            ),
+            Self::NoGain => ("hints would keep no more of its traffic in zone", ASK),
+            Self::RewriteLimit => (
+                "Services that save more have used up the limit on rewritten slices",
+                "it gets a place once one is free, or once it would save twice as much as another",
+            ),
+            Self::Waiting => (
+                "the leader has not picked it",
+                "the leader picks a Service once it has a sample of its pods, if hints suit it and \
+                 the limit on rewritten slices has room",
+            ),
+        };
+        let cause = format!("The inherited Overlap skips this Service, because {cause}");
+        Explanation::new(cause, remedy)
+    }
+}

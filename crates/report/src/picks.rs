@@ -1,0 +1,296 @@
+//! Picks the Services that an inherited Overlap hints. The leader stores the result, and the
+//! commands forecast it.
+//!
+//! 1. A Service that hints don't suit is skipped, by the rules of `recommend`.
+//! 2. The Services that can't be skipped count first toward the limit on rewrites.
+//! 3. A Service that has a place keeps it. `places.rs` gives the free places to the others, and
+//!    finds those that should change hands.
+
+mod places;
+
+use std::sync::Arc;
+
+use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
+use zonewise_hints::cluster::facts::rewrite_limit::MAX_REWRITES;
+use zonewise_hints::cluster::facts::skip::Suitability;
+use zonewise_hints::cluster::metadata::pick::Pick;
+use zonewise_hints::cluster::records::rewrites::managed;
+use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::{Cluster, ServiceState};
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::input::traffic::{by_port, quality};
+use zonewise_hints::decide::pipeline::safe_start::would_start;
+use zonewise_hints::decide::policy::Policy;
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::reason::Skip;
+use zonewise_hints::settings::{Mode, Settings};
+
+use self::places::Claim;
+pub use self::places::Displacement;
+use super::advice::findings::nodes::is_mostly_windows;
+use super::advice::judge::MIN_CHANGE;
+use super::input::signs::ready_cores;
+use super::input::survey::Survey;
+use super::lists::weights::Weights;
+use super::trials::trial::{Trial, without_hints};
+
+/// Only the largest of the waiting Services are planned, until they could fill so many places.
+const CHALLENGERS: usize = 2 * MAX_REWRITES as usize;
+
+/// The Services that can be skipped, sorted by name.
+#[derive(Debug, Default)]
+pub struct Picks(pub Vec<ServicePick>);
+
+/// What should become of one Service that can be skipped.
+#[derive(Debug, Clone)]
+pub struct ServicePick {
+    /// `namespace/name`.
+    pub name: Arc<str>,
+    /// What the webhook applies now.
+    pub present: Pick,
+    /// What it should apply from now on.
+    pub wanted: Pick,
+    /// Set if the Service should lose its place, provided that the cause lasts.
+    pub displacement: Option<Displacement>,
+    /// Whether the leader may write its slices.
+    pub is_writable: bool,
+}
+
+impl Picks {
+    /// Whether any Service can inherit Overlap. It visits no Service.
+    pub fn may_exist(cluster: &Cluster, settings: &Settings) -> bool {
+        settings.default_mode == Some(Heuristic::Overlap) || cluster.has_namespace_opt_in()
+    }
+
+    pub fn of(survey: &Survey<'_>) -> Self {
+        if !Self::may_exist(survey.cluster, survey.settings) {
+            return Self::default();
+        }
+        let mut picks = Vec::new();
+        let mut contenders = Vec::new();
+        let mut room = i64::from(MAX_REWRITES);
+        for name in survey.cluster.service_names() {
+            let snapshot = Snapshot::take(survey.cluster, Some(&name));
+            let Some(state) = snapshot.service() else {
+                continue;
+            };
+            let policy = Policy::of(&snapshot, &name, survey.settings);
+            let (Some(present), mode) = (policy.pick, policy.mode) else {
+                room -= rewrites_of_other(&snapshot, &name, policy, survey.settings);
+                continue;
+            };
+            if mode == Mode::Off {
+                continue;
+            }
+
+            let is_excluded = state.slices.iter().any(|it| (survey.excludes)(&name, it));
+            let refusal = survey.refusal(&name, &snapshot, state);
+            let mut pick = ServicePick {
+                name: name.clone(),
+                present,
+                wanted: refusal.map_or(present, Pick::Skipped),
+                displacement: None,
+                is_writable: mode == Mode::Active && !is_excluded,
+            };
+            // A leader that has not read the pods can't tell whether hints suit them.
+            let is_seen = survey
+                .sightings
+                .is_none_or(|it| it.pods.contains_key(&name));
+            if !pick.is_writable {
+                room -= i64::from(survey.cluster.rewrites(&name).slices());
+            } else if refusal.is_some() {
+                // Its place is free only once its hints are gone.
+                if present == Pick::Placed {
+                    room -= cost(state);
+                }
+            } else if present != Pick::Placed && state.ready_endpoints() < 2 {
+                pick.wanted = Pick::Skipped(Skip::NoGain);
+            } else if is_seen {
+                contenders.push((picks.len(), state.clone()));
+            } else if present == Pick::Placed {
+                room -= cost(state);
+            }
+            picks.push(pick);
+        }
+
+        // Neither an isolation nor failing nodes show what a Service usually saves.
+        let capacity = survey.cluster.capacity();
+        if capacity.isolation.is_empty() && !capacity.frozen {
+            share_places(survey, &mut picks, &contenders, room);
+        }
+        Self(picks)
+    }
+
+    /// The cluster of the `survey` once a leader has stored its picks.
+    pub fn forecast(survey: &Survey<'_>) -> Cluster {
+        let mut options = survey.cluster.options().clone();
+        options.leader_picks = true;
+        let cluster = &survey.cluster.with_options(options);
+        let picks = Self::of(&Survey { cluster, ..*survey });
+        picks.assume(survey.cluster, |it| match it.displacement {
+            Some(Displacement::Excess) => Some(Pick::Skipped(Skip::RewriteLimit)),
+            Some(Displacement::Outranked) | None => Some(it.wanted),
+        })
+    }
+
+    /// The `cluster` in which each skipped Service has its present reason. No Service gains or
+    /// loses a place, because a running leader may know more than the survey.
+    pub fn with_reasons(&self, cluster: &Cluster) -> Cluster {
+        self.assume(cluster, |it| Some(Pick::Skipped(it.reason()?)))
+    }
+
+    fn assume(&self, cluster: &Cluster, pick: impl Fn(&ServicePick) -> Option<Pick>) -> Cluster {
+        cluster.assuming(self.0.iter().filter_map(|it| {
+            let state = cluster.service(&it.name)?.with_pick(pick(it)?);
+            Some((it.name.clone(), Arc::new(state)))
+        }))
+    }
+}
+
+impl ServicePick {
+    /// `None` unless the Service has no place, and should get none.
+    pub fn reason(&self) -> Option<Skip> {
+        self.present.skip().and(self.wanted.skip())
+    }
+}
+
+/// Gives out the `room` for rewrites. Each of the `contenders` has its index in `picks`.
+fn share_places(
+    survey: &Survey<'_>,
+    picks: &mut [ServicePick],
+    contenders: &[(usize, Arc<ServiceState>)],
+    room: i64,
+) {
+    let name = |index: usize| &*picks[index].name;
+    let with_pods = contenders
+        .iter()
+        .map(|(index, state)| (name(*index).to_owned(), state.ready_endpoints()));
+    let cores = || {
+        let all = contenders.iter();
+        all.map(|(index, state)| survey.cores(name(*index), state))
+            .collect()
+    };
+    let weights = Weights::of_services(survey, &Vec::from_iter(with_pods), cores);
+    let mut by_size: Vec<_> = contenders
+        .iter()
+        .map(|(index, state)| (weights.share(name(*index)), *index, state))
+        .collect();
+    by_size.sort_by(|one, other| other.0.total_cmp(&one.0));
+
+    let mut holders = Vec::new();
+    let mut challengers = Vec::new();
+    for (size, index, state) in by_size {
+        let pick = &mut picks[index];
+        let is_placed = pick.present == Pick::Placed;
+        if !is_placed {
+            pick.wanted = Pick::Skipped(Skip::RewriteLimit);
+            if challengers.len() >= CHALLENGERS && cost(state) > 0 {
+                continue;
+            }
+        }
+        let gain = gain(survey, &pick.name, state).unwrap_or(0.0);
+        let claim = Claim {
+            index,
+            saving: size * gain,
+            cost: cost(state),
+        };
+        if is_placed {
+            holders.push(claim);
+        } else if gain >= MIN_CHANGE {
+            challengers.push(claim);
+        } else {
+            pick.wanted = Pick::Skipped(Skip::NoGain);
+        }
+    }
+
+    let outcome = places::share(holders, challengers, room);
+    for index in outcome.admitted {
+        picks[index].wanted = Pick::Placed;
+    }
+    for (index, displacement) in outcome.displaced {
+        picks[index].displacement = Some(displacement);
+    }
+}
+
+/// The slices that Kubernetes rewrites once a Service without topology settings has hints.
+fn cost(state: &ServiceState) -> i64 {
+    i64::try_from(managed(&state.slices).count()).unwrap_or(i64::MAX)
+}
+
+/// The rewrites of a Service that can't be skipped. Hints that it is about to get count too.
+fn rewrites_of_other(
+    snapshot: &Snapshot<'_>,
+    name: &str,
+    policy: Policy,
+    settings: &Settings,
+) -> i64 {
+    let is_active = policy.mode == Mode::Active;
+    if let Some(state) = snapshot.service()
+        && is_active
+        && policy.params().is_some()
+        && would_start(snapshot, name, settings)
+    {
+        return cost(state);
+    }
+    snapshot.cluster.rewrites(name).slices().into()
+}
+
+/// How much more of its traffic Overlap would keep in zone than no hints do. It ignores stored
+/// weights, because a Service without a place has none to compare.
+fn gain(survey: &Survey<'_>, name: &str, state: &ServiceState) -> Option<f64> {
+    let snapshot = Snapshot::take(survey.cluster, Some(name)).with_stored(None);
+    let gain_of = |address_type: AddressType| {
+        let own = state
+            .slices
+            .iter()
+            .filter(|it| it.address_type == address_type);
+        let own = without_hints(&Vec::from_iter(own.cloned()));
+        let slices: Vec<&SliceRecord> = own.iter().map(Arc::as_ref).collect();
+        let trial = Trial::new(&snapshot, name, &slices, survey.settings)?;
+        let trial = trial.with_heuristic(Heuristic::Overlap).joined();
+        let weights = trial.weights(&trial.params()?);
+        let unhinted = quality(&by_port(&snapshot, &slices, &weights))?;
+        Some(trial.quality()?.in_zone - unhinted.in_zone)
+    };
+    gain_of(AddressType::Ipv4).or_else(|| gain_of(AddressType::Ipv6))
+}
+
+impl Survey<'_> {
+    /// Why hints don't suit the Service, if its Namespace or the default mode opts it in.
+    pub(crate) fn refusal(
+        &self,
+        name: &str,
+        snapshot: &Snapshot<'_>,
+        state: &ServiceState,
+    ) -> Option<Skip> {
+        let suitability = Suitability {
+            cluster: self.cluster,
+            name,
+            state,
+            signs: &self.signs(name, state.slices.iter()),
+        };
+        if let Some(skip) = suitability.skip() {
+            return Some(skip);
+        }
+        let ignoring = self.data_plane.ignoring;
+        let has_callers = snapshot.annotations().callers.is_some();
+        let is_unsuited = matches!(ignoring, IgnoringNodes::Some | IgnoringNodes::All)
+            || !self.data_plane.requirement.is_met(state)
+            || self.remedy_for_resets(state).is_some()
+            || self.may_refuse_clients(name)
+            || is_mostly_windows(snapshot.capacity(), has_callers);
+        if is_unsuited {
+            return Some(Skip::DataPlane);
+        }
+        None
+    }
+
+    /// The CPU that the ready pods of a Service use.
+    fn cores(&self, name: &str, state: &ServiceState) -> Option<f64> {
+        match self.sightings {
+            Some(sightings) => sightings.pods.get(name)?.cores,
+            None => ready_cores(state, self.sampling?.samples.get(split(name).0)?),
+        }
+    }
+}

@@ -1,0 +1,281 @@
+//! The leader's part in an inherited Overlap: it gives places to Services, and takes them away.
+//!
+//! `Picks` in `zonewise-report` has the rules. This module decides when to apply them, reads what
+//! they need, and hands the result to the drift controller. It writes only to give or take a place,
+//! so a Service that never gets one costs no write.
+
+mod reading;
+
+use std::collections::{BTreeSet, HashMap};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use kube::Client;
+use tokio::time::{Instant, sleep};
+use zonewise_client::samples::metrics_api::MetricsApi;
+use zonewise_client::status_api::summary::PickingSummary;
+use zonewise_client::webhook_configuration::scope;
+use zonewise_hints::cluster::metadata::pick::Pick;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::{Policy, stored_pick};
+use zonewise_hints::planner::reason::{Reason, Skip};
+use zonewise_hints::settings::{Mode, Settings};
+use zonewise_load::NetInstallation;
+use zonewise_report::{
+    Displacement, Loads, Observer, Picks, ServicePick, Sightings, Survey, TrafficTable,
+};
+
+use self::reading::PodReads;
+pub use self::reading::{DataPlaneReader, DataPlaneReading};
+use super::lease::Leadership;
+use super::load::proposals::{Proposal, Proposals};
+use super::state::{ControllerState, Picking};
+use crate::change_log::ChangeLog;
+
+/// How often the picker looks for new Services, unless the window is shorter.
+const TICK: Duration = Duration::from_secs(3);
+
+/// While new Services keep coming, they wait for up to so many ticks. The largest of a batch then
+/// get the places, and an Ingress of the same batch is known.
+const BATCH_TICKS: u32 = 10;
+
+/// The windows for which the rewrites may be over the limit. A borrowing adds some for a while.
+const EXCESS_WINDOWS: u32 = 10;
+
+/// The windows for which another Service must save far more. A new start can take as long.
+const OUTRANKED_WINDOWS: u32 = 30;
+
+pub(crate) struct Picker {
+    pub cluster: Arc<Cluster>,
+    pub decisions: Arc<Settings>,
+    pub window: Duration,
+    pub leadership: Leadership,
+    pub proposals: Arc<Proposals>,
+    pub state: Arc<ControllerState>,
+    pub client: Client,
+    pub metrics: MetricsApi,
+    pub read_data_plane: DataPlaneReader,
+    /// The newest measured bytes.
+    pub traffic: Box<dyn Fn() -> Option<Arc<TrafficTable>> + Send + Sync>,
+}
+
+/// What a leader remembers.
+#[derive(Default)]
+struct Term {
+    pods: PodReads,
+    /// Since when each Service should lose its place, and why.
+    displaced: HashMap<Arc<str>, (Displacement, Instant)>,
+    log: ChangeLog,
+}
+
+impl Picker {
+    /// Runs until the process exits. The cluster cache must have synced.
+    pub(crate) async fn run(self) {
+        let mut leadership = self.leadership.clone();
+        loop {
+            tokio::select! {
+                biased;
+                () = leadership.changed() => {}
+                () = self.run_term() => {}
+            }
+            self.forget();
+        }
+    }
+
+    /// Picks once in each window, and soon after new Services come.
+    async fn run_term(&self) {
+        let mut term = Term::default();
+        let mut known = BTreeSet::new();
+        let mut picked_at: Option<Instant> = None;
+        // `None` if no Service has come since the last picks.
+        let mut batch_ticks = None;
+        loop {
+            sleep(TICK.min(self.window)).await;
+            let present = self.present_picks();
+            if present.is_empty() {
+                term = Term::default();
+                known.clear();
+                self.forget();
+                continue;
+            }
+
+            let waiting = self.waiting(&present);
+            let has_news = !waiting.is_subset(&known);
+            known = waiting;
+            if has_news {
+                let ticks = batch_ticks.get_or_insert(0);
+                *ticks += 1;
+                if *ticks < BATCH_TICKS {
+                    continue;
+                }
+            }
+            if batch_ticks.is_some() || picked_at.is_none_or(|at| at.elapsed() >= self.window) {
+                batch_ticks = None;
+                picked_at = Some(Instant::now());
+                let names = present.into_iter().map(|(name, _)| name).collect();
+                self.pick(&mut term, names, &known).await;
+            }
+        }
+    }
+
+    /// Ends what the status API says about the picks.
+    fn forget(&self) {
+        if self.state.picking.load().summary.is_some() {
+            self.publish(Picking::default());
+        }
+    }
+
+    /// The Services that this replica picks among, sorted by name. A follower has none.
+    fn present_picks(&self) -> Vec<(Arc<str>, Pick)> {
+        if !self.leadership.is_leader() || !Picks::may_exist(&self.cluster, &self.decisions) {
+            return Vec::new();
+        }
+        let mut present = Vec::new();
+        for name in self.cluster.service_names() {
+            let snapshot = Snapshot::take(&self.cluster, Some(&name));
+            let policy = Policy::of(&snapshot, &name, &self.decisions);
+            if let Some(pick) = policy.pick
+                && policy.mode != Mode::Off
+            {
+                present.push((name, pick));
+            }
+        }
+        present
+    }
+
+    /// Those that only the leader keeps from a place, and that have enough pods to gain.
+    fn waiting(&self, present: &[(Arc<str>, Pick)]) -> BTreeSet<Arc<str>> {
+        let mut waiting = BTreeSet::new();
+        for (name, pick) in present {
+            if *pick == Pick::Skipped(Skip::Waiting)
+                && let Some(state) = self.cluster.service(name)
+                && state.ready_endpoints() > 1
+            {
+                waiting.insert(name.clone());
+            }
+        }
+        waiting
+    }
+
+    async fn pick(&self, term: &mut Term, names: Vec<Arc<str>>, waiting: &BTreeSet<Arc<str>>) {
+        const SUBJECT: &str = "picking the Services of an inherited Overlap";
+        let mut summary = PickingSummary::default();
+        let read = self.read(&mut term.pods, &names, waiting, &mut summary);
+        let mut picking = match read.await {
+            Some(picking) => self.apply(picking, term),
+            None => Picking::clone(&self.state.picking.load()),
+        };
+
+        let problem = summary.problem.as_ref().map(|it| format!("fails: {it}"));
+        term.log.report(SUBJECT, problem);
+        picking.summary = Some(summary);
+        self.publish(picking);
+    }
+
+    /// Proposes the changes that the `picking` calls for, and adds its reasons.
+    fn apply(&self, mut picking: Picking, term: &mut Term) -> Picking {
+        let Ok(Picks(all)) = catch_unwind(AssertUnwindSafe(|| self.picks(&picking))) else {
+            tracing::warn!("picking Services panicked, which is a bug; all picks stay");
+            return picking;
+        };
+        let mut displaced = HashMap::new();
+        for pick in all.iter().filter(|it| it.is_writable) {
+            let mut wanted = pick.wanted;
+            if let Some(cause) = pick.displacement {
+                let earlier = term.displaced.get(&pick.name).filter(|it| it.0 == cause);
+                let since = earlier.map_or_else(Instant::now, |it| it.1);
+                displaced.insert(pick.name.clone(), (cause, since));
+                if since.elapsed() >= self.patience(cause) {
+                    wanted = Pick::Skipped(Skip::RewriteLimit);
+                }
+            }
+            if (wanted == Pick::Placed) != (pick.present == Pick::Placed) {
+                self.propose(&pick.name, wanted);
+            }
+        }
+        term.displaced = displaced;
+
+        let with_reason = |it: &ServicePick| Some((it.name.clone(), it.reason()?));
+        picking.reasons = all.iter().filter_map(with_reason).collect();
+        picking
+    }
+
+    fn patience(&self, cause: Displacement) -> Duration {
+        match cause {
+            Displacement::Excess => self.window * EXCESS_WINDOWS,
+            Displacement::Outranked => self.window * OUTRANKED_WINDOWS,
+        }
+    }
+
+    fn picks(&self, picking: &Picking) -> Picks {
+        // A place that is not stored yet is taken all the same.
+        let pending = self.proposals.pending_places().into_iter();
+        let cluster = &self.cluster.assuming(pending.filter_map(|name| {
+            let placed = self.cluster.service(&name)?.with_pick(Pick::Placed);
+            Some((name, Arc::new(placed)))
+        }));
+        let scopes = self.state.scopes.load_full();
+        let traffic = (self.traffic)();
+        let sightings: &Sightings = &picking.sightings;
+        Picks::of(&Survey {
+            cluster,
+            settings: &self.decisions,
+            source: None,
+            sightings: Some(sightings),
+            excludes: &|service, slice| scope::is_excluded(&scopes, cluster, service, slice),
+            data_plane: picking.data_plane,
+            observer: Observer::Command(NetInstallation::default()),
+            loads: Loads::Unknown,
+            traffic: traffic.as_deref(),
+            sampling: None,
+            history: None,
+            platform: picking.platform,
+            recommended: None,
+        })
+    }
+
+    fn propose(&self, name: &Arc<str>, pick: Pick) {
+        let snapshot = Snapshot::take(&self.cluster, Some(name));
+        let now = Timestamp::now();
+        let Some(weights) = stored_pick(&snapshot, name, pick, &self.decisions, now) else {
+            return;
+        };
+        let message = match pick {
+            Pick::Placed => "The inherited Overlap now hints this Service.".to_owned(),
+            Pick::Skipped(skip) => Reason::Skipped(skip).cause(),
+        };
+        let proposal = Proposal {
+            weights,
+            cluster_hold: None,
+            is_learned: false,
+            is_pick: true,
+            message,
+            change: None,
+            event: None,
+            is_withdrawn: false,
+        };
+        self.proposals.add(name.clone(), proposal);
+    }
+
+    /// Shows the `picking` to the status API, which builds the rows that it changes again.
+    fn publish(&self, picking: Picking) {
+        let new = Arc::new(picking);
+        let old = self.state.picking.swap(new.clone());
+        let affects_all = old.data_plane != new.data_plane
+            || old.platform != new.platform
+            || old.sightings.proxied != new.sightings.proxied;
+        for name in self.cluster.service_names() {
+            let [before, after] = [&old, &new].map(|picking| {
+                let pods = picking.sightings.pods.get(&name);
+                let signs = pods.map(|it| &*it.signs).unwrap_or_default();
+                (picking.reasons.get(&name), signs)
+            });
+            if affects_all || before != after {
+                self.cluster.changes().note_advice(&name);
+            }
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Reads what the picks need beside the cache: the routes, the data plane and the pods.
+//!
+//! A kind that is not installed counts as empty, and so does one that zonewise may not read. After
+//! any other error, the picks that depend on the read stay as they are.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use futures::future::BoxFuture;
+use kube::Client;
+use tokio::time::Instant;
+use zonewise_client::api::ApiError;
+use zonewise_client::routes::Routes;
+use zonewise_client::samples::metrics_api::not_installed;
+use zonewise_client::samples::source::{Cause, SampleSource as _, SourceError};
+use zonewise_client::samples::wanted_pods::WantedPods;
+use zonewise_client::status_api::summary::PickingSummary;
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::cluster::usage::samples::Samples;
+use zonewise_report::{Platform, SeenPods, Sightings};
+
+use super::Picker;
+use crate::controller::state::Picking;
+
+/// The pods of a namespace are read again after so many windows.
+const REFRESH_WINDOWS: u32 = 5;
+
+/// Guesses the data plane, as the commands do.
+pub type DataPlaneReader = fn(Client) -> BoxFuture<'static, DataPlaneReading>;
+
+/// What the DaemonSets and their settings show.
+pub struct DataPlaneReading {
+    pub data_plane: DataPlane,
+    pub platform: Platform,
+    /// Why some of those objects are unknown.
+    pub error: Option<ApiError>,
+}
+
+/// What the pods have shown so far.
+#[derive(Default)]
+pub(super) struct PodReads {
+    by_service: HashMap<Arc<str>, SeenPods>,
+    /// By namespace.
+    read_at: HashMap<Box<str>, Instant>,
+}
+
+impl Picker {
+    /// Reads all that the picks among the sorted `names` need. `None` if no pick may change.
+    pub(super) async fn read(
+        &self,
+        pods: &mut PodReads,
+        names: &[Arc<str>],
+        waiting: &BTreeSet<Arc<str>>,
+        summary: &mut PickingSummary,
+    ) -> Option<Picking> {
+        // The pods can take long, so the routes come last, and are fresh.
+        self.read_pods(pods, names, waiting, summary).await;
+
+        let reading = (self.read_data_plane)(self.client.clone()).await;
+        match reading.error {
+            Some(error) if error.is_refusal() => {
+                summary.refused.push("the data plane's settings".to_owned());
+            }
+            Some(error) => {
+                summary.problem = Some(format!("reading the data plane failed: {error}"));
+                return None;
+            }
+            None => {}
+        }
+
+        let routes = Routes::read(&self.client, None).await;
+        summary.refused.extend(routes.refused);
+        if let Some((kind, error)) = routes.failed.first() {
+            summary.problem = Some(format!("listing {kind} failed: {error}"));
+            return None;
+        }
+        Some(Picking {
+            sightings: Arc::new(Sightings::new(routes.proxied, pods.by_service.clone())),
+            data_plane: reading.data_plane,
+            platform: reading.platform,
+            ..Picking::default()
+        })
+    }
+
+    async fn read_pods(
+        &self,
+        pods: &mut PodReads,
+        names: &[Arc<str>],
+        waiting: &BTreeSet<Arc<str>>,
+        summary: &mut PickingSummary,
+    ) {
+        let refresh = self.window * REFRESH_WINDOWS;
+        pods.read_at.retain(|_, at| at.elapsed() < refresh);
+        pods.by_service
+            .retain(|name, _| names.binary_search(name).is_ok());
+
+        for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
+            let (namespace, _) = split(&services[0]);
+            let is_new = |it: &Arc<str>| waiting.contains(it) && !pods.by_service.contains_key(it);
+            if pods.read_at.contains_key(namespace) && !services.iter().any(is_new) {
+                continue;
+            }
+            match self.read_namespace(namespace, services).await {
+                Ok(seen) => {
+                    pods.by_service.extend(seen);
+                    pods.read_at.insert(namespace.into(), Instant::now());
+                }
+                Err(error) => {
+                    summary.problem = Some(error.to_string());
+                    // Each further namespace could take the whole timeout.
+                    if error.cause == Cause::Slow {
+                        return;
+                    }
+                }
+            }
+        }
+    }
+
+    /// What the pods of the `services` show. It leaves out a Service whose pods have no sample yet.
+    async fn read_namespace(
+        &self,
+        namespace: &str,
+        services: &[Arc<str>],
+    ) -> Result<Vec<(Arc<str>, SeenPods)>, SourceError> {
+        let mut samples = match self.metrics.read(Some(namespace)).await {
+            Ok(mut all) => all.remove(namespace).unwrap_or_default(),
+            // The check of the load loop reports both, if any Service depends on samples.
+            Err(error) if error.cause == Cause::Forbidden || error == not_installed() => {
+                let unseen = |name: &Arc<str>| (name.clone(), SeenPods::default());
+                return Ok(services.iter().map(unseen).collect());
+            }
+            Err(error) => return Err(error),
+        };
+
+        let with_state = |name: &Arc<str>| Some((name.clone(), self.cluster.service(name)?));
+        let states: Vec<_> = services.iter().filter_map(with_state).collect();
+        let mut wanted = WantedPods::default();
+        for (_, state) in &states {
+            wanted.add_pods(state, &samples, false);
+        }
+        let added = self.metrics.add_resources(namespace, &wanted, &mut samples);
+        let may_read_pods = match added.await {
+            Ok(()) => true,
+            Err(error) if error.cause == Cause::Forbidden => false,
+            Err(error) => return Err(error),
+        };
+
+        let mut seen = Vec::new();
+        for (name, state) in states {
+            if shows_pods(&state, &samples, may_read_pods) {
+                seen.push((name, SeenPods::of(&state, &samples)));
+            }
+        }
+        Ok(seen)
+    }
+}
+
+/// Whether the `samples` show all that can be known of one pod. Endpoints without pods show nothing.
+fn shows_pods(state: &ServiceState, samples: &Samples, may_read_pods: bool) -> bool {
+    let endpoints = || state.slices.iter().flat_map(|slice| &slice.endpoints);
+    if endpoints().all(|it| it.pod.is_none()) {
+        return endpoints().next().is_some();
+    }
+    let mut sampled = endpoints().filter_map(|it| samples.of(it.pod?));
+    sampled.any(|sample| !may_read_pods || samples.resources(sample).is_some())
+}

@@ -1,0 +1,78 @@
+//! The sentences about Overlap for whole Namespaces.
+
+use zonewise_hints::cluster::metadata::annotations::HEURISTIC;
+use zonewise_hints::planner::reason::Skip;
+use zonewise_hints::settings::FIELD_MANAGER;
+use zonewise_hints::words::{count, dollars, share, short_list};
+use zonewise_report::{InheritedOverlap, NamespaceOptIn, SkippedService, StepTotals};
+
+use crate::cli::flags::repeat::Invocation;
+use crate::cli::render;
+use crate::cli::support::shell_line;
+
+/// What the annotation would do. It leads to the command.
+pub(super) fn proposal(opt_in: &NamespaceOptIn, totals: &StepTotals) -> String {
+    let mut gain = format!("up to {} stays in zone", share(Some(opt_in.in_zone)));
+    if let (Some(now), Some(then)) = (totals.monthly_cost, opt_in.monthly_cost)
+        && then < now.now
+        && let Some(saving) = render::amount(Some(now.now - then))
+    {
+        gain = format!("{gain}, which saves {saving} a month");
+    }
+    format!(
+        "One annotation gives Overlap to {}, and to later ones. Then {gain}:",
+        count(opt_in.hinted.len(), "Service"),
+    )
+}
+
+/// Which Services the annotation would leave without hints.
+pub(super) fn skips(opt_in: &NamespaceOptIn) -> String {
+    format!("The annotation below skips {}.", by_reason(&opt_in.skipped))
+}
+
+/// The command that annotates the Namespaces, in the cluster that the `invocation` has read.
+pub(super) fn command(opt_in: &NamespaceOptIn, invocation: &Invocation) -> String {
+    let mut words: Vec<&str> = opt_in.namespaces.iter().map(String::as_str).collect();
+    let flags = invocation.kubectl_flags();
+    words.extend(flags.iter().map(String::as_str));
+    // At each sync, Flux removes the fields that kubectl's own managers hold.
+    format!(
+        "kubectl annotate --field-manager={FIELD_MANAGER} namespace {} {HEURISTIC}=Overlap",
+        shell_line(&words)
+    )
+}
+
+/// What the Services that inherit Overlap have reached.
+pub(super) fn progress(state: &InheritedOverlap) -> String {
+    let all = count(state.hinted + state.skipped.len(), "Service");
+    let mut text = format!("The inherited Overlap hints {} of {all}", state.hinted);
+    if state.starting > 0 {
+        text = format!("{text} ({} still starting)", state.starting);
+    }
+    if !state.skipped.is_empty() {
+        text = format!("{text}, and skips {}", by_reason(&state.skipped));
+    }
+    let saving = match state.monthly_saving {
+        Some(saving) => format!("saves {} a month", dollars(saving)),
+        None => format!(
+            "keeps another {} of the traffic in zone",
+            share(Some(state.in_zone_gain))
+        ),
+    };
+    format!("{text}. Against no hints, it now {saving}.")
+}
+
+/// The Services in groups, in the order of each group's largest.
+fn by_reason(skipped: &[SkippedService]) -> String {
+    let mut groups: Vec<(Skip, Vec<&str>)> = Vec::new();
+    for SkippedService { service, reason } in skipped {
+        match groups.iter_mut().find(|(skip, _)| skip == reason) {
+            Some((_, names)) => names.push(service),
+            None => groups.push((*reason, vec![service])),
+        }
+    }
+    let parts = groups
+        .iter()
+        .map(|(skip, names)| format!("{} ({})", short_list(names), skip.brief()));
+    parts.collect::<Vec<_>>().join("; ")
+}

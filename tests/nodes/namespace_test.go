@@ -1,0 +1,121 @@
+package nodes
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"zonewise.dev/nodes/kube"
+)
+
+var evenRates = rates{"zone-a": 16, "zone-b": 16, "zone-c": 16}
+
+const grpcService = `---
+apiVersion: v1
+kind: Service
+metadata: {name: orders}
+spec: {selector: {app: others}, ports: [{name: grpc, port: 80, targetPort: 8080}]}
+`
+
+func ingressManifest(service string) string {
+	return fmt.Sprintf(`---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: %[1]s}
+spec: {defaultBackend: {service: {name: %[1]s, port: {number: 80}}}}
+`, service)
+}
+
+// The latest release hints every Service of such a Namespace, so the test also rolls back to it,
+// and upgrades again.
+func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
+	upgrade := func() {
+		run(t, "helm", "-n", "zonewise", "upgrade", "zonewise", chart, "--reset-then-reuse-values", "--set", "image.tag=,"+currentImage())
+		awaitReplicas(t)
+	}
+	install(t, os.Getenv("NODES_RELEASED_CHART"), releasedImage(), fmt.Sprintf("loadWindowSeconds=%.0f", startWindow.Seconds()))
+	upgrade()
+
+	// Only web gets so much traffic that its load shows the clients. The others share their pods.
+	createLoadedWeb(t, evenRates, 30, "")
+	create(t, kube.Servers("others", 6, 0)+grpcService+serviceManifest("blog", "others", "")+ingressManifest("blog"))
+	awaitUnhinted(t, "web", "orders", "blog")
+	time.Sleep(proxyDelay)
+	callShop(t)
+
+	terminal := newTerminal(t)
+	annotateByTheReport(t, terminal)
+	eventually(t, func() error { return hasStartingSpread(t, "web") })
+	create(t, serviceManifest("later", "others", ""))
+	eventually(t, func() error { return hasStartingSpread(t, "later") })
+	check(t, kube.Eventually(narrowingTime, func() error { return hasHints(t, "web", inZone) }))
+	expectShopAnswers(t, "the start", proxyDelay)
+	if share := expectShopAnswers(t, "after the start", startWindow)["web"].inZone(); share < 1 {
+		t.Errorf("only %.0f %% of the requests to web stay in zone", 100*share)
+	}
+	awaitUnhinted(t, "orders", "blog")
+	show(t, terminal, recommend+" --fail-on actions")
+	show(t, terminal, "zonewise explain --live -n shop")
+	show(t, terminal, "zonewise check")
+
+	create(t, ingressManifest("later"))
+	awaitUnhinted(t, "later")
+	if tuning := storedTuning(t, "later"); !strings.Contains(tuning, "skip=RouteBackend") {
+		t.Fatalf("later has the tuning %q", tuning)
+	}
+
+	run(t, "helm", "-n", "zonewise", "rollback", "zonewise", "1")
+	awaitReplicas(t)
+	for _, service := range []string{"orders", "blog", "later"} {
+		eventually(t, func() error { return hasStartingSpread(t, service) })
+	}
+	check(t, hasHints(t, "web", inZone))
+	expectShopAnswers(t, "the rollback", startWindow)
+
+	upgrade()
+	awaitUnhinted(t, "orders", "blog", "later")
+	check(t, hasHints(t, "web", inZone))
+	expectShopAnswers(t, "the upgrade", startWindow)
+}
+
+// annotateByTheReport runs the next step of recommend, once that has samples.
+func annotateByTheReport(t *testing.T, terminal terminal) {
+	t.Helper()
+	check(t, kube.Eventually(2*patience, func() error {
+		output, err := terminal.run(recommend)
+		if err == nil && !strings.Contains(output, "kubectl annotate") {
+			return fmt.Errorf("recommend prints no annotation:\n%s", output)
+		}
+		return err
+	}))
+	show(t, terminal, printedCommands(show(t, terminal, recommend))[0])
+}
+
+func awaitUnhinted(t *testing.T, services ...string) {
+	t.Helper()
+	for _, service := range services {
+		awaitHints(t, service, unhinted)
+	}
+}
+
+func callShop(t *testing.T) map[string]traffic {
+	t.Helper()
+	few := rates{"zone-a": 1, "zone-b": 1, "zone-c": 1}
+	return callAll(t, map[string]rates{"web": evenRates, "orders": few, "blog": few})
+}
+
+// expectShopAnswers waits, and then checks that all requests since the last count got an answer.
+func expectShopAnswers(t *testing.T, period string, wait time.Duration) map[string]traffic {
+	t.Helper()
+	time.Sleep(wait)
+	all := callShop(t)
+	for service, counted := range all {
+		t.Logf("%s: %s has %d answers, %.0f %% in zone, and %d failed", period, service, counted.total, 100*counted.inZone(), counted.errors)
+		if counted.errors > 0 || counted.total == 0 {
+			t.Errorf("%s: %d requests to %s failed, and %d got an answer", period, counted.errors, service, counted.total)
+		}
+	}
+	return all
+}
