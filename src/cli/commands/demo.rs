@@ -109,7 +109,9 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     }
     let url = demo.page_url();
     let links = format!(
-        "The rescue: {url}#/services/{}\nA burst and the return: {url}#/services/{}\nStatus page: {url}",
+        "The page shows the sample later, with the net on and the pod lost. It counts\n\
+         each Service by made-up bytes, not by CPU use, so its totals differ.\n\
+         The rescue: {url}#/services/{}\nA burst and the return: {url}#/services/{}\nStatus page: {url}",
         rescue::SERVICE,
         burst::SERVICE
     );

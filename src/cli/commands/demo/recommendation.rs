@@ -28,7 +28,8 @@ pub(super) fn ask<T>(input: &Input, ask: fn(&Survey<'_>, &Filter) -> T) -> T {
 
 pub(super) fn show(out: &mut impl Write, input: &Input) -> io::Result<()> {
     let recommendation = ask(input, Recommendation::new);
-    let text = "For your own cluster, start with `zonewise recommend`. For the sample, it says:";
+    let text = "For your own cluster, start with `zonewise recommend`. For the sample before the \
+                installation, and before the pod is lost, it says:";
     render::wrapped(out, render::BOLD, text)?;
     recommend::report::print_rows(out, &recommendation)?;
     recommend::report::print_totals(out, &recommendation, None)
