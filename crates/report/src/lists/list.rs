@@ -35,11 +35,12 @@ pub enum Sort {
     Name,
     /// Lowest current in-zone share first.
     InZone,
-    /// Highest current load first.
+    /// Highest planned load first. A row that shows its pods' CPU has no such figure.
     Busiest,
     /// The most ready endpoints come first.
     Endpoints,
-    /// Highest measured load first.
+    /// Highest measured load first: overloads without headroom, then shares of the CPU capacity,
+    /// then loads above the average.
     Overload,
 }
 
@@ -70,11 +71,18 @@ impl Sort {
             }
             Self::Name => Ordering::Equal,
             Self::InZone => ascending(|row| row.now.in_zone_share),
-            Self::Busiest => ascending(|row| Some(-row.now.worst_overload?)),
+            Self::Busiest => ascending(|row| match row.fullest() {
+                Some(_) => None,
+                None => Some(-row.now.worst_overload?),
+            }),
             Self::Endpoints => b.ready_endpoints.cmp(&a.ready_endpoints),
             // Under the safety net, a pod far above the average may have headroom, and an average one may not.
-            Self::Overload => (b.is_overloaded().cmp(&a.is_overloaded()))
-                .then_with(|| ascending(|row| Some(-row.measured_overload()?))),
+            Self::Overload => {
+                let is_marked = |row: &ServiceRow| row.is_overloaded() && !row.uneven;
+                (is_marked(b).cmp(&is_marked(a)))
+                    .then_with(|| ascending(|row| Some(-row.fullest()?)))
+                    .then_with(|| ascending(|row| Some(-row.measured_overload()?)))
+            }
         };
         order.then_with(|| {
             (&a.namespace, &a.name, &a.address_type).cmp(&(&b.namespace, &b.name, &b.address_type))

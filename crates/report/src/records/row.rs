@@ -304,6 +304,12 @@ impl ServiceRow {
         self.measured.as_ref()?.worst_overload
     }
 
+    /// Under the safety net, the fullest pod's share of its CPU capacity. Lists show it in place of
+    /// the loads above the average.
+    pub(crate) fn fullest(&self) -> Option<f64> {
+        self.safety_net.as_ref()?.fullest
+    }
+
     /// Whether the measured load exceeds the ceiling by more than the margin.
     pub fn is_overloaded(&self) -> bool {
         self.measured.as_ref().is_some_and(|it| it.overloaded)
