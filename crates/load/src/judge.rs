@@ -11,6 +11,7 @@ pub(super) mod need;
 pub mod net_meter;
 pub(crate) mod overload_limit;
 pub(super) mod pod_means;
+pub(crate) mod pod_readings;
 mod pod_shares;
 pub(super) mod reading;
 pub(super) mod response;

@@ -54,6 +54,7 @@ pub use self::judge::hold_clock::NOT_READY_WINDOWS;
 pub use self::judge::lasting::WINDOWS;
 pub use self::judge::net_meter;
 pub use self::judge::overload_limit::{OverloadLimit, fullest, has_headroom};
+pub use self::judge::pod_readings::{PodReading, PodReadings};
 pub use self::judge::response::effect::LONG_WAIT_WINDOWS;
 pub use self::judge::size::{PodCpu, PodSize};
 pub use self::judge::slow_samples::SlowSamples;

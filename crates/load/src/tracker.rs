@@ -15,6 +15,7 @@ use super::judge::busy::BusyWatch;
 use super::judge::lasting::OverloadedPods;
 use super::judge::net_meter::NetMeter;
 use super::judge::overload_limit::OverloadLimit;
+use super::judge::pod_readings::PodReadings;
 use super::judge::reading::Reading;
 use super::learning::Learner;
 use super::learning::change::Change;
@@ -247,6 +248,11 @@ impl Tracker {
         all.set_full_pod(name, self.busy.full_pod.clone());
         all.set_pinned_pods(name, self.statement.pinned_pods.clone());
         all.set_net_reading(name, self.meter.reading.clone());
+    }
+
+    /// Each pod's CPU, by the sizes that this tracker knows. `service` has the newest samples.
+    pub fn pod_readings(&self, service: &CachedService<'_>) -> PodReadings {
+        PodReadings::of(service, self.utilization(), Some(&self.busy.size))
     }
 
     /// The busiest pod and its share of its capacity, when this tracker returned its last change.

@@ -7,6 +7,7 @@ pub(super) mod diagnosis;
 pub(super) mod exposure;
 pub(crate) mod facts;
 pub(crate) mod filled_pods;
+pub(super) mod pods;
 pub(super) mod remeasure;
 pub(super) mod row;
 pub(super) mod service;

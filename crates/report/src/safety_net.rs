@@ -66,6 +66,9 @@ pub struct NetReport {
     pub message: Cow<'static, str>,
     /// What protects the Service, as a lowercase clause.
     pub remedy: Option<Cow<'static, str>>,
+    /// The shell command that applies the remedy, if a known change of the Service does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command: Option<Box<str>>,
     /// The fullest pod's share of its CPU capacity.
     pub fullest: Option<f64>,
     /// The container behind that share, if it is a sidecar.
@@ -204,6 +207,7 @@ impl NetReport {
             reason: None,
             message: watching(run),
             remedy: None,
+            command: None,
             fullest: None,
             sidecar: None,
             borrowing: None,
@@ -236,6 +240,7 @@ impl NetReport {
                 )
                 .into();
             report.remedy = Some(obstacle.remedy.into());
+            report.command = obstacle.command(run).map(Into::into);
         } else if ready < 2 && evidence.facts.installation.health != Health::Unknown {
             report.message = "With fewer than two ready pods, there is none to lend.".into();
         } else if let Some(borrowing) = &report.borrowing {

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use zonewise_files::{FileError, LeanObjects, reachable};
+use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, ClusterOptions, Writer};
 use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_load::{NamespaceLoad, PodReadings};
 use zonewise_report::measure_once;
 
 use crate::change_log::ChangeLog;
@@ -63,6 +65,7 @@ impl FileSync {
         let mut watch = FileWatch::new(&paths);
         let mut last = LastRead {
             stamps,
+            problem: None,
             log: ChangeLog::default(),
             status,
         };
@@ -99,15 +102,33 @@ impl FileSync {
 pub fn measure(status: &StatusState, sampling: Option<&Sampling>) {
     let store = &status.controller.loads;
     let loads = measure_once(&status.cluster, &status.settings, sampling, &store.cpu);
+    store.cpu.keep_only(loads.keys().map(|name| &**name));
     store.retain(|service| loads.contains_key(service));
     for (service, load) in loads {
         store.set(&service, load);
+        let pods = sampling.and_then(|it| pod_readings(status, &service, it));
+        store.set_pods(&service, pods.unwrap_or_default());
     }
+}
+
+/// `None` if the Service's namespace has no samples.
+fn pod_readings(status: &StatusState, service: &str, sampling: &Sampling) -> Option<PodReadings> {
+    let samples = sampling.samples.get(split(service).0)?;
+    let load = NamespaceLoad::new(&status.cluster, &status.settings, &[], samples);
+    let now = load.timing(service, sampling).moment.now;
+    let utilization = status.controller.loads.cpu.get(service);
+    Some(PodReadings::of(
+        &load.service(service, now),
+        utilization,
+        None,
+    ))
 }
 
 #[derive(Debug)]
 struct LastRead {
     stamps: FileStamps,
+    /// Why the files with these stamps are invalid.
+    problem: Option<Arc<String>>,
     log: ChangeLog,
     status: Arc<StatusState>,
 }
@@ -124,6 +145,7 @@ impl LastRead {
         // An I/O error can clear while the stamps stay the same. Forgetting the problem lets the log report it if it returns.
         if current == self.stamps {
             self.log.is_new("files", None);
+            self.status.input_problem.store(self.problem.clone());
             return;
         }
 
@@ -132,6 +154,7 @@ impl LastRead {
                 let sampling = objects.take_sampling();
                 objects.apply(writer, Timestamp::now());
                 measure(&self.status, sampling.as_ref());
+                self.status.input_problem.store(None);
                 tracing::info!("files reloaded");
                 self.log.is_new("files", None);
             }
@@ -139,6 +162,8 @@ impl LastRead {
                 if self.log.is_new("files", Some(&error.to_string())) {
                     tracing::warn!(%error, "the files can't be read; keeping the previous state");
                 }
+                let problem = Arc::new(error.to_string());
+                self.status.input_problem.store(Some(problem));
                 // An I/O error can clear without a change to the files. Keep the old stamps to force a retry.
                 if let FileError::Read { source, .. } = &error
                     && source.kind() != ErrorKind::InvalidData
@@ -148,6 +173,7 @@ impl LastRead {
             }
         }
         self.stamps = current;
+        self.problem = self.status.input_problem.load_full();
     }
 }
 
@@ -192,6 +218,7 @@ mod tests {
         let mut writer = Writer::default();
         let mut last = LastRead {
             stamps: FileStamps(Vec::new()),
+            problem: None,
             log: ChangeLog::default(),
             status: StatusState::new(writer.cluster(), Arc::default()),
         };
@@ -204,8 +231,10 @@ mod tests {
             };
             last.reload(&paths, fails, &mut writer);
             assert!(writer.cluster().service_names().is_empty());
+            assert!(last.status.input_problem.load().is_some());
         }
         last.reload(&paths, LeanObjects::read, &mut writer);
+        assert!(last.status.input_problem.load().is_none());
         assert_eq!(writer.cluster().service_names(), ["default/web".into()]);
         last.reload(&paths, |_| panic!("nothing changed"), &mut writer);
     }

@@ -37,6 +37,13 @@ pub struct ReplicaSummary {
     pub totals: Totals,
     /// Those of the overloaded Services in `totals` whose pods all have headroom.
     pub uneven_services: usize,
+    /// The Services in which a hint lets a zone use the pods of another, under any heuristic.
+    /// Only the page reads this.
+    #[serde(skip_deserializing)]
+    pub services_with_lent_pods: usize,
+    /// Why the files of `--from-files` can't be read. All figures are then those of the last read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub input_problem: Option<Arc<String>>,
     pub failing_services: Vec<Arc<str>>,
     /// Absent unless a zone is isolated.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -52,7 +52,7 @@ pub(crate) struct BusyWatch {
     pub fullness: Option<f64>,
     /// The same for each pod that has warmed up.
     pub fullness_by_pod: BTreeMap<PodId, f64>,
-    size: PodSize,
+    pub size: PodSize,
     /// The name and share of the fullest busy pod, or else of the fullest of all. `None` if only
     /// the slices call for help.
     pub fullest: Option<(Box<str>, f64)>,

@@ -2,11 +2,13 @@
 //! they do not pass by themselves.
 
 use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
-use zonewise_hints::decide::policy::{Cover, Net};
+use zonewise_hints::cluster::metadata::annotations::WEIGHTS_FROM;
+use zonewise_hints::decide::policy::{Cover, CoverGap, Net};
 use zonewise_hints::settings::Mode;
 use zonewise_load::{Borrowing, Health, NetInstallation, ReplicaFacts, SampleProblem};
 
 use super::placement;
+use crate::trials::command::annotate;
 use crate::trials::dry_run::DryRun;
 
 /// The cause and the remedy are lowercase clauses.
@@ -83,6 +85,15 @@ impl NetObstacle {
             Some(it) => format!("{effect}: {}. {}", self.cause, it.message),
             None => format!("{effect}: {}.", self.cause),
         }
+    }
+
+    /// The command that applies the remedy. Most remedies leave a choice, or concern the
+    /// installation.
+    pub fn command(&self, run: &DryRun<'_>) -> Option<String> {
+        if self.name != <&str>::from(CoverGap::WeightsFromCapacity) {
+            return None;
+        }
+        Some(annotate(run.service, &format!("{WEIGHTS_FROM}=load")))
     }
 
     fn in_health(health: Health) -> Option<Self> {

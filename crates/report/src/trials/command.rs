@@ -1,10 +1,29 @@
 //! The shell commands that reports print.
 
+use serde::Serialize;
 use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
 use zonewise_hints::cluster::parse::selector::is_name;
 use zonewise_hints::cluster::split;
 use zonewise_hints::planner::counts::gcd;
 use zonewise_hints::words::printable;
+
+/// The commands of zonewise that say more about one Service.
+#[derive(Debug, Serialize)]
+pub struct ServiceCommands {
+    explain: String,
+    recommend: String,
+}
+
+impl ServiceCommands {
+    /// For the Service `namespace/name`.
+    pub fn of(service: &str) -> Self {
+        let service = quoted(service);
+        Self {
+            explain: format!("zonewise explain --live {service}"),
+            recommend: format!("zonewise recommend {service}"),
+        }
+    }
+}
 
 /// The command that changes annotations of the Service `namespace/name`.
 pub(crate) fn annotate(service: &str, arguments: &str) -> String {

@@ -10,6 +10,7 @@ use zonewise_hints::cluster::parse::interner::Interner;
 use zonewise_hints::cluster::records::rewrites::{Rewrites, ServiceRewrites};
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Verdict;
+use zonewise_hints::decide::input::same_zone::lends;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::Keyword;
 use zonewise_report::{
@@ -85,6 +86,8 @@ pub(super) struct IndexedService {
     pub is_opted_in: bool,
     /// Whether an isolation is in force that can't help the Service.
     pub is_unprotected: bool,
+    /// Whether a stored hint lets a zone use the pods of another.
+    pub has_lent_pods: bool,
     pub rewrites: ServiceRewrites,
     pub kubernetes_in_zone: Option<f64>,
     /// A change of reason does not reset this time.
@@ -130,6 +133,7 @@ impl IndexedService {
         history.extend_from_slice(&self.history);
         history.truncate(MAX_HISTORY);
 
+        let state = inputs.cluster.service(name).unwrap_or_default();
         // The baseline runs outside the reporter, so it needs its own guard against a panic.
         let baseline = || kubernetes_in_zone(inputs.cluster, inputs.settings, name);
         // Copy the vectors: shrinking them in place would fragment the heap.
@@ -138,6 +142,7 @@ impl IndexedService {
             rows: rows.as_slice().into(),
             is_opted_in,
             is_unprotected: is_unprotected(inputs, name),
+            has_lent_pods: state.slices.iter().any(|slice| lends(slice)),
             rewrites: inputs.cluster.rewrites(name),
             kubernetes_in_zone: catch_unwind(AssertUnwindSafe(baseline)).unwrap_or_default(),
             without_hints_since,

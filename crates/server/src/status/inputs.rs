@@ -9,7 +9,7 @@ use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::settings::Settings;
 use zonewise_report::{
-    Depth, Exposure, Loads, Observer, ServiceFallback, ServiceReport, ServiceRow, Survey,
+    Depth, Exposure, Loads, Observer, PodGroup, ServiceFallback, ServiceReport, ServiceRow, Survey,
     TrafficTable,
 };
 
@@ -50,6 +50,13 @@ impl ReportInputs<'_> {
     pub(super) fn records(&self, service: &str) -> Result<Vec<ServiceReport>, HttpError> {
         let lasts = self.loads.overload_lasts(service);
         let build = |survey: Survey<'_>| survey.records(service, Depth::Remedies, lasts);
+        self.report(service, build).ok_or_else(|| panicked(service))
+    }
+
+    /// Fails after a panic.
+    pub(super) fn pod_groups(&self, service: &str) -> Result<Vec<PodGroup>, HttpError> {
+        let readings = self.loads.pods(service);
+        let build = |survey: Survey<'_>| survey.pod_groups(service, &readings);
         self.report(service, build).ok_or_else(|| panicked(service))
     }
 

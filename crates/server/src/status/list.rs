@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::value::{RawValue, to_raw_value};
-use zonewise_client::status_api::list::{Detail, MAX_LIMIT, ServicePage};
+use zonewise_client::status_api::list::{Detail, MAX_LIMIT, RowState, ServicePage, StateCount};
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
 use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_report::{Filter, NetState, ServiceRow, Sort, Totals};
@@ -33,6 +33,7 @@ pub(super) struct ListQuery {
     needed_help: bool,
     unprotected: bool,
     borrowing: bool,
+    lent_pods: bool,
     sort: Sort,
     reverse: bool,
     limit: Option<usize>,
@@ -90,6 +91,9 @@ impl ListQuery {
         if self.borrowing {
             selected.retain(|service| service.borrowed_pods().is_some());
         }
+        if self.lent_pods {
+            selected.retain(|service| service.has_lent_pods);
+        }
         selected.retain(|service| filter.selects(&state.cluster, &service.name));
         let rows = selected.into_iter().flat_map(|service| &service.rows);
         let mut rows: Vec<&ServiceRow> = rows.filter(|row| filter.keeps(row)).collect();
@@ -113,6 +117,7 @@ impl ListQuery {
             } else {
                 Totals::of(rows.iter().copied())
             },
+            states: states(&rows),
             next: None,
             services: Vec::new(),
         };
@@ -153,7 +158,7 @@ impl ListQuery {
         Ok(Filter {
             namespace: given(&self.namespace),
             names: self.names.split(',').filter_map(given).collect(),
-            text: given(&self.search),
+            text: given(self.search.trim()),
             selector,
             problems: self.problems,
         })
@@ -210,6 +215,17 @@ impl ListQuery {
         };
         entry.transpose().map_err(HttpError::internal)
     }
+}
+
+fn states(rows: &[&ServiceRow]) -> Vec<StateCount> {
+    let mut counts = BTreeMap::new();
+    for row in rows {
+        *counts.entry(RowState::of(row)).or_default() += 1;
+    }
+    let counts = counts.into_iter();
+    counts
+        .map(|(state, rows)| StateCount { state, rows })
+        .collect()
 }
 
 /// A Service that needed help may be healthy now, so its row says why it is listed.

@@ -13,7 +13,7 @@ use serde::Serialize;
 use zonewise_client::docs::doc_link;
 use zonewise_client::samples::source::SourceError;
 use zonewise_client::status_api::timeline::TimelineReport;
-use zonewise_report::{CapacityReport, ServiceReport};
+use zonewise_report::{CapacityReport, PodGroup, ServiceCommands, ServiceReport};
 
 use super::index::PastDecision;
 use super::list::ListQuery;
@@ -72,6 +72,10 @@ async fn service(
 struct ServiceDetail<'a> {
     generation: i64,
     services: Vec<ServiceReport>,
+    pod_groups: Vec<PodGroup>,
+    /// Whether the CPU capacity of the busiest pod is a guess.
+    capacity_assumed: bool,
+    commands: ServiceCommands,
     failing_slices: &'a [FailingSlice],
     without_hints_since: Option<Time>,
     history: &'a [PastDecision],
@@ -79,7 +83,8 @@ struct ServiceDetail<'a> {
     load_problem: Option<SourceError>,
 }
 
-/// Answers with the full records of the Service `namespace/name`, its past and its failing slices.
+/// Answers with the full records of the Service `namespace/name`, its pods, its past and its
+/// failing slices.
 fn describe(state: &StatusState, name: &str) -> JsonResult {
     let index = state.synced_index()?;
     let services = state.inputs().records(name)?;
@@ -92,9 +97,13 @@ fn describe(state: &StatusState, name: &str) -> JsonResult {
     // The records come from the cache, so a new Service can have them before it is in the index.
     let indexed = index.get(name).cloned().unwrap_or_default();
     let failing = state.controller.failing.load();
+    let cpu = state.controller.loads.cpu.get(name);
     Ok(json(ServiceDetail {
         generation: index.generation,
         services,
+        pod_groups: state.inputs().pod_groups(name)?,
+        capacity_assumed: cpu.is_some_and(|it| it.basis.is_guess()),
+        commands: ServiceCommands::of(name),
         failing_slices: failing.get(name).map(Vec::as_slice).unwrap_or_default(),
         without_hints_since: indexed.without_hints_since.map(Time),
         history: &indexed.history,

@@ -30,6 +30,8 @@ pub struct StatusState {
     pub(super) index: ArcSwap<ServiceIndex>,
     /// `None` without a source of bytes.
     pub(super) traffic: ArcSwapOption<Traffic>,
+    /// Why the files of `--from-files` can't be read.
+    pub(crate) input_problem: ArcSwapOption<String>,
     computing: Arc<Mutex<()>>,
 }
 
@@ -42,6 +44,7 @@ impl StatusState {
             controller: Arc::default(),
             index: ArcSwap::default(),
             traffic: ArcSwapOption::default(),
+            input_problem: ArcSwapOption::default(),
             computing: Arc::default(),
         })
     }

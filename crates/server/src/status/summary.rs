@@ -60,6 +60,8 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         },
         totals: index.totals.clone(),
         uneven_services: uneven_services(index.services.iter().flat_map(|it| &it.rows)).len(),
+        services_with_lent_pods: index.services.iter().filter(|it| it.has_lent_pods).count(),
+        input_problem: state.input_problem.load_full(),
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),
         unprotected: unprotected(state, &index),
         rewrites: index.rewrites,

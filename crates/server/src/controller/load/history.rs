@@ -404,9 +404,14 @@ impl ServiceHistory {
         None
     }
 
-    /// Lets the timeline know how full the pods are.
+    /// Lets the reports and the timeline know how full the pods are.
     fn share_reading(&self, read: &NamespaceRead<'_>, is_glance: bool) {
         self.tracker.publish(&read.loads.cpu, &self.name);
+        let load = NamespaceLoad::new(read.cluster, read.settings, &[], read.samples);
+        let pods = self
+            .tracker
+            .pod_readings(&load.service(&self.name, read.now));
+        read.loads.set_pods(&self.name, pods);
         let reading = Reading {
             time: read.now,
             window: read.window,

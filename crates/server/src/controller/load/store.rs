@@ -12,8 +12,9 @@ use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::utilization::Pressure;
 use zonewise_load::{
-    FailingZone, FullPod, Health, Hold, MARGIN, NetInstallation, ReplicaFacts, RescueChange,
-    Rescues, SampleProblem, ServiceLoad, Sighting, SlowSamples, SpreadWait, Utilizations, ZoneLoad,
+    FailingZone, FullPod, Health, Hold, MARGIN, NetInstallation, PodReadings, ReplicaFacts,
+    RescueChange, Rescues, SampleProblem, ServiceLoad, Sighting, SlowSamples, SpreadWait,
+    Utilizations, ZoneLoad,
 };
 
 use super::timeline::{LoopChange, Reading, Recent, Timeline};
@@ -35,6 +36,8 @@ pub(super) struct Loads {
     pub wanted: usize,
     pub services: BTreeMap<Arc<str>, Box<Entry>>,
     pub timelines: BTreeMap<Arc<str>, Box<Timeline>>,
+    /// The newest reading of each pod, by Service.
+    pods: BTreeMap<Arc<str>, Arc<PodReadings>>,
     /// How many helps this process has stored, in all its terms.
     pub helps: u64,
     /// How many rescues have begun while this process led.
@@ -162,6 +165,27 @@ impl LoadStore {
             .services
             .get(service)
             .is_some_and(|entry| entry.is_lasting)
+    }
+
+    /// Empty unless the pods of the Service have samples.
+    pub(crate) fn pods(&self, service: &str) -> Arc<PodReadings> {
+        self.loads().pods.get(service).cloned().unwrap_or_default()
+    }
+
+    /// Call this after each change of `cpu`. If all pods get busier alike, or between two windows,
+    /// the entry of the Service stays the same, and only these readings show that its rows are old.
+    pub(crate) fn set_pods(&self, service: &Arc<str>, readings: PodReadings) {
+        if *self.pods(service) == readings {
+            return;
+        }
+        if readings.is_empty() {
+            self.loads().pods.remove(service);
+        } else {
+            self.loads()
+                .pods
+                .insert(service.clone(), Arc::new(readings));
+        }
+        self.mark_outdated(service);
     }
 
     /// Adds to the timeline of a Service. Without a source of load, there are no timelines.
@@ -349,7 +373,7 @@ impl LoadStore {
             is_lasting: false,
             has_headroom: false,
             busiest_share: None,
-            mean_share: None,
+            mean_share: self.cpu.get(service).map(|it| it.mean),
             lacks_capacity: false,
             pods_problem: None,
             lacks_samples: false,
@@ -400,6 +424,7 @@ impl LoadStore {
         loads.outdated.extend(gone.map(|(name, _)| name));
         loads.outdated_advice.retain(|name| keep(name));
         loads.timelines.retain(|name, _| keep(name));
+        loads.pods.retain(|name, _| keep(name));
 
         let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
         loads.namespaces.retain(|name, _| left.contains(&**name));
