@@ -64,14 +64,16 @@ async function start(args, pattern) {
   }).finally(() => clearTimeout(timeout));
   const stop = () => {
     child.kill();
+    // A test may have suspended the process.
+    child.kill("SIGCONT");
     return exited;
   };
-  return { address, url: `http://${address}/`, stop };
+  return { address, url: `http://${address}/`, output, stop, signal: (name) => child.kill(name) };
 }
 
 export const demo = (...args) => start(["demo", ...args], /Status page: http:\/\/(\S+)\//);
 
-/** Runs `zonewise serve` on `objects` until the test ends. `write` replaces the objects. */
+/** Runs `zonewise serve` on `objects` until the test ends. `write` replaces them in its `file`. */
 export async function serve(test, objects, { address = "127.0.0.1:0", mode = "Active", flags = [] } = {}) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "zonewise-page-"));
   const write = (items) => {
@@ -86,5 +88,5 @@ export async function serve(test, objects, { address = "127.0.0.1:0", mode = "Ac
     "--shutdown-delay-duration=0s", `--mode=${mode}`, ...flags,
   ], / status=(\S+) /);
   test.after(() => replica.stop().then(() => fs.rmSync(folder, { recursive: true })));
-  return { ...replica, write };
+  return { ...replica, write, file: `${folder}/cluster.json` };
 }

@@ -15,7 +15,7 @@ export const nodes = (zones = ZONES) => zones.map((zone, index) => node(zone, `n
 /** A slice with `pods[i]` endpoints in `zones[i]`. With `sameZone`, it has the hints of PreferSameZone. */
 export function slice(name, pods, { zones = ZONES, port = 80, sameZone } = {}) {
   const endpoint = (zone, index) => ({
-    addresses: [`10.${port}.0.${index + 1}`],
+    addresses: [`10.${port}.${Math.floor(index / 250)}.${(index % 250) + 1}`],
     zone,
     hints: sameZone && { forZones: [{ name: zone }] },
   });

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { after, afterEach, test } from "node:test";
 import axe from "axe-core";
 import { Key } from "selenium-webdriver";
-import { ROOT, demo, emulate, eventually, serve, startBrowser } from "./harness.js";
+import { ROOT, demo, emulate, eventually, run, serve, startBrowser } from "./harness.js";
 import { OVERLAP, node, nodes, service, slice, underNet } from "./objects.js";
 import { threeZones } from "./three-zones.js";
 
@@ -83,11 +83,12 @@ test("the demo's page has the figures of its sample", async () => {
     "zonewise saves $40 against Kubernetes' own hints."]);
   await shows(".recommend code", ["zonewise recommend"]);
   assert.doesNotMatch((await texts("main"))[0], /[Pp]ossible|all advice|Saves|[Ww]ould gain|By gain/);
-  await shows(".legend, .notice", ["Measured, Busiest: the busiest pod's measured and planned load above the average. CPU: the fullest pod's share of its CPU capacity."]);
+  await shows(".notice b", ["The sample, after the rescue."]);
+  await shows(".legend", ["Measured, Planned: the busiest pod's load above the average. CPU: the fullest pod's share of its CPU capacity."]);
   await shows("td.why", /^weights learned from load$/m);
   await audit();
   await click("shop/payments");
-  await shows(".card h2", ["Where the pods run", "Planned traffic now"]);
+  await shows(".card h2", ["Pods", "Where the pods run", "Planned traffic now"]);
   await shows(".over", []);
   await audit();
 });
@@ -95,7 +96,7 @@ test("the demo's page has the figures of its sample", async () => {
 test("the list shows problems first, and the zones", async () => {
   await open(sample);
   await shows(".services tbody tr:is(:nth-child(2), :nth-child(3)) .decision", ["Would be stripped zonewise's Auto", "No hints zonewise's Auto"]);
-  await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% – even needs 2 more pods$/);
+  await shows(".services tbody tr:nth-child(3)", /^shop\/checkout .* 5 35% – even Problem needs 2 more pods$/);
   await shows(".legend", /^No hints: .* Stripped: .* An arrow means/);
   await shows(".zones li:first-child", ["zone-a 16 CPU · 2 nodes 50%"]);
   await click("5 nodes left out");
@@ -127,7 +128,7 @@ test("the keyboard reaches a Service and goes back", async () => {
   await shows("h1:focus", ["shop/checkout"]);
   await shows(".remedies h3", ["Add 2 ready endpoints"]);
   await shows(".remedies .effect", ["In zone 35% → 100% Busiest even → +17%"]);
-  await shows(".recommend code", ["zonewise recommend"]);
+  await shows(".recommend code", ["zonewise recommend shop/checkout"]);
   await audit();
   await browser.navigate().back();
   await shows(NAMES, ["shop/checkout"]);
@@ -143,7 +144,9 @@ test("a link selects an address type, and a wrong link says what is wrong", asyn
   await open(sample, "services/../services");
   await shows(NAMES, /checkout/);
   await open(sample, "?sort=size");
-  await shows(".empty", /size/);
+  await shows(".results", ["The address has an invalid filter or order Show all Services Details"]);
+  await click("Details");
+  await shows(".results details", /size/);
   await click("Show all Services");
   await shows(NAMES, /checkout/);
 });
@@ -182,6 +185,7 @@ test("2,000 Services are paged, sorted and filtered, and going back restores the
   await shows("[aria-sort=ascending]", ["Ready"]);
   await click("Problems (1)");
   await shows(NAMES, ["shop/tiny"]);
+  await shows("[aria-sort=ascending]", ["Ready"]);
 });
 
 test("a Service changes while it is shown, and keeps focus, scroll and selection", async (t) => {
@@ -234,7 +238,8 @@ test("hostile names are text, and the longest names fit", async (t) => {
   await open(replica, "services/shop/constructor");
   await shows(".lead", /<img src=x onerror=alert\(1\)>/);
   await open(replica, `?sort=${markup}`);
-  await shows(".empty", /<img src=x onerror=alert\(1\)>/);
+  await click("Details");
+  await shows(".results details", /<img src=x onerror=alert\(1\)>/);
   await open(replica, `services/shop/${markup}%`);
   await shows(".empty", /does not exist/);
 });
@@ -310,10 +315,10 @@ test("a Service names its caveat, and says what happens if zonewise is down", as
 test("the examples have a Service whose plan is even and whose measured load is not", async () => {
   await open(sample);
   await click("Measured");
-  await shows(".services tbody tr:first-child", ["shop/payments Would be hinted Overlap 8 100% +84% even overloaded"]);
+  await shows(".services tbody tr:first-child", ["shop/payments Would be hinted Overlap 8 100% +84% even Problem overloaded"]);
   await click("shop/payments");
   await shows(".demand tbody tr", ["zone-a 50% 30% 100% 62%", "zone-b 25% 45% 100% 184%", "zone-c 25% 25% 100% 102%"]);
-  await shows(".command", []);
+  await shows(".verdict", /^Hints overload a pod/);
   await shows(".pods", /payments-6d9f7c5b8-j4bw8/);
   await audit();
   await open(sample, "services/shop/blog");
@@ -425,14 +430,14 @@ test("the overview counts and lists the Services that needed help, and never giv
     await shows(figure, why);
   }
   await open(sample, "?neededHelp=true");
-  await shows(".empty", /only a leader that measures load knows/);
+  await shows(".empty", /Only a leader that measures load knows/);
 });
 
 test("the demo labels its costs as sample data, and a Service without hints leads to recommend", async () => {
   await open(priced);
   await shows(".totals .badge", /Sample data/);
   await click("shop/search");
-  await shows(".recommend code", ["zonewise recommend"]);
+  await shows(".recommend code", ["zonewise recommend shop/search"]);
   assert.doesNotMatch((await texts("main"))[0], /[Pp]ossible|all advice|→ 7\d%/);
 });
 
@@ -490,7 +495,7 @@ test("the safety net shows each Service's state, its fullest pod, and the remedy
   await audit();
   await click("1 borrowing");
   await shows(NAMES, ["shop/rescued"]);
-  await shows(".tabs [aria-current]", ["Borrowing (1)"]);
+  await shows(".tabs [aria-current]", ["Borrowing under the net (1)"]);
   await click("Unprotected (1)");
   await shows(NAMES, ["shop/blind"]);
   await click("Borrowing (1)");
@@ -499,6 +504,8 @@ test("the safety net shows each Service's state, its fullest pod, and the remedy
   await shows(NAMES, ["shop/blind"]);
   await click("shop/blind");
   await shows(".notice", /Fix: run metrics-server/);
+  await shows(".opening code", ["zonewise check"]);
+  await shows(".group:first-child li", ["10.80.0.1", "10.80.0.2"]);
 
   await open(replica, "services/shop/rescued");
   await shows(".lead", /zone-c has 1 of 5 pods, and borrows 2 from zone-a/);
@@ -541,6 +548,189 @@ test("brief states: not synced, frozen, and a replica that does not lead", async
   });
   await shows(".notice", /can't help 2 Services: shop\/db, shop\/blog\. Every node in zone-c is cordoned/);
   await shows(".notice b", ["Mode Observe.", "zone-c is isolated"]);
+});
+
+test("a Service's view begins with the verdict of explain, and shows which pods a zone borrows", async (t) => {
+  const replica = await serve(t, [...nodes(), ...underNet("web", [2, 2, 1], [950, 600, 400], { lends: true })], { flags: ["--safety-net"] });
+  const { services: [{ verdict }] } = await (await fetch(`${replica.url}api/v1/services/shop/web`)).json();
+  await open(replica, "services/shop/web");
+  await shows(".opening > :first-child > p", [verdict.message]);
+  await shows(".verdict code", ["kubectl annotate --overwrite --field-manager=zonewise -n shop svc/web zonewise.dev/spread=100%"]);
+  await shows(".group", [
+    "2 pods in zone-a Lent to zone-c Serving zone-a, zone-c web-0 950m 95% web-1 950m 95%",
+    "2 pods in zone-b Serving zone-b web-2 600m 60% web-3 600m 60%",
+    "1 pod in zone-c Serving zone-c web-4 400m 40%",
+  ]);
+  await audit();
+
+  const explained = JSON.parse(run(["explain", "-f", SAMPLE_FILES, "shop/checkout", "-o", "json"]));
+  await open(sample, "services/shop/checkout");
+  await shows(".verdict > p", [explained.services[0].verdict.message]);
+});
+
+test("pods that are not ready serve no zone, and those without hints serve all", async (t) => {
+  const [web, stored] = service("web", [2, 1, 0]);
+  stored.endpoints[0].conditions = { ready: false };
+  await open(await serve(t, [...nodes(), web, stored]), "services/shop/web");
+  await shows(".group", [
+    "1 pod in zone-a Serving zone-a, zone-b, zone-c 10.80.0.2",
+    "1 pod in zone-b Serving zone-a, zone-b, zone-c 10.80.0.3",
+    "1 pod in zone-a Not ready Serving no zone 10.80.0.1",
+  ]);
+});
+
+test("5,000 pods are grouped and paged, the fullest first", async (t) => {
+  const [web, stored, ...metrics] = underNet("web", [2000, 2000, 1000], [100, 100, 200]);
+  metrics[1234].containers[0].usage.cpu = "300m";
+  metrics[1234].metadata.name = stored.endpoints[1234].targetRef.name = "w".repeat(253);
+  const slices = Array.from({ length: 50 }, (_, index) =>
+    ({ ...stored, metadata: { ...stored.metadata, name: `web-${index}` }, endpoints: stored.endpoints.slice(index * 100, index * 100 + 100) }));
+  await open(await serve(t, [...nodes(), web, ...slices, ...metrics], { flags: ["--safety-net"] }), "services/shop/web");
+  await shows(".group h3", ["2,000 pods in zone-a", "2,000 pods in zone-b", "1,000 pods in zone-c"]);
+  await shows(".group li", /^w{253} 300m 30%(\n.*){14}$/);
+  await click("Show all 1,000");
+  await shows("[data-open] li", /^web-4000 200m 20%(\n.*){49}$/);
+  await click("Next");
+  await shows("[data-open] li", /^web-4050 /);
+  await shows(".pager p", ["Pods 51–100 of 1,000"]);
+  await audit();
+  await click("Show fewer");
+  await shows(".group:last-child li", /^web-4000 .*(\n.*){4}$/);
+});
+
+test("a remedy of the safety net has a command to copy", async (t) => {
+  const [web, ...others] = underNet("web", [2, 2, 2], [100, 100, 100]);
+  web.metadata.annotations["zonewise.dev/weights-from"] = "capacity";
+  await open(await serve(t, [...nodes(), web, ...others], { flags: ["--safety-net"] }), "services/shop/web");
+  await click("Copy");
+  await shows(".toast", ["Copied the command."]);
+  await browser.setPermission("clipboard-read", "granted");
+  assert.equal(await inPage(() => navigator.clipboard.readText()),
+    "kubectl annotate --overwrite --field-manager=zonewise -n shop svc/web zonewise.dev/weights-from=load");
+});
+
+test("the demo's terminal and its page each say which moment and which weights they show", async () => {
+  const printed = priced.output.replace(/\s+/g, " ");
+  assert.match(printed, /before the installation.*Traffic in zone: .* The page shows the sample later.*made-up bytes/);
+  await open(priced);
+  await shows(".notice", /^The sample, after the rescue\..*made-up bytes.*terminal is from before the installation/);
+  await open(sample);
+  await shows(".notice b", ["Mode Observe."]);
+});
+
+test("an open list and an open view follow the pods' CPU", async (t) => {
+  const cluster = (cpu) => [...nodes(), ...underNet("web", [2, 2, 2], [cpu, cpu, cpu])];
+  const replica = await serve(t, cluster(240), { flags: ["--safety-net"] });
+  await open(replica);
+  await shows("td.measured", ["24% CPU"]);
+  replica.write(cluster(300));
+  await shows("td.measured", ["30% CPU"]);
+  replica.write(cluster(990));
+  await shows("td.measured", ["99% CPU"]);
+  await shows("td.why .bad", ["Problem"]);
+  await click("shop/web");
+  await shows(".verdict", /^All pods are short of CPU/);
+  for (const cpu of [240, 250]) {
+    replica.write(cluster(cpu));
+    await shows(".group:first-child li:first-child", [`web-0 ${cpu}m ${cpu / 10}%`]);
+    await shows(".verdict", ["All is well."]);
+  }
+});
+
+test("the page doubts a replica that hangs, and shows no old rows as a new result", async (t) => {
+  const replica = await serve(t, [...nodes(), ...service("a", [1, 1, 1]), ...service("b", [1, 1, 1])]);
+  await open(replica);
+  await shows(NAMES, ["shop/a", "shop/b"]);
+  replica.signal("SIGSTOP");
+  const stopped = Date.now();
+  await shows("header .badge", ["Waiting"]);
+  assert.ok(Date.now() - stopped < 20_000, "it waits for no timeout");
+  await shows("[role=alert]", /^No answer yet.*The figures are from/);
+  await shows(NAMES, ["shop/a", "shop/b"]);
+  await browser.findElement({ css: "input" }).sendKeys("/b");
+  await shows(".results", /^No result yet/);
+  replica.signal("SIGCONT");
+  await shows(NAMES, ["shop/b"]);
+  await shows("header .badge, [role=alert] p", ["Live"]);
+
+  await replica.stop();
+  await shows("header .badge", ["Offline"]);
+  await click("Problems");
+  await shows(".results", /^No result yet/);
+  await shows("#list h2, .counts", ["Services"]);
+});
+
+test("the page says that the files are invalid, until they are valid again", async (t) => {
+  const cluster = [...nodes(), ...service("web", [1, 1, 1])];
+  const replica = await serve(t, cluster);
+  await open(replica);
+  await shows("header .badge", ["Live"]);
+  fs.writeFileSync(replica.file, "{ [");
+  await shows("[role=alert]", /^The files can't be read\..*cluster\.json/);
+  await shows("header .badge", ["Stale"]);
+  await shows(NAMES, ["shop/web"]);
+  await audit();
+  replica.write(cluster);
+  await shows("header .badge, [role=alert] p", ["Live"]);
+});
+
+test("the orders by load follow the figures of their columns", async (t) => {
+  // Against the average, the order is the reverse: quiet, warm, busy.
+  const cluster = [
+    ...nodes(),
+    ...underNet("busy", [2, 2, 2], [600, 600, 600]),
+    ...underNet("quiet", [4, 4, 1], [10, 10, 100]),
+    ...underNet("warm", [3, 3, 2], [200, 200, 300]),
+    ...service("plain", [1, 1, 1]),
+  ];
+  await open(await serve(t, cluster, { flags: ["--safety-net"] }));
+  await click("Measured");
+  await shows("td.measured", ["60% CPU", "30% CPU", "10% CPU", "–"]);
+  await click("Planned");
+  await shows("td[data-label=Planned]", ["even", "–", "–", "–"]);
+});
+
+test("Borrowing lists the Services that borrow under any heuristic", async () => {
+  await open(priced, "?sort=name");
+  await click("Borrowing (2)");
+  await shows(NAMES, ["shop/cart", "shop/checkout"]);
+  await click("shop/cart");
+  await shows(".group .badge", /^Lent to zone-a/);
+});
+
+test("the counts are those of the rows' badges, and each problem is marked", async () => {
+  for (const [server, address] of [[priced, ""], [sample, ""], [sample, "?problems=true"], [priced, "?search=c"]]) {
+    await open(server, address);
+    await shows(NAMES, /shop/);
+    const badges = await texts(".services :is(.decision, .why) .badge");
+    const counted = [...new Set(badges)].map((label) => `${badges.filter((it) => it === label).length} ${label}`);
+    const header = (await texts(".counts li")).map((text) => text.replace("Problems", "Problem"));
+    assert.deepEqual(header.sort(), counted.sort());
+    assert.deepEqual(await texts("tr[data-problem]:not(:has(.bad))"), []);
+  }
+  await shows("#list h2", ["4 of 6 Services"]);
+});
+
+test("the search ignores outer spaces and has room, and the address may have unknown parameters", async () => {
+  await open(priced, "?detail=fallbacks&from=mail");
+  await shows(NAMES, /search/);
+  const input = browser.findElement({ css: "input" });
+  assert.ok((await input.getRect()).width >= 200);
+  await input.sendKeys(" cart ");
+  await shows(NAMES, ["shop/cart"]);
+});
+
+test("a list that shrinks under the open page leads to its last page", async (t) => {
+  const cluster = (length) => [...nodes(), ...Array.from({ length }, (_, index) => service(`s${100 + index}`, [1, 1, 1])).flat()];
+  const replica = await serve(t, cluster(120));
+  await open(replica, "?offset=100");
+  await shows(".pager p", ["Rows 101–120 of 120"]);
+  replica.write(cluster(60));
+  await click("Go to the last page");
+  await shows(".pager p", ["Rows 51–60 of 60"]);
+  replica.write(cluster(10));
+  await click("Go to the last page");
+  await shows(".pager", ["Rows 1–10 of 10"]);
 });
 
 test("the picture of three zones has the figures of explain", () => {

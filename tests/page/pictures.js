@@ -10,7 +10,7 @@ fs.writeFileSync(`${ROOT}/docs/three-zones.svg`, threeZones());
 const browser = startBrowser();
 const server = await demo();
 try {
-  await emulate(browser, { height: 835 });
+  await emulate(browser, { height: 945 });
   await browser.get(server.url);
   await eventually(async () => {
     const text = await browser.executeScript(() => document.body.innerText);

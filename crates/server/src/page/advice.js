@@ -1,14 +1,22 @@
 // The pods that a Service lacks, and the way to the advice on its settings.
 
 import { h } from "./dom.js";
-import { card, count, effect, portList } from "./parts.js";
+import { card, command, count, effect, portList } from "./parts.js";
 
-/** A replica sees no routes, sidecars or accelerators, so only the command can tell what would gain. */
-export const askRecommend = () =>
-  card("Keep more in zone", null,
-    h("p.recommend", "To see which changes are safe, and what they save, run ", h("code", "zonewise recommend"), "."));
+/**
+ * A replica sees no routes, sidecars or accelerators, so only the command can tell what would gain.
+ * @param {string} recommend the command
+ * @param {import("./main.js").App} app
+ */
+export const askRecommend = (recommend, app) =>
+  card("Keep more in zone", "This command shows which changes are safe, and what they save.", h("div.recommend", command(recommend, app)));
 
-export function remedies(service) {
+/**
+ * @param {any} service a full record
+ * @param {string} recommend the command for this Service
+ * @param {import("./main.js").App} app
+ */
+export function remedies(service, recommend, app) {
   const item = (remedy) =>
     h("li", { key: remedy.kind },
       h("div.between", h("h3", `Add ${count(remedy.endpoints, "ready endpoint")}`), remedy.inZoneShare != null && effect(service.now, remedy)),
@@ -16,7 +24,7 @@ export function remedies(service) {
   const mayOptIn = ["NotOptedIn", "Stripped", "LeftToKubernetes"].includes(service.category) && !service.safetyNet;
   return [
     service.remedies.length > 0 && card("What to do", "The results are planned.", h("ul.items.remedies", service.remedies.map(item))),
-    mayOptIn && service.readyEndpoints > 1 && askRecommend(),
+    (service.remedies.length > 0 || (mayOptIn && service.readyEndpoints > 1)) && askRecommend(recommend, app),
   ];
 }
 

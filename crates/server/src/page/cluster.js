@@ -26,7 +26,19 @@ function shortList(names, total = names.length) {
 /** `zonewise demo` gives its replica this name. It has no cluster to control, so a missing controller is no news. */
 const isDemo = ({ replica }) => replica.name === "demo";
 
-export function header({ summary, error }) {
+/**
+ * Says "Live" only while answers arrive and the replica can read its input.
+ * @param {import("./main.js").App} app
+ */
+function liveBadge({ summary, error, isLate }) {
+  if (error) return h("p.badge.bad", "Offline");
+  if (isLate) return h("p.badge.warn", "Waiting");
+  if (summary?.inputProblem) return h("p.badge.warn", "Stale");
+  return summary && h("p.badge.good", "Live");
+}
+
+export function header(app) {
+  const { summary } = app;
   const fact = (label, value) => h("li", `${label} `, h("b", value));
   return h("header.between",
     h("a.brand", { href: "#/" },
@@ -38,12 +50,24 @@ export function header({ summary, error }) {
       summary.controller ? fact("Leader", summary.leader ?? "none") : !isDemo(summary) && fact("Controller", "off"),
       summary.controller && !summary.replica.leader && fact("Read from", summary.replica.name),
       summary.capacity.frozen && fact("Capacity", "frozen")),
-    error ? h("p.badge.bad", "Offline") : summary && h("p.badge.good", "Live"));
+    liveBadge(app));
 }
 
-export function alerts({ error, updated }) {
+export function alerts({ summary, error, isLate, updated }) {
   const age = updated ? ` The figures are from ${updated.toLocaleTimeString()}.` : "";
-  return error && notice("Connection lost:", `${error}. The page keeps trying.${age}`);
+  if (error) return notice("Connection lost:", `${error}. The page keeps trying.${age}`);
+  if (isLate) return notice("No answer yet.", `The page is waiting for zonewise.${age}`);
+  const problem = summary?.inputProblem;
+  return problem && notice("The files can't be read.", `The figures are those of the last valid files. ${problem}`);
+}
+
+/**
+ * The demo's terminal advises on an earlier moment of the same sample, and has no bytes.
+ * @param {{ traffic?: { state: string } | null }} summary
+ */
+export function sampleNotice({ traffic }) {
+  const text = "The totals count made-up bytes. The advice in the terminal is from before the installation, and counts CPU use.";
+  return traffic?.state === "Sample" && notice("The sample, after the rescue.", text, "info");
 }
 
 /** One notice for all isolated zones. It also says if their nodes are NotReady or cordoned. */

@@ -7,21 +7,39 @@ import { empty } from "./parts.js";
 import { serviceView } from "./service.js";
 
 const POLL_MS = 2000;
+/** After so long without an answer, the page no longer says "Live". It keeps waiting. */
+const LATE_MS = 3 * POLL_MS;
 const TYPING_MS = 150;
 const TIMEOUT_MS = 45_000;
 const TOAST_MS = 3000;
 
-/** The state that views read. The address is `#/PATH?PARAMS`, and the overview has an empty path. */
+/**
+ * @typedef {object} App The state that views read.
+ * @property {string} path of the address `#/PATH?PARAMS`; empty for the overview
+ * @property {Record<string, string>} params
+ * @property {any} summary
+ * @property {Record<string, { url: string, version: string, body: any } | undefined>} answers the
+ *   last response for each of the views' requests
+ * @property {string | null} error why the last poll failed
+ * @property {boolean} isLate
+ * @property {Date | null} updated
+ * @property {string | null} toast
+ * @property {{ hash: string, scroll: number }} back where the user left the overview
+ * @property {(changed?: object) => string} href
+ * @property {(changed: object) => void} replace
+ * @property {(text: string | null) => void} announce
+ */
+
+/** @type {App} */
 const app = {
   path: "",
   params: {},
   summary: null,
-  /** The last response for each of the views' requests, as `{ url, version, body }`. */
   answers: {},
   error: null,
+  isLate: false,
   updated: null,
   toast: null,
-  /** Where the user left the overview. */
   back: { hash: "#/", scroll: 0 },
 
   href(changed) {
@@ -60,6 +78,14 @@ async function get(url, signal) {
   throw new Error(body.error);
 }
 
+function expectAnswer() {
+  app.isLate = false;
+  schedule("late", LATE_MS, () => {
+    app.isLate = true;
+    draw();
+  });
+}
+
 async function poll(signal) {
   try {
     const summary = await get("summary", signal);
@@ -69,6 +95,7 @@ async function poll(signal) {
     const answers = await Promise.all(stale.map(async ([name, url]) => [name, { url, version, body: await get(url, signal) }]));
     Object.assign(app.answers, Object.fromEntries(answers));
     Object.assign(app, { summary, error: null, updated: new Date() });
+    expectAnswer();
   } catch (error) {
     if (signal.aborted) return;
     app.error = error.message;
@@ -116,4 +143,5 @@ function navigate(delay) {
 history.scrollRestoration = "manual";
 addEventListener("hashchange", () => navigate(0));
 document.addEventListener("visibilitychange", () => pollIn(0));
+expectAnswer();
 navigate(0);

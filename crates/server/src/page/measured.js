@@ -110,8 +110,9 @@ function overloadText({ measured, safetyNet, threshold }) {
 
 /**
  * @param {{ measured?: Measured, loadRemedies?: Remedy[], safetyNet?: Net, threshold: number, uneven?: boolean }} service a full record
+ * @param {unknown} explain the command that shows whether an overload lasts
  */
-export function measuredLoad(service) {
+export function measuredLoad(service, explain) {
   const { measured, loadRemedies } = service;
   const subject = measured?.zones ? "demand" : "load";
   return [
@@ -119,7 +120,7 @@ export function measuredLoad(service) {
     measured?.hold && notice("The weights stay:", `${measured.hold.message}.`),
     measured?.why && h("p.hint.unmeasured", `The ${subject} is not measured: ${measured.why}.`),
     measured?.zones && hasFullest(service) && h("p.hint.pods", measured.message),
-    h("div.pair", measured?.zones && !hasFullest(service) && zones(measured), loadRemedies && loadRemedies.length > 0 && steps(loadRemedies)),
+    h("div.pair", measured?.zones && !hasFullest(service) && zones(measured), loadRemedies && loadRemedies.length > 0 && steps(loadRemedies, explain)),
   ];
 }
 
@@ -144,8 +145,9 @@ function zones(measured) {
 
 /**
  * @param {Remedy[]} loadRemedies
+ * @param {unknown} explain
  */
-function steps(loadRemedies) {
+function steps(loadRemedies, explain) {
   /** @param {Remedy} remedy */
   const item = (remedy) =>
     h("li", { key: remedy.kind },
@@ -153,5 +155,6 @@ function steps(loadRemedies) {
       // The loop's result rests on a demand that may be wrong.
       remedy.inZoneShare != null && !remedy.conditional && effect(remedy));
   const subtitle = loadRemedies.length > 1 && "Choose one.";
-  return card("What to do about the load", subtitle, h("ul.items.steps", loadRemedies.map(item)));
+  return card("What to do about the load", subtitle, h("ul.items.steps", loadRemedies.map(item)),
+    h("p.hint", "To follow the result in a terminal:"), explain);
 }

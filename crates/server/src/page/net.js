@@ -2,30 +2,63 @@
 // The safety net: how many Services it protects, and what it does for one.
 
 import { h } from "./dom.js";
-import { count, figure, notice, number, rowBadge, share, shortTime } from "./parts.js";
+import { command, count, figure, notice, number, share, shortTime } from "./parts.js";
 
 /**
  * @typedef {object} Net
  * @property {string} state
  * @property {string} message
  * @property {string | null} remedy
+ * @property {string} [command]
  * @property {number | null} fullest
  * @property {string} [sidecar]
  * @property {{ since: string | null } | null} borrowing
  * @typedef {Record<"watching" | "borrowing" | "unprotected" | "unknown" | "unprotectedBorrowing", number>} Counts
  */
 
+/**
+ * @typedef {object} State the facts behind a badge
+ * @property {string | null} [net] the state of the safety net, if it covers the Service
+ * @property {string} category
+ * @property {boolean} preview whether the mode keeps zonewise from writing
+ * @property {boolean} changes
+ * @property {boolean} problem
+ */
+
 /** @type {Record<string, string>} */
 const TONES = { Watching: "good", Borrowing: "warn", Unprotected: "bad" };
 
+/** @type {Record<string, string[]>} */
+const CATEGORIES = {
+  Kept: ["Kept", "warn"],
+  Excluded: ["Excluded by selectors", "warn"],
+  Hinted: ["Hinted", "good"],
+  LeftToKubernetes: ["Left to Kubernetes"],
+  NotOptedIn: ["Not opted in"],
+  Idle: ["Without ready endpoints"],
+  Ineligible: ["Not eligible"],
+};
+
 /**
- * The state of a Service that the net covers, and the category of any other.
- * @param {Parameters<typeof rowBadge>[0] & { safetyNet?: Net }} row
+ * The label and the tone of a badge: the state of a Service that the net covers, and the category
+ * of any other.
+ * @param {State} state
  */
+export function stateLabel({ net, category, preview, changes, problem }) {
+  if (net) return [net, TONES[net] ?? "quiet"];
+  if (category === "Stripped") {
+    const removal = preview ? "Would be stripped" : "Stripped";
+    // Without a problem, hints can't help the Service.
+    return [changes ? removal : "No hints", problem && !preview ? "bad" : "quiet"];
+  }
+  const [label, tone = "quiet"] = CATEGORIES[category] ?? [category];
+  return preview ? [`Would be ${label.toLowerCase()}`, "quiet"] : [label, tone];
+}
+
+/** @param {Omit<State, "net" | "preview"> & { safetyNet?: Net, labels?: { preview?: boolean } }} row */
 export function stateBadge(row) {
-  if (!row.safetyNet) return rowBadge(row);
-  const { state } = row.safetyNet;
-  return h(`span.badge.${TONES[state] ?? "quiet"}`, state);
+  const [label, tone] = stateLabel({ ...row, net: row.safetyNet?.state, preview: Boolean(row.labels?.preview) });
+  return h(`span.badge.${tone}`, label);
 }
 
 /**
@@ -53,14 +86,16 @@ export function netTotal({ safetyNet }) {
 }
 
 /**
- * The first lines of a Service's view.
+ * The lines below the verdict.
  * @param {Net} net
+ * @param {import("./main.js").App} app
  */
-export function netLead({ state, message, remedy, borrowing }) {
+export function netLead({ state, message, remedy, command: fix, borrowing }, app) {
   const since = state === "Borrowing" && borrowing?.since;
   return [
     h("p.lead", since && ["Since ", shortTime(since), ": "], message),
-    remedy && notice("Fix:", `${remedy}.`),
+    remedy && notice("Fix:", `${remedy}.${fix ? "" : " Then check the result:"}`),
+    remedy && command(fix ?? "zonewise check", app),
   ];
 }
 

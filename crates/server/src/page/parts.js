@@ -60,37 +60,6 @@ export function effect(from, to = from) {
   return h("p.effect", h("span", "In zone ", h("b", inZone)), " ", h("span", "Busiest ", h("b", load)));
 }
 
-const CATEGORIES = {
-  Stripped: ["Left without hints", "bad"],
-  Kept: ["Kept", "warn"],
-  Excluded: ["Excluded by selectors", "warn"],
-  Hinted: ["Hinted", "good"],
-  LeftToKubernetes: ["Left to Kubernetes"],
-  NotOptedIn: ["Not opted in"],
-  Idle: ["Without ready endpoints"],
-  Ineligible: ["Not eligible"],
-};
-
-/**
- * @param {string} category
- * @param {boolean} isPreview whether the mode keeps zonewise from writing
- * @param {string} [prefix]
- */
-export function badge(category, isPreview, prefix) {
-  const [label, tone = "quiet"] = CATEGORIES[category] ?? [category];
-  return isPreview ? h("span.badge.quiet", prefix, `Would be ${label.toLowerCase()}`) : h(`span.badge.${tone}`, prefix, label);
-}
-
-/** @param {{category: string, labels?: {preview: boolean}, problem: boolean, changes: boolean}} row */
-export function rowBadge({ category, labels, problem, changes: hasChanges }) {
-  const isPreview = labels?.preview ?? false;
-  if (category !== "Stripped") return badge(category, isPreview);
-  // Without a problem, hints can't help the Service.
-  const tone = problem && !isPreview ? "bad" : "quiet";
-  const removal = isPreview ? "Would be stripped" : "Stripped";
-  return h(`span.badge.${tone}`, hasChanges ? removal : "No hints");
-}
-
 /** @param {string} text */
 export const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
 

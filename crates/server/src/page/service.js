@@ -6,9 +6,10 @@ import { measuredLoad, sourceNotice } from "./measured.js";
 import { demandCard, serviceCosts, trafficNotice } from "./money.js";
 import { fullestPod, hasFullest, netLead, stateBadge } from "./net.js";
 import {
-  busiest, card, count, decidedChanges, empty, figure, heuristic, notice, serviceName, setting, share,
+  busiest, card, command, count, decidedChanges, empty, figure, heuristic, notice, serviceName, setting, share,
 } from "./parts.js";
 import { placementCard } from "./placement.js";
+import { podsCard } from "./pods.js";
 import { past, presentState } from "./timeline.js";
 import { traffic } from "./traffic.js";
 
@@ -32,14 +33,14 @@ export const serviceView = {
     const records = answer.services ?? [];
     const service = records.find((record) => record.addressType === app.params.type) ?? records[0];
     const tab = (record) =>
-      h("a", { href: app.href({ type: record.addressType, threshold: null }), "aria-current": record === service }, record.addressType);
+      h("a", { href: app.href({ type: record.addressType, pods: null, offset: null }), "aria-current": record === service }, record.addressType);
     return [
       h("p", h("a", { href: app.back.hash }, "← Services")),
       h("div.inline",
         h("h1", { tabindex: -1 }, service ? serviceName(service) : app.path.replace("services/", "")),
         service && stateBadge(service),
         records.length > 1 && h("nav.tabs", { "aria-label": "Address types" }, records.map(tab))),
-      h("div", { role: "status" }, service ? lead(service, answer) : absent(answer)),
+      h("div.opening", { role: "status" }, service ? [verdict(service, app), lead(service, answer, app)] : absent(answer)),
       service && details(service, answer, app),
     ];
   },
@@ -51,9 +52,20 @@ function absent({ status, error }) {
   return empty(error);
 }
 
+/**
+ * The first line of `zonewise explain`, and the command that ends an overload.
+ * @param {{ verdict?: { state: string, message: string, command: string | null } | null }} service
+ * @param {import("./main.js").App} app
+ */
+function verdict({ verdict }, app) {
+  if (!verdict) return null;
+  const tone = { Healthy: "good", NotMeasured: "quiet" }[verdict.state] ?? "bad";
+  return h("div.verdict", { "data-tone": tone }, h("p", verdict.message), verdict.command && command(verdict.command, app));
+}
+
 /** The leader knows the present state of a Service that it measures. For any other, the cause of the decision leads. */
-function lead(service, { timeline }) {
-  if (service.safetyNet) return [netLead(service.safetyNet), timeline?.spread && h("p.hint", presentState(service, timeline))];
+function lead(service, { timeline }, app) {
+  if (service.safetyNet) return [netLead(service.safetyNet, app), timeline?.spread && h("p.hint", presentState(service, timeline))];
   if (!timeline || service.now.inZoneShare == null) return h("p.lead", service.cause);
   return [h("p.lead", presentState(service, timeline)), h("p.hint", service.cause)];
 }
@@ -63,7 +75,8 @@ const hasLearned = ({ learns, source }) => Boolean(learns) && source === "Stored
 
 function details(service, answer, app) {
   const failing = ({ name, tries, parked }) =>
-    notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries are paused" : ""}. Run zonewise check.`);
+    notice("Rewriting fails.", `${name} still drifts after ${count(tries, "write")}${parked ? "; retries are paused" : ""}. This command looks for the cause:`);
+  const { explain, recommend } = answer.commands;
   const costs = serviceCosts(service, app.summary);
   const lacksCeiling = service.labels?.lacksCeiling;
   // The safety net has no starting weights.
@@ -74,17 +87,19 @@ function details(service, answer, app) {
     service.drifted && notice("Drifted.", "The stored slices differ from this decision."),
     service.mode === "Observe" && service.changes && notice("Mode Observe.", "zonewise does not apply this decision.", "info"),
     answer.failingSlices.map(failing),
+    answer.failingSlices.length > 0 && command("zonewise check", app),
     sourceNotice(app.summary, answer.loadProblem),
     trafficNotice(app.summary),
     figures(service, costs.figure),
     costs.basis,
+    podsCard(service.addressType, answer, app),
     answer.timeline ? changes : service.notes.map((note) => notice("Note:", note, "info")),
     service.ifDown && h("p.hint.outage", service.ifDown.message),
-    measuredLoad(service),
+    measuredLoad(service, command(explain, app)),
     demandCard(service),
     // Against an overload, moving pods keeps both locality and the ceiling, so it comes first.
     lacksCeiling && placementCard(service, app),
-    h("div.pair", remedies(service)),
+    h("div.pair", remedies(service, recommend, app)),
     !lacksCeiling && placementCard(service, app),
     traffic(service),
     h("div.pair", usesWeights && callers(service), answer.timeline ? notes(service.notes) : changes),

@@ -1,0 +1,73 @@
+// @ts-check
+// The pods of a Service: where they run, which zones they serve, and how full they are.
+
+import { h } from "./dom.js";
+import { PAGE_SIZE, lastOffset, pager } from "./pager.js";
+import { bar, card, count, number, share } from "./parts.js";
+
+/**
+ * @typedef {import("./main.js").App} App
+ * @typedef {{ name: string | null, address: string, cores: number | null, cpu: number | null }} Pod
+ * @typedef {object} Group
+ * @property {string} addressType
+ * @property {string | null} zone
+ * @property {boolean} ready
+ * @property {string[]} serves
+ * @property {string[]} lentTo
+ * @property {Pod[]} pods the fullest first
+ */
+
+/** A group shows so many pods until the user opens it. */
+const FEW_PODS = 5;
+
+/**
+ * @param {string} addressType
+ * @param {{ podGroups: Group[], capacityAssumed: boolean }} answer
+ * @param {App} app
+ */
+export function podsCard(addressType, { podGroups, capacityAssumed }, app) {
+  const groups = podGroups.filter((group) => group.addressType === addressType);
+  const pods = groups.flatMap((group) => group.pods);
+  if (pods.length === 0) return null;
+  const sentences = [
+    "By the zones that they serve with the stored hints.",
+    pods.some((pod) => pod.cpu != null) && "A bar is a pod's share of its CPU capacity.",
+    capacityAssumed && "That capacity is a guess.",
+    pods.some((pod) => pod.cores != null && pod.cpu == null) && "A pod of unknown capacity shows only the CPU that it uses.",
+    pods.some((pod) => !pod.name) && "A pod that is not measured shows only its address.",
+  ];
+  return card("Pods", sentences.filter(Boolean).join(" "), h("div.groups", groups.map((it) => group(it, app))));
+}
+
+/**
+ * The parameter `pods` of the address names the open group, and `offset` its page.
+ * @param {Group} group
+ * @param {App} app
+ */
+function group({ zone, ready, serves, lentTo, pods }, app) {
+  const key = [zone, ready, serves, lentTo].join("/");
+  const isLarge = pods.length > FEW_PODS;
+  const isOpen = isLarge && app.params.pods === key;
+  const asked = Math.max(parseInt(app.params.offset) || 0, 0);
+  const offset = isOpen ? Math.min(asked, lastOffset(pods.length)) : 0;
+  const shown = pods.slice(offset, offset + (isOpen ? PAGE_SIZE : FEW_PODS));
+  const toggle = () => app.replace({ pods: !isOpen && key, offset: null });
+  return h("div.group", { key, "data-lent": lentTo.length > 0, "data-open": isOpen },
+    h("div.between",
+      h("h3", `${count(pods.length, "pod")} in ${zone ?? "another or no zone"}`),
+      !ready && h("span.badge.quiet", "Not ready"),
+      lentTo.length > 0 && h("span.badge.warn", `Lent to ${lentTo.join(", ")}`)),
+    h("p.hint", `Serving ${serves.join(", ") || "no zone"}`),
+    h("ul", shown.map(pod)),
+    isOpen && pager("Pods", offset, pods.length, (target) => app.replace({ offset: target })),
+    isLarge && h("button", { onclick: toggle }, isOpen ? "Show fewer" : `Show all ${number(pods.length)}`));
+}
+
+/** @param {Pod} pod */
+function pod({ name, address, cores, cpu }) {
+  return h("li", { key: address },
+    h("div.between",
+      h("bdi", { title: address }, name ?? address),
+      h("span", cores != null && h("span.hint", `${Math.round(cores * 1000)}m `), cpu != null && h("b", share(cpu)))),
+    cpu != null && bar(Math.min(cpu, 1)));
+}
