@@ -71,7 +71,7 @@ test-cluster: need-rust prometheus-tools $(CONTROLPLANE) $(HELM) $(KUSTOMIZE) ##
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster --no-fail-fast -- $(TEST_THREADS)
 
 .PHONY: test-cluster-ci
-test-cluster-ci: need-rust $(CONTROLPLANE) $(CHART_TOOLS)
+test-cluster-ci: need-rust $(CONTROLPLANE) $(CHART_TOOLS) $(PAGE_MODULES)
 	$(call step,on the control plane (CASES=$(CASES)))
 	@CASES=$(CASES) $(CLUSTER_ENV) cargo test --workspace --test cluster -- --include-ignored --skip long:: --skip traffic:: $(TEST_THREADS)
 
