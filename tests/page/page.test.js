@@ -619,7 +619,9 @@ test("the demo's terminal and its page each say which moment and which weights t
 });
 
 test("an open list and an open view follow the pods' CPU", async (t) => {
-  const cluster = (cpu) => [...nodes(), ...underNet("web", [2, 2, 2], [cpu, cpu, cpu])];
+  // Only the CPU changes. A new time of the samples would update the row by itself.
+  const objects = [...nodes(), ...underNet("web", [2, 2, 2], [0, 0, 0])];
+  const cluster = (cpu) => objects.map((it) => (it.containers ? { ...it, containers: [{ name: "app", usage: { cpu: `${cpu}m` } }] } : it));
   const replica = await serve(t, cluster(240), { flags: ["--safety-net"] });
   await open(replica);
   await shows("td.measured", ["24% CPU"]);
