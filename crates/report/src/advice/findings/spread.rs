@@ -54,7 +54,7 @@ pub(super) fn without_opt_in(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let spread = run.snapshot.fixed_spread();
     let is_opted_out = matches!(run.overall.reason, Some(Reason::OptedOut));
-    if spread == 0 || !(run.may_opt_in() || is_opted_out) {
+    if spread == 0 || !(run.may_opt_in() || is_opted_out) || run.opt_in_source().is_some() {
         return None;
     }
     Some(format!(
