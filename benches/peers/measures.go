@@ -8,7 +8,7 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 )
 
-// The results of a replay, defined as in zonewise simulate (docs/simulate.md).
+// The results of a replay, defined as in zonewise simulate (crates/simulator/README.md).
 type (
 	outcome struct {
 		Traces     int                `json:"traces"`

@@ -33,7 +33,7 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// traceVersion is the supported version of the trace format (docs/simulate.md).
+// traceVersion is the supported version of the trace format (examples/README.md).
 const traceVersion = 1
 
 // maxLineBytes limits a line of a trace.

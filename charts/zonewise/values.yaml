@@ -165,7 +165,7 @@ extraArgs: []
 
 prometheus:
   # -- Prometheus, Thanos, Mimir or VictoriaMetrics to read bytes from, with any path prefix and parameters, such as
-  # `http://prometheus-operated.monitoring:9090`. With it, zonewise reports each Service's cost (docs/cost.md).
+  # `http://prometheus-operated.monitoring:9090`. With it, zonewise reports each Service's cost (docs/recommend.md#dollars).
   # @section -- Bytes and load from Prometheus
   url: ""
   # -- HTTP headers that are no secret, such as `X-Scope-OrgID: team-a`. They appear in the pod's arguments.
@@ -221,10 +221,10 @@ prometheus:
   # -- Query for bytes a second by `namespace`, `service` and optionally the client's `zone`. Empty uses cAdvisor's bytes of pods.
   # @section -- Bytes and load from Prometheus
   trafficQuery: ""
-  # -- Query for any measure of load by `namespace` and `pod`, which looks back at most 1h. It replaces metrics-server and the permission to read it (docs/load.md).
+  # -- Query for any measure of load by `namespace` and `pod`, which looks back at most 1h. It replaces metrics-server and the permission to read it (docs/opt-in.md#load-from-prometheus).
   # @section -- Bytes and load from Prometheus
   loadQuery: ""
-  # -- Dollars for 10⁹ bytes between zones, both directions together. Empty follows the list price of the nodes' cloud (docs/cost.md).
+  # -- Dollars for 10⁹ bytes between zones, both directions together. Empty follows the list price of the nodes' cloud (docs/recommend.md#the-price).
   # @section -- Bytes and load from Prometheus
   pricePerGB: ""
 
@@ -293,7 +293,7 @@ certificates:
 
 clientAuthentication:
   # -- ConfigMap with the CA of the API server's client certificate. If set, clients need a certificate from this CA,
-  # and you must configure the API server to present one (docs/certificates.md).
+  # and you must configure the API server to present one (docs/operations.md#client-certificates).
   # @section -- Certificates
   caConfigMap: ""
   # -- Key of the CA certificate in that ConfigMap.
@@ -320,7 +320,7 @@ webhook:
   # @section -- Webhook configuration
   namespaceSelector: {}
   # -- The API server calls zonewise only for matching slices, which inherit the labels of their Service. Empty selects
-  # all. `{matchLabels: {zonewise.dev/hints: enabled}}` limits the impact of a hanging webhook (docs/installation.md).
+  # all. `{matchLabels: {zonewise.dev/hints: enabled}}` limits the impact of a hanging webhook (docs/operations.md#if-the-webhook-hangs).
   # @section -- Webhook configuration
   objectSelector: {}
   # -- More CEL conditions that a slice must meet, as `[{name: NAME, expression: CEL}]`. Prefer the selectors: zonewise
@@ -365,7 +365,7 @@ podDisruptionBudget:
   minAvailable: ""
 
 # -- CPU and memory of each replica, the helm test and the cleanup Job. The defaults suit up to 14,000 Services of 10 endpoints, or 5,000
-# that follow their load; docs/installation.md#memory has the formulas for more. There is no CPU limit, because throttling
+# that follow their load; docs/operations.md#memory has the formulas for more. There is no CPU limit, because throttling
 # delays responses.
 # @section -- Pods
 resources:
@@ -722,7 +722,7 @@ helmTest:
   nodeName: ""
 
 cleanup:
-  # -- Remove the stored hints in a Job at the end of `helm uninstall` (docs/upgrading.md#remove): `true`, `false` or `auto`. `auto` omits
+  # -- Remove the stored hints in a Job at the end of `helm uninstall` (docs/remove.md): `true`, `false` or `auto`. `auto` omits
   # the Job if the chart is rendered without a cluster, as by `helm template` and Argo CD, or if the Job would have no ServiceAccount.
   # @section -- Uninstall
   enabled: auto

@@ -26,7 +26,8 @@ spec:
           volumeMounts: [{name: shop, mountPath: /shop}]
           # zonewise treats the limit as the pod's CPU capacity.
           resources:
-            limits: {cpu: 50m}
+            requests: {cpu: 50m}
+            limits: {cpu: 250m}
       volumes: [{name: shop, configMap: {name: shop}}]
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone

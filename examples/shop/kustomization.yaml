@@ -1,4 +1,4 @@
-# The sample of docs/quickstart.md.
+# The sample of the quickstart in README.md.
 namespace: shop
 resources: [namespace.yaml, web.yaml, checkout.yaml, clients.yaml]
 configMapGenerator:

@@ -7,10 +7,10 @@ import sys
 import time
 
 PORT = 8080
-# Three clients send web 45 requests a second. That takes each of its six pods to 45 % of 50m.
+# Three clients send each Service 45 requests a second, so each of its six pods uses 22.5m.
+# zonewise takes a pod under 5m for idle, and the safe start of idle pods waits.
 CPU_SECONDS_PER_REQUEST = 0.003
-WEB_REQUESTS_PER_SECOND = 15
-WEB_REQUESTS_PER_CHECKOUT = 5
+REQUESTS_PER_SECOND = 15
 
 
 def serve():
@@ -39,12 +39,11 @@ def call(service):
 def send():
     due = time.monotonic()
     while True:
-        for _ in range(WEB_REQUESTS_PER_CHECKOUT):
-            call("WEB")
-            # The client makes up for a slow answer, but for no more than a second.
-            due = max(due + 1 / WEB_REQUESTS_PER_SECOND, time.monotonic() - 1)
-            time.sleep(max(0, due - time.monotonic()))
+        call("WEB")
         call("CHECKOUT")
+        # The client makes up for a slow answer, but for no more than a second.
+        due = max(due + 1 / REQUESTS_PER_SECOND, time.monotonic() - 1)
+        time.sleep(max(0, due - time.monotonic()))
 
 
 # The first process of a container ignores a signal that it has no handler for.

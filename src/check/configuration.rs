@@ -18,7 +18,7 @@ use super::trust::CaBundle;
 
 pub(super) const REAPPLY_ADVICE: &str = concat!(
     "reapply the webhook configuration from the chart or ",
-    doc_url!("serving.md#what-it-needs")
+    doc_url!("operations.md#your-own-manifests")
 );
 
 /// zonewise's mutating webhook.
@@ -145,7 +145,7 @@ fn missing(name: &str, others: &[&str]) -> Finding {
         format!("there is no MutatingWebhookConfiguration {name}, {detail}"),
         concat!(
             "install the chart in a mode other than Off, pass --webhook-configuration NAME, or apply the configuration from ",
-            doc_url!("serving.md#what-it-needs")
+            doc_url!("operations.md#your-own-manifests")
         ),
     );
     if !others.is_empty() {
@@ -262,7 +262,7 @@ pub(super) fn scope(webhook: &Webhook) -> Finding {
              without a Service and for default/kubernetes",
             concat!(
                 "add the matchConditions from the chart or ",
-                doc_url!("serving.md#what-it-needs")
+                doc_url!("operations.md#your-own-manifests")
             ),
         );
     }

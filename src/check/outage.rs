@@ -112,7 +112,7 @@ fn remaining_hints(plan: StripPlan) -> Finding {
         ),
         concat!(
             "remove them with zonewise strip -A, or start zonewise again: ",
-            doc_url!("upgrading.md#stop-in-an-emergency")
+            doc_url!("incident.md#stop-in-an-emergency")
         ),
     );
     finding.for_services(services)

@@ -232,7 +232,7 @@ fn exclusion(namespace: &str, clues: &Clues<'_>) -> Option<Finding> {
 const FIREWALL_ADVICE: &str = concat!(
     "allow traffic from the control plane to the pods' webhook port (firewall, NetworkPolicy, security \
      group; hostNetwork where the control plane can't reach pods): ",
-    doc_url!("installation.md#clusters")
+    doc_url!("operations.md#clusters")
 );
 
 const TRUST_OR_CLUSTER_IP: &str = "put the serving certificate's CA into caBundle, and check that the control plane \

@@ -136,12 +136,6 @@ fn operations(values: &Value) -> Value {
 }
 
 #[test]
-fn the_readme_has_the_command_of_the_manual() {
-    let command = &blocks(GITOPS, "sh")[0];
-    assert!(text_of("README.md").contains(command), "{command}");
-}
-
-#[test]
 fn the_printed_values_give_a_chart_each_change() {
     for case in cases() {
         assert_changed(&case, &render(&values_for(&case)));

@@ -59,8 +59,8 @@ fn the_crates_the_chart_and_the_changelog_have_one_version() {
         );
     }
 
-    let installation = text_of("docs/installation.md");
-    assert!(installation.contains(&format!("docker-image zonewise:{VERSION}\n")));
+    let examples = text_of("examples/README.md");
+    assert!(examples.contains(&format!("docker-image zonewise:{VERSION}\n")));
 
     let changelog = text_of("CHANGELOG.md");
     let mut headings = changelog.lines().filter_map(|it| it.strip_prefix("## "));

@@ -22,7 +22,7 @@ func helmTestSeesThatHintsAreFollowed(t *testing.T) {
 	}
 
 	node := nodeIn(t, "zone-c")
-	commands := blocksOf(t, "docs/installation.md", "## Test the data plane")[2].lines
+	commands := blocksOf(t, "docs/operations.md", "## Test another node")[0].lines
 	log, err := newTerminal(t).run(strings.ReplaceAll(strings.Join(commands, " && "), "NODE", node))
 	check(t, err)
 	mustMatch(t, log, fmt.Sprintf(followed, node, "zone-c"))

@@ -90,7 +90,7 @@ func theEmergencyStopTakesTheHintsOutOfEffect(t *testing.T) {
 			check(t, err)
 		}
 	}
-	blocks := blocksOf(t, "docs/upgrading.md", "## Stop in an emergency")
+	blocks := blocksOf(t, "docs/incident.md", "## Stop in an emergency")
 	runAll(blocks[0])
 	runAll(blocks[1])
 	if hints := kube.Hints(endpointsOf(t, "web")); hints != unhinted {

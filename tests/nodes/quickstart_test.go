@@ -19,7 +19,7 @@ type step struct {
 
 func quickstartSteps(t *testing.T) []step {
 	var steps []step
-	for _, block := range blocksOf(t, "docs/quickstart.md", "# Quickstart") {
+	for _, block := range blocksOf(t, "examples/shop/README.md", "# Quickstart") {
 		if block.language != "sh" {
 			steps[len(steps)-1].shown = block.lines
 			continue
@@ -53,8 +53,8 @@ func theQuickstartWorksAsPrinted(t *testing.T) {
 	// The cluster must meet each condition after the command that has its key.
 	conditions := map[string]func(*testing.T) error{
 		"kubectl apply -k examples/shop": nothingIsSet,
-		"sh -e recommended.sh":           bothServicesHaveHints,
-		`"$undo" | sh -e`:                nothingIsSet,
+		"zonewise.dev/heuristic=Overlap": bothServicesHaveHints,
+		"zonewise.dev/heuristic-":        nothingIsSet,
 		"helm -n zonewise uninstall":     noRequestHasFailed,
 	}
 	terminal := newTerminal(t)
@@ -117,12 +117,11 @@ func nothingIsSet(t *testing.T) error {
 }
 
 func bothServicesHaveHints(t *testing.T) error {
-	if err := hasHints(t, "checkout", inZone); err != nil {
-		return err
-	}
-	for _, zone := range zones {
-		if pods := serving(endpointsOf(t, "web"), zone); pods < 6 {
-			return fmt.Errorf("%d pods of web serve %s, but the page says all six", pods, zone)
+	for _, service := range []string{"web", "checkout"} {
+		for _, zone := range zones {
+			if pods := serving(endpointsOf(t, service), zone); pods < 6 {
+				return fmt.Errorf("%d pods of %s serve %s, but the page says all six", pods, service, zone)
+			}
 		}
 	}
 	return nil

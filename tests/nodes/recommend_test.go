@@ -281,7 +281,7 @@ func show(t *testing.T, terminal terminal, command string) string {
 // installByTheManual runs the quickstart's commands for the installation.
 func installByTheManual(t *testing.T, terminal terminal) {
 	t.Helper()
-	for _, command := range blocksOf(t, "docs/quickstart.md", "## 3. Install zonewise")[0].lines {
+	for _, command := range blocksOf(t, "examples/shop/README.md", "## 3. Install zonewise")[0].lines {
 		if !isBuild(command) {
 			show(t, terminal, command)
 		}

@@ -1,5 +1,5 @@
 //! The rules of zonewise: computes topology hints from nodes, a Service and its EndpointSlices. The crate's only I/O is
-//! reading files. In the repository, `docs/glossary.md` explains the terms, and `crates/core/README.md` names the file of
+//! reading files. In the repository, `docs/how-it-works.md` explains the terms, and `crates/core/README.md` names the file of
 //! each rule.
 //!
 //! This crate names what a program needs to read a cluster, decide, patch and explain. Each path

@@ -56,7 +56,7 @@ Exit status:
   1  you declined, or the annotation is changed but some slices do not follow
   2  the arguments, the zone, the installation or the permissions do not allow it, or the API server fails
 
-The limits and the permissions: ", doc_link!("isolate.md")))]
+The limits and the permissions: ", doc_link!("cli.md#isolate")))]
 #[command(group = clap::ArgGroup::new("change").args(["zone", "end"]).multiple(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(in crate::cli) struct IsolateArgs {

@@ -71,7 +71,7 @@ Exit status:
   1  strip found a webhook that restores hints, was stopped, or failed for some slices
   2  the arguments are wrong, a Service does not exist, there is no terminal for the prompt, or the cluster can't be read
 
-The steps and the permissions: ", doc_link!("upgrading.md#strip")))]
+The steps and the permissions: ", doc_link!("operations.md#strip")))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(in crate::cli) struct StripArgs {
     /// Strip only the slices of these Services; NAMESPACE/NAME replaces -n

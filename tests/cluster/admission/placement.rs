@@ -1,4 +1,4 @@
-//! The steps of docs/explain.md#move-pods, with the real scheduler and the real controllers.
+//! The steps of docs/cli.md#move-pods, with the real scheduler and the real controllers.
 
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;

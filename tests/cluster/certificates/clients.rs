@@ -1,4 +1,4 @@
-//! An API server that presents a client certificate, set up as in docs/certificates.md.
+//! An API server that presents a client certificate, set up as in docs/operations.md#client-certificates.
 
 use std::path::Path;
 use std::sync::Arc;

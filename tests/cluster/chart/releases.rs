@@ -373,7 +373,7 @@ fn helm_4_upgrades_a_helm_3_release() {
     });
 }
 
-/// Switches from self-managed to provided certificates and back, as in docs/certificates.md.
+/// Switches from self-managed to provided certificates and back, as in docs/operations.md#certificates.
 async fn to_provided_and_back(helm: &Helm, name: &str, straight: impl Fn(Result<String, String>)) {
     let plane = plane().await;
     let (client, kubeconfig) = (plane.client.clone(), plane.kubeconfig());

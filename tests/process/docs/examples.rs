@@ -5,10 +5,15 @@ use serde_json::Value;
 use super::repository::read;
 use crate::program::zonewise;
 
+/// The blocks of code in this language.
+fn blocks<'a>(page: &'a str, language: &str) -> impl Iterator<Item = &'a str> {
+    let blocks = page.split("```").skip(1).step_by(2);
+    blocks.filter_map(move |block| block.strip_prefix(language))
+}
+
 /// The first block of code in this language.
 pub(super) fn block<'a>(page: &'a str, language: &str) -> &'a str {
-    let mut blocks = page.split("```").skip(1).step_by(2);
-    let found = blocks.find_map(|block| block.strip_prefix(language));
+    let found = blocks(page, language).next();
     found.expect("the page has such a block")
 }
 
@@ -44,7 +49,7 @@ fn the_sample_list_has_rows_that_explain_prints() {
     let arguments = ["explain", "-f", "examples/cluster.yaml"];
     let output = zonewise().args(arguments).output().unwrap();
     let printed = String::from_utf8(output.stdout).unwrap();
-    let page = read("docs/explain.md");
+    let page = read("docs/cli.md");
     for row in block(&page, "text\n").lines() {
         let is_row = |line: &str| line.split_whitespace().eq(row.split_whitespace());
         assert!(printed.lines().any(is_row), "{row}\nis not in\n{printed}");
@@ -63,13 +68,23 @@ fn the_manual_shows_the_preview_of_the_demo() {
 
 /// `make test-nodes` runs those of the quickstart.
 #[test]
-fn the_readme_installs_with_commands_of_the_quickstart() {
-    let page = read("README.md");
-    let (_, section) = page.split_once("## Install\n").unwrap();
-    let commands = block(section, "sh\n");
-    assert!(commands.contains("helm install"), "{commands}");
-    let quickstart = read("docs/quickstart.md");
-    for command in commands.lines() {
-        assert!(quickstart.lines().any(|it| it == command), "{command}");
+fn the_short_way_has_the_commands_of_the_quickstart() {
+    let quickstart = read("examples/shop/README.md");
+    for (path, start, end) in [
+        ("README.md", "## Four steps", "## Results"),
+        ("docs/evaluate.md", "## Run recommend", "Next, "),
+        ("docs/installation.md", "## Install", "## The image"),
+        ("docs/rollout.md", "# Roll out", "## Skipped Services"),
+        ("docs/rollout.md", "## Undo", "The Services lose"),
+    ] {
+        let page = read(path);
+        let (_, rest) = page.split_once(start).expect(start);
+        let (part, _) = rest.split_once(end).expect(end);
+        let commands = Vec::from_iter(blocks(part, "sh\n").flat_map(str::lines));
+        assert!(!commands.is_empty(), "{path} has no commands after {start}");
+        for command in commands {
+            let is_run = quickstart.lines().any(|it| it == command);
+            assert!(is_run, "{path}: {command}");
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The commands of docs/serving.md that send the example reviews.
+//! The commands of examples/README.md that send the example reviews.
 
 use std::os::unix::fs::symlink;
 use std::path::Path;
@@ -26,7 +26,7 @@ async fn curl_gets_complete_hints_for_one_review_and_a_strip_for_the_other() {
     let dir = folder.path();
     let examples = Path::new("examples").canonicalize().unwrap();
     symlink(examples, dir.join("examples")).unwrap();
-    let page = read("docs/serving.md");
+    let page = read("examples/README.md");
     let start = block(&page, "sh\n");
     let (generate, flags) = start.split_once("zonewise serve ").unwrap();
     shell(dir, generate);

@@ -94,7 +94,7 @@ fn hints(objects: &[Value]) -> Hints {
     endpoints.filter_map(hinted).collect()
 }
 
-/// `COMPANIES=40` and `--nocapture` print the figures of docs/cost.md.
+/// `COMPANIES=40` and `--nocapture` print the figures of docs/recommend.md#dollars.
 #[test]
 fn the_bill_and_the_saving_are_near_the_truth() {
     let count: u64 = std::env::var("COMPANIES").map_or(3, |it| it.parse().unwrap());

@@ -139,7 +139,7 @@ async fn bills(companies: &[Company]) -> Vec<Vec<Bill>> {
     all
 }
 
-/// `COMPANIES=40` and `--nocapture` print the figures of docs/cost.md.
+/// `COMPANIES=40` and `--nocapture` print the figures of docs/recommend.md#dollars.
 fn companies() -> impl Iterator<Item = Company> {
     let count: u64 = std::env::var("COMPANIES").map_or(3, |it| it.parse().unwrap());
     (2000..2000 + count).map(Company::random)

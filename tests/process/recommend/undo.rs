@@ -6,7 +6,7 @@ use super::report::paste;
 use super::*;
 
 const SCRIPT: &str = "recommended.sh";
-const PAGES: [&str; 3] = ["README.md", "docs/quickstart.md", "docs/recommend.md"];
+const PAGE: &str = "docs/recommend.md";
 
 /// The line that reads the undo from a script.
 fn command_in(text: &str) -> &str {
@@ -14,14 +14,12 @@ fn command_in(text: &str) -> &str {
     line.expect("the text has the command")
 }
 
-/// The command of each page, and the one in the heading of this script.
+/// The command of the manual, and the one in the heading of this script.
 fn commands_for(script: &str) -> Vec<String> {
     let in_heading = command_in(script).strip_prefix("# ").unwrap();
-    let mut commands = vec![in_heading.replace("FILE", SCRIPT)];
-    for page in PAGES {
-        commands.push(command_in(&fs::read_to_string(page).unwrap()).to_owned());
-    }
-    commands
+    let page = fs::read_to_string(PAGE).unwrap();
+    let in_manual = command_in(&page).to_owned();
+    vec![in_heading.replace("FILE", SCRIPT), in_manual]
 }
 
 fn script_for(flags: &str) -> String {

@@ -94,7 +94,7 @@ fn assert_refused(answer: &Answer, sentence: &str) {
     assert!(
         answer
             .text()
-            .ends_with("docs/certificates.md#client-certificates\n"),
+            .ends_with("docs/operations.md#client-certificates\n"),
         "{}",
         answer.text()
     );

@@ -1,4 +1,4 @@
-//! The load loop (docs/load.md). In each window, the leader reads the samples of every namespace that needs them, and
+//! The load loop (docs/how-it-works.md). In each window, the leader reads the samples of every namespace that needs them, and
 //! measures its Services. Where pods could fill up, `glances` reads more often.
 //!
 //! ```text

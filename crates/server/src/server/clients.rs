@@ -21,7 +21,7 @@ use zonewise_hints::words::for_log;
 
 use crate::file_watch;
 
-const MANUAL: &str = doc_link!("certificates.md#client-certificates");
+const MANUAL: &str = doc_link!("operations.md#client-certificates");
 
 /// Why a client is refused.
 #[derive(Debug, Clone, thiserror::Error)]

@@ -1,6 +1,6 @@
 //! The webhook's two answers without any load: complete hints from the zones' CPU, or none at all.
 //!
-//! The cluster and the reviews are those that docs/serving.md sends with curl.
+//! The cluster and the reviews are those that examples/README.md sends with curl.
 
 use std::io::{self, Write};
 use std::path::Path;

@@ -62,7 +62,7 @@ pub(in crate::cli) fn run(args: &CleanupArgs) -> Result<(), Failure> {
         Ok(Outcome::Skipped(object)) => print(&format!(
             "cleanup skipped: {object} exists, so a zonewise is still installed\n\
              To remove the hints that it does not manage, run zonewise strip: {}",
-            doc_link!("upgrading.md#remove")
+            doc_link!("remove.md")
         )),
         Err(why) => print(&format!(
             "cleanup failed: {why}\nHints may remain: run zonewise strip -A after the uninstall"

@@ -1,4 +1,4 @@
-//! Runs the emergency stop of docs/upgrading.md in bash.
+//! Runs the emergency stop of docs/incident.md in bash.
 
 use std::os::unix::fs::symlink;
 use std::process::Command;
@@ -232,7 +232,7 @@ pub async fn the_emergency_stop_takes_the_hints_out_of_effect() {
     is_starting(&env, "near", 9).await;
     explain_agrees_with_the_replicas(&env).await;
     // This test leaves Kubernetes' settings in place, to see that it takes over.
-    let [preview, stop, start] = commands("upgrading.md", "Stop in an emergency");
+    let [preview, stop, start] = commands("incident.md", "Stop in an emergency");
     assert!(notes.contains(&preview[0]), "{notes}");
     let in_notes = stop.join("\n  ").replace("charts/zonewise", "CHART");
     let in_notes = in_notes.replace(BY_LABEL, "zonewise --ignore-not-found");
@@ -302,7 +302,7 @@ pub async fn the_emergency_stop_finds_a_release_of_any_name() {
         env.helm(&install.split(' ').collect::<Vec<_>>());
     }
 
-    let [_, stop] = commands("upgrading.md", "Stop in an emergency");
+    let [_, stop] = commands("incident.md", "Stop in an emergency");
     let printed = run(&env, &stop[..1]).await;
     assert!(
         printed.starts_with("mutatingwebhookconfiguration"),
@@ -340,14 +340,14 @@ pub async fn kubectl_does_not_own_the_annotations_of_an_incident() {
     install(&env, &json!({}));
     env.create(&service("web", &[])).await;
 
-    let [spread] = commands("troubleshooting.md", "A Service is slow");
+    let [spread] = commands("incident.md", "A Service is slow");
     run(&env, &spread).await;
     assert_eq!(
         managers_of(&env, WEB, "zonewise.dev/spread").await,
         ["zonewise"]
     );
 
-    let [isolate] = commands("isolate.md", "Without the command");
+    let [isolate] = commands("cli.md", "Without the command");
     let owners = async || managers_of(&env, "namespace zonewise", "zonewise.dev/isolate").await;
     run(&env, &isolate[..1]).await;
     assert_eq!(owners().await, ["zonewise"]);

@@ -191,7 +191,7 @@ async fn an_unreachable_webhook_ends_the_protection_but_not_the_rescue(
 }
 
 async fn the_stop_fills_no_pod_and_claims_no_protection(env: &mut InstallEnv) {
-    let [preview, stop] = commands("upgrading.md", "Stop in an emergency");
+    let [preview, stop] = commands("incident.md", "Stop in an emergency");
     let advice = run(env, &preview).await;
     assert!(!advice.contains("Keep that field"), "{advice}");
     let printed = advice

@@ -130,7 +130,7 @@ pub async fn helm_uninstalls_what_kubectl_has_applied() {
 
 pub async fn the_manual_applies_no_hook_and_removes_everything() {
     let mut env = start().await;
-    let page = text_of("docs/serving.md").replace("\\\n", " ");
+    let page = text_of("docs/operations.md").replace("\\\n", " ");
     let block = |begins: &str| -> Vec<String> {
         let lines = page.lines().skip_while(|line| !line.starts_with(begins));
         let lines = lines.take_while(|line| *line != "```");

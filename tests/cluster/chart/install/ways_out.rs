@@ -162,7 +162,8 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     let all = opt_ins().map(|(name, _)| name);
 
     let version = opt_in(&env, &mut proxy).await;
-    let [switch_off, opt_out] = commands("opt-in.md", "Opt out");
+    let [switch_off] = commands("rollout.md", "Take one Service out");
+    let [opt_out] = commands("opt-in.md", "Opt out");
     // Without its first step, the opt-out gets a warning.
     for careless in [
         &*opt_out[1],
@@ -183,7 +184,7 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     end_without_harm(&env, &mut proxy, &["web"], &version).await;
 
     let version = opt_in(&env, &mut proxy).await;
-    let [preview, stop, start] = commands("upgrading.md", "Stop in an emergency");
+    let [preview, stop, start] = commands("incident.md", "Stop in an emergency");
     remove_fallbacks(&env, &preview).await;
     run(&env, &stop).await;
     env.pods.end();
@@ -193,7 +194,7 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     run(&env, &start).await;
     roll_out(&mut env).await;
     let version = opt_in(&env, &mut proxy).await;
-    let [preview, uninstalling, removal] = commands("upgrading.md", "Remove");
+    let [preview, uninstalling, removal] = commands("remove.md", "Uninstall");
     remove_fallbacks(&env, &preview).await;
     assert_eq!(uninstalling, ["helm -n zonewise uninstall zonewise"]);
     uninstall(&env).await;
@@ -237,7 +238,7 @@ pub async fn strip_removes_the_hints_that_a_default_mode_has_left() {
     let left = slices::serving(&env.slices("web").await);
     assert_eq!(left, [6; 3], "the new leader leaves the hints");
 
-    let [strip] = commands("upgrading.md", "Strip");
+    let [strip] = commands("operations.md", "Strip");
     run(&env, &[format!("{} --yes", strip[0])]).await;
     slices::unhinted(&env.slices("web").await).expect("the hints are gone");
     slices::lack_stored_values(&env.slices("web").await).expect("the start is gone");

@@ -89,7 +89,7 @@ const KEYS: &[[&str; 4]] = &[
         ISOLATE,
         "zonewise's own Namespace",
         "`zone-c until 2026-01-01T10:00:00Z`, separated by commas",
-        "The [isolated zones](isolate.md). `zonewise isolate` writes it",
+        "The [isolated zones](cli.md#isolate). `zonewise isolate` writes it",
     ],
     [
         WEIGHTS,

@@ -38,7 +38,7 @@ impl Price {
 
     /// The list price of the cloud that runs the most nodes of `cluster`, and its name. `None` if that cloud is unknown.
     ///
-    /// docs/cost.md has the sources.
+    /// docs/recommend.md#the-price has the sources.
     pub fn listed(cluster: &Cluster) -> Option<(Self, &'static str)> {
         match cluster.provider()? {
             // The sender and the receiver each pay $0.01.
