@@ -52,7 +52,8 @@ trafficDistribution: None
 # -- How hints are planned if neither a Service nor its Namespace opts in and the Service has no `trafficDistribution`:
 # `None`, or zonewise's `Auto`, `Overlap` or `PreferZone`. Cilium since 1.18 and kube-proxy 1.30 ignore these hints. There, annotate each
 # Service with `service.kubernetes.io/topology-mode: zonewise.dev/Overlap`.
-# With many Services, Kubernetes' rewrites can delay all endpoints: `zonewise explain -A --default-mode Overlap` warns of that.
+# `Overlap` skips the Services that hints would not help (docs/rollout.md#skipped-services). With another heuristic,
+# Kubernetes' rewrites can delay all endpoints: `zonewise explain -A --default-mode Auto` warns of that.
 # @section -- Behavior
 defaultMode: None
 
