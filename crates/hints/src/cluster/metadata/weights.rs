@@ -41,7 +41,14 @@ const MAX_SECOND: i64 = 1 << 37;
 ///
 /// A value also gives a Service its place under an inherited Overlap, unless it has a [`Skip`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct StoredWeights(Arc<str>, Tuning, Option<Skip>);
+pub struct StoredWeights(Arc<str>, Terms);
+
+/// What [`TUNING`] stores. A skipped Service has no plan to tune.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Terms {
+    Tuned(Tuning),
+    Skipped(Skip),
+}
 
 impl StoredWeights {
     /// Returns `None` for a malformed value, which then counts as absent.
@@ -49,7 +56,7 @@ impl StoredWeights {
         if text.len() > MAX_BYTES {
             return None;
         }
-        let value = Self(text.into(), Tuning::default(), None);
+        let value = Self(text.into(), Terms::Tuned(Tuning::default()));
 
         let second = value.second()?;
         if !(0..MAX_SECOND).contains(&second) {
@@ -75,10 +82,12 @@ impl StoredWeights {
     /// Reads the annotations of a slice.
     pub fn read<T: WireText>(slice: &EndpointSlice<T>) -> Option<Self> {
         let metadata = slice.metadata()?;
-        let mut weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
+        let weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
         let text = metadata.annotation(TUNING);
+        if let Some(skip) = text.and_then(|text| parse_skip(text, weights.time())) {
+            return Some(Self(weights.0, Terms::Skipped(skip)));
+        }
         let tuning = text.and_then(|text| Tuning::parse(text, weights.time()));
-        weights.2 = text.and_then(|text| parse_skip(text, weights.time()));
         Some(weights.with_tuning(tuning.unwrap_or_default()))
     }
 
@@ -99,25 +108,34 @@ impl StoredWeights {
 
     /// What the load loop asks of the plan besides the weights.
     pub fn tuning(&self) -> Tuning {
-        self.1
+        match self.1 {
+            Terms::Tuned(tuning) => tuning,
+            Terms::Skipped(_) => Tuning::default(),
+        }
     }
 
     /// Why the leader has taken the Service's place away.
     pub fn skip(&self) -> Option<Skip> {
-        self.2
+        match self.1 {
+            Terms::Tuned(_) => None,
+            Terms::Skipped(skip) => Some(skip),
+        }
     }
 
     /// A value without weights that replaces `previous`, and takes the Service's place away.
     pub fn skipping(previous: Option<&Self>, now: Timestamp, skip: Skip) -> Option<Self> {
         let Self(text, ..) = Self::after(previous, now, &ZoneWeights::default())?;
-        Some(Self(text, Tuning::default(), Some(skip)))
+        Some(Self(text, Terms::Skipped(skip)))
     }
 
     /// The zone whose endpoints the spread does not lend to other zones.
     pub fn spared_zone(&self) -> Option<&str> {
-        let unlent = self.1.unlent?;
+        self.zone_named(self.tuning().unlent?)
+    }
+
+    fn zone_named(&self, hash: NameHash) -> Option<&str> {
         let mut names = self.zones().map(|(name, _)| name);
-        names.find(|name| NameHash::of(name) == unlent)
+        names.find(|name| NameHash::of(name) == hash)
     }
 
     /// Only a spread can be a start, or have an unlent zone. The weights must name that zone.
@@ -126,11 +144,8 @@ impl StoredWeights {
         if tuning.spread == 0 {
             tuning = tuning.without_spread();
         }
-        let mut value = Self(self.0, tuning, self.2);
-        if value.spared_zone().is_none() {
-            value.1.unlent = None;
-        }
-        value
+        tuning.unlent = tuning.unlent.filter(|it| self.zone_named(*it).is_some());
+        Self(self.0, Terms::Tuned(tuning))
     }
 
     /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays,
@@ -241,7 +256,7 @@ impl StoredWeights {
     /// Whether the value has the equal hints with which a safe start begins. Its weights are
     /// the zones' capacity, although they have the form of learned ones.
     pub fn is_first_of_start(&self) -> bool {
-        self.1.is_start && self.1.spread == EVEN
+        self.tuning().is_start && self.tuning().spread == EVEN
     }
 
     pub fn timestamp(&self) -> Option<Timestamp> {
