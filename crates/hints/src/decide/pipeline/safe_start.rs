@@ -9,6 +9,7 @@
 //!
 //! - it has no hints, as after an opt-in or a scale from zero;
 //! - its slices store nothing, and Overlap would change which pods it lends;
+//! - it was skipped until now, so that any hints are only those of an incident;
 //! - its stored weights name only zones without nodes; or
 //! - its stored weights are the pod counts of callers that the settings exclude.
 //!
@@ -116,7 +117,7 @@ fn starts(
     // would keep them. The cached pods decide that, so that a lost pod begins no start.
     let mut slices = cached(snapshot).filter(|it| !is_ignored(it, settings));
     let has_hints = before.has_zone_hints() || slices.any(SliceRecord::has_zone_hints);
-    if !has_hints || has_foreign_weights(snapshot, name, settings) {
+    if !has_hints || has_void_value(snapshot, name, settings) {
         return true;
     }
     let involves_lending = cached(snapshot).any(lends) || lends(&decision.apply(sent));
@@ -136,7 +137,7 @@ fn has_started<'a>(
     slices: impl Iterator<Item = &'a SliceRecord>,
     settings: &Settings,
 ) -> bool {
-    if snapshot.weights.is_none() || has_foreign_weights(snapshot, name, settings) {
+    if snapshot.weights.is_none() || has_void_value(snapshot, name, settings) {
         return false;
     }
     let service = snapshot.service().and_then(|it| it.service.as_deref());
@@ -145,6 +146,18 @@ fn has_started<'a>(
         return slices.any(lends);
     }
     slices.any(SliceRecord::has_zone_hints)
+}
+
+/// Whether the stored value says nothing about the safety of the present hints.
+fn has_void_value(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> bool {
+    was_skipped(snapshot) || has_foreign_weights(snapshot, name, settings)
+}
+
+/// Whether a slice still stores a skip, and no weights have followed it.
+fn was_skipped(snapshot: &Snapshot<'_>) -> bool {
+    let mut zones = snapshot.weights.iter().flat_map(StoredWeights::zones);
+    let mut values = cached(snapshot).filter_map(|it| it.weights.as_ref());
+    zones.next().is_none() && values.any(|it| it.skip().is_some())
 }
 
 /// Whether the stored weights name only zones without nodes, as after a restore from another
