@@ -15,8 +15,8 @@ pub(super) fn add_to(mut finding: Finding, picking: &PickingSummary) -> Finding 
                  it should skip"
             ),
             concat!(
-                "grant the controller's rules: ",
-                doc_url!("security.md#the-controller")
+                "grant the missing rules, or opt in single Services instead: ",
+                doc_url!("security.md#permissions")
             ),
         ));
     }

@@ -80,9 +80,11 @@ pub async fn an_inherited_overlap_follows_the_routes_under_each_leader() {
     let events = env.events().await;
     assert_eq!(events.get("orders"), None);
 
-    forbid_ingresses(&env).await;
+    forbid(&env, "networking.k8s.io").await;
     check_says(&env, "warning", "ingresses.networking.k8s.io").await;
     has_hints(&env, &["blog", "later", "web"]).await;
+    forbid(&env, "metrics.k8s.io").await;
+    check_says(&env, "warning", "pods.metrics.k8s.io").await;
     assert_eq!(env.write_faults(), Vec::<String>::new());
 }
 
@@ -187,11 +189,11 @@ async fn check_says(env: &ControllerEnv, status: &str, text: &str) {
     .await;
 }
 
-async fn forbid_ingresses(env: &ControllerEnv) {
+async fn forbid(env: &ControllerEnv, group: &str) {
     let roles: Api<ClusterRole> = Api::all(env.client.clone());
     let mut role = roles.get("zonewise").await.expect("the ClusterRole exists");
     let rules = role.rules.as_mut().expect("it has rules");
-    rules.retain(|it| it.resources != Some(vec!["ingresses".to_owned()]));
+    rules.retain(|it| it.api_groups != Some(vec![group.to_owned()]));
     let replaced = roles
         .replace("zonewise", &PostParams::default(), &role)
         .await;

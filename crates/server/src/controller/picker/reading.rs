@@ -1,7 +1,7 @@
 //! Reads what the picks need beside the cache: the routes, the data plane and the pods.
 //!
 //! A kind that is not installed counts as empty, and so does one that zonewise may not read. After
-//! any other error, the picks that depend on the read stay as they are.
+//! any other error, all picks stay as they are.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -42,8 +42,19 @@ pub struct DataPlaneReading {
 #[derive(Default)]
 pub(super) struct PodReads {
     by_service: HashMap<Arc<str>, SeenPods>,
-    /// By namespace.
-    read_at: HashMap<Box<str>, Instant>,
+    by_namespace: HashMap<Box<str>, NamespaceRead>,
+}
+
+struct NamespaceRead {
+    at: Instant,
+    /// The resource that zonewise may not read there.
+    refused: Option<&'static str>,
+}
+
+/// What the pods of one namespace show.
+struct Seen {
+    by_service: Vec<(Arc<str>, SeenPods)>,
+    refused: Option<&'static str>,
 }
 
 impl Picker {
@@ -57,6 +68,9 @@ impl Picker {
     ) -> Option<Picking> {
         // The pods can take long, so the routes come last, and are fresh.
         self.read_pods(pods, names, waiting, summary).await;
+        if summary.problem.is_some() {
+            return None;
+        }
 
         let reading = (self.read_data_plane)(self.client.clone()).await;
         match reading.error {
@@ -92,30 +106,39 @@ impl Picker {
         summary: &mut PickingSummary,
     ) {
         let refresh = self.window * REFRESH_WINDOWS;
-        pods.read_at.retain(|_, at| at.elapsed() < refresh);
+        pods.by_namespace.retain(|_, it| it.at.elapsed() < refresh);
         pods.by_service
             .retain(|name, _| names.binary_search(name).is_ok());
 
         for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
             let (namespace, _) = split(&services[0]);
             let is_new = |it: &Arc<str>| waiting.contains(it) && !pods.by_service.contains_key(it);
-            if pods.read_at.contains_key(namespace) && !services.iter().any(is_new) {
+            if pods.by_namespace.contains_key(namespace) && !services.iter().any(is_new) {
                 continue;
             }
             match self.read_namespace(namespace, services).await {
                 Ok(seen) => {
-                    pods.by_service.extend(seen);
-                    pods.read_at.insert(namespace.into(), Instant::now());
+                    pods.by_service.extend(seen.by_service);
+                    let read = NamespaceRead {
+                        at: Instant::now(),
+                        refused: seen.refused,
+                    };
+                    pods.by_namespace.insert(namespace.into(), read);
                 }
                 Err(error) => {
                     summary.problem = Some(error.to_string());
                     // Each further namespace could take the whole timeout.
                     if error.cause == Cause::Slow {
-                        return;
+                        break;
                     }
                 }
             }
         }
+        let refused = pods.by_namespace.values().filter_map(|it| it.refused);
+        let refused: BTreeSet<&str> = refused.collect();
+        summary
+            .refused
+            .extend(refused.into_iter().map(String::from));
     }
 
     /// What the pods of the `services` show. It leaves out a Service whose pods have no sample yet.
@@ -123,13 +146,15 @@ impl Picker {
         &self,
         namespace: &str,
         services: &[Arc<str>],
-    ) -> Result<Vec<(Arc<str>, SeenPods)>, SourceError> {
+    ) -> Result<Seen, SourceError> {
         let mut samples = match self.metrics.read(Some(namespace)).await {
             Ok(mut all) => all.remove(namespace).unwrap_or_default(),
-            // The check of the load loop reports both, if any Service depends on samples.
             Err(error) if error.cause == Cause::Forbidden || error == not_installed() => {
                 let unseen = |name: &Arc<str>| (name.clone(), SeenPods::default());
-                return Ok(services.iter().map(unseen).collect());
+                return Ok(Seen {
+                    by_service: services.iter().map(unseen).collect(),
+                    refused: (error.cause == Cause::Forbidden).then_some("pods.metrics.k8s.io"),
+                });
             }
             Err(error) => return Err(error),
         };
@@ -153,7 +178,10 @@ impl Picker {
                 seen.push((name, SeenPods::of(&state, &samples)));
             }
         }
-        Ok(seen)
+        Ok(Seen {
+            by_service: seen,
+            refused: (!may_read_pods).then_some("pods"),
+        })
     }
 }
 
