@@ -93,10 +93,12 @@ impl Picks {
                 displacement: None,
                 is_writable: mode == Mode::Active && !is_excluded,
             };
-            // A leader that has not read the pods can't tell whether hints suit them.
-            let is_seen = survey
-                .sightings
-                .is_none_or(|it| it.pods.contains_key(&name));
+            // A leader that has not read the pods can't tell whether hints suit them. A Service
+            // without pods saves nothing, so its place is open to others.
+            let is_seen = state.ready_endpoints() == 0
+                || survey
+                    .sightings
+                    .is_none_or(|it| it.pods.contains_key(&name));
             if !pick.is_writable {
                 room -= i64::from(survey.cluster.rewrites(&name).slices());
             } else if refusal.is_some() {
@@ -134,10 +136,10 @@ impl Picks {
         })
     }
 
-    /// The `cluster` in which each skipped Service has its present reason. No Service gains or
-    /// loses a place, because a running leader may know more than the survey.
+    /// The `cluster` in which each Service that is or should be skipped has its reason. No other
+    /// gains or loses a place, because a running leader may weigh the Services differently.
     pub fn with_reasons(&self, cluster: &Cluster) -> Cluster {
-        self.assume(cluster, |it| Some(Pick::Skipped(it.reason()?)))
+        self.assume(cluster, |it| it.wanted.skip().map(Pick::Skipped))
     }
 
     fn assume(&self, cluster: &Cluster, pick: impl Fn(&ServicePick) -> Option<Pick>) -> Cluster {
@@ -145,13 +147,6 @@ impl Picks {
             let state = cluster.service(&it.name)?.with_pick(pick(it)?);
             Some((it.name.clone(), Arc::new(state)))
         }))
-    }
-}
-
-impl ServicePick {
-    /// `None` unless the Service has no place, and should get none.
-    pub fn reason(&self) -> Option<Skip> {
-        self.present.skip().and(self.wanted.skip())
     }
 }
 
@@ -270,7 +265,9 @@ impl Survey<'_> {
             state,
             signs: &self.signs(name, state.slices.iter()),
         };
-        if let Some(skip) = suitability.skip() {
+        // The webhook sees no signs, and would ignore a place that only they allow.
+        let in_cache = || Suitability::skip_by_cache(self.cluster, name, state);
+        if let Some(skip) = suitability.skip().or_else(in_cache) {
             return Some(skip);
         }
         let ignoring = self.data_plane.ignoring;

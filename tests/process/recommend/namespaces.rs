@@ -1,5 +1,6 @@
 //! The annotation for a whole Namespace: what it would do, and what it has reached.
 
+use super::installed::{ask_json, installed_with, serving};
 use super::resets::cilium;
 use super::*;
 
@@ -86,11 +87,24 @@ fn once_the_namespace_has_it_nothing_is_left_to_do_and_explain_gives_each_reason
     assert!(explained.status.success(), "{}", stderr(&explained));
     let explained: Value = serde_json::from_str(stdout(&explained)).unwrap();
     let record = &explained["services"][0];
-    assert_eq!(record["reason"], "Skipped");
+    assert_eq!([&record["category"], &record["reason"]], ["Skipped"; 2]);
     assert!(
         record["message"].to_string().contains("Ingress"),
         "{record}"
     );
+}
+
+#[tokio::test]
+async fn before_an_upgrade_the_report_names_a_service_that_will_lose_its_hints() {
+    let (routes, _) = one_for_each_rule();
+    let mut workloads = [loaded("shop/web"), loaded("shop/routebackend")];
+    workloads.iter_mut().for_each(Workload::hint_own_zones);
+    let ingresses = "/apis/networking.k8s.io/v1/ingresses";
+    let server = serving(&workloads).with_list(ingresses, &routes);
+    let report = ask_json(installed_with(server, &["--default-mode=Overlap"], 1)).await;
+    let state = &report["inheritedOverlap"];
+    assert_eq!(state["hinted"], 1);
+    assert_eq!(count_true_to_name(&state["skipped"]), 1);
 }
 
 #[test]

@@ -198,7 +198,7 @@ impl Picker {
         }
         term.displaced = displaced;
 
-        let with_reason = |it: &ServicePick| Some((it.name.clone(), it.reason()?));
+        let with_reason = |it: &ServicePick| Some((it.name.clone(), it.wanted.skip()?));
         picking.reasons = all.iter().filter_map(with_reason).collect();
         picking
     }

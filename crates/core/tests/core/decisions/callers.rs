@@ -35,7 +35,12 @@ fn headless(service: &str) -> Value {
 /// Like [`slice_from`], for any Service and without ports.
 fn caller_slice(service: &str, zones: &str, first: usize) -> Value {
     let (namespace, name) = service.split_once('/').unwrap();
-    let slice = slice_from(&format!("{name}-{first}"), zones, first);
+    let mut slice = slice_from(&format!("{name}-{first}"), zones, first);
+    // Without names, equal addresses would make these the pods of every other Service too.
+    for endpoint in slice["endpoints"].as_array_mut().unwrap() {
+        let pod = format!("{name}-{}", endpoint["addresses"][0].as_str().unwrap());
+        *endpoint = endpoint.take().of_pod(pod);
+    }
     let slice = slice.in_namespace(namespace).labelled(SERVICE_NAME, name);
     slice.with("/ports", Value::Null)
 }

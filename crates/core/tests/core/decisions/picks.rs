@@ -2,14 +2,17 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::metadata::annotations::{FOLLOWS_HINTS, HEURISTIC, ISOLATE, SPREAD};
 use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::decide::policy::{Policy, stored_pick};
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::webhook::mutate::mutate;
+use zonewise_report::{Depth, Displacement, Picks, Reporter, SeenPods, Sightings, Survey};
 
 use super::*;
 use crate::cluster::review;
@@ -64,13 +67,27 @@ impl Fixture {
         Policy::of(&snapshot, "shop/web", &self.settings).pick
     }
 
+    /// Those of a leader that has read only the pods of shop/web, and found these `signs`.
+    fn leaders_picks(&self, signs: Vec<PodSign>) -> Picks {
+        let web = ("shop/web".into(), SeenPods { cores: None, signs });
+        let cluster = self.writer().cluster();
+        Picks::of(&Survey {
+            sightings: Some(&Sightings::new(ProxiedServices::default(), [web].into())),
+            ..Reporter::new(&cluster, &self.settings, Depth::Decisions).into()
+        })
+    }
+
     /// Caches the `stored` slice, and returns it after a write of Kubernetes' controller, which
     /// sends no hints.
     fn sync(&mut self, stored: &Value) -> Value {
         self.add(stored.clone());
-        let mut sent = stored
+        let sent = stored
             .clone()
             .with("/endpoints", six_pods()["endpoints"].take());
+        self.update(sent, stored)
+    }
+
+    fn update(&self, mut sent: Value, stored: &Value) -> Value {
         let body = review("UPDATE", &sent, Some(stored)).to_string();
         let answer = mutate(body.as_bytes(), &self.writer().cluster(), &self.settings).unwrap();
         let response: Value = serde_json::from_slice(&answer.body).unwrap();
@@ -228,6 +245,24 @@ fn a_spread_evens_a_skipped_service_and_never_narrows_it() {
 }
 
 #[test]
+fn the_even_hints_of_an_incident_replace_no_safe_start() {
+    let spread = json!({}).annotated(SPREAD, "100%");
+    let evened = with_leader(spread.clone()).sync(&six_pods());
+    assert_eq!(hints_of(&evened), EVEN);
+    let placed = evened.clone().annotated(WEIGHTS, TIME);
+    let own = spread.clone().annotated(HEURISTIC, "Overlap");
+
+    for (changes, sent) in [(spread, &placed), (own, &evened)] {
+        let mut env = with_leader(changes);
+        env.add(evened.clone());
+        let written = env.update(sent.clone(), &evened);
+        let after_the_incident = with_leader(json!({})).sync(&written);
+        assert_eq!(hints_of(&after_the_incident), EVEN);
+        assert!(after_the_incident.to_string().contains("cause=start"));
+    }
+}
+
+#[test]
 fn a_skip_hides_no_invalid_annotation() {
     let env = with_leader(json!({}).annotated("zonewise.dev/zone-weights", "nowhere=1"));
     assert_eq!(env.verdict(&six_pods()), "Kept InvalidAnnotation");
@@ -238,4 +273,28 @@ fn in_mode_observe_no_service_waits_for_the_leader() {
     let mut env = with_leader(json!({}));
     env.settings.mode = Mode::Observe;
     assert_eq!(env.pick(), Some(Pick::Placed));
+}
+
+#[test]
+fn the_leader_gives_no_place_that_the_webhook_would_ignore() {
+    let mut env = with_leader(json!({}));
+    let shop = namespace("shop").annotated(HEURISTIC, "Overlap");
+    env.add(shop.labelled("istio.io/dataplane-mode", "ambient"));
+    env.add(six_pods());
+    let Picks(all) = env.leaders_picks(vec![PodSign::NotAmbient]);
+    assert_eq!(all[0].wanted, Pick::Skipped(Skip::Mesh));
+    assert_eq!(env.pick(), Some(all[0].wanted));
+}
+
+#[test]
+fn a_service_without_pods_gives_way_under_a_new_leader() {
+    let mut env = with_leader(json!({}));
+    env.add(six_pods());
+    for name in (0..200).map(|it| format!("asleep-{it}")) {
+        let empty = builders::slice(&name, &name, []).by_controller();
+        env.add(service(&name)).add(empty.annotated(WEIGHTS, TIME));
+    }
+    let Picks(all) = env.leaders_picks(Vec::new());
+    let displaced: Vec<_> = all.iter().filter_map(|it| it.displacement).collect();
+    assert_eq!(displaced, [Displacement::Outranked]);
 }

@@ -29,6 +29,17 @@ pub enum Mesh {
 }
 
 impl Suitability<'_> {
+    /// Like [`Self::skip`], without signs.
+    pub fn skip_by_cache(cluster: &Cluster, name: &str, state: &ServiceState) -> Option<Skip> {
+        let suitability = Suitability {
+            cluster,
+            name,
+            state,
+            signs: &ServiceSigns::default(),
+        };
+        suitability.skip()
+    }
+
     /// The first rule that speaks against hints. Facts come before the guesses that the Service's
     /// owner can overrule.
     pub fn skip(&self) -> Option<Skip> {

@@ -40,8 +40,7 @@ pub const THREADS: &str = "cpu.zonewise.dev/threads";
 pub const TARGET_CPU: &str = "zonewise.dev/target-cpu-utilization";
 /// The least share of its region's pods that serves each zone.
 pub const SPREAD: &str = "zonewise.dev/spread";
-/// `true` if the owner of a Service has overruled the guesses that speak against its hints. It
-/// affects only reports.
+/// `true` if the owner of a Service has overruled the guesses that speak against its hints.
 pub const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
 /// `true` or `false`: whether the safety net covers a Service with `PreferSameZone`.
 pub const SAFETY_NET: &str = "zonewise.dev/safety-net";

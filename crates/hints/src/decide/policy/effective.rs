@@ -133,7 +133,7 @@ impl Policy {
         let policy = NetSwitch::of(snapshot).policy(name, service, snapshot.namespace(), settings);
         let params = policy.params.as_ref().ok();
         let pick = params.and_then(|params| pick::of(snapshot, name, params, policy.mode));
-        let mut policy = policy.unpicked(snapshot, name, settings);
+        let mut policy = policy.with_plan_rules(snapshot, name, settings);
         // An invalid annotation comes before a skip, so that its owner hears of it.
         if policy.params.is_ok() {
             policy.pick = pick;
@@ -144,8 +144,8 @@ impl Policy {
         }
     }
 
-    /// The policy of a Service that nothing skips.
-    fn unpicked(self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+    /// Applies all that [`Self::of`] names but a skip.
+    fn with_plan_rules(self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let policy = self
             .with_net(snapshot, settings)
             .with_headroom(snapshot, settings);

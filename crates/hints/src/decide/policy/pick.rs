@@ -11,7 +11,6 @@
 use jiff::Timestamp;
 
 use super::params::PlanParams;
-use crate::cluster::facts::signs::ServiceSigns;
 use crate::cluster::facts::skip::Suitability;
 use crate::cluster::metadata::pick::Pick;
 use crate::cluster::metadata::weights::StoredWeights;
@@ -39,13 +38,7 @@ pub(super) fn of(
     if !can_be_skipped(state, params) {
         return None;
     }
-    let suitability = Suitability {
-        cluster: snapshot.cluster,
-        name,
-        state,
-        signs: &ServiceSigns::default(),
-    };
-    if let Some(skip) = suitability.skip() {
+    if let Some(skip) = Suitability::skip_by_cache(snapshot.cluster, name, state) {
         return Some(Pick::Skipped(skip));
     }
     if let Some(assumed) = state.assumed_pick {
