@@ -19,8 +19,9 @@ pub enum Category {
     Hinted,
     /// Kubernetes writes the hints for its `trafficDistribution`.
     LeftToKubernetes,
-    /// It has no opt-in, opts out, or names the heuristic of another implementation. Or an
-    /// inherited Overlap skips it.
+    /// An inherited Overlap gives it no hints.
+    Skipped,
+    /// It has no opt-in, opts out, or names the heuristic of another implementation.
     NotOptedIn,
     /// It is opted in, but no endpoint is ready.
     Idle,
@@ -42,7 +43,7 @@ impl Category {
             (_, Some(Reason::NotOptedIn | Reason::OptedOut | Reason::OtherHeuristic { .. })) => {
                 Self::NotOptedIn
             }
-            (_, Some(Reason::Skipped(_))) => Self::NotOptedIn,
+            (_, Some(Reason::Skipped(_))) => Self::Skipped,
             (Verdict::Kept, _) => Self::Kept,
             (Verdict::Hints | Verdict::Strip, _) if ready == 0 => Self::Idle,
             (Verdict::Hints, _) => Self::Hinted,
@@ -68,6 +69,7 @@ impl Category {
             Self::Excluded => "excluded by selectors",
             Self::Hinted => "hinted",
             Self::LeftToKubernetes => "left to Kubernetes",
+            Self::Skipped => "skipped",
             Self::NotOptedIn => "not opted in",
             Self::Idle => "without ready endpoints",
             Self::Ineligible => "not eligible",

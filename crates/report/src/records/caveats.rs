@@ -8,8 +8,7 @@ use crate::advice::output::DoubtReport;
 impl ServiceRow {
     /// Whether the Service asks for hints in a way that the data plane does not see.
     pub fn has_unseen_opt_in(&self) -> bool {
-        let asks = self.category != Category::NotOptedIn || self.opt_in.is_some();
-        asks && self.caveat(UNSEEN_OPT_IN).is_some()
+        self.category != Category::NotOptedIn && self.caveat(UNSEEN_OPT_IN).is_some()
     }
 
     /// The caveat that says that the data plane ignores the hints of this Service.

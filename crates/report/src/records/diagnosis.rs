@@ -237,12 +237,10 @@ fn fault(run: &DryRun<'_>, row: &ServiceRow) -> &'static str {
         Category::Stripped => "The Service asks for hints, but gets none.",
         Category::Kept => "zonewise can't plan hints, so the slices keep those that they have.",
         Category::Excluded => "The Service asks for hints, but the webhook's selectors exclude it.",
-        Category::NotOptedIn if row.has_unseen_opt_in() => {
+        Category::Skipped if row.has_unseen_opt_in() => {
             "The data plane ignores the opt-in that the Service inherits."
         }
-        Category::NotOptedIn if row.opt_in.is_some() => {
-            "The slices still have hints, although zonewise skips the Service."
-        }
+        Category::Skipped => "The slices still have hints, although zonewise skips the Service.",
         Category::NotOptedIn => "The slices still have hints that the Service does not ask for.",
         _ if row.drifted && !run.may_be_active() => {
             "The slices lack the planned hints, because no zonewise in mode Active writes them."

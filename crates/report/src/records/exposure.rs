@@ -213,7 +213,10 @@ impl Survey<'_> {
             _ if row.opt_in.is_some() && row.mode == Mode::Observe => {
                 obstacle("Observe", "mode Observe")
             }
-            (Category::NotOptedIn | Category::LeftToKubernetes, Some(reason)) => Obstacle {
+            (
+                Category::NotOptedIn | Category::Skipped | Category::LeftToKubernetes,
+                Some(reason),
+            ) => Obstacle {
                 reason: reason.clone(),
                 summary: row.category.label().into(),
             },

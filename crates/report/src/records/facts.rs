@@ -71,7 +71,7 @@ impl ObjectFault {
         // In the other categories, the row's reason names a fault in the objects.
         let hides_faults = matches!(
             category,
-            Category::Idle | Category::NotOptedIn | Category::LeftToKubernetes
+            Category::Idle | Category::Skipped | Category::NotOptedIn | Category::LeftToKubernetes
         );
         if !hides_faults {
             None

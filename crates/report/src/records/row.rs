@@ -176,7 +176,10 @@ impl ServiceRow {
         let has_hint_problem = has_hint_problem(run, advice, category);
         let pressure = run.cpu.pods.and_then(|it| it.pressure);
         let problem = drifted || has_hint_problem || is_overloaded || pressure.is_some();
-        let lacks_hints = matches!(category, Category::NotOptedIn | Category::Stripped);
+        let lacks_hints = matches!(
+            category,
+            Category::NotOptedIn | Category::Skipped | Category::Stripped
+        );
         let recommended = recommended.filter(|it| lacks_hints || it.has_action() || it.is_warning);
 
         let (now_effect, after_effect) = match advice.takeover() {
@@ -401,7 +404,6 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
     }
     let action = recommended.map(Recommended::brief);
     let reason = run.overall.reason.as_ref().map(brief_reason);
-    let is_skipped = matches!(run.overall.reason, Some(Reason::Skipped(_)));
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
         Category::Idle if row.fault.is_some() => {}
@@ -410,7 +412,7 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
         }
         // The finding or the advice below takes the place of the reason.
         Category::Stripped if advice.is_futile() => {}
-        _ if is_skipped => parts.extend(reason.as_deref()),
+        Category::Skipped => parts.extend(reason.as_deref()),
         _ if brief.is_some() => {}
         Category::NotOptedIn if action.is_some() => {}
         _ => parts.extend(reason.as_deref()),

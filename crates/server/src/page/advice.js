@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { card, command, count, effect, portList } from "./parts.js";
 
 /**
- * A replica sees no routes, sidecars or accelerators, so only the command can tell what would gain.
+ * Only `recommend` proposes settings, so the page gives its command.
  * @param {string} recommend the command
  * @param {import("./main.js").App} app
  */
@@ -21,7 +21,7 @@ export function remedies(service, recommend, app) {
     h("li", { key: remedy.kind },
       h("div.between", h("h3", `Add ${count(remedy.endpoints, "ready endpoint")}`), remedy.inZoneShare != null && effect(service.now, remedy)),
       h("p.muted", addedPods(remedy)));
-  const mayOptIn = ["NotOptedIn", "Stripped", "LeftToKubernetes"].includes(service.category) && !service.safetyNet;
+  const mayOptIn = ["NotOptedIn", "Skipped", "Stripped", "LeftToKubernetes"].includes(service.category) && !service.safetyNet;
   return [
     service.remedies.length > 0 && card("What to do", "The results are planned.", h("ul.items.remedies", service.remedies.map(item))),
     (service.remedies.length > 0 || (mayOptIn && service.readyEndpoints > 1)) && askRecommend(recommend, app),

@@ -34,6 +34,7 @@ const CATEGORIES = {
   Excluded: ["Excluded by selectors", "warn"],
   Hinted: ["Hinted", "good"],
   LeftToKubernetes: ["Left to Kubernetes"],
+  Skipped: ["Skipped"],
   NotOptedIn: ["Not opted in"],
   Idle: ["Without ready endpoints"],
   Ineligible: ["Not eligible"],

@@ -213,7 +213,7 @@ fn may_get_action(record: &ServiceReport) -> bool {
     }
     let may_opt_in = matches!(
         row.category,
-        Category::NotOptedIn | Category::Stripped | Category::LeftToKubernetes
+        Category::NotOptedIn | Category::Skipped | Category::Stripped | Category::LeftToKubernetes
     );
     may_opt_in && row.safety_net.is_none() && row.ready_endpoints > 1
 }

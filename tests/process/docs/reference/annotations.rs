@@ -101,13 +101,13 @@ const KEYS: &[[&str; 4]] = &[
         TUNING,
         "EndpointSlice",
         "`2026-01-01T00:00:00Z spread=65` or `threshold=100,need=2.5`",
-        "The load loop's spread, the required pod count, and the threshold that it allowed. The spread and the threshold are in percent. `cause=start` marks a safe start, whose first value has a time in 1970 if the webhook writes it. `hints=test` marks the uneven first step from a spread of 100 %. The annotation counts only beside weights of the same time",
+        "The load loop's spread, the required pod count, and the threshold that it allowed. The spread and the threshold are in percent. `cause=start` marks a safe start, whose first value has a time in 1970 if the webhook writes it. `hints=test` marks the uneven first step from a spread of 100 %. `skip=` gives the reason for which an inherited Overlap has taken the hints away. The annotation counts only beside weights of the same time",
     ],
     [
         "recommend.zonewise.dev/follows-hints",
         "Service",
         "`true`",
-        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service, or that its owner would revert a change. It affects only reports",
+        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service, or that its owner would revert a change. `recommend` can then give it an action, and an inherited Overlap can hint it",
     ],
     [
         "recommend.zonewise.dev/elsewhere",

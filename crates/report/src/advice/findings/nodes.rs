@@ -157,7 +157,6 @@ pub(super) fn windows_nodes(advice: &Advice<'_>) -> Option<String> {
     node_notes::about_windows(run.snapshot.capacity())
 }
 
-/// Applies if the figures leave out at least as much traffic as they describe.
 /// Whether most clients of a Service may run on Windows nodes, which ignore hints.
 pub(crate) fn is_mostly_windows(capacity: &MeasuredCapacity, has_callers: bool) -> bool {
     // Callers show where the clients run. Without usable zones, no gain needs a caveat.
@@ -166,6 +165,7 @@ pub(crate) fn is_mostly_windows(capacity: &MeasuredCapacity, has_callers: bool) 
         && capacity.facts.windows_weight >= capacity.weights.iter().sum()
 }
 
+/// Applies if the figures leave out at least as much traffic as they describe.
 pub(super) fn mostly_windows(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
     let capacity = run.snapshot.capacity();

@@ -84,7 +84,7 @@ impl Subject<'_> {
             let message = format!("{NO_GAIN} {about_pods}");
             return ActionVerdict::none("too few pods in a zone", message);
         }
-        if self.row.category == Category::NotOptedIn {
+        if matches!(self.row.category, Category::NotOptedIn | Category::Skipped) {
             return ActionVerdict::none("no gain", NO_GAIN);
         }
         self.as_it_is()
