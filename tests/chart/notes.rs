@@ -257,8 +257,8 @@ fn notes_name_the_permissions_that_a_pilot_lacks() {
 }
 
 #[test]
-fn notes_warn_of_rewrites_with_a_default_mode() {
-    for (mode, warns) in [("None", false), ("Overlap", true)] {
+fn notes_warn_of_rewrites_with_a_default_mode_that_picks_no_services() {
+    for (mode, warns) in [("None", false), ("Overlap", false), ("Auto", true)] {
         let output = notes(&Helm::four(), &json!({"defaultMode": mode}));
         assert_eq!(output.contains("#check-rewrites"), warns, "{mode}");
     }
