@@ -384,6 +384,33 @@ fn any_write_that_ends_a_borrowing_warns_and_names_the_service() {
 }
 
 #[test]
+fn a_namespace_that_leaves_overlap_warns_of_the_borrowings_that_end() {
+    let old = shop(&json!({HEURISTIC: "Overlap"}));
+    for new in [shop(&json!({})), old.clone().annotated(MODE, "Off")] {
+        let (_, warnings) = borrowing().write(&new, &old);
+        let warnings = warnings.to_string();
+        assert!(
+            warnings.contains("ends the borrowing of shop/web"),
+            "{warnings}"
+        );
+    }
+}
+
+#[test]
+fn a_namespaces_spread_warns_of_the_services_that_it_does_not_reach() {
+    for (others, warns) in [
+        (json!({}), true),
+        (json!({SAFETY_NET: "true"}), false),
+        (json!({HEURISTIC: "Overlap"}), false),
+    ] {
+        let old = shop(&others);
+        let (_, warnings) = borrowing().write(&old.clone().annotated(SPREAD, "100%"), &old);
+        let names_web = warnings.to_string().contains("Overlap on web");
+        assert_eq!(names_web, warns, "{others}: {warnings}");
+    }
+}
+
+#[test]
 fn stopping_a_service_that_borrows_warns_and_names_the_spread() {
     for opt_in in [json!({}), json!({HEURISTIC: "Overlap"})] {
         let old = web(&opt_in);

@@ -31,7 +31,7 @@ const EVEN_INSTEAD: &str =
 
 /// What a write takes from a Service.
 enum Loss {
-    /// A zone borrows pods under the safety net, and returns to its own.
+    /// A zone borrows pods, and returns to its own.
     Borrowing,
     /// Kubernetes' hints replace those of an opt-in.
     Ceiling,
@@ -43,13 +43,10 @@ pub(super) fn of_service(
     [new, old]: [&Snapshot<'_>; 2],
     settings: &Settings,
 ) -> Vec<Fault> {
-    let loss = loss(name, [new, old], settings);
     // Whoever stops zonewise for one Service is often in an incident, which that can make worse.
     let is_stopped = Policy::of(new, name, settings).mode != Mode::Active;
-    if is_stopped && loss.is_some() && old.slices().any(|slice| lends(slice)) {
-        return ended_borrowings(&[name.to_owned()], EVEN_INSTEAD);
-    }
-    match loss {
+    match loss(name, [new, old], settings) {
+        Some(Loss::Borrowing) if is_stopped => ended_borrowings(&[name.to_owned()], EVEN_INSTEAD),
         Some(Loss::Borrowing) => ended_borrowings(&[name.to_owned()], UNDO),
         Some(Loss::Ceiling) => {
             let cause = if new.annotations().says_auto() {
@@ -154,16 +151,17 @@ fn loss(name: &str, [new, old]: [&Snapshot<'_>; 2], settings: &Settings) -> Opti
     }
     // Without a fallback, the Service loses all hints, which evens its load.
     let is_handed_over = !is_managed(&after) && Fallback::of(service).is_some();
+    let lends_a_pod = state.slices.iter().any(|slice| lends(slice));
     if before.cover.is_none() {
-        return if is_handed_over {
-            Some(Loss::Ceiling)
-        } else {
-            None
+        return match (is_handed_over, lends_a_pod) {
+            (true, true) => Some(Loss::Borrowing),
+            (true, false) => Some(Loss::Ceiling),
+            (false, _) => None,
         };
     }
 
     // Few Services lend a pod, and only those are planned.
-    if !state.slices.iter().any(|slice| lends(slice)) || plans_own_zones(old, name, settings) {
+    if !lends_a_pod || plans_own_zones(old, name, settings) {
         return None;
     }
     if is_handed_over {

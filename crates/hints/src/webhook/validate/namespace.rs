@@ -3,7 +3,9 @@
 use super::annotations::{annotation_faults, overridden_heuristic, padded_mode};
 use super::{Fault, SkipReason, handover, isolation};
 use crate::cluster::facts::rewrite_limit::rewrite_warning;
-use crate::cluster::metadata::annotations::{misplaced_on_namespace, misplaced_on_own_namespace};
+use crate::cluster::metadata::annotations::{
+    HEURISTIC, misplaced_on_namespace, misplaced_on_own_namespace,
+};
 use crate::cluster::metadata::isolation::valid_isolations;
 use crate::cluster::parse::wire::{Namespace, Wire as _};
 use crate::cluster::records::namespace::NamespaceRecord;
@@ -11,10 +13,12 @@ use crate::cluster::records::rewrites::{Rewrites, managed};
 use crate::cluster::records::service::ServiceRecord;
 use crate::cluster::split;
 use crate::cluster::store::{Cluster, ServiceState};
+use crate::decide::Snapshot;
 use crate::decide::policy::Policy;
 use crate::decide::policy::pick::can_be_skipped;
-use crate::planner::reason::ReasonName;
+use crate::planner::reason::{Reason, ReasonName};
 use crate::settings::{Mode, Settings};
+use crate::words;
 
 /// Validates a Namespace, given its new and stored JSON. It may have thousands of Services, so
 /// only those that borrow pods are planned.
@@ -35,11 +39,13 @@ pub(super) fn faults(
     let mode = if is_own { settings.mode } else { policy.mode };
     let mut handover = Vec::new();
     let mut rewrites = None;
+    let mut spread = None;
     if let Some(stored) = &stored {
         let name = object.full_name();
         let old = NamespaceRecord::read(stored);
         handover = handover::of_namespace([&object, stored], cluster, settings);
         rewrites = too_many_rewrites(&name, [&record, &old], cluster, settings);
+        spread = unused_spread(&name, [&record, &old], cluster, settings);
     }
     if mode == Mode::Off {
         // The write that switches a Namespace off is the last chance to warn.
@@ -72,7 +78,42 @@ pub(super) fn faults(
     faults.extend(handover);
     faults.extend(overridden_heuristic(&record.annotations));
     faults.extend(rewrites.into_iter().flatten());
+    faults.extend(spread);
     Ok(faults)
+}
+
+/// Warns if a write raises the spread, and that does not reach the Services that Kubernetes hints.
+fn unused_spread(
+    name: &str,
+    [new, old]: [&NamespaceRecord; 2],
+    cluster: &Cluster,
+    settings: &Settings,
+) -> Option<Fault> {
+    if new.annotations.valid_spread() <= old.annotations.valid_spread() {
+        return None;
+    }
+    let mut missed = Vec::new();
+    for key in cluster.service_names() {
+        let (namespace, service) = split(&key);
+        if namespace != name {
+            continue;
+        }
+        let snapshot = Snapshot::take(cluster, Some(&key)).with_namespace(new.clone());
+        if Policy::of(&snapshot, &key, settings).obstacle() == Some(Reason::LeftToKubernetes) {
+            missed.push(service.to_owned());
+        }
+    }
+    if missed.is_empty() {
+        return None;
+    }
+    let missed = words::short_list(&missed);
+    Some(Fault {
+        reason: "UnusedSpread",
+        sentence: format!(
+            "spread has no effect while Kubernetes writes the hints; set {HEURISTIC} to Overlap on {missed}"
+        ),
+        is_new: false,
+    })
 }
 
 /// Warns if a write makes zonewise hint so many Services that the rewrites pass their limit. Without a plan, each of their
