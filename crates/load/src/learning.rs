@@ -91,7 +91,9 @@ impl Learner {
             && let Some(proposed) = &mut self.proposed
             && proposed.contains(stored)
         {
-            *proposed = stored.clone()..=proposed.end().clone();
+            // Of two equal values, this keeps the one that shares its text with the slices.
+            let newest = proposed.end().max(stored).clone();
+            *proposed = stored.clone()..=newest;
         } else if service.tuning().is_start {
             // The time without hints has shown nothing, so it counts toward no wait.
             *self = Self::new(service, self.config_hash, window);

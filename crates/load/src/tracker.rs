@@ -36,7 +36,7 @@ use crate::state::full_pod::FullPod;
 /// Until a second window shows the true length.
 const DEFAULT_WINDOW: SignedDuration = SignedDuration::from_mins(1);
 
-/// The leader's history of one Service.
+/// The leader's history of one Service. A leader may have 10,000, so what few of them need is boxed.
 #[derive(Debug, Default)]
 pub struct Tracker {
     /// The number of the present window. Every wait stores the window in which it began.
@@ -51,10 +51,12 @@ pub struct Tracker {
     /// The end of the last sample that counted.
     counted_until: Option<Timestamp>,
     has_new_samples: bool,
-    overloaded: OverloadedPods,
+    /// `None` unless the last measured window showed an overload.
+    overloaded: Option<Box<OverloadedPods>>,
     busy: BusyWatch,
     meter: NetMeter,
-    statement: StatementCheck,
+    /// Only a Service that states several threads has one.
+    statement: Option<Box<StatementCheck>>,
     lasting_pressure: Option<Pressure>,
     /// The busiest pod and its share of its capacity, when the last change was made.
     last_trigger: Option<(Box<str>, f64)>,
@@ -106,14 +108,16 @@ impl Tracker {
             }
             let limit = OverloadLimit::in_loop(&service, self.busy.utilization);
             if limit.is_exceeded_by(&pod_loads.fit) {
-                self.overloaded
-                    .observe(pod_loads, limit.threshold, self.has_new_samples);
+                let overloaded = self.overloaded.get_or_insert_default();
+                overloaded.observe(pod_loads, limit.threshold, self.has_new_samples);
             } else {
-                self.overloaded = OverloadedPods::default();
+                self.overloaded = None;
             }
         } else {
             self.has_new_samples = false;
-            self.overloaded.skip();
+            if let Some(overloaded) = &mut self.overloaded {
+                overloaded.skip();
+            }
         }
 
         let reading = Reading {
@@ -234,19 +238,19 @@ impl Tracker {
 
     /// The pod that stays nearly full although hints don't explain it.
     pub fn full_pod(&self) -> Option<&FullPod> {
-        self.busy.full_pod.as_ref()
+        self.busy.full_pod.as_deref()
     }
 
     /// The pods that speak against the statement of several threads.
     pub fn pinned_pods(&self) -> Option<&PinnedPods> {
-        self.statement.pinned_pods.as_ref()
+        self.statement.as_ref()?.pinned_pods.as_ref()
     }
 
     /// Lets the reports know the last reading.
     pub fn publish(&self, all: &Utilizations, name: &str) {
         all.set(name, self.utilization());
-        all.set_full_pod(name, self.busy.full_pod.clone());
-        all.set_pinned_pods(name, self.statement.pinned_pods.clone());
+        all.set_full_pod(name, self.full_pod().cloned());
+        all.set_pinned_pods(name, self.pinned_pods().cloned());
         all.set_net_reading(name, self.meter.reading.clone());
     }
 
@@ -290,7 +294,7 @@ impl Tracker {
     /// The overload that each of the last [`WINDOWS`](super::WINDOWS) measured windows has reached; `None` unless that is
     /// more than [`MARGIN`](super::MARGIN) above the threshold. An overload that noise could cause must be that of one pod.
     pub fn lasting_overload(&self) -> Option<f64> {
-        self.overloaded.lasting()
+        self.overloaded.as_ref()?.lasting()
     }
 
     /// What the loop does; `None` unless the weights follow the load.
@@ -313,7 +317,7 @@ impl Tracker {
 
     fn check_statement(&mut self, service: &CachedService<'_>, window: usize) {
         if !service.states_threads {
-            self.statement = StatementCheck::default();
+            self.statement = None;
             return;
         }
         let mut sampled = Vec::new();
@@ -321,11 +325,12 @@ impl Tracker {
             let is_settled = endpoint.is_ready() && !self.pods.is_young(pod);
             sampled.extend(service.current_sample(pod).map(|it| (it, is_settled)));
         }
-        self.statement.observe(service.samples(), &sampled, window);
+        let statement = self.statement.get_or_insert_default();
+        statement.observe(service.samples(), &sampled, window);
     }
 
     fn lift_false_statement(&self, service: &mut CachedService<'_>) {
-        if self.statement.pinned_pods.is_some() {
+        if self.pinned_pods().is_some() {
             service.states_threads = false;
         }
     }

@@ -25,6 +25,10 @@ use crate::api::{ApiError, MAX_SILENCE};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
+/// In bytes. A connection keeps the buffer of its longest answer, which by default grows to 400 KB.
+/// This also limits the headers of an answer.
+const MAX_BUFFER: usize = 64 << 10;
+
 pub(super) type Http =
     Pool<TimeoutConnector<HttpsConnector<BoxCloneSyncService<Uri, Stream, BoxError>>>, Body>;
 
@@ -66,7 +70,8 @@ impl Route {
         // Each request restarts the read timeout, so earlier idle time does not count.
         connector.set_read_timeout(Some(MAX_SILENCE + CONNECT_TIMEOUT));
         connector.set_reset_reader_on_write(true);
-        Ok(Pool::builder(TokioExecutor::new()).build(connector))
+        let mut pool = Pool::builder(TokioExecutor::new());
+        Ok(pool.http1_max_buf_size(MAX_BUFFER).build(connector))
     }
 
     /// Classifies a failed request. Of these errors, only `Transport` makes the sender repeat a read.

@@ -43,7 +43,7 @@ pub(crate) struct Baseline {
     /// The window in which new hints last moved the load.
     moved_in: usize,
     /// The zone whose load had fallen to idle in the last window.
-    idle: Option<IdleZone>,
+    idle: Option<Box<IdleZone>>,
 }
 
 #[derive(Debug)]
@@ -116,7 +116,7 @@ impl Baseline {
                     fall = Some((service.now, remaining));
                 }
                 let (name, load) = (zone.clone(), quiet.load);
-                self.idle = Some(IdleZone { name, load, fall });
+                self.idle = Some(Box::new(IdleZone { name, load, fall }));
             }
             let has_dropped = quiet.of_expected < BELOW_BASELINE || self.idle.is_some();
             // The load of a zone that has borrowed pods also drops when its demand returns to normal.

@@ -61,7 +61,7 @@ pub(crate) struct BusyWatch {
     /// The zone of the fullest busy pod, or of the pods that have lost readiness.
     pub zone_to_help: Option<u16>,
     /// A pod that has stayed full. It may be neither busy nor ready.
-    pub full_pod: Option<FullPod>,
+    pub full_pod: Option<Box<FullPod>>,
     full_pods: FullPods,
     /// Sorted.
     busy: Box<[BusyPod]>,
@@ -176,7 +176,7 @@ impl BusyWatch {
     fn note_full_pods(&mut self, mut full: Vec<(FullPod, usize)>, window: usize) {
         full.retain(|(_, since)| window + 1 - since >= LASTING_WINDOWS);
         full.sort_by_key(|(pod, since)| (pod.is_ready, *since));
-        self.full_pod = full.into_iter().next().map(|(pod, _)| pod);
+        self.full_pod = full.into_iter().next().map(|(pod, _)| Box::new(pod));
         if let Some(pod) = &self.full_pod
             && let Some(utilization) = &mut self.utilization
         {

@@ -41,7 +41,8 @@ pub(crate) const DEVIATIONS: f64 = 3.0;
 /// Follows the pods of one Service.
 #[derive(Debug, Default)]
 pub(crate) struct PodMeans {
-    pods: BTreeMap<PodId, Mean>,
+    /// Sorted by pod. A map would take twice the memory.
+    pods: Box<[Mean]>,
     costs: BTreeMap<PodId, f64>,
     /// The samples since the means began.
     samples: usize,
@@ -55,10 +56,12 @@ pub(crate) struct PodMeans {
     surprises: VecDeque<f64>,
 }
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy)]
 struct Mean {
+    pod: PodId,
     load: f64,
-    samples: usize,
+    /// At most [`MOST_SAMPLES`].
+    samples: u8,
     /// Whether the mean has begun anew after a jump, and still lacks samples.
     has_jumped: bool,
 }
@@ -90,7 +93,8 @@ impl PodMeans {
         self.samples_of_spread += 1;
 
         // 2. A move of the clients affects peers alike, so it does not count as noise.
-        let mut known = std::mem::take(&mut self.pods);
+        let mut known: BTreeMap<_, _> = self.pods.iter().map(|it| (it.pod, *it)).collect();
+        let mut pods = BTreeMap::new();
         let mut surprises = Vec::new();
         let length = self.needed_samples();
         let jump = CHANGE + DEVIATIONS * self.noise.sqrt();
@@ -99,12 +103,13 @@ impl PodMeans {
         for (pod, sample) in routing.pods.iter().zip(&pod_loads.by_pod) {
             let mut surprise = None;
             if let Some(id) = pod.id {
-                let mut pod = known.remove(&id).unwrap_or_default();
+                let mut pod = known.remove(&id).unwrap_or(Mean::new(id));
                 surprise = sample.and_then(|it| pod.add(it / average, length, jump));
-                self.pods.insert(id, pod);
+                pods.insert(id, pod);
             }
             surprises.push(surprise);
         }
+        self.pods = Vec::from_iter(pods.into_values()).as_slice().into();
         if let Some(variance) = variance_among_peers(routing, &surprises) {
             self.surprises.push_front(variance);
             self.surprises.truncate(MOST_SAMPLES);
@@ -133,7 +138,8 @@ impl PodMeans {
         {
             // The first samples of a new and noisy pod are a worse guess than the average.
             if let (Some(id), Some(load)) = (pod.id, *load)
-                && 2 * self.pods[&id].samples >= self.samples_for_noise()
+                && let Some(mean) = self.mean_of(id)
+                && 2 * usize::from(mean.samples) >= self.samples_for_noise()
             {
                 // The ratios of pods that do next to nothing are noise.
                 let cost = if load > ERROR { load / of_peers } else { 1.0 };
@@ -149,14 +155,22 @@ impl PodMeans {
 
     /// Whether equal hints have shown the cost of most pods.
     pub fn has_costs(&self) -> bool {
-        let known = self.pods.keys().filter(|id| self.costs.contains_key(id));
+        let known = self
+            .pods
+            .iter()
+            .filter(|it| self.costs.contains_key(&it.pod));
         2 * known.count() >= self.pods.len()
     }
 
     /// The next samples replace the means. The costs and the noise stay.
     pub fn restart(&mut self) {
         self.samples = 0;
-        self.pods.clear();
+        self.pods = Box::default();
+    }
+
+    fn mean_of(&self, pod: PodId) -> Option<&Mean> {
+        let index = self.pods.binary_search_by_key(&pod, |it| it.pod);
+        Some(&self.pods[index.ok()?])
     }
 
     fn samples_for_noise(&self) -> usize {
@@ -195,7 +209,7 @@ impl PodMeans {
     pub fn means(&self, pod_loads: &PodLoads<'_>) -> Vec<Option<f64>> {
         let mut means = Vec::new();
         for (pod, sample) in pod_loads.routing.pods.iter().zip(&pod_loads.by_pod) {
-            let known = pod.id.and_then(|id| self.pods.get(&id));
+            let known = pod.id.and_then(|id| self.mean_of(id));
             let known = known.filter(|it| sample.is_some() && it.samples > 0);
             means.push(known.map(|it| it.load));
         }
@@ -256,10 +270,20 @@ pub(super) fn with_traffic<'a>(pod_loads: &PodLoads<'a>, traffic: &[Option<f64>]
 }
 
 impl Mean {
+    fn new(pod: PodId) -> Self {
+        Self {
+            pod,
+            load: 0.0,
+            samples: 0,
+            has_jumped: false,
+        }
+    }
+
     /// Adds a sample to a mean of up to `length`. After such a `jump`, it replaces the mean.
     /// Returns how far it is from the earlier mean, without the share of that mean's own error.
     fn add(&mut self, load: f64, length: usize, jump: f64) -> Option<f64> {
-        let earlier = float(self.samples);
+        let length = u8::try_from(length).expect("it is at most MOST_SAMPLES");
+        let earlier = f64::from(self.samples);
         let distance = load - self.load;
         // The noise is unknown while the first mean lacks samples.
         let knows_noise = self.samples >= length || self.has_jumped;
@@ -271,7 +295,7 @@ impl Mean {
         if self.samples == length {
             self.has_jumped = false;
         }
-        self.load += distance / float(self.samples);
+        self.load += distance / f64::from(self.samples);
         if earlier == 0.0 {
             return None;
         }

@@ -9,28 +9,29 @@ use crate::sample::namespace::CachedService;
 use crate::sample::pods::pods;
 
 /// What the newest sample says about one pod.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct PodReading<'a> {
-    pub name: &'a str,
+#[derive(Debug, Clone, PartialEq)]
+pub struct PodReading {
+    pub name: String,
     /// `None` if the sample is stale, or is not CPU.
     pub cores: Option<f64>,
     /// The share of its CPU capacity that the pod's fullest container uses.
     pub fullness: Option<f64>,
 }
 
-/// The pods that have a sample. The leader keeps this for all pods, so each takes only its name and
-/// 12 bytes.
+/// The pods that have a sample. The leader keeps this for all pods, so each takes only the end of
+/// its name and 12 bytes.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct PodReadings {
-    /// All names, without a separator.
+    /// The prefix of all names, and then the rest of each, without a separator.
     names: Box<str>,
+    prefix_length: usize,
     pods: Box<[Packed]>,
 }
 
 /// The figures are in millionths, or [`UNKNOWN`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Packed {
-    name_length: u32,
+    rest_length: u32,
     cores: u32,
     fullness: u32,
 }
@@ -46,9 +47,15 @@ impl PodReadings {
         size: Option<&PodSize>,
     ) -> Self {
         let sidecar = utilization.and_then(|it| it.sidecar);
-        let mut names = String::new();
+        let pods = pods(&service.snapshot);
+        let samples = pods
+            .iter()
+            .filter_map(|(pod, _)| service.samples().of(*pod));
+        let prefix = samples.map(|it| &*it.pod).reduce(common_prefix);
+        let mut names = prefix.unwrap_or_default().to_owned();
+        let prefix_length = names.len();
         let mut packed = Vec::new();
-        for (pod, endpoint) in pods(&service.snapshot) {
+        for (pod, endpoint) in pods {
             let Some(sample) = service.samples().of(pod) else {
                 continue;
             };
@@ -62,9 +69,10 @@ impl PodReadings {
                     share = fullness(&cpu, sidecar);
                 }
             }
-            names.push_str(&sample.pod);
+            let rest = &sample.pod[prefix_length..];
+            names.push_str(rest);
             packed.push(Packed {
-                name_length: u32::try_from(sample.pod.len()).expect("a name is below 4 GiB"),
+                rest_length: u32::try_from(rest.len()).expect("a name is below 4 GiB"),
                 cores: pack(cores),
                 fullness: pack(share),
             });
@@ -72,6 +80,7 @@ impl PodReadings {
         // A copy has the exact size. Shrinking in place would fragment the heap.
         Self {
             names: names.as_str().into(),
+            prefix_length,
             pods: packed.as_slice().into(),
         }
     }
@@ -80,18 +89,24 @@ impl PodReadings {
         self.pods.is_empty()
     }
 
-    pub fn readings(&self) -> impl Iterator<Item = PodReading<'_>> {
-        let mut names = &*self.names;
+    pub fn readings(&self) -> impl Iterator<Item = PodReading> {
+        let (prefix, mut rests) = self.names.split_at(self.prefix_length);
         self.pods.iter().map(move |pod| {
-            let name;
-            (name, names) = names.split_at(pod.name_length as usize);
+            let rest;
+            (rest, rests) = rests.split_at(pod.rest_length as usize);
             PodReading {
-                name,
+                name: [prefix, rest].concat(),
                 cores: unpack(pod.cores),
                 fullness: unpack(pod.fullness),
             }
         })
     }
+}
+
+fn common_prefix<'a>(one: &'a str, other: &'a str) -> &'a str {
+    let pairs = one.chars().zip(other.chars());
+    let common = pairs.take_while(|(one, other)| one == other);
+    &one[..common.map(|(it, _)| it.len_utf8()).sum()]
 }
 
 /// A sidecar counts only if it is the one that limits the Service, because some always spin.
@@ -115,4 +130,16 @@ fn unpack(figure: u32) -> Option<f64> {
         return None;
     }
     Some(f64::from(figure) / MILLION)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::common_prefix;
+
+    #[test]
+    fn a_common_prefix_ends_between_characters() {
+        assert_eq!(common_prefix("db-1", "db-10"), "db-1");
+        assert_eq!(common_prefix("web-a", "api-a"), "");
+        assert_eq!(common_prefix("ä-ö", "ä-ü"), "ä-");
+    }
 }

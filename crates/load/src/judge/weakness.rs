@@ -26,7 +26,9 @@ const SMOOTHING: f64 = 0.1;
 /// Follows the pods of one Service.
 #[derive(Debug, Default)]
 pub(crate) struct WeaknessWatch {
-    /// The suspected cost of each pod that has had a sample.
+    /// The pods that have had a sample.
+    judged: Box<[PodId]>,
+    /// The suspected cost of those among them that exceeded the plan.
     suspected: BTreeMap<PodId, f64>,
     /// An exponential moving average of each pod's factor.
     lasting: BTreeMap<PodId, f64>,
@@ -73,18 +75,21 @@ impl WeaknessWatch {
         // Under a spread, the weights may be far from the demand. Equal hints show the true costs.
         let spread = reading.service.tuning().spread;
         let listed: BTreeSet<PodId> = routing.pods.iter().filter_map(|it| it.id).collect();
-        self.suspected
-            .retain(|id, _| spread != EVEN && listed.contains(id));
+        let stays = |id: &PodId| spread != EVEN && listed.contains(id);
+        self.suspected.retain(|id, _| stays(id));
+        let mut judged: BTreeSet<PodId> = self.judged.iter().copied().filter(stays).collect();
         for ((pod, load), excess) in routing.pods.iter().zip(&loads).zip(&excesses) {
             let (Some(id), Some(load), Some(excess)) = (pod.id, load, excess) else {
                 continue;
             };
-            let mut cost = SLOWEST.min(excess / least);
-            if spread > 0 || *load < 1.0 + MARGIN || cost < 1.0 + CHANGE {
-                cost = 1.0;
+            let is_new = judged.insert(id);
+            let cost = SLOWEST.min(excess / least);
+            let is_usual = spread > 0 || *load < 1.0 + MARGIN || cost < 1.0 + CHANGE;
+            if is_new && !is_usual {
+                self.suspected.insert(id, cost);
             }
-            self.suspected.entry(id).or_insert(cost);
         }
+        self.judged = Vec::from_iter(judged).as_slice().into();
     }
 
     /// Peers get the same traffic, so they also show the weakness of a pod that has no cost.

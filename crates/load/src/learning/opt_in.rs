@@ -146,13 +146,13 @@ impl OptInMemory {
     }
 
     /// What the effect of a change in this window is measured against.
-    fn load_before_change(&self, shared: &Shared, reading: Reading<'_>) -> Option<Step> {
+    fn load_before_change(&self, shared: &Shared, reading: Reading<'_>) -> Option<Box<Step>> {
         let pod_loads = reading.pod_loads?;
-        Some(Step {
+        Some(Box::new(Step {
             routing: pod_loads.routing.clone(),
             loads: self.means.means(pod_loads),
             demand: shared.demand.shares(),
-        })
+        }))
     }
 
     /// Returns to the starting weights, whatever holds them.

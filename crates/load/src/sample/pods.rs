@@ -32,7 +32,7 @@ pub struct PodHistory {
     /// The state of the Service in the last look. It is only compared.
     seen: Weak<ServiceState>,
     /// The zones that had a ready pod in the last look.
-    zones: BTreeSet<EndpointZone>,
+    zones: Box<[EndpointZone]>,
     young: BTreeMap<PodId, Youth>,
     /// The pods that lost readiness within the last window without terminating, and when.
     lost: BTreeMap<PodId, Timestamp>,
@@ -90,11 +90,11 @@ impl PodHistory {
         let mut known = Vec::with_capacity(listed.len());
         let mut unchanged = 0;
         self.has_starting_pods = false;
-        let zones_before = std::mem::take(&mut self.zones);
+        let mut zones = BTreeSet::new();
         for (pod, endpoint) in listed {
             let zone = snapshot.zone_of(endpoint);
             if endpoint.is_ready() {
-                self.zones.insert(zone);
+                zones.insert(zone);
             }
             let state = State::of(endpoint);
             let index = before.binary_search_by_key(&pod, |(id, _)| *id);
@@ -106,7 +106,7 @@ impl PodHistory {
                 (Err(_), State::Ready(_)) if !are_old => {
                     let youth = Youth {
                         since: now,
-                        is_first_in_zone: !zones_before.is_empty() && !zones_before.contains(&zone),
+                        is_first_in_zone: !self.zones.is_empty() && !self.zones.contains(&zone),
                     };
                     self.young.insert(pod, youth);
                 }
@@ -127,6 +127,7 @@ impl PodHistory {
             self.steady_since = Some(now);
         }
         self.known = Some(known.into());
+        self.zones = Vec::from_iter(zones).as_slice().into();
         self.seen = snapshot.service().map(Arc::downgrade).unwrap_or_default();
     }
 

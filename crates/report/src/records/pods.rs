@@ -58,13 +58,13 @@ impl Survey<'_> {
 }
 
 fn groups(run: &DryRun<'_>, readings: &PodReadings) -> Vec<PodGroup> {
-    let readings = readings.readings().map(|it| (PodId::of(it.name), it));
+    let readings = readings.readings().map(|it| (PodId::of(&it.name), it));
     let readings: HashMap<_, _> = readings.collect();
     let mut by_role = BTreeMap::<Role, Vec<PodReport>>::new();
     for (address, (pod, role)) in roles(run) {
         let reading = pod.and_then(|pod| readings.get(&pod));
         by_role.entry(role).or_default().push(PodReport {
-            name: reading.map(|it| it.name.into()),
+            name: reading.map(|it| it.name.as_str().into()),
             address,
             cores: reading.and_then(|it| it.cores),
             cpu: reading.and_then(|it| it.fullness),

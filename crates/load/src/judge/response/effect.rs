@@ -72,18 +72,18 @@ const LEAST_LATER_PLAN: f64 = 0.3;
 /// After so many windows with traffic, the owner should hear of the wait.
 pub const LONG_WAIT_WINDOWS: u8 = 15;
 
-/// Follows the steps of one Service.
+/// Follows the steps of one Service. Few Services are in a step, so those are boxed.
 #[derive(Debug, Default)]
 pub(crate) struct EffectWatch {
     /// The spread in the last window, whether it was a test, and what was stored.
     last: Option<(u8, bool, Option<StoredWeights>)>,
     /// The load before the step that the loop has proposed last.
-    proposed: Option<Step>,
+    proposed: Option<Box<Step>>,
     phase: Phase,
     /// Whether the load may not have followed the last test at once, as with kept connections.
     pub follows_late: bool,
     /// The load before the first weights.
-    pub before_weights: Option<Step>,
+    pub before_weights: Option<Box<Step>>,
 }
 
 /// What the loop knows about the effect of the present hints.
@@ -95,10 +95,10 @@ enum Phase {
     /// They come from a later step of another leader, which alone knew the load before it.
     Inherited,
     Test(Box<Wait>),
-    LaterStep(Box<Wait>, Step),
+    LaterStep(Box<Wait>, Box<Step>),
     /// The last steps have moved too little to show an effect. The next is measured together with
     /// them, because small steps add up.
-    Unproven(Step),
+    Unproven(Box<Step>),
 }
 
 #[derive(Debug, Default)]
@@ -148,7 +148,7 @@ impl EffectWatch {
     }
 
     /// Takes note of the load before a step.
-    pub fn note_step(&mut self, mut before: Step) {
+    pub fn note_step(&mut self, mut before: Box<Step>) {
         // The same pods can outlast a zone, and the earlier hints then name other zones.
         if let Phase::Unproven(earlier) = &self.phase
             && earlier.demand.len() == before.demand.len()

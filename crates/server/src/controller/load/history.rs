@@ -320,14 +320,14 @@ impl ServiceHistory {
                 Some(pod) => pod.assumes_one_thread,
                 None => utilization.is_some_and(assumes_one_thread),
             },
-            full_pod,
-            long_wait: self.long_wait(),
+            full_pod: full_pod.map(Box::new),
+            long_wait: self.long_wait().map(Box::new),
         };
         ServiceWindow {
             service: self.name.clone(),
             announces_hold,
             announces_busy_pods,
-            announces_wait: is_active && self.announce_wait(entry.long_wait.as_ref()),
+            announces_wait: is_active && self.announce_wait(entry.long_wait.as_deref()),
             newly_pinned_pods: self.note_pinned_pods(),
             is_covered,
             entry,

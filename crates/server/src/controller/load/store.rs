@@ -95,11 +95,11 @@ pub(super) struct Entry {
     pub is_source_at_fault: bool,
     pub slow_samples: Option<SlowSamples>,
     pub lasting_pressure: Option<Pressure>,
-    pub full_pod: Option<FullPod>,
+    pub full_pod: Option<Box<FullPod>>,
     /// Whether the capacity of the full or busiest pod is only the guess of one thread.
     pub assumes_one_thread: bool,
     /// Why the spread stays, if the owner should hear of that.
-    pub long_wait: Option<SpreadWait>,
+    pub long_wait: Option<Box<SpreadWait>>,
 }
 
 impl Entry {
