@@ -5,6 +5,9 @@ use serde_json::{Value, json};
 use super::busy::set_limit;
 use super::{EVEN, SKEWED, add, cluster, report, shows, start, status, until, wait_for_problem};
 use crate::api_server::Fault;
+use crate::api_server::watches::Resource;
+use crate::builders::Build as _;
+use crate::watch::objects::service;
 
 #[tokio::test]
 async fn a_problem_of_the_source_shows_only_for_the_services_that_it_affects() {
@@ -88,4 +91,13 @@ async fn pods_that_all_stay_full_count_as_needing_help() {
     let serve = start(&api, &[]).await;
     shows(&serve, "summary", "/load/busy/0/allFull", json!(true)).await;
     shows(&serve, "services?neededHelp=true", "/total", json!(1)).await;
+
+    // Once the Service is taken out, only its past remains.
+    let plain = service("web").in_namespace("shop");
+    api.objects
+        .put(Resource::Services, plain.with("/metadata/uid", "shop/web"));
+    shows(&serve, "services/shop/web", "/timeline/cpu", Value::Null).await;
+    shows(&serve, "services?problems=true", "/total", json!(0)).await;
+    let total = status(&serve, "services?neededHelp=true", "/total");
+    assert_eq!(total, 1);
 }

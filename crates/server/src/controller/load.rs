@@ -123,7 +123,6 @@ impl LoadLoop {
             // Another leader may change the weights meanwhile.
             self.proposals.clear();
             self.loads.clear();
-            self.loads.cpu.keep_only(std::iter::empty());
         }
     }
 
@@ -165,12 +164,13 @@ impl LoadLoop {
         if is_new && let Some(why) = &missing {
             tracing::info!("no load is measured, so the ceiling is only planned: {why}");
         }
-        self.loads
-            .retain(|service| missing.is_none() && targets::includes(targets, service));
-        self.loads.set_unavailable(missing.clone());
-
         let services = targets.iter().flat_map(|namespace| &namespace.wanted);
         self.loads.cpu.keep_only(services.map(|name| &**name));
+        let is_measured = |service: &str| missing.is_none() && targets::includes(targets, service);
+        let exists = |service: &str| self.cluster.service(service).is_some();
+        self.loads.end_timelines(is_measured, exists);
+        self.loads.retain(is_measured);
+        self.loads.set_unavailable(missing.clone());
         lock(term)
             .histories
             .retain(|namespace, _| targets::of(targets, namespace).is_some());

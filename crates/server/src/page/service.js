@@ -66,7 +66,7 @@ function verdict({ verdict }, app) {
 /** The leader knows the present state of a Service that it measures. For any other, the cause of the decision leads. */
 function lead(service, { timeline }, app) {
   if (service.safetyNet) return [netLead(service.safetyNet, app), timeline?.spread && h("p.hint", presentState(service, timeline))];
-  if (!timeline || service.now.inZoneShare == null) return h("p.lead", service.cause);
+  if (!timeline || !service.measured || service.now.inZoneShare == null) return h("p.lead", service.cause);
   return [h("p.lead", presentState(service, timeline)), h("p.hint", service.cause)];
 }
 

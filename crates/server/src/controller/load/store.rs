@@ -417,13 +417,13 @@ impl LoadStore {
         self.changed.notify_one();
     }
 
-    /// Forgets the other Services, and the problems of namespaces that have none left.
+    /// Forgets the other Services, and the problems of namespaces that have none left. This has
+    /// their rows built again, so `cpu` must have forgotten them before.
     pub(crate) fn retain(&self, keep: impl Fn(&str) -> bool) {
         let loads = &mut *self.loads();
         let gone = loads.services.extract_if(.., |name, _| !keep(name));
         loads.outdated.extend(gone.map(|(name, _)| name));
         loads.outdated_advice.retain(|name| keep(name));
-        loads.timelines.retain(|name, _| keep(name));
         loads.pods.retain(|name, _| keep(name));
 
         let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
@@ -431,6 +431,23 @@ impl LoadStore {
         if !loads.outdated.is_empty() {
             self.changed.notify_one();
         }
+    }
+
+    /// Ends the timelines of the Services that are no longer measured. Whoever stops zonewise in an
+    /// incident still asks what happened, so one that shows help stays for its day.
+    pub(super) fn end_timelines(
+        &self,
+        is_measured: impl Fn(&str) -> bool,
+        exists: impl Fn(&str) -> bool,
+    ) {
+        let now = Timestamp::now();
+        self.loads().timelines.retain(|name, timeline| {
+            if is_measured(name) {
+                return true;
+            }
+            timeline.forget_present();
+            timeline.last_need(now).is_some() && exists(name)
+        });
     }
 
     /// Takes a Service whose load changed since it was last taken.
@@ -451,7 +468,9 @@ impl LoadStore {
 
     /// Forgets the results of a leader's term.
     pub(super) fn clear(&self) {
+        self.cpu.keep_only(std::iter::empty());
         self.retain(|_| false);
+        self.loads().timelines.clear();
         self.set_unavailable(None);
         self.set_failing(Vec::new());
     }

@@ -87,6 +87,13 @@ impl Timeline {
         self.spread = reading.spread.map(Box::new);
     }
 
+    /// Keeps only the past, until the next reading.
+    pub(super) fn forget_present(&mut self) {
+        self.cpu = Percent::UNKNOWN;
+        self.peaks = [Percent::UNKNOWN; _];
+        self.spread = None;
+    }
+
     /// Adds a change that a slice has stored.
     pub(super) fn add_change(&mut self, change: LoopChange) {
         self.follow_spread(&change);
