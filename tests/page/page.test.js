@@ -561,6 +561,7 @@ test("a Service's view begins with the verdict of explain, and shows which pods 
     "2 pods in zone-b Serving zone-b web-2 600m 60% web-3 600m 60%",
     "1 pod in zone-c Serving zone-c web-4 400m 40%",
   ]);
+  assert.deepEqual(await texts(".group [data-busy] bdi"), ["web-0", "web-1"]);
   await audit();
 
   const explained = JSON.parse(run(["explain", "-f", SAMPLE_FILES, "shop/checkout", "-o", "json"]));

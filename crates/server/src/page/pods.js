@@ -20,6 +20,9 @@ import { bar, card, count, number, share } from "./parts.js";
 /** A group shows so many pods until the user opens it. */
 const FEW_PODS = 5;
 
+/** A pod is nearly full at this share of its capacity, as for the load loop. */
+const BUSY = 0.9;
+
 /**
  * @param {string} addressType
  * @param {{ podGroups: Group[], capacityAssumed: boolean }} answer
@@ -65,7 +68,7 @@ function group({ zone, ready, serves, lentTo, pods }, app) {
 
 /** @param {Pod} pod */
 function pod({ name, address, cores, cpu }) {
-  return h("li", { key: address },
+  return h("li", { key: address, "data-busy": cpu != null && cpu >= BUSY },
     h("div.between",
       h("bdi", { title: address }, name ?? address),
       h("span", cores != null && h("span.hint", `${Math.round(cores * 1000)}m `), cpu != null && h("b", share(cpu)))),
