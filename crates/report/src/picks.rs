@@ -22,6 +22,7 @@ use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::input::traffic::{by_port, quality};
 use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::Policy;
+use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::{Mode, Settings};
@@ -234,7 +235,11 @@ fn rewrites_of_other(
 /// How much more of its traffic Overlap would keep in zone than no hints do. It ignores stored
 /// weights, because a Service without a place has none to compare.
 fn gain(survey: &Survey<'_>, name: &str, state: &ServiceState) -> Option<f64> {
-    let snapshot = Snapshot::take(survey.cluster, Some(name)).with_stored(None);
+    let mut snapshot = Snapshot::take(survey.cluster, Some(name)).with_stored(None);
+    // An even load is the switch for an incident, which should cost no Service its place.
+    if snapshot.fixed_spread() == EVEN {
+        snapshot = snapshot.without_fixed_spread();
+    }
     let gain_of = |address_type: AddressType| {
         let own = state
             .slices

@@ -298,3 +298,10 @@ fn a_service_without_pods_gives_way_under_a_new_leader() {
     let displaced: Vec<_> = all.iter().filter_map(|it| it.displacement).collect();
     assert_eq!(displaced, [Displacement::Outranked]);
 }
+
+#[test]
+fn an_incident_costs_no_service_its_place() {
+    let mut env = with_leader(json!({}).annotated(SPREAD, "100%"));
+    env.add(six_pods());
+    assert_eq!(env.leaders_picks(Vec::new()).0[0].wanted, Pick::Placed);
+}

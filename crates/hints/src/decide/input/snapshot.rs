@@ -91,6 +91,17 @@ impl<'a> Snapshot<'a> {
         }
     }
 
+    /// Returns a snapshot in which neither the Service nor its Namespace has a fixed spread.
+    #[must_use]
+    pub fn without_fixed_spread(&self) -> Self {
+        let mut namespace = self.namespace().cloned().unwrap_or_default();
+        namespace.annotations.spread = None;
+        let known = self.service().and_then(|it| it.service.as_deref());
+        let mut service = known.cloned().unwrap_or_default();
+        service.annotations.spread = None;
+        self.with_namespace(namespace).with_service(service)
+    }
+
     /// Returns a snapshot in which the Service's Namespace has these annotations.
     pub(crate) fn with_namespace(&self, record: NamespaceRecord) -> Self {
         Self {
