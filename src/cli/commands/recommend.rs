@@ -314,11 +314,12 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
             } else {
                 report::print_rows(out, recommendation)?;
             }
-            if let Some(opt_in) = &recommendation.namespace_opt_in
-                && !opt_in.skipped.is_empty()
-            {
-                writeln!(out)?;
-                render::wrapped(out, render::PLAIN, &namespaces::skips(opt_in))?;
+            if let Some(opt_in) = &recommendation.namespace_opt_in {
+                let differences = namespaces::differences(opt_in, recommendation);
+                if !differences.is_empty() {
+                    writeln!(out)?;
+                    render::wrapped(out, render::PLAIN, &differences)?;
+                }
             }
             let mut caveats = caveats::deciding(answer);
             // A source can answer without the counters of some pods, and no warning shows that.

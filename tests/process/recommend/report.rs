@@ -117,6 +117,7 @@ fn every_change_has_a_row_and_the_other_services_one_for_each_reason() {
     let report = output(&cluster(&[], &workloads), "");
     let names = report
         .lines()
+        .take_while(|it| !it.starts_with("The annotation"))
         .filter_map(|it| it.strip_prefix("shop/change-"));
     let names: Vec<_> = names.map(|it| it.split(' ').next().unwrap()).collect();
     let mut expected: Vec<_> = (0..20).rev().map(|it| format!("{:02}", 3 * it)).collect();

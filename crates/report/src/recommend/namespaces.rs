@@ -51,11 +51,11 @@ pub struct SkippedService {
     pub reason: Skip,
 }
 
-/// The state of the selected Services that inherit Overlap, and can be skipped.
+/// The state of the selected Services that inherit Overlap.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct InheritedOverlap {
-    /// How many have a place.
+    /// How many it hints.
     pub hinted: usize,
     /// How many of those are in their safe start, or before it.
     pub starting: usize,
@@ -68,7 +68,7 @@ pub struct InheritedOverlap {
 }
 
 impl InheritedOverlap {
-    /// `None` if no Service of the `choices` can be skipped.
+    /// `None` if no Service of the `choices` inherits Overlap.
     pub(super) fn of(survey: &Survey<'_>, weights: &Weights, choices: &[Choice]) -> Option<Self> {
         let mut state = Self::default();
         for choice in choices {
@@ -79,7 +79,12 @@ impl InheritedOverlap {
                 continue;
             }
             match policy.pick {
-                None => continue,
+                // Kubernetes would hint this one too, so its saving is not zonewise's.
+                None => {
+                    let inherits = policy.params().is_some_and(|it| it.is_inherited_overlap());
+                    state.hinted += usize::from(inherits);
+                    continue;
+                }
                 Some(Pick::Skipped(reason)) => {
                     let service = name.clone();
                     state.skipped.push(SkippedService { service, reason });

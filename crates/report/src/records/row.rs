@@ -176,10 +176,7 @@ impl ServiceRow {
         let has_hint_problem = has_hint_problem(run, advice, category);
         let pressure = run.cpu.pods.and_then(|it| it.pressure);
         let problem = drifted || has_hint_problem || is_overloaded || pressure.is_some();
-        let lacks_hints = matches!(
-            category,
-            Category::NotOptedIn | Category::Skipped | Category::Stripped
-        );
+        let lacks_hints = matches!(category, Category::NotOptedIn | Category::Stripped);
         let recommended = recommended.filter(|it| lacks_hints || it.has_action() || it.is_warning);
 
         let (now_effect, after_effect) = match advice.takeover() {
@@ -439,7 +436,9 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
     }
 
     let finding = advice.brief_finding();
-    if recommended.is_none_or(|it| Some(&*it.reason) != finding) {
+    // The reason of a skip comes from the same facts as the finding.
+    let is_skipped = row.category == Category::Skipped;
+    if !is_skipped && recommended.is_none_or(|it| Some(&*it.reason) != finding) {
         parts.extend(finding);
     }
     parts.extend(brief.as_deref());

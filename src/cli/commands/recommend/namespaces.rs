@@ -1,10 +1,14 @@
 //! The sentences about Overlap for whole Namespaces.
 
+use std::collections::HashSet;
+
 use zonewise_hints::cluster::metadata::annotations::HEURISTIC;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::FIELD_MANAGER;
 use zonewise_hints::words::{count, dollars, share, short_list};
-use zonewise_report::{InheritedOverlap, NamespaceOptIn, SkippedService, StepTotals};
+use zonewise_report::{
+    Action, InheritedOverlap, NamespaceOptIn, Recommendation, SkippedService, StepTotals,
+};
 
 use crate::cli::flags::repeat::Invocation;
 use crate::cli::render;
@@ -25,9 +29,23 @@ pub(super) fn proposal(opt_in: &NamespaceOptIn, totals: &StepTotals) -> String {
     )
 }
 
-/// Which Services the annotation would leave without hints.
-pub(super) fn skips(opt_in: &NamespaceOptIn) -> String {
-    format!("The annotation below skips {}.", by_reason(&opt_in.skipped))
+/// Where the annotation differs from the actions of the single Services. It may be empty.
+pub(super) fn differences(opt_in: &NamespaceOptIn, recommendation: &Recommendation) -> String {
+    let mut sentences = Vec::new();
+    if !opt_in.skipped.is_empty() {
+        let skipped = by_reason(&opt_in.skipped);
+        sentences.push(format!("The annotation below skips {skipped}."));
+    }
+    let hinted: HashSet<&str> = opt_in.hinted.iter().map(|it| &**it).collect();
+    let mut others = recommendation.names(|it| it.action != Action::Overlap);
+    others.retain(|it| hinted.contains(&**it));
+    if !others.is_empty() {
+        let others = short_list(&others);
+        sentences.push(format!(
+            "The annotation gives {others} Overlap in place of the action above."
+        ));
+    }
+    sentences.join(" ")
 }
 
 /// The command that annotates the Namespaces, in the cluster that the `invocation` has read.
