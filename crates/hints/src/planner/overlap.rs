@@ -19,6 +19,7 @@
 //! | `search` | finds the choices with the highest in-zone share |
 //! | `empty_zones` | breaks a tie: a zone without endpoints uses all of them |
 //! | `single` | builds simple plans as a starting point |
+//! | `pruning` | removes the choices that fit into no better plan |
 //! | `frontier` | enumerates combinations of choices, best first |
 //! | `packing` | selects the groups that serve each zone |
 //! | `assignment` | assigns hints to individual endpoints, with few changes |
@@ -32,6 +33,7 @@ mod frontier;
 mod packing;
 mod planner;
 mod population;
+mod pruning;
 mod search;
 mod single;
 

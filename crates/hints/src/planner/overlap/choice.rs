@@ -157,7 +157,12 @@ pub(super) fn for_zone(input: &Population, zone: usize, min_in_zone: f64) -> Vec
 
     // Counting down from all own endpoints puts the small steps where the in-zone share is highest. More foreign
     // endpoints than needed lower that share, but they also make each part smaller and so easier to pack.
-    for own in steps(0, input.free[zone]).map(|fewer| input.free[zone] - fewer) {
+    let may_leave_out = if input.keeps_own_zones {
+        0
+    } else {
+        input.free[zone]
+    };
+    for own in steps(0, may_leave_out).map(|fewer| input.free[zone] - fewer) {
         let needed = fixed.missing(input.minimum[zone]).saturating_sub(own);
         let counts = steps(needed, elsewhere);
         choices.extend(counts.filter_map(|foreign| some(input, zone, &fixed, own, foreign)));

@@ -1,7 +1,6 @@
 //! Enumerates combinations of one choice per zone, highest in-zone share first. A choice says how many endpoints serve
 //! a zone. The in-zone share is the fraction of traffic that stays in its zone.
 
-use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::choice::{Choice, Choices};
@@ -17,8 +16,9 @@ pub(super) struct Frontier {
     to_beat: f64,
     /// Every combination that has entered the queue.
     states: Vec<Combination>,
-    /// Indices into `states`: highest in-zone share first, then oldest first.
-    queue: BinaryHeap<(Score, Reverse<usize>)>,
+    queue: BinaryHeap<Rank>,
+    /// Those of the last combination. A copy would take longer than most steps of the search.
+    choices: Choices,
 }
 
 /// One choice per zone, as an index into the zone's list.
@@ -31,9 +31,24 @@ struct Combination {
     from: usize,
 }
 
-/// An in-zone share that implements `Ord`: positive floats sort like their bits.
+/// Orders the combinations: highest in-zone share first, then oldest first. The queue takes most of
+/// a search's time, and one integer compares faster than a pair.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Score(u64);
+struct Rank(u128);
+
+impl Rank {
+    /// `number` is the combination's index in [`Frontier::states`].
+    fn new(in_zone: f64, number: usize) -> Self {
+        // Positive floats sort like their bits, but rounding can leave a sum just below zero.
+        let score = u128::from(in_zone.max(0.0).to_bits());
+        Self((score << 64) | !number as u128)
+    }
+
+    #[expect(clippy::cast_possible_truncation, reason = "it selects the low bits")]
+    fn number(self) -> usize {
+        !(self.0 as usize)
+    }
+}
 
 impl Frontier {
     /// Takes one list per zone, sorted by descending in-zone share. Returns `None` if a list is empty.
@@ -52,6 +67,7 @@ impl Frontier {
             to_beat,
             states: Vec::new(),
             queue: BinaryHeap::new(),
+            choices: [Choice::EMPTY; MAX_ZONES],
         };
         frontier.add(Combination {
             in_zone: best.iter().sum(),
@@ -62,9 +78,8 @@ impl Frontier {
     }
 
     /// Returns the best remaining combination.
-    pub(super) fn next(&mut self) -> Option<Choices> {
-        let (_, Reverse(number)) = self.queue.pop()?;
-        let state = self.states[number];
+    pub(super) fn next(&mut self) -> Option<&Choices> {
+        let state = self.states[self.queue.pop()?.number()];
 
         // No successor is better than its predecessor, so the best remaining combination is always in the queue.
         for zone in state.from..self.lists.len() {
@@ -73,18 +88,15 @@ impl Frontier {
             }
         }
 
-        let mut choices = [Choice::EMPTY; MAX_ZONES];
         for (zone, list) in self.lists.iter().enumerate() {
-            choices[zone] = list[usize::from(state.indices[zone])];
+            self.choices[zone] = list[usize::from(state.indices[zone])];
         }
-        Some(choices)
+        Some(&self.choices)
     }
 
     fn add(&mut self, state: Combination) {
         if state.in_zone > self.to_beat {
-            // Rounding can leave a sum just below zero, and the bits of a negative float would sort above all others.
-            let score = Score(state.in_zone.max(0.0).to_bits());
-            self.queue.push((score, Reverse(self.states.len())));
+            self.queue.push(Rank::new(state.in_zone, self.states.len()));
             self.states.push(state);
         }
     }
@@ -99,11 +111,9 @@ impl Frontier {
 
         let list = &self.lists[zone];
         let next = list.get(usize::from(index) + 1)?;
-        let mut indices = state.indices;
-        indices[zone] += 1;
         Some(Combination {
             in_zone: state.in_zone - list[usize::from(index)].in_zone + next.in_zone,
-            indices,
+            indices: std::array::from_fn(|it| state.indices[it] + u16::from(it == zone)),
             from: zone,
         })
     }

@@ -19,6 +19,16 @@ pub(super) struct Packer<'a> {
     pub(super) expansions_left: u32,
     /// Whether an attempt ran out of steps and so may have missed a packing.
     pub(super) gave_up: bool,
+    lists: Lists,
+}
+
+/// The lists of an [`Attempt`]. Most attempts fail in less time than an allocation takes, so all
+/// use the same lists.
+#[derive(Default)]
+struct Lists {
+    order: Vec<usize>,
+    bins: Vec<Bins>,
+    usable: Vec<usize>,
 }
 
 impl<'a> Packer<'a> {
@@ -27,6 +37,7 @@ impl<'a> Packer<'a> {
             input,
             expansions_left: budget,
             gave_up: false,
+            lists: Lists::default(),
         }
     }
 
@@ -40,7 +51,7 @@ impl<'a> Packer<'a> {
         }
 
         let max_steps = MAX_STEPS.min(self.expansions_left);
-        let mut attempt = Attempt::new(self.input, choices, max_steps);
+        let mut attempt = Attempt::new(self.input, choices, max_steps, &mut self.lists);
         let packed = attempt.start() && attempt.place_from(0);
         self.expansions_left -= max_steps - attempt.steps;
         if packed {
@@ -88,11 +99,11 @@ struct Attempt<'a> {
     /// Zones that all endpoints serve.
     shared: ZoneMask,
     /// The other zones, largest items first.
-    order: Vec<usize>,
+    order: &'a [usize],
     /// The free endpoints. Placing items appends groups, so backtracking only has to truncate the list.
-    bins: Vec<Bins>,
+    bins: &'a mut Vec<Bins>,
     /// A stack of indices into `bins`: the candidates for each zone in progress.
-    usable: Vec<usize>,
+    usable: &'a mut Vec<usize>,
     /// How many steps are left.
     steps: u32,
 }
@@ -113,17 +124,26 @@ struct MissingEndpoints {
 }
 
 impl<'a> Attempt<'a> {
-    fn new(input: &'a Population, choices: &'a Choices, steps: u32) -> Self {
+    fn new(input: &'a Population, choices: &'a Choices, steps: u32, lists: &'a mut Lists) -> Self {
+        let Lists {
+            order,
+            bins,
+            usable,
+        } = lists;
+        order.clear();
+        bins.clear();
+        usable.clear();
+
         let is_shared = |&zone: &usize| choices[zone].naming.is_shared();
-        let (shared, mut order): (Vec<usize>, Vec<usize>) = (0..input.zones).partition(is_shared);
+        order.extend((0..input.zones).filter(|zone| !is_shared(zone)));
         order.sort_by(|&a, &b| choices[b].part.total_cmp(&choices[a].part));
         Self {
             input,
             choices,
-            shared: ZoneMask::all(shared),
+            shared: ZoneMask::all((0..input.zones).filter(is_shared)),
             order,
-            bins: Vec::with_capacity(4 * input.zones),
-            usable: Vec::with_capacity(4 * input.zones),
+            bins,
+            usable,
             steps,
         }
     }
@@ -193,7 +213,7 @@ impl<'a> Attempt<'a> {
         // This test may only err on the generous side. `find_usable` makes the exact one.
         let max = self.input.ceiling.limit() * (1.0 + ROUNDING);
         let mut left = self.demand(zone);
-        for bins in &self.bins {
+        for bins in &*self.bins {
             if bins.load + part <= max {
                 let is_own = bins.group.home == zone;
                 let taken = left.of(is_own).min(bins.group.count);

@@ -9,6 +9,7 @@ use super::choice::{self, Choices, in_zone};
 use super::frontier::Frontier;
 use super::packing::Packer;
 use super::population::{Group, Population, ZoneMask};
+use super::pruning::prune;
 use super::single;
 
 /// How many sizes of a part step 1 tries with [`single::sharing`].
@@ -97,7 +98,8 @@ impl PlanSearch<'_> {
         // If one zone falls short of its `best` by more than this, the total can't beat the best plan so far.
         let slack = best.iter().sum::<f64>() - self.to_beat;
         let list = |zone| choice::for_zone(self.input, zone, best[zone] - slack);
-        let lists = zones.clone().map(list).collect();
+        let mut lists: Vec<_> = zones.clone().map(list).collect();
+        prune(self.input, &mut lists, self.to_beat);
         let peers = zones.map(|zone| self.input.previous_peer(zone)).collect();
         let Some(mut frontier) = Frontier::new(lists, peers, self.to_beat) else {
             // A zone has no choice that is good enough, so no better plan exists.
@@ -105,7 +107,7 @@ impl PlanSearch<'_> {
         };
 
         while let Some(choices) = frontier.next() {
-            if self.try_pack(&choices) {
+            if self.try_pack(choices) {
                 return true;
             }
             if self.packer.expansions_left == 0 {
