@@ -15,6 +15,7 @@
 mod opt_in;
 mod reached;
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -90,6 +91,7 @@ fn judge(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
             survey,
             service: name,
         },
+        load: OnceCell::new(),
     };
     Some(Choice {
         service: name.clone(),
@@ -114,6 +116,8 @@ struct Subject<'a> {
     record: &'a ServiceRecord,
     row: &'a ServiceRow,
     trial: OverlapTrial<'a>,
+    /// Many rules ask for it.
+    load: OnceCell<Result<PeakLoad, NoForecast>>,
 }
 
 impl Subject<'_> {
@@ -253,7 +257,8 @@ impl Subject<'_> {
     }
 
     fn measure(&self) -> Result<PeakLoad, NoForecast> {
-        PeakLoad::measure(self.survey, self.name)
+        let measure = || PeakLoad::measure(self.survey, self.name);
+        self.load.get_or_init(measure).clone()
     }
 
     /// The sentences behind a `caveat` of the row.
