@@ -1,6 +1,6 @@
 //! Reads JSON documents, one after the other, as `kubectl get -o json` writes them.
 
-use std::io::{BufReader, Read};
+use std::io::{self, BufReader, Read};
 use std::path::Path;
 
 use serde::Deserialize;
@@ -20,11 +20,10 @@ pub(super) fn read<T: FromObject>(
     source: Source<'_>,
     item_kind: &str,
 ) -> Result<Contents<T>, FileError> {
-    let stream = BufReader::new(DensityChecked::new(stream));
+    let stream = BufReader::new(Unindented::new(DensityChecked::new(stream)));
     let mut entries = Deserializer::from_reader(stream).into_iter::<Entry<T>>();
     let mut contents = Contents::default();
     for document in 1.. {
-        let start = entries.byte_offset();
         let entry = match entries.next() {
             None => break,
             Some(Ok(entry)) => entry,
@@ -36,7 +35,7 @@ pub(super) fn read<T: FromObject>(
         };
         let locate = |invalid: EntryError| ContentError {
             // If the file has changed since, the problem still matters more than its line.
-            line: line_of_item(source, start, &invalid.items).unwrap_or(1),
+            line: line_of_item(source, document, &invalid.items).unwrap_or(1),
             document,
             problem: invalid.problem,
         };
@@ -44,6 +43,58 @@ pub(super) fn read<T: FromObject>(
         added.map_err(|error| error.in_file(path))?;
     }
     Ok(contents)
+}
+
+/// Drops the spaces at the start of lines. They are over half of what kubectl prints, and the parser
+/// would take them one by one. No JSON string has a line break, so no value changes.
+struct Unindented<R> {
+    inner: R,
+    is_at_line_start: bool,
+}
+
+impl<R> Unindented<R> {
+    fn new(inner: R) -> Self {
+        Self {
+            inner,
+            is_at_line_start: true,
+        }
+    }
+
+    /// Moves what stays of the `text` to its start, and returns the length of that.
+    fn compact(&mut self, text: &mut [u8]) -> usize {
+        let (mut start, mut kept) = (0, 0);
+        loop {
+            if self.is_at_line_start {
+                start += indentation(&text[start..]);
+            }
+            if start == text.len() {
+                return kept;
+            }
+            let line_break = memchr::memchr(b'\n', &text[start..]);
+            self.is_at_line_start = line_break.is_some();
+            let end = line_break.map_or(text.len(), |at| start + at + 1);
+            text.copy_within(start..end, kept);
+            kept += end - start;
+            start = end;
+        }
+    }
+}
+
+impl<R: Read> Read for Unindented<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let count = self.inner.read(buffer)?;
+            let kept = self.compact(&mut buffer[..count]);
+            // Only the end of the stream may return 0.
+            if kept > 0 || count == 0 {
+                return Ok(kept);
+            }
+        }
+    }
+}
+
+fn indentation(line: &[u8]) -> usize {
+    line.iter().take_while(|it| **it == b' ').count()
 }
 
 /// The cause of a syntax error, without its position.
@@ -75,12 +126,6 @@ fn is_too_deep(error: &serde_json::Error) -> bool {
     serde_cause(error) == "recursion limit exceeded"
 }
 
-/// The text from the character at which `serde_json` stopped to the end of its line.
-fn text_at<'a>(text: &'a str, error: &serde_json::Error) -> Option<&'a str> {
-    let line = text.lines().nth(error.line().saturating_sub(1))?;
-    line.get(error.column().saturating_sub(1)..)
-}
-
 fn syntax_error(bytes: &[u8], document: usize, error: &serde_json::Error) -> ContentError {
     let text = match as_text(bytes) {
         Ok(text) => text,
@@ -92,8 +137,12 @@ fn syntax_error(bytes: &[u8], document: usize, error: &serde_json::Error) -> Con
         }
     };
     let line = error.line().max(1) as u64;
-    let quoted = |problem: &str| quoting(problem, text, (line, error.column() as u64));
-    let found = text_at(text, error).unwrap_or_default();
+    let of_line = text.lines().nth(error.line().saturating_sub(1));
+    let of_line = of_line.unwrap_or_default();
+    // The parser has seen the line without its indentation.
+    let column = indentation(of_line.as_bytes()) + error.column();
+    let quoted = |problem: &str| quoting(problem, text, (line, column as u64));
+    let found = of_line.get(column.saturating_sub(1)..).unwrap_or_default();
     // An earlier document was JSON, and no YAML separator follows it.
     let is_known_as_json = document > 1 && !text.contains("\n---");
     let problem = if found.starts_with("//") || found.starts_with("/*") {
@@ -113,12 +162,13 @@ fn syntax_error(bytes: &[u8], document: usize, error: &serde_json::Error) -> Con
     }
 }
 
-/// The first line of an object of the document that follows the byte `start`.
-fn line_of_item(source: Source<'_>, start: usize, indexes: &[usize]) -> Option<u64> {
+/// The first line of an object of the document with this `number`, starting at 1.
+fn line_of_item(source: Source<'_>, number: usize, indexes: &[usize]) -> Option<u64> {
     let bytes = source.whole().ok()?;
     // Invalid bytes in a later document must not hide the line.
     let text = bytes.utf8_chunks().next()?.valid();
-    let document = text.get(start..)?.trim_start();
+    let mut documents = Deserializer::from_str(text).into_iter::<&RawValue>();
+    let document = documents.nth(number - 1)?.ok()?.get();
     Some(line_of(text, item(document, indexes).unwrap_or(document)))
 }
 
@@ -147,4 +197,19 @@ fn item<'a>(document: &'a str, indexes: &[usize]) -> Option<&'a str> {
 fn line_of(text: &str, part: &str) -> u64 {
     let start = part.as_ptr() as usize - text.as_ptr() as usize;
     text[..start].matches('\n').count() as u64 + 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_indentation_goes_wherever_a_read_ends() {
+        let text = "  {\r\n    \"a b\":  \" c\",\n\n   \t 1\n}  \n  ";
+        for end in 0..text.len() {
+            let (first, rest) = text.as_bytes().split_at(end);
+            let read = io::read_to_string(Unindented::new(first.chain(rest))).unwrap();
+            assert_eq!(read, "{\r\n\"a b\":  \" c\",\n\n\t 1\n}  \n", "{end}");
+        }
+    }
 }
