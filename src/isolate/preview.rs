@@ -64,8 +64,8 @@ impl<'a> ClusterCopy<'a> {
         }
     }
 
-    pub(crate) fn load(&mut self, input: &'a Input) {
-        input.objects.apply(&mut self.writer, Timestamp::now());
+    /// Takes what the files that have filled this copy say besides.
+    pub(crate) fn use_files(&mut self, input: &'a Input) {
         self.surveyor.measure_files(input.sampling.as_ref());
         self.files = Some(SourceObjects::of_files(input));
     }

@@ -13,7 +13,9 @@ use kube::Client;
 use serde::Serialize;
 use zonewise_client::docs::doc_link;
 use zonewise_client::duration::HumanDuration;
+use zonewise_files::{Problem, Retention};
 use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::cluster::store::Writer;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_report::{IsolatedZoneReport, SCHEMA_VERSION};
@@ -108,19 +110,20 @@ pub(super) fn run(args: &IsolateArgs) -> Result<(), Failure> {
 
 /// Shows the isolations in the files, or previews the change on them.
 async fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
-    let mut input = args.files.read(None)?;
+    let namespace = &args.replicas.zonewise_namespace;
+    let mut writer = Writer::with_options(args.installed.decisions.cluster_options_in(namespace));
+    let mut input = args.files.load(None, Retention::Rows, &mut writer)?;
     files::warn(&input.warnings);
     let (detection, _) = Detection::of_files(&mut input).await;
-    let namespace = &args.replicas.zonewise_namespace;
-    let options = args.installed.decisions.cluster_options_in(namespace);
-    let mut copy = args.installed.copy(options, &detection);
-    copy.load(&input);
+    let mut copy = args.installed.copy(writer, &detection);
+    copy.use_files(&input);
     if args.only_shows() {
         let current = copy.cluster().capacity().isolation.clone();
         let is_invalid = copy.cluster().invalid_isolation().is_some();
         return status::print(current, is_invalid, args.output);
     }
-    if !args.end && input.objects.nodes.is_empty() {
+    let mut problems = input.warnings.iter().map(|it| it.problem);
+    if !args.end && problems.any(|it| it == Problem::NoNodes) {
         return Err(Failure::usage("the preview needs the Nodes"));
     }
     args.print_dry_run(&mut copy)
@@ -163,8 +166,8 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     }
     // 2. Copy the cluster for the preview. The preview promises writes, and the command waits for them. So it must know
     // if the installation's mode holds them back.
-    let options = discovery.options(&installed.decisions, namespace);
-    let mut copy = installed.copy(options, &Detection::in_haste(client).await);
+    let writer = Writer::with_options(discovery.options(&installed.decisions, namespace));
+    let mut copy = installed.copy(writer, &Detection::in_haste(client).await);
     let mode_flag = discovery.installed().and_then(|found| found.flag("mode"));
     let mode = mode_flag.and_then(|name| values::named(values::MODES, name));
     let is_off = mode == Some(Mode::Off);

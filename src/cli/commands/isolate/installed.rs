@@ -1,6 +1,6 @@
 //! The flags of `serve` that decide what an isolation does. They come from the installation where possible.
 
-use zonewise_hints::cluster::store::{ClusterOptions, Writer};
+use zonewise_hints::cluster::store::Writer;
 
 use crate::check::data_plane::Detection;
 use crate::cli::flags::decisions::DecisionArgs;
@@ -28,13 +28,8 @@ pub(super) struct InstalledArgs {
 }
 
 impl InstalledArgs {
-    /// An empty copy of the cluster, which decides as the installation does.
-    pub(super) fn copy<'a>(
-        &self,
-        options: ClusterOptions,
-        detection: &Detection,
-    ) -> ClusterCopy<'a> {
-        let writer = Writer::with_options(options);
+    /// The copy of the cluster in `writer`, which decides as the installation does.
+    pub(super) fn copy<'a>(&self, writer: Writer, detection: &Detection) -> ClusterCopy<'a> {
         let settings = self.decisions.settings();
         let surveyor = Surveyor::new(writer.cluster(), settings, detection.data_plane());
         ClusterCopy::new(writer, surveyor, self.drift_qps)
