@@ -1,14 +1,14 @@
 #!/bin/sh
 # Compares zonewise with a webhook that only reads the body (body_only.rs) and with Go webhooks (peers/): under wrk's load
-# over TLS, and behind a real API server. Then times the planner beside Kubernetes' own, large Services and a cold
-# build. Writes results.md to target/bench.
+# over TLS, and behind a real API server. The load also covers the safety net, idle and borrowing. Then times the planner
+# beside Kubernetes' own, large Services and a cold build. Writes results.md to target/bench.
 #
 # Each round measures every server, so that background load affects them equally.
 # Environment variables: ROUNDS (3), DURATION of each run in seconds (4), PORT (18443: the first of five loopback ports).
 set -eu
 
 rounds=${ROUNDS:-3} duration=${DURATION:-4} port=${PORT:-18443}
-servers='zonewise validate body_only peer' sizes='12 100 1000' cluster=benches/peers/cluster.yaml
+servers='zonewise idle borrowing validate body_only peer' sizes='12 100 1000' cluster=benches/peers/cluster.yaml
 tasks='review resubmit evaluate explain'
 
 cd "$(dirname "$0")/.."
@@ -28,7 +28,7 @@ executable() {
 
 url_of() {
   case $1 in
-    zonewise) echo "https://127.0.0.1:$port/mutate" ;;
+    zonewise | idle | borrowing) echo "https://127.0.0.1:$port/mutate" ;;
     validate) echo "https://127.0.0.1:$port/validate" ;;
     body_only) echo "https://127.0.0.1:$((port + 3))/mutate" ;;
     fixed_patch) echo "https://127.0.0.1:$((port + 3))/patch" ;;
@@ -37,9 +37,52 @@ url_of() {
   esac
 }
 
-# zonewise validates only writes by users.
+# zonewise validates only writes by users. Each state of the safety net has Services of its own.
 review_of() {
-  case $1 in validate) echo "$bench/manual-$2.json" ;; *) echo "$bench/review-$2.json" ;; esac
+  case $1 in
+    validate) echo "$bench/manual-$2.json" ;;
+    idle | borrowing) echo "$bench/$1-$2.json" ;;
+    *) echo "$bench/review-$2.json" ;;
+  esac
+}
+
+# add_net_service STATE SIZE WEIGHTS: prints a Service under the safety net, and writes its review.
+# Its traffic needs 90 % of its pods, which run 20/50/30 % in the zones.
+add_net_service() {
+  sed "s/\"web\([-\"]\)/\"$1-$2\1/g" "$(review_of zonewise "$2")" >"$(review_of "$1" "$2")"
+  cat <<END
+---
+apiVersion: v1
+kind: Service
+metadata: {name: $1-$2, namespace: shop}
+spec:
+  trafficDistribution: PreferSameZone
+  selector: {app: web}
+  ports: [{name: http, port: 80, targetPort: 8080}]
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  name: $1-$2-275nt
+  namespace: shop
+  labels:
+    kubernetes.io/service-name: $1-$2
+    endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io
+  annotations:
+    zonewise.dev/weights: 2026-03-09T16:40:00Z $3
+    zonewise.dev/tuning: 2026-03-09T16:40:00Z need=$(calc 1 "0.9 * $2")
+addressType: IPv4
+ports: [{name: http, port: 8080}]
+END
+}
+
+patch_of() {
+  sed -n 's/.*"patch":"\([^"]*\)".*/\1/p' "$bench/$1.answer" | base64 -d
+}
+
+# Whether the answer hints an endpoint for several zones.
+lends() {
+  patch_of "$1" | grep -q '},{"name"'
 }
 
 post_review() {
@@ -51,21 +94,30 @@ post_review() {
 check() {
   wait_until "$1" post_review "$1"
   grep -q '"allowed":true' "$bench/$1.answer" || fail "$1 does not allow the write: $(head -c 500 "$bench/$1.answer")"
-  given=$(sed -n 's/.*"patch":"\([^"]*\)".*/\1/p' "$bench/$1.answer" | base64 -d | grep -o '"op":"add"' | wc -l)
+  given=$(patch_of "$1" | grep -o '"op":"add","path":"/endpoints/' | wc -l)
   [ "$given" -eq "$2" ] || fail "$1 gives $given hints, and not $2"
 }
 
 start_servers() {
+  cp "$cluster" "$bench/with-net.yaml"
   for size in $sizes; do
     "$peers" review --endpoints "$size" --out "$(review_of zonewise "$size")" >&2
     "$peers" review --endpoints "$size" --manual --out "$(review_of validate "$size")" >&2
+    add_net_service idle "$size" zone-a=20.01,zone-b=49.99,zone-c=30 >>"$bench/with-net.yaml"
+    add_net_service borrowing "$size" zone-a=49.01,zone-b=23.99,zone-c=27 >>"$bench/with-net.yaml"
   done
-  start_zonewise --from-files "$cluster" --validation warn
-  for file in pid log; do ln -sf zonewise.$file "$bench/validate.$file"; done
+  start_zonewise --from-files "$bench/with-net.yaml" --validation warn --safety-net
+  for server in idle borrowing validate; do
+    for file in pid log; do ln -sf zonewise.$file "$bench/$server.$file"; done
+  done
   start body_only "$(executable body_only)" "127.0.0.1:$((port + 3))" "$certificate" "$key"
   start peer "$peers" serve --bind "127.0.0.1:$((port + 4))" --nodes "$cluster" \
     --tls-cert-file "$certificate" --tls-private-key-file "$key"
   check zonewise 100
+  check idle 100
+  check borrowing 100
+  if lends idle; then fail 'the idle safety net lends pods'; fi
+  lends borrowing || fail 'the safety net lends no pods'
   check validate 0
   curl --silent "$admin/metrics" | grep -q 'webhook="validate".*decision="Allowed",reason=""' || fail 'the hints were not validated'
   check body_only 0
@@ -155,7 +207,8 @@ speedup() {
 
 server_row() {
   row "$2" $(for size in $sizes; do calc 0 "$(measured "$1" "$size" 1)"; echo; done) \
-    "$(calc 2 "$(measured "$1" 100 2)")" "$(calc 2 "$(measured "$1" 100 3)")"
+    "$(calc 2 "$(measured "$1" 100 2)")" "$(calc 2 "$(measured "$1" 100 3)")" \
+    "$(calc 0 "$(measured "$1" 100 4)")"
 }
 
 stage_row() {
@@ -205,10 +258,12 @@ admission() {
 
 report() {
   cat <<END
-Requests per second over 8 TLS connections, as medians of $rounds rounds. The latencies are for 100 endpoints.
+Requests per second over 8 TLS connections, as medians of $rounds rounds. The latencies and the CPU time are for 100 endpoints.
 
-$(header server '12 endpoints' 100 1000 'p50 ms' 'p99 ms')
+$(header server '12 endpoints' 100 1000 'p50 ms' 'p99 ms' 'CPU microseconds')
 $(server_row zonewise 'zonewise, `/mutate`')
+$(server_row idle '… while the safety net is idle')
+$(server_row borrowing '… while it borrows')
 $(server_row validate 'zonewise, `/validate`')
 $(server_row body_only 'axum, reads the body only')
 $(server_row peer 'controller-runtime with topologycache')
@@ -242,6 +297,7 @@ $(header '' ratio)
 $(row 'requests/s relative to the peer, 100 endpoints' "$(throughput zonewise peer 100)")
 $(row '… to reading only, 100 endpoints' "$(throughput zonewise body_only 100)")
 $(row '… to reading only, 1,000 endpoints' "$(throughput zonewise body_only 1000)")
+$(row 'the borrowing net relative to the peer, 100 endpoints' "$(throughput borrowing peer 100)")
 $(row '`/validate` relative to `/mutate`, 100 endpoints' "$(throughput validate zonewise 100)")
 $(row "the API server's time without a patch, relative to the no-op" "$(admission 0 2)")
 $(row '… with one hint to add, relative to a fixed patch' "$(admission 1 4)")
