@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use kube::api::{Api, ListParams};
 use serde_json::{Value, json};
-use zonewise_hints::cluster::metadata::annotations::{CPU_CAPACITY, HEURISTIC, WEIGHTS_FROM};
+use zonewise_hints::cluster::metadata::annotations::{CPU_CAPACITY, HEURISTIC, MODE, WEIGHTS_FROM};
 
 use super::env::{ControllerEnv, metric_is, node_name};
 use crate::support::command::run;
@@ -138,6 +138,15 @@ pub async fn a_spike_of_one_sample_is_explained_thirty_windows_later() {
         assert!((before..time + 15).contains(first), "{title}: {series:?}");
         assert_eq!(panel(&prometheus, title, "other", before), None, "{title}");
     }
+    the_past_stays_in_mode_off(&env, &leader, &trigger).await;
+}
+
+async fn the_past_stays_in_mode_off(env: &ControllerEnv, leader: &Replica, trigger: &str) {
+    env.patch_service("web", &json!({"metadata": {"annotations": {MODE: "Off"}}}))
+        .await;
+    metric_is(leader, "zonewise_load_cpu_peak_ratio", &[], 0.0).await;
+    let text = explain(env, "web").await;
+    assert!(text.contains(trigger), "{text}");
 }
 
 fn text_of(value: &Value) -> &str {

@@ -167,8 +167,7 @@ impl LoadLoop {
         let services = targets.iter().flat_map(|namespace| &namespace.wanted);
         self.loads.cpu.keep_only(services.map(|name| &**name));
         let is_measured = |service: &str| missing.is_none() && targets::includes(targets, service);
-        let exists = |service: &str| self.cluster.service(service).is_some();
-        self.loads.end_timelines(is_measured, exists);
+        self.loads.end_timelines(is_measured, &self.cluster);
         self.loads.retain(is_measured);
         self.loads.set_unavailable(missing.clone());
         lock(term)

@@ -166,13 +166,13 @@ fn warn_of_failing_load<'a>(summary: &ReplicaSummary, rows: impl Iterator<Item =
     }
 }
 
-/// The timelines of the measured Services, by `namespace/name`.
+/// The timelines of the Services that have one, by `namespace/name`.
 async fn timelines(
     replica: &LiveReplica,
     records: &[ServiceReport],
 ) -> Result<BTreeMap<String, TimelineReport>, Failure> {
     let mut timelines = BTreeMap::new();
-    for record in records.iter().filter(|it| it.row.measured.is_some()) {
+    for record in records {
         let service = record.row.key();
         // A Service has a record for each address type.
         if !timelines.contains_key(&service)

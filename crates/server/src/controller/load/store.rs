@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use tokio::sync::Notify;
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::timeline::TimelineReport;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::utilization::Pressure;
@@ -435,18 +436,17 @@ impl LoadStore {
 
     /// Ends the timelines of the Services that are no longer measured. Whoever stops zonewise in an
     /// incident still asks what happened, so one that shows help stays for its day.
-    pub(super) fn end_timelines(
-        &self,
-        is_measured: impl Fn(&str) -> bool,
-        exists: impl Fn(&str) -> bool,
-    ) {
+    pub(super) fn end_timelines(&self, is_measured: impl Fn(&str) -> bool, cluster: &Cluster) {
         let now = Timestamp::now();
         self.loads().timelines.retain(|name, timeline| {
             if is_measured(name) {
                 return true;
             }
             timeline.forget_present();
-            timeline.last_need(now).is_some() && exists(name)
+            let uid = cluster
+                .service(name)
+                .map(|it| NameHash::of_present(it.uid.as_deref()));
+            timeline.last_need(now).is_some() && uid == Some(timeline.uid)
         });
     }
 
