@@ -45,8 +45,8 @@ pub(super) fn read<T: FromObject>(
     Ok(contents)
 }
 
-/// Drops the spaces at the start of lines. They are over half of what kubectl prints, and the parser
-/// would take them one by one. No JSON string has a line break, so no value changes.
+/// Drops the spaces at the start of lines. They are over half of what kubectl prints, and the
+/// parser would take them one by one. No JSON string has a line break, so no value changes.
 struct Unindented<R> {
     inner: R,
     is_at_line_start: bool,
@@ -202,6 +202,17 @@ fn line_of(text: &str, part: &str) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_comment_is_named_with_its_line() {
+        for (text, line) in [("// a\n{}", 1), ("{\n    /* a */\n}", 2)] {
+            let error = crate::Objects::default()
+                .add_text(Path::new("a"), text)
+                .unwrap_err();
+            let expected = format!("a:{line}: document 1: JSON has no comments");
+            assert!(error.to_string().starts_with(&expected), "{error}");
+        }
+    }
 
     #[test]
     fn only_indentation_goes_wherever_a_read_ends() {

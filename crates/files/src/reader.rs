@@ -256,12 +256,12 @@ pub(super) fn read_text<T: FromObject>(path: &Path, text: &str) -> Result<Conten
     parse(path, Source::Memory(text.as_bytes()))
 }
 
-/// Text that starts with a bracket is JSON, and any other is YAML.
+/// Text that starts with a bracket or with the slash of a comment is JSON, and any other is YAML.
 fn parse<T: FromObject>(path: &Path, source: Source<'_>) -> Result<Contents<T>, FileError> {
     let failed = |error| unreadable(path, error);
     let mut stream = source.stream().map_err(failed)?;
     let start = through_first_character(&mut stream).map_err(failed)?;
-    if matches!(start.last(), Some(b'{' | b'[')) {
+    if matches!(start.last(), Some(b'{' | b'[' | b'/')) {
         let stream = Cursor::new(start).chain(stream);
         return json::read(path, stream, source, array_kind(path));
     }
