@@ -159,11 +159,12 @@ fn share_places(
     room: i64,
 ) {
     let name = |index: usize| &*picks[index].name;
-    let with_pods = contenders
-        .iter()
-        .map(|(index, state)| (name(*index).to_owned(), state.ready_endpoints()));
+    // A Service without pods has no CPU, and must not make the others count by their pods.
+    let awake = || contenders.iter().filter(|it| it.1.ready_endpoints() > 0);
+    let with_pods =
+        awake().map(|(index, state)| (name(*index).to_owned(), state.ready_endpoints()));
     let cores = || {
-        let all = contenders.iter();
+        let all = awake();
         all.map(|(index, state)| survey.cores(name(*index), state))
             .collect()
     };

@@ -63,7 +63,7 @@ pub struct ReplicaSummary {
 pub struct PickingSummary {
     /// What it may not read, and takes for empty.
     pub refused: Vec<String>,
-    /// Why the last read failed, as a lowercase clause. All picks then stay.
+    /// Why the last read failed, as a lowercase clause. No Service then gets a place.
     pub problem: Option<String>,
 }
 

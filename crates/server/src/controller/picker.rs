@@ -165,7 +165,7 @@ impl Picker {
         let mut summary = PickingSummary::default();
         let read = self.read(&mut term.pods, &names, waiting, &mut summary);
         let mut picking = match read.await {
-            Some(picking) => self.apply(picking, term),
+            Some(picking) => self.apply(picking, summary.problem.is_none(), term),
             None => Picking::clone(&self.state.picking.load()),
         };
 
@@ -175,8 +175,9 @@ impl Picker {
         self.publish(picking);
     }
 
-    /// Proposes the changes that the `picking` calls for, and adds its reasons.
-    fn apply(&self, mut picking: Picking, term: &mut Term) -> Picking {
+    /// Proposes the changes that the `picking` calls for, and adds its reasons. Unless it
+    /// `is_complete`, the Services can't be compared, so only a refusal takes effect.
+    fn apply(&self, mut picking: Picking, is_complete: bool, term: &mut Term) -> Picking {
         let Ok(Picks(all)) = catch_unwind(AssertUnwindSafe(|| self.picks(&picking))) else {
             tracing::warn!("picking Services panicked, which is a bug; all picks stay");
             return picking;
@@ -184,6 +185,9 @@ impl Picker {
         let mut displaced = HashMap::new();
         for pick in all.iter().filter(|it| it.is_writable) {
             let mut wanted = pick.wanted;
+            if !is_complete && wanted == Pick::Placed {
+                continue;
+            }
             if let Some(cause) = pick.displacement {
                 let earlier = term.displaced.get(&pick.name).filter(|it| it.0 == cause);
                 let since = earlier.map_or_else(Instant::now, |it| it.1);

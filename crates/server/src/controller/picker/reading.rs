@@ -1,7 +1,7 @@
 //! Reads what the picks need beside the cache: the routes, the data plane and the pods.
 //!
 //! A kind that is not installed counts as empty, and so does one that zonewise may not read. After
-//! any other error, all picks stay as they are.
+//! any other error, no Service gets a place, and only a read that succeeded can take one away.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -68,9 +68,6 @@ impl Picker {
     ) -> Option<Picking> {
         // The pods can take long, so the routes come last, and are fresh.
         self.read_pods(pods, names, waiting, summary).await;
-        if summary.problem.is_some() {
-            return None;
-        }
 
         let reading = (self.read_data_plane)(self.client.clone()).await;
         match reading.error {
