@@ -78,22 +78,22 @@ impl InheritedOverlap {
             if policy.mode != Mode::Active {
                 continue;
             }
-            match policy.pick {
-                // Kubernetes would hint this one too, so its saving is not zonewise's.
-                None => {
-                    let inherits = policy.params().is_some_and(|it| it.is_inherited_overlap());
-                    state.hinted += usize::from(inherits);
-                    continue;
-                }
-                Some(Pick::Skipped(reason)) => {
-                    let service = name.clone();
-                    state.skipped.push(SkippedService { service, reason });
-                    continue;
-                }
-                Some(Pick::Placed) => state.hinted += 1,
+            let pick = policy.pick;
+            if let Some(Pick::Skipped(reason)) = pick {
+                let service = name.clone();
+                state.skipped.push(SkippedService { service, reason });
+                continue;
             }
+            if !policy.params().is_some_and(|it| it.is_inherited_overlap()) {
+                continue;
+            }
+            state.hinted += 1;
             if snapshot.tuning().is_start || would_start(&snapshot, name, survey.settings) {
                 state.starting += 1;
+            }
+            // Kubernetes would hint this one too, so its saving is not zonewise's.
+            if pick.is_none() {
+                continue;
             }
             let (Some(in_zone), Some(unhinted)) =
                 (choice.in_zone(), choice.row.without_hints.in_zone_share)

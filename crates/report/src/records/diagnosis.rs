@@ -240,7 +240,9 @@ fn fault(run: &DryRun<'_>, row: &ServiceRow) -> &'static str {
         Category::Skipped if row.has_unseen_opt_in() => {
             "The data plane ignores the opt-in that the Service inherits."
         }
-        Category::Skipped => "The slices still have hints, although zonewise skips the Service.",
+        Category::Skipped => {
+            "The rules skip the Service, but its slices still have hints. If that lasts, run zonewise check."
+        }
         Category::NotOptedIn => "The slices still have hints that the Service does not ask for.",
         _ if row.drifted && !run.may_be_active() => {
             "The slices lack the planned hints, because no zonewise in mode Active writes them."

@@ -153,7 +153,9 @@ fn loss(name: &str, [new, old]: [&Snapshot<'_>; 2], settings: &Settings) -> Opti
     let is_handed_over = !is_managed(&after) && Fallback::of(service).is_some();
     let lends_a_pod = state.slices.iter().any(|slice| lends(slice));
     if before.cover.is_none() {
-        return match (is_handed_over, lends_a_pod) {
+        // Kubernetes' Auto lends pods too.
+        let ends_lending = lends_a_pod && Fallback::of(service) != Some(Fallback::Auto);
+        return match (is_handed_over, ends_lending) {
             (true, true) => Some(Loss::Borrowing),
             (true, false) => Some(Loss::Ceiling),
             (false, _) => None,
