@@ -10,7 +10,7 @@ import (
 	"zonewise.dev/nodes/kube"
 )
 
-var shopRates = rates{"zone-a": 16, "zone-b": 16, "zone-c": 16}
+var webRates = rates{"zone-a": 16, "zone-b": 16, "zone-c": 16}
 
 const grpcService = `---
 apiVersion: v1
@@ -39,7 +39,7 @@ func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
 	upgrade()
 
 	// Only web gets so much traffic that its load shows the clients. The others share their pods.
-	createLoadedWeb(t, shopRates, 30, "")
+	createLoadedWeb(t, webRates, 30, "")
 	create(t, kube.Servers("others", 6, 0)+grpcService+serviceManifest("blog", "others", "")+ingressManifest("blog"))
 	awaitUnhinted(t, "web", "orders", "blog")
 	time.Sleep(proxyDelay)
@@ -103,7 +103,7 @@ func awaitUnhinted(t *testing.T, services ...string) {
 func callShop(t *testing.T) map[string]traffic {
 	t.Helper()
 	few := rates{"zone-a": 1, "zone-b": 1, "zone-c": 1}
-	return callAll(t, map[string]rates{"web": shopRates, "orders": few, "blog": few})
+	return callAll(t, map[string]rates{"web": webRates, "orders": few, "blog": few})
 }
 
 // expectShopAnswers waits, and then checks that all requests since the last count got an answer.

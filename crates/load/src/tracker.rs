@@ -36,7 +36,7 @@ use crate::state::full_pod::FullPod;
 /// Until a second window shows the true length.
 const DEFAULT_WINDOW: SignedDuration = SignedDuration::from_mins(1);
 
-/// The leader's history of one Service. A leader may have 10,000, so what few of them need is boxed.
+/// The leader's history of one Service. There may be 10,000, so what few need is boxed.
 #[derive(Debug, Default)]
 pub struct Tracker {
     /// The number of the present window. Every wait stores the window in which it began.

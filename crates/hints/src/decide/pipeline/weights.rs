@@ -18,7 +18,8 @@ pub enum WeightsAction<'a> {
 
 impl<'a> WeightsAction<'a> {
     /// The slice gets the newest stored weights if the Service is weighted by callers or load, or if no decision is possible
-    /// (`Kept`). A value that only stores the leader's pick stays too, unless a rule overrides that place.
+    /// (`Kept`). A value that only stores the leader's pick stays too, unless a rule overrides
+    /// that place.
     pub fn of(snapshot: &'a Snapshot<'_>, decision: &Decision) -> Self {
         let stores_weights = decision
             .params

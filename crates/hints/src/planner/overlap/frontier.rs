@@ -44,7 +44,6 @@ impl Rank {
         Self((score << 64) | !number as u128)
     }
 
-    #[expect(clippy::cast_possible_truncation, reason = "it selects the low bits")]
     fn number(self) -> usize {
         !(self.0 as usize)
     }

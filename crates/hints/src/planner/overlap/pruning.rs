@@ -2,10 +2,11 @@
 //!
 //! Each such choice would make the search try all its combinations in vain. A zone that borrows
 //! needs endpoints with room for its load. Another zone can make room on its own endpoints only by
-//! using more endpoints itself, and that costs in-zone share.
+//! using more endpoints, or by leaving out its own. Both cost in-zone share.
 //!
-//! Example: the ceiling is 1.1, and a choice of zone a puts 0.9 on each endpoint that it borrows.
-//! Even if zones b and c use all endpoints, each puts 0.25 on its own. So no endpoint has room.
+//! Example: under the safety net, no zone leaves out its own endpoints. The ceiling is 1.1, and a
+//! choice of zone a puts 0.9 on each endpoint that it borrows. Even if zones b and c use all
+//! endpoints, each puts 0.25 on its own. So no endpoint has room.
 
 use super::super::counts::ROUNDING;
 use super::choice::Choice;
@@ -140,7 +141,7 @@ mod tests {
     fn every_plan_that_fits_survives_and_many_choices_do_not() {
         let (mut found, mut removed) = (0, 0);
         // The digits of the number select the input.
-        for number in (0..4 * 4 * 4 * 3 * 3 * 8 * 2 * 3_u32).step_by(13) {
+        for number in (0..4 * 4 * 4 * 3 * 3 * 8 * 2 * 3 * 2 * 2_u32).step_by(53) {
             let mut rest = number;
             let mut digit = |base: u32| {
                 let digit = rest % base;
@@ -159,7 +160,8 @@ mod tests {
                 count: 2,
             };
             let fixed = Vec::from_iter((served > 0).then_some(fixed));
-            let mut input = Population::new(&weights, threshold, free, fixed, false);
+            free[UNCOUNTED] = digit(2);
+            let mut input = Population::new(&weights, threshold, free, fixed, digit(2) == 1);
             input.keeps_own_zones = digit(2) == 1;
             let to_beat = [0.0, 0.5, 0.7][digit(3) as usize];
 
