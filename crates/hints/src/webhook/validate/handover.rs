@@ -31,10 +31,10 @@ const EVEN_INSTEAD: &str =
 
 /// What a write takes from a Service.
 enum Loss {
-    /// A zone borrows pods, and returns to its own.
+    /// A zone borrows pods under the safety net, and returns to its own.
     Borrowing,
     /// Kubernetes' hints replace those of an opt-in.
-    Ceiling,
+    Ceiling { ends_borrowing: bool },
 }
 
 /// For a write that changes the Service `name` from `old` to `new`.
@@ -46,17 +46,26 @@ pub(super) fn of_service(
     // Whoever stops zonewise for one Service is often in an incident, which that can make worse.
     let is_stopped = Policy::of(new, name, settings).mode != Mode::Active;
     match loss(name, [new, old], settings) {
-        Some(Loss::Borrowing) if is_stopped => ended_borrowings(&[name.to_owned()], EVEN_INSTEAD),
+        Some(
+            Loss::Borrowing
+            | Loss::Ceiling {
+                ends_borrowing: true,
+            },
+        ) if is_stopped => ended_borrowings(&[name.to_owned()], EVEN_INSTEAD),
         Some(Loss::Borrowing) => ended_borrowings(&[name.to_owned()], UNDO),
-        Some(Loss::Ceiling) => {
+        Some(Loss::Ceiling { ends_borrowing }) => {
             let cause = if new.annotations().says_auto() {
                 "topology-mode: Auto"
             } else {
                 "spec.trafficDistribution"
             };
-            vec![handed_over(format!(
+            let sentence = format!(
                 "Kubernetes now hints this Service without a ceiling; for no hints, remove {cause}"
-            ))]
+            );
+            if ends_borrowing {
+                return ended_borrowings(&[name.to_owned()], &sentence);
+            }
+            vec![handed_over(sentence)]
         }
         None => Vec::new(),
     }
@@ -84,8 +93,15 @@ pub(super) fn of_namespace(
         let cached = Snapshot::take(cluster, Some(&name));
         let [new, old] = versions.clone().map(|record| cached.with_namespace(record));
         match loss(&name, [&new, &old], settings) {
-            Some(Loss::Borrowing) => borrowing.push(name.to_string()),
-            Some(Loss::Ceiling) => opted_in.push(split(&name).1.to_owned()),
+            Some(
+                Loss::Borrowing
+                | Loss::Ceiling {
+                    ends_borrowing: true,
+                },
+            ) => {
+                borrowing.push(name.to_string());
+            }
+            Some(Loss::Ceiling { .. }) => opted_in.push(split(&name).1.to_owned()),
             None => {}
         }
     }
@@ -154,12 +170,8 @@ fn loss(name: &str, [new, old]: [&Snapshot<'_>; 2], settings: &Settings) -> Opti
     let lends_a_pod = state.slices.iter().any(|slice| lends(slice));
     if before.cover.is_none() {
         // Kubernetes' Auto lends pods too.
-        let ends_lending = lends_a_pod && Fallback::of(service) != Some(Fallback::Auto);
-        return match (is_handed_over, ends_lending) {
-            (true, true) => Some(Loss::Borrowing),
-            (true, false) => Some(Loss::Ceiling),
-            (false, _) => None,
-        };
+        let ends_borrowing = lends_a_pod && Fallback::of(service) != Some(Fallback::Auto);
+        return is_handed_over.then_some(Loss::Ceiling { ends_borrowing });
     }
 
     // Few Services lend a pod, and only those are planned.
