@@ -26,6 +26,8 @@ mod ways_out;
 
 use std::time::Instant;
 
+use zonewise_hints::cluster::facts::signs::routes::ROUTES;
+
 use crate::support::env::say;
 use env::InstallEnv;
 use net_state::undo;
@@ -80,7 +82,17 @@ async fn run_lifecycle() {
     done("upgraded twice and rolled back");
     let zonewise = Account::read(&env, "zonewise").await;
     // This cluster has no metrics API, so no pod has a sample and none is read.
-    let unused = ["/pods/*: get", "metrics.k8s.io/pods/*: list"];
+    let mut unused = vec!["/pods/*: get", "metrics.k8s.io/pods/*: list"];
+    // No Service inherits Overlap, so the leader reads neither the data plane nor the routes.
+    unused.extend([
+        "/configmaps/cilium-config: get",
+        "apps/daemonsets/*: list",
+        "cilium.io/ciliumnodeconfigs/*: list",
+        "crd.projectcalico.org/felixconfigurations/*: get",
+    ]);
+    let routes = ROUTES.map(|(_, group, plural)| format!("{group}/{plural}/*: list"));
+    unused.extend(routes.iter().map(String::as_str));
+    unused.sort_unstable();
     permissions::are_used_and_suffice(&env, &zonewise, &[], &unused);
     let (refusals, unused) = (&helm_test::FORBIDDEN, &helm_test::UNUSED);
     permissions::are_used_and_suffice(&env, &checker, refusals, unused);

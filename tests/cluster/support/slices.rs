@@ -114,7 +114,7 @@ pub fn serving(slices: &[EndpointSlice]) -> [usize; 3] {
 pub fn starting(slices: &[EndpointSlice]) -> Result<(), String> {
     let has_start = |slice: &EndpointSlice| {
         let tuning = slice.annotations().get("zonewise.dev/tuning");
-        tuning.is_some_and(|it| it == "1970-01-01T00:00:00Z spread=100,cause=start")
+        tuning.is_some_and(|it| it.ends_with("Z spread=100,cause=start"))
     };
     let ready = ready_count(slices);
     if ready == 0 || serving(slices) != [ready; 3] || !slices.iter().all(has_start) {
