@@ -168,7 +168,7 @@ fn share_places(
         all.map(|(index, state)| survey.cores(name(*index), state))
             .collect()
     };
-    let weights = Weights::of_services(survey, &Vec::from_iter(with_pods), cores);
+    let weights = Weights::of_services(survey, &with_pods.collect::<Vec<_>>(), cores);
     let mut by_size: Vec<_> = contenders
         .iter()
         .map(|(index, state)| (weights.share(name(*index)), *index, state))
@@ -246,7 +246,7 @@ fn gain(survey: &Survey<'_>, name: &str, state: &ServiceState) -> Option<f64> {
             .slices
             .iter()
             .filter(|it| it.address_type == address_type);
-        let own = without_hints(&Vec::from_iter(own.cloned()));
+        let own = without_hints(&own.cloned().collect::<Vec<_>>());
         let slices: Vec<&SliceRecord> = own.iter().map(Arc::as_ref).collect();
         let trial = Trial::new(&snapshot, name, &slices, survey.settings)?;
         let trial = trial.with_heuristic(Heuristic::Overlap).joined();

@@ -109,7 +109,7 @@ impl PodMeans {
             }
             surprises.push(surprise);
         }
-        self.pods = Vec::from_iter(pods.into_values()).as_slice().into();
+        self.pods = pods.into_values().collect::<Vec<_>>().as_slice().into();
         if let Some(variance) = variance_among_peers(routing, &surprises) {
             self.surprises.push_front(variance);
             self.surprises.truncate(MOST_SAMPLES);

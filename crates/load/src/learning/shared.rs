@@ -42,7 +42,7 @@ pub(crate) struct Shared {
     pub response: Response,
     pub holds: HoldClock,
     /// The cordon that held the last change that was due.
-    cordon: Option<Hold>,
+    cordon: Option<Box<Hold>>,
     pub baseline: Baseline,
     /// `None` if the last window was not measured.
     pub last_report: Option<ServiceReport>,
@@ -108,9 +108,9 @@ impl Shared {
         // Only a window with new samples reviews the weights. In between, a cordon goes on holding them.
         let cordoned = &service.snapshot.capacity().facts.cordoned_zones;
         match &review {
-            Err(hold @ Hold::ZoneCordoned(_)) => self.cordon = Some(hold.clone()),
+            Err(hold @ Hold::ZoneCordoned(_)) => self.cordon = Some(Box::new(hold.clone())),
             Ok(None) if !reading.is_new && !cordoned.is_empty() => {
-                if let Some(hold) = &self.cordon {
+                if let Some(hold) = self.cordon.as_deref() {
                     return Err(hold.clone());
                 }
             }

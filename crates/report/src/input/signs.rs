@@ -74,8 +74,8 @@ pub(crate) fn ready_cores(state: &ServiceState, samples: &Samples) -> Option<f64
     }
     let ready = routed_endpoints(state).filter(|it| it.is_ready());
     let pods: BTreeSet<PodId> = ready.filter_map(|it| it.pod).collect();
-    let sampled = pods.into_iter().filter_map(|pod| samples.possible(pod));
-    sampled.map(|it| it.load).reduce(|sum, load| sum + load)
+    let found = pods.into_iter().filter_map(|pod| samples.possible(pod));
+    found.map(|it| it.load).reduce(|sum, load| sum + load)
 }
 
 fn all_pods<'s>(slices: impl Iterator<Item = &'s Arc<SliceRecord>>) -> Vec<PodId> {

@@ -6,6 +6,8 @@
 //! Writes go in the order of their [`Priority`]. An urgent repair, such as that of a breach, also ignores the quiet period.
 //! Backoff still applies.
 
+mod resting;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +17,8 @@ use tokio::time::Instant;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::store::changes::ServiceChange;
 use zonewise_hints::decide::repair::priority::Priority;
+
+use self::resting::Resting;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Delays {
@@ -80,6 +84,7 @@ pub(crate) struct WorkQueue {
     /// The entries are large, and the table keeps its size after a busy time. With boxes, an empty
     /// slot takes little memory.
     services: HashMap<Arc<str>, Box<ServiceEntry>>,
+    resting: Resting,
     schedule: BTreeSet<(Instant, Arc<str>)>,
     /// Services that await a resync and are not in `services` yet. [`Self::next_due`] adds them one at a time, to save
     /// memory.
@@ -152,6 +157,7 @@ impl WorkQueue {
         Self {
             delays,
             services: HashMap::new(),
+            resting: Resting::default(),
             schedule: BTreeSet::new(),
             resyncing: BTreeMap::new(),
             ready: BTreeMap::new(),
@@ -162,7 +168,7 @@ impl WorkQueue {
 
     /// Records a change to a Service or its slices, and schedules an evaluation.
     pub(crate) fn record_change(&mut self, name: &Arc<str>, change: &ServiceChange, now: Instant) {
-        let service = self.services.entry(name.clone()).or_default();
+        let service = self.resting.wake(&mut self.services, name);
         let mut is_foreign = false;
         for (slice, version) in &change.written {
             if service.match_own_write(slice, *version) {
@@ -237,6 +243,7 @@ impl WorkQueue {
 
     /// Ends every backoff, so that earlier failures do not delay the writes that an operator asks for.
     pub(crate) fn forget_failures(&mut self) {
+        self.resting = Resting::default();
         for service in self.services.values_mut() {
             service.forget_failures();
         }
@@ -245,15 +252,15 @@ impl WorkQueue {
     /// Ends the Service's backoff, and evaluates it at once. Full pods fail their probes, and the foreign writes that follow
     /// would otherwise delay their help.
     pub(crate) fn start_afresh(&mut self, name: &Arc<str>, now: Instant) {
-        if let Some(service) = self.services.get_mut(name) {
-            service.forget_failures();
-        }
+        self.resting
+            .wake(&mut self.services, name)
+            .forget_failures();
         self.expedite(name, now);
     }
 
     /// Schedules an evaluation despite the debounce and the quiet period: at once, unless a repair is backing off.
     pub(crate) fn expedite(&mut self, name: &Arc<str>, now: Instant) {
-        let service = self.services.entry(name.clone()).or_default();
+        let service = self.resting.wake(&mut self.services, name);
         let mut at = now;
         if let Some(retry) = &service.urgent_retry
             && let Some(retry_at) = retry.retry_at
@@ -342,9 +349,12 @@ impl WorkQueue {
 
         if let Some(at) = service.next_deadline(now, self.delays.quiet_period) {
             self.schedule_by(name, at);
-        } else if service.slices.is_empty() && service.own.is_none() {
-            // The Service has no timer, no drift and no write in flight, so there is nothing to remember.
-            self.services.remove(name);
+        } else if service.slices.is_empty()
+            && service.own.is_none()
+            && let Some(entry) = self.services.remove(name)
+        {
+            // The Service has no timer, no drift and no write in flight.
+            self.resting.add(name, *entry, now);
         }
     }
 
@@ -388,7 +398,7 @@ impl WorkQueue {
             service: name,
             slice,
         } = written;
-        let service = self.services.entry(name.clone()).or_default();
+        let service = self.resting.wake(&mut self.services, name);
         let seen = match service.own.take() {
             Some(own) => own.seen,
             None => Vec::new(),
@@ -499,7 +509,7 @@ impl WorkQueue {
 
     /// Records a foreign write. Delays the evaluation until a quiet period has passed, up to `max_quiet_wait`.
     fn wait_for_quiet(&mut self, name: &Arc<str>, now: Instant) {
-        let service = self.services.entry(name.clone()).or_default();
+        let service = self.resting.wake(&mut self.services, name);
         let burst = service.burst.get_or_insert(WriteBurst {
             since: now,
             last: now,
@@ -524,7 +534,7 @@ impl WorkQueue {
 
     /// Schedules an evaluation no later than `at`, unless the Service waits for a quiet period.
     pub(crate) fn schedule_by(&mut self, name: &Arc<str>, at: Instant) {
-        let service = self.services.entry(name.clone()).or_default();
+        let service = self.resting.wake(&mut self.services, name);
         if let Some(planned) = service.due_at
             && (planned <= at || service.awaits_quiet())
         {
@@ -534,7 +544,7 @@ impl WorkQueue {
     }
 
     fn schedule_at(&mut self, name: &Arc<str>, at: Instant) {
-        let service = self.services.entry(name.clone()).or_default();
+        let service = self.resting.wake(&mut self.services, name);
         if let Some(planned) = service.due_at.replace(at) {
             self.schedule.remove(&(planned, name.clone()));
         }
@@ -651,17 +661,11 @@ impl ServiceEntry {
             .filter(|retry| !retry.is_parked())
             .filter_map(|retry| retry.retry_at)
             .filter(|at| now < *at);
-        // An evaluation forgets the writes that are no longer recent, which lets the queue drop the Service.
-        let expiries = self.stored.values().map(RevertBackoff::expires_at);
         let awaited = self.own.as_ref().and_then(|own| own.awaited);
         let watch_deadline = awaited.map(|(_, until)| until);
         let quiet_at = self.burst.as_ref().map(|burst| burst.last + quiet_period);
 
-        retries
-            .chain(expiries)
-            .chain(watch_deadline)
-            .chain(quiet_at)
-            .min()
+        retries.chain(watch_deadline).chain(quiet_at).min()
     }
 }
 
@@ -715,11 +719,7 @@ impl RevertBackoff {
 
     /// Only recent writes cause backoff.
     pub(crate) fn is_recent(&self, now: Instant) -> bool {
-        now < self.expires_at()
-    }
-
-    fn expires_at(&self) -> Instant {
-        self.at + MAX_BACKOFF * 2
+        now < self.at + MAX_BACKOFF * 2
     }
 }
 
