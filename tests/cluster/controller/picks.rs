@@ -130,13 +130,13 @@ async fn add(env: &ControllerEnv, name: &str, changes: &[Value]) {
 /// Creates Services whose slices look like those of Kubernetes' controller.
 async fn add_by_hand(env: &ControllerEnv, names: &[String], pods_in_each_zone: usize) {
     let services = names.iter().map(|it| service(it, &[no_selector()]));
-    create_all(&env.api(), &Vec::from_iter(services)).await;
+    create_all(&env.api(), &services.collect::<Vec<_>>()).await;
     let endpoints = spread("10.8.0", [pods_in_each_zone; 3]);
     let changes = [json!({}).by_controller()];
     let slices = names
         .iter()
         .map(|it| objects::slice(it, it, &endpoints, &changes));
-    create_all(&env.api(), &Vec::from_iter(slices)).await;
+    create_all(&env.api(), &slices.collect::<Vec<_>>()).await;
 }
 
 fn ingress(name: &str) -> Ingress {
@@ -192,8 +192,8 @@ async fn check_says(env: &ControllerEnv, status: &str, text: &str) {
 async fn forbid(env: &ControllerEnv, group: &str) {
     let roles: Api<ClusterRole> = Api::all(env.client.clone());
     let mut role = roles.get("zonewise").await.expect("the ClusterRole exists");
-    let rules = role.rules.as_mut().expect("it has rules");
-    rules.retain(|it| it.api_groups != Some(vec![group.to_owned()]));
+    let granted = role.rules.as_mut().expect("it has rules");
+    granted.retain(|it| it.api_groups != Some(vec![group.to_owned()]));
     let replaced = roles
         .replace("zonewise", &PostParams::default(), &role)
         .await;

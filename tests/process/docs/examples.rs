@@ -80,7 +80,9 @@ fn the_short_way_has_the_commands_of_the_quickstart() {
         let page = read(path);
         let (_, rest) = page.split_once(start).expect(start);
         let (part, _) = rest.split_once(end).expect(end);
-        let commands = Vec::from_iter(blocks(part, "sh\n").flat_map(str::lines));
+        let commands = blocks(part, "sh\n")
+            .flat_map(str::lines)
+            .collect::<Vec<_>>();
         assert!(!commands.is_empty(), "{path} has no commands after {start}");
         for command in commands {
             let is_run = quickstart.lines().any(|it| it == command);

@@ -188,6 +188,6 @@ fn shows_pods(state: &ServiceState, samples: &Samples, may_read_pods: bool) -> b
     if endpoints().all(|it| it.pod.is_none()) {
         return endpoints().next().is_some();
     }
-    let mut sampled = endpoints().filter_map(|it| samples.of(it.pod?));
-    sampled.any(|sample| !may_read_pods || samples.resources(sample).is_some())
+    let mut found = endpoints().filter_map(|it| samples.of(it.pod?));
+    found.any(|sample| !may_read_pods || samples.resources(sample).is_some())
 }
