@@ -200,7 +200,9 @@ impl Picker {
                 self.propose(&pick.name, wanted);
             }
         }
-        term.displaced = displaced;
+        if is_complete {
+            term.displaced = displaced;
+        }
 
         let with_reason = |it: &ServicePick| Some((it.name.clone(), it.wanted.skip()?));
         picking.reasons = all.iter().filter_map(with_reason).collect();
