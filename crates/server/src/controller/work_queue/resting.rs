@@ -58,3 +58,28 @@ impl Resting {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_is_remembered_only_while_it_is_recent() {
+        let start = Instant::now();
+        for (minutes, writes) in [(1, 1), (3, 0)] {
+            let [web, other] = ["shop/web", "shop/other"].map(Arc::from);
+            let mut entry = ServiceEntry::default();
+            let write = RevertBackoff::after(None, start);
+            entry.stored.insert("web-1".into(), write);
+            let mut resting = Resting::default();
+            resting.add(&web, entry, start);
+            resting.add(
+                &other,
+                ServiceEntry::default(),
+                start + MAX_BACKOFF * minutes,
+            );
+            assert_eq!(resting.wake(&mut HashMap::new(), &web).stored.len(), writes);
+            assert!(resting.services.is_empty());
+        }
+    }
+}
