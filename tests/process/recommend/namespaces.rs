@@ -133,10 +133,7 @@ fn a_namespace_in_which_a_service_would_be_worse_off_gets_the_script() {
 fn a_service_with_its_own_field_is_named_before_and_counted_after() {
     let workloads = [loaded("shop/web"), quiet("shop/api").in_same_zone()];
     let before = in_one_line(&output(&cluster(&[], &workloads), ""));
-    assert!(
-        before.contains("gives shop/api Overlap in place of"),
-        "{before}"
-    );
+    assert!(before.contains("gives Overlap to shop/api."), "{before}");
     let after = recommend(&cluster(&[opted_in("shop")], &workloads), "");
     assert_eq!(after["inheritedOverlap"]["hinted"], 2);
 }

@@ -42,7 +42,7 @@ pub(super) fn differences(opt_in: &NamespaceOptIn, recommendation: &Recommendati
     if !others.is_empty() {
         let others = short_list(&others);
         sentences.push(format!(
-            "The annotation gives {others} Overlap in place of the action above."
+            "Unlike the advice above, the annotation gives Overlap to {others}."
         ));
     }
     sentences.join(" ")
