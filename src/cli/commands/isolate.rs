@@ -168,8 +168,7 @@ async fn isolate(args: &IsolateArgs) -> Result<(), Failure> {
     // if the installation's mode holds them back.
     let writer = Writer::with_options(discovery.options(&installed.decisions, namespace));
     let mut copy = installed.copy(writer, &Detection::in_haste(client).await);
-    let mode_flag = discovery.installed().and_then(|found| found.flag("mode"));
-    let mode = mode_flag.and_then(|name| values::named(values::MODES, name));
+    let mode = discovery.mode();
     let is_off = mode == Some(Mode::Off);
     if is_off {
         warn("zonewise is in mode Off, so no slice follows until it is on again");

@@ -146,14 +146,17 @@ impl<A: Args> Discovery<A> {
             let has_leader = installed.flag("controller") != Some("false");
             options.lacks_cpu_samples = installed.flags.contains_key("load-query") || !has_leader;
             options.safe_start &= has_leader;
-            let mode = installed.flag("mode");
-            let mode = mode.and_then(|name| values::named(values::MODES, name));
-            options.leader_picks = has_leader && mode != Some(Mode::Off);
+            options.leader_picks = has_leader && self.mode() != Some(Mode::Off);
         } else if !self.is_absent() && !is_given("safe_start") {
             // An installation that can't be read may lack the safe start, so no advice relies on it.
             options.safe_start = false;
         }
         options
+    }
+
+    /// The mode in the installation's flags. `None` without an installation, or a valid flag.
+    pub(in crate::cli) fn mode(&self) -> Option<Mode> {
+        values::named(values::MODES, self.installed()?.flag("mode")?)
     }
 
     /// Whether the safety net can act, as far as the installation's objects show that.
@@ -182,10 +185,7 @@ impl<A: Args> Discovery<A> {
             };
             return NetInstallation { mode: None, health };
         };
-        let flag = installed.flag("mode").unwrap_or_default();
-        let mode = Mode::ALL
-            .into_iter()
-            .find(|it| it.as_str().eq_ignore_ascii_case(flag));
+        let mode = self.mode();
         let is_mode_unknown = mode.is_none() && installed.flags.contains_key("mode");
 
         let mut health = Health::Running;
