@@ -113,6 +113,21 @@ fn kubernetes_hints_count_as_a_start_only_if_overlap_would_keep_them() {
 }
 
 #[test]
+fn the_safety_net_ends_the_start_of_idle_pods_that_overlap_has_left() {
+    let mut world = with_same_zone("a a a a b c");
+    world.scene.slices[0] = world.scene.slices[0].take().by_controller();
+    world.publish();
+    world.play(3, IDLE);
+    assert!(is_starting(&world));
+
+    world.leave_to_safety_net();
+    world.publish();
+    world.play(2, IDLE);
+    assert!(world.has_kubernetes_hints());
+    assert_eq!(world.stored_annotation(TUNING), None);
+}
+
+#[test]
 fn an_opt_in_that_removes_the_traffic_distribution_starts_too() {
     let mut world = World::new("a a a a b c");
     world.use_safe_start();

@@ -26,12 +26,17 @@ pub enum Router {
 impl World {
     /// The Service only sets `PreferSameZone`, and has Kubernetes' hints. The safety net is on.
     pub fn use_safety_net(&mut self) {
+        self.leave_to_safety_net();
+        self.write_kubernetes_hints();
+    }
+
+    /// Ends the opt-in, and keeps the stored hints.
+    pub fn leave_to_safety_net(&mut self) {
         self.scene.services[0] = service("web").with("/spec/trafficDistribution", "PreferSameZone");
         self.scene.slices[0] = self.scene.slices[0].take().by_controller();
         let mut options = ClusterOptions::new(store_rules());
         options.safety_net = true;
         self.cache = Writer::with_options(options);
-        self.write_kubernetes_hints();
     }
 
     /// Each region has its own ceiling, as with `--region-overload=1`.
