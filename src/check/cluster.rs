@@ -192,9 +192,10 @@ impl ClusterState {
         self.having(matches).map(|rows| rows[0].key()).collect()
     }
 
-    /// The opted-in Services that can get hints, in any mode.
+    /// The opted-in Services that can get hints, also in mode `Observe`.
     pub(super) fn opted_in(&self) -> Vec<String> {
-        self.names(|row| row.opt_in.is_some() && row.category != Category::Ineligible)
+        let gets_none = [Category::Ineligible, Category::SwitchedOff];
+        self.names(|row| row.opt_in.is_some() && !gets_none.contains(&row.category))
     }
 
     pub(super) fn lending(&self) -> Vec<String> {

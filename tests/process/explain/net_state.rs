@@ -144,6 +144,20 @@ fn a_service_that_its_owner_has_switched_off_is_not_unprotected() {
 }
 
 #[test]
+fn the_totals_count_a_service_that_is_switched_off_unless_it_is_headless() {
+    let report = |objects: &[Value]| Folder::with("a", documents(objects)).report("-f a");
+    let mut objects = annotated(objects(UNEVEN), "zonewise.dev/mode", "Off");
+    let off = report(&objects);
+    assert_eq!(off["services"][0]["category"], "SwitchedOff");
+    assert_eq!(off["totals"]["now"]["inZoneShare"], 1.0);
+
+    objects[0]["spec"]["clusterIP"] = "None".into();
+    let headless = report(&objects);
+    assert_eq!(headless["services"][0]["category"], "Ineligible");
+    assert_eq!(headless["totals"]["now"]["inZoneShare"], Value::Null);
+}
+
+#[test]
 fn an_unprotected_service_has_a_reason_and_a_remedy() {
     let beside = |object: Value| [objects(UNEVEN), vec![object]].concat();
     let shop = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});

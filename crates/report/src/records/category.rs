@@ -1,6 +1,7 @@
 //! The state of a Service in one word. Lists sort and count by it.
 
 use serde::{Deserialize, Serialize};
+use zonewise_hints::cluster::records::slice::AddressType;
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::planner::reason::{Reason, Skip};
 
@@ -23,6 +24,8 @@ pub enum Category {
     Skipped,
     /// It has no opt-in, opts out, or names the heuristic of another implementation.
     NotOptedIn,
+    /// Its mode is `Off`, so Kubernetes' own routing applies.
+    SwitchedOff,
     /// It is opted in, but no endpoint is ready.
     Idle,
     /// An opt-in has no effect, for example because the Service is headless.
@@ -44,6 +47,7 @@ impl Category {
                 Self::NotOptedIn
             }
             (_, Some(Reason::Skipped(_))) => Self::Skipped,
+            (_, Some(Reason::ModeOff)) if could_have_hints(run) => Self::SwitchedOff,
             (Verdict::Kept, _) => Self::Kept,
             (Verdict::Hints | Verdict::Strip, _) if ready == 0 => Self::Idle,
             (Verdict::Hints, _) => Self::Hinted,
@@ -71,8 +75,16 @@ impl Category {
             Self::LeftToKubernetes => "left to Kubernetes",
             Self::Skipped => "skipped",
             Self::NotOptedIn => "not opted in",
+            Self::SwitchedOff => "switched off",
             Self::Idle => "without ready endpoints",
             Self::Ineligible => "not eligible",
         }
     }
+}
+
+/// The mode `Off` is the reason even for a Service that hints would never reach.
+fn could_have_hints(run: &DryRun<'_>) -> bool {
+    run.is_proxied()
+        && run.address_type != AddressType::Other
+        && !run.settings.is_reserved(run.service)
 }

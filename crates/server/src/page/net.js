@@ -36,6 +36,7 @@ const CATEGORIES = {
   LeftToKubernetes: ["Left to Kubernetes"],
   Skipped: ["Skipped"],
   NotOptedIn: ["Not opted in"],
+  SwitchedOff: ["Switched off"],
   Idle: ["Without ready endpoints"],
   Ineligible: ["Not eligible"],
 };
