@@ -70,6 +70,20 @@ fn record(output: &Output, name: &str) -> Value {
 }
 
 #[tokio::test]
+async fn the_list_says_if_no_installation_writes_the_planned_hints() {
+    for (deployments, is_absent) in [
+        (vec![], true),
+        (vec![deployment("zonewise", "z", &[])], false),
+    ] {
+        let server = installed(&deployments).with_list(EVERYWHERE, &deployments);
+        let output = run(server, "explain -A --default-mode=Overlap").await;
+        let list = stdout(&output);
+        assert!(list.contains("drifted"), "{list}");
+        assert_eq!(list.contains("is not installed"), is_absent, "{list}");
+    }
+}
+
+#[tokio::test]
 async fn explain_takes_the_settings_and_selectors_but_not_the_mode() {
     let more = ["--overload-threshold", "0.5", "--excluded-node-labels=a,b"];
     let server = || installed(&[deployment("zonewise", "z", &more)]);

@@ -50,7 +50,7 @@ use crate::survey::metrics::Purpose;
 /// lost, and what the safety net would make of that. It also counts the Services that have headroom
 /// for PreferSameZone. With --prometheus-url, it uses the week's peak. It needs no installation.
 ///
-/// explain proposes no settings of its own. To choose a change for each Service, use zonewise
+/// explain proposes no settings of its own. To see what to annotate, use zonewise
 /// recommend.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
@@ -285,6 +285,7 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
         mistakes: find_mistakes(args, &view, &filter),
         preview,
         lacks_settings: view.lacks_settings,
+        health: view.surveyor.installation.health,
         has_zones: !survey.cluster.capacity().capacity.zones.is_empty(),
         stored_rewrites: survey.cluster.all_rewrites().slices,
         ..Basis::default()

@@ -6,6 +6,7 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_hints::decide::policy::OptInSource;
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::words;
+use zonewise_load::Health;
 use zonewise_report::{
     Category, NetPreview, NetReports, NoForecast, Savings, ServiceRow, Totals, uneven_services,
 };
@@ -83,6 +84,8 @@ pub(super) struct Basis {
     pub has_zones: bool,
     /// Whether the installation may decide by other settings or selectors than the rows do.
     pub lacks_settings: bool,
+    /// What is known of the cluster's installation.
+    pub health: Health,
     /// The slices of all Services that Kubernetes rewrites with the stored hints.
     pub stored_rewrites: u32,
     /// `None` unless the user asks what the safety net would do.

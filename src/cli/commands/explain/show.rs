@@ -7,6 +7,7 @@ use serde::Serialize;
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
+use zonewise_load::Health;
 use zonewise_report::{
     Category, Depth, Filter, NetPreview, Report, ServiceReport, ServiceRow, Sort, Survey, Totals,
 };
@@ -94,6 +95,10 @@ impl ExplainArgs {
             } else {
                 let uneven = basis.uneven.len();
                 render::list(out, &report, &basis.nets, uneven, basis.savings())?;
+            }
+            if basis.health == Health::NotInstalled && report.totals.drifted > 0 {
+                let note = "zonewise is not installed, so nothing writes the planned hints.";
+                render::wrapped(out, render::YELLOW, note)?;
             }
             print_mode(out, mode)?;
             render::bypassed(out, listed.clone())?;
