@@ -191,6 +191,15 @@ fn invalid_annotations_are_reported() {
 }
 
 #[test]
+fn a_key_that_lacks_its_longer_prefix_gets_the_whole_key_as_advice() {
+    for (prefix, name) in [("cpu", "threads"), ("recommend", "follows-hints")] {
+        let (_, warning) = warning_for(&json!({format!("zonewise.dev/{name}"): "true"}));
+        let key = format!("{prefix}.zonewise.dev/{name}");
+        assert!(warning.ends_with(&key), "{warning}");
+    }
+}
+
+#[test]
 fn an_unknown_statement_of_threads_is_never_denied() {
     for (value, decision) in [("several", "Allowed"), ("auto", "Allowed"), ("4", "Warned")] {
         let annotations = json!({"cpu.zonewise.dev/threads": value});

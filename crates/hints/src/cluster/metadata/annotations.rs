@@ -124,9 +124,11 @@ fn unknown(key: &str, known: &[&str]) -> Option<String> {
         return None;
     }
 
-    if without_prefix(key) == "threads" {
+    // These keys have a longer prefix, which is easy to miss.
+    let mut longer = [THREADS, FOLLOWS_HINTS].into_iter();
+    if let Some(closest) = longer.find(|it| it.split_once('.').is_some_and(|it| it.1 == key)) {
         return Some(format!(
-            "unknown annotation {key}; the closest is {THREADS}"
+            "unknown annotation {key}; the closest is {closest}"
         ));
     }
 
