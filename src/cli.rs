@@ -49,8 +49,8 @@ use self::support::{Failure, plugin};
 /// zone's CPU, a Service's callers or its measured load, or strips all hints and says why. Hints keep regions apart.
 ///
 /// Its safety net leaves a Service with trafficDistribution: PreferSameZone alone until a pod would
-/// be nearly full, and then lets that pod's zone borrow. `zonewise recommend` says what to
-/// set on each Service, and changes nothing.
+/// be nearly full, and then lets that pod's zone borrow. `zonewise recommend` shows what one
+/// annotation on a Namespace would save, and changes nothing.
 ///
 /// Try `zonewise demo`: it needs no cluster.
 #[derive(Debug, Parser)]

@@ -34,7 +34,7 @@ use crate::cli::render;
 use crate::cli::support::{Failure, ignore_closed_pipe, warn};
 use crate::survey::metrics::Purpose;
 
-/// Recommend one safe change for each Service
+/// Show what zonewise would save, and what to annotate
 ///
 /// Shows what to change, what that saves, and why the other Services stay as they are. A Service
 /// gets PreferSameZone with the safety net, Overlap, or nothing. At the measured load and with

@@ -53,9 +53,6 @@ use crate::strip::selection::{Selection, StripPlan};
 /// If the selectors are unknown, or the mode of a Namespace or a Service is Off or Observe, strip uses only its own flags. If the webhook
 /// has matchConditions, strip ignores the installation's --default-mode. If the cluster's mode was Observe, strip can't
 /// tell which Namespaces were Active, so name them with -n.
-///
-/// strip refuses to write if ZONEWISE_DRY_RUN, ZONEWISE_KUBECONFIG, ZONEWISE_CONTEXT, ZONEWISE_NAMESPACE or
-/// ZONEWISE_SELECTOR is set without its flag.
 #[derive(Debug, clap::Args)]
 #[command(after_help = concat!("Examples:
   zonewise strip -A --dry-run

@@ -95,7 +95,7 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallb
         };
         let commands = DistributionCommands::of(&opt_ins.cluster, name);
         anstream::eprintln!(
-            "  # {}: it relies on borrowed pods, and {load}. Run this only for a stop of zonewise:",
+            "  # {}: it relies on borrowed pods, and {load}. Run this only if you stop or remove zonewise:",
             words::printable(name)
         );
         anstream::eprintln!("  {}", commands.remove);
