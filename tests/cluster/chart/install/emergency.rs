@@ -340,11 +340,17 @@ pub async fn kubectl_does_not_own_the_annotations_of_an_incident() {
     install(&env, &json!({}));
     env.create(&service("web", &[])).await;
 
-    let [spread] = commands("incident.md", "A Service is slow");
+    let [spread, end] = commands("incident.md", "A Service is slow");
     run(&env, &spread).await;
     assert_eq!(
         managers_of(&env, WEB, "zonewise.dev/spread").await,
         ["zonewise"]
+    );
+    run(&env, &end).await;
+    assert!(
+        managers_of(&env, WEB, "zonewise.dev/spread")
+            .await
+            .is_empty()
     );
 
     let [isolate] = commands("cli.md", "Without the command");
