@@ -99,7 +99,7 @@ fn the_annotations_of_the_actions_keep_their_names() {
     assert_eq!(report["services"][1]["change"]["annotations"], of_guess);
 }
 
-const ROUTES: [&str; 19] = [
+const ROUTES: [&str; 20] = [
     "webhook POST /mutate",
     "webhook POST /validate",
     "webhook GET /healthz",
@@ -119,6 +119,7 @@ const ROUTES: [&str; 19] = [
     "status GET /api/v1/services?detail=fallbacks",
     "status GET /api/v1/services?unprotected=true",
     "status GET /api/v1/services?borrowing=true",
+    "status GET /api/v1/services?lentPods=true",
 ];
 
 #[test]
