@@ -262,7 +262,7 @@ impl Survey<'_> {
     }
 
     fn load(&self, service: &str) -> NamespaceLoad<'_> {
-        NamespaceLoad::new(self.cluster, self.settings, &[], self.samples(service))
+        NamespaceLoad::new(self.cluster, self.settings, self.samples(service))
     }
 
     fn timing(&self, service: &str) -> Timing {

@@ -114,7 +114,7 @@ pub fn measure(status: &StatusState, sampling: Option<&Sampling>) {
 /// `None` if the Service's namespace has no samples.
 fn pod_readings(status: &StatusState, service: &str, sampling: &Sampling) -> Option<PodReadings> {
     let samples = sampling.samples.get(split(service).0)?;
-    let load = NamespaceLoad::new(&status.cluster, &status.settings, &[], samples);
+    let load = NamespaceLoad::new(&status.cluster, &status.settings, samples);
     let now = load.timing(service, sampling).moment.now;
     let utilization = status.controller.loads.cpu.get(service);
     Some(PodReadings::of(

@@ -84,8 +84,7 @@ impl Scene {
 
     fn measure_at(&self, samples: &Samples, moment: Moment) -> Measurement {
         let (cluster, settings) = (self.cluster(), Settings::default());
-        NamespaceLoad::new(&cluster, &settings, &cluster.service_names(), samples)
-            .measure("shop/web", moment)
+        NamespaceLoad::new(&cluster, &settings, samples).measure("shop/web", moment)
     }
 
     fn measure(&self, millicores: &[f64]) -> Measurement {

@@ -70,13 +70,7 @@ pub struct CachedService<'a> {
 }
 
 impl<'a> NamespaceLoad<'a> {
-    /// Each Service is measured by itself, so `_services` may be empty.
-    pub fn new(
-        cluster: &'a Cluster,
-        settings: &'a Settings,
-        _services: &[Arc<str>],
-        samples: &'a Samples,
-    ) -> Self {
+    pub fn new(cluster: &'a Cluster, settings: &'a Settings, samples: &'a Samples) -> Self {
         Self {
             cluster,
             settings,

@@ -73,7 +73,7 @@ fn measure(
     for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
         let samples = sampling.samples.get(split(&services[0]).0);
         let samples = samples.unwrap_or(&no_samples);
-        let namespace = NamespaceLoad::new(cluster, settings, services, samples);
+        let namespace = NamespaceLoad::new(cluster, settings, samples);
         for service in services.iter().filter(|it| filter.selects(cluster, it)) {
             let moment = namespace.timing(service, sampling).moment;
             let mut measurement = namespace.measure(service, moment);

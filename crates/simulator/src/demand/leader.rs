@@ -114,7 +114,7 @@ impl Leader {
             }
 
             let samples = self.source.read(service, step, now);
-            let load = NamespaceLoad::new(&self.cluster, settings, &[], &samples).avoiding(zones);
+            let load = NamespaceLoad::new(&self.cluster, settings, &samples).avoiding(zones);
             let driven = driven(&self.name, &mut self.tracker);
             if ends_window {
                 for observation in self.driver.end_window(driven, &load, window, now) {

@@ -48,7 +48,7 @@ impl Rescue {
         let sampling = input.sampling.as_ref().expect("the sample has metrics");
         let cluster = writer.cluster();
         let settings = Settings::default();
-        let load = NamespaceLoad::new(&cluster, &settings, &[], &sampling.samples["shop"]);
+        let load = NamespaceLoad::new(&cluster, &settings, &sampling.samples["shop"]);
         let mut healthy = sample::slice_of(&input.objects, SERVICE);
         let observation = Tracker::default().observe(&load, &SERVICE.into(), sampling.now);
         for (_, weights) in &observation.writes {

@@ -255,8 +255,7 @@ impl Scene {
     pub fn with_reporter<T>(&self, read: impl FnOnce(Reporter<'_>) -> T) -> T {
         let (cluster, now) = (self.cluster(), crate::now());
         let samples = self.samples(now);
-        let names = cluster.service_names();
-        let namespace = NamespaceLoad::new(&cluster, &self.settings, &names, &samples);
+        let namespace = NamespaceLoad::new(&cluster, &self.settings, &samples);
         let has_load = !matches!(self.seen, Seen::Never | Seen::Bytes);
         let cpu = Utilizations::default();
         if has_load {
@@ -323,8 +322,8 @@ impl Scene {
         while window < last {
             window += 1;
             let now = crate::now() + MINUTE * window;
-            let (samples, names) = (self.samples(now), cluster.service_names());
-            let load = NamespaceLoad::new(&cluster, &self.settings, &names, &samples);
+            let samples = self.samples(now);
+            let load = NamespaceLoad::new(&cluster, &self.settings, &samples);
             if let Some((_, weights)) = tracker.observe(&load, &service, now).writes.pop() {
                 for (key, value) in StoredWeights::annotations(Some(&weights)) {
                     self.objects.slices[0]["metadata"]["annotations"][key] = value.into();

@@ -171,7 +171,7 @@ fn a_container_at_its_limit_counts_although_the_pod_always_runs_above_its_reques
         scene.slices[0]["endpoints"][pod]["targetRef"]["name"] = format!("web-{pod}").into();
     }
     let (cluster, settings) = (scene.cluster(), Settings::default());
-    let load = NamespaceLoad::new(&cluster, &settings, &[], &samples);
+    let load = NamespaceLoad::new(&cluster, &settings, &samples);
     let mut tracker = Tracker::default();
     tracker.observe(&load, &"shop/web".into(), crate::now());
     assert_eq!(tracker.last_cause(), Some(ChangeCause::Busy));
@@ -487,7 +487,7 @@ fn a_sample_that_no_pod_could_have_is_ignored() {
         for template in templates {
             samples.set_resources(template, Arc::new(PodResources::read(&pod)));
         }
-        let load = NamespaceLoad::new(&cluster, &settings, &[], &samples);
+        let load = NamespaceLoad::new(&cluster, &settings, &samples);
         let mut tracker = Tracker::default();
         let observation = tracker.observe(&load, &"shop/web".into(), crate::now());
         assert!(observation.measurement.unwrap().worst_overload < 1e-9);

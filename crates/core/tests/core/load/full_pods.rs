@@ -104,7 +104,7 @@ impl Leader {
         for _ in 0..windows {
             self.now += MINUTE;
             let samples = self.samples(cpu);
-            let load = NamespaceLoad::new(&cluster, &settings, &[], &samples);
+            let load = NamespaceLoad::new(&cluster, &settings, &samples);
             let service = Driven {
                 name: &NAME.into(),
                 tracker: &mut self.tracker,

@@ -33,7 +33,7 @@ fn idle_workers_hide_no_busy_pod() {
     let cluster = with_workers(false).cluster();
     let settings = Settings::default();
     let samples = samples(&MILLICORES, crate::now());
-    let load = NamespaceLoad::new(&cluster, &settings, &[], &samples);
+    let load = NamespaceLoad::new(&cluster, &settings, &samples);
     let mut tracker = Tracker::default();
     tracker.observe(&load, &NAME.into(), crate::now());
 

@@ -103,7 +103,7 @@ impl NamespaceHistory {
         read: &NamespaceRead<'_>,
     ) -> Vec<ServiceWindow> {
         self.keep_only(wanted);
-        let load = NamespaceLoad::new(read.cluster, read.settings, wanted, read.samples);
+        let load = NamespaceLoad::new(read.cluster, read.settings, read.samples);
         let load = load.avoiding(read.zones);
         for service in &mut self.services {
             service.begin_window(read);
@@ -118,7 +118,7 @@ impl NamespaceHistory {
 
     /// Looks at the Services that can't wait for the next window, and returns the changes that they need.
     pub(super) fn glance(&mut self, read: &NamespaceRead<'_>) -> Vec<(Arc<str>, Proposal)> {
-        let load = NamespaceLoad::new(read.cluster, read.settings, &[], read.samples);
+        let load = NamespaceLoad::new(read.cluster, read.settings, read.samples);
         let load = load.avoiding(read.zones);
         let mut proposals = Vec::new();
         let driven = self.services.iter_mut().map(ServiceHistory::driven);
@@ -407,7 +407,7 @@ impl ServiceHistory {
     /// Lets the reports and the timeline know how full the pods are.
     fn share_reading(&self, read: &NamespaceRead<'_>, is_glance: bool) {
         self.tracker.publish(&read.loads.cpu, &self.name);
-        let load = NamespaceLoad::new(read.cluster, read.settings, &[], read.samples);
+        let load = NamespaceLoad::new(read.cluster, read.settings, read.samples);
         let pods = self
             .tracker
             .pod_readings(&load.service(&self.name, read.now));

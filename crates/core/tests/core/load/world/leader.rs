@@ -44,7 +44,7 @@ impl World {
     pub(super) fn read(&mut self, reading: Reading, zones: &ZoneWatch, time: Timestamp) {
         let samples = self.samples();
         let (cluster, settings) = (self.cache.cluster(), self.settings.clone());
-        let load = NamespaceLoad::new(&cluster, &settings, &[], &samples).avoiding(zones);
+        let load = NamespaceLoad::new(&cluster, &settings, &samples).avoiding(zones);
         let service = Driven {
             name: &self.name,
             tracker: &mut self.tracker,

@@ -89,7 +89,7 @@ impl World {
     pub fn observe_without_write(&mut self, samples: &Samples, now: Timestamp) -> Observation {
         self.fill_cache();
         let cluster = self.cache.cluster();
-        let load = NamespaceLoad::new(&cluster, &self.settings, &[], samples);
+        let load = NamespaceLoad::new(&cluster, &self.settings, samples);
         self.tracker.observe(&load, &self.name, now)
     }
 
@@ -101,7 +101,7 @@ impl World {
 
         self.now += MINUTE;
         let (settings, samples) = (Settings::default(), Samples::default());
-        let load = NamespaceLoad::new(&cluster, &settings, &[], &samples);
+        let load = NamespaceLoad::new(&cluster, &settings, &samples);
         self.tracker.observe(&load, &NAME.into(), self.now);
     }
 
