@@ -13,7 +13,7 @@ trafficDistribution: None
 defaultMode: None
 overloadThreshold: 0.2
 regionLabel: topology.kubernetes.io/region
-regionOverload: 1
+regionOverload: 0
 nodeGrace: 60s
 freezeNotReady: 0.55
 excludedNodeLabels:
@@ -23,7 +23,7 @@ ignoredSliceManagers: []
 capacity: cpu
 capacityNodeSelector: ""
 nodeInfoTolerance: 0
-callersAcrossNamespaces: true
+callersAcrossNamespaces: false
 callersSettleSeconds: 60
 measureLoad: true
 weightsFrom: auto
@@ -218,7 +218,7 @@ prometheusRule:
   disabled: []
   extraRules: []
   alertLabels: {}
-  runbookUrl: https://github.com/zonewise/zonewise/blob/main/docs/troubleshooting.md
+  runbookUrl: ""
   certificateExpiryHours: 168
 grafanaDashboard:
   enabled: false
@@ -231,7 +231,7 @@ helmTest:
   serviceAccountName: ""
   nodeName: ""
 cleanup:
-  enabled: false
+  enabled: auto
   timeout: 120s
   serviceAccountName: ""
 extraObjects: []
