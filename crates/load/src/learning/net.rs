@@ -42,7 +42,6 @@ use crate::sample::measurement::PodLoads;
 use crate::sample::namespace::CachedService;
 use crate::sample::pods::pods;
 use crate::sample::routing::float;
-use crate::sample::silence::Silence;
 use crate::sample::zone_means::mean_load;
 use crate::state::cause::ChangeCause;
 use crate::state::hold::Hold;
@@ -308,14 +307,6 @@ fn spread_unmeasured(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpd
 /// The next step of a spread.
 fn narrow(shared: &mut Shared, reading: Reading<'_>) -> Result<WeightsUpdate, SpreadWait> {
     let service = reading.service;
-    // The spread of Overlap's start helps no pod, so idle pods need not keep it for later traffic.
-    if service.tuning().is_start
-        && reading.silence == Some(&Silence::Idle)
-        && let Some(update) =
-            Comparison::new(service, &service.present).update_to(None, ChangeCause::Start)
-    {
-        return Ok(update);
-    }
     // Idle pods show no shares, but they do show their headroom.
     let has_long_idled =
         reading.window - shared.measured_in >= spread::HOUR && reading.busy.measured_need.is_some();

@@ -113,18 +113,19 @@ fn kubernetes_hints_count_as_a_start_only_if_overlap_would_keep_them() {
 }
 
 #[test]
-fn the_safety_net_ends_the_start_of_idle_pods_that_overlap_has_left() {
-    let mut world = with_same_zone("a a a a b c");
-    world.scene.slices[0] = world.scene.slices[0].take().by_controller();
-    world.publish();
-    world.play(3, IDLE);
-    assert!(is_starting(&world));
+fn the_safety_net_ends_an_inherited_start_at_once_only_if_the_service_is_quiet() {
+    for (demand, is_quiet) in [(IDLE, true), (&[0.05; 3], true), (HALF_IN_A, false)] {
+        let mut world = with_same_zone("a a a a b c");
+        world.scene.slices[0] = world.scene.slices[0].take().by_controller();
+        world.publish();
+        world.play(1, demand);
+        assert!(is_starting(&world), "{demand:?}");
 
-    world.leave_to_safety_net();
-    world.publish();
-    world.play(2, IDLE);
-    assert!(world.has_kubernetes_hints());
-    assert_eq!(world.stored_annotation(TUNING), None);
+        world.leave_to_safety_net();
+        world.publish();
+        world.play(1, demand);
+        assert_eq!(world.has_kubernetes_hints(), is_quiet, "{demand:?}");
+    }
 }
 
 #[test]

@@ -47,8 +47,12 @@ pub(super) fn raise(
 ) -> Option<WeightsUpdate> {
     let service = reading.service;
     let measured = reading.busy.measured_need.as_ref()?;
+    let is_quiet = measured.is_quiet();
+    // The spread of Overlap's start helps no pod, so a quiet Service need not wait for its steps.
+    let is_start = service.net == Some(Net::Inherited) && service.tuning().is_start;
+    let ends_start = is_start && is_quiet && service.fixed_spread() == 0;
     // Pods whose load lags may be dead, and must not be lent.
-    if shared.response.is_lagging() || service.has_own_spread() {
+    if shared.response.is_lagging() || (service.has_own_spread() && !ends_start) {
         return None;
     }
 
@@ -57,7 +61,6 @@ pub(super) fn raise(
     // stands in for them, so that the first pod of another zone gets help.
     let is_in_one_zone = reading.pod_loads.is_some() && service.is_in_one_zone();
     let knows_shares = has_learned || service.is_learned() || is_in_one_zone;
-    let is_quiet = measured.is_quiet();
     match service.net? {
         Net::Unmeasured if is_quiet => return None,
         // Pods that warm up are not counted, so the need could be far too low.
