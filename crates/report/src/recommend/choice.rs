@@ -404,9 +404,6 @@ impl Subject<'_> {
         let opted_out = |message| Some(ActionVerdict::none(OPTED_OUT, message));
         match self.row.reason_name() {
             Some(ReasonName::OptedOut) => return opted_out("Its topology-mode is Disabled."),
-            Some(ReasonName::ModeOff) if self.row.category == Category::SwitchedOff => {
-                return opted_out("zonewise.dev/mode is Off, on it or on its Namespace.");
-            }
             Some(ReasonName::OtherHeuristic) => {
                 return opted_out("Its topology-mode belongs to another implementation.");
             }
