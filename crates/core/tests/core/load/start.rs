@@ -123,8 +123,13 @@ fn the_safety_net_ends_an_inherited_start_at_once_only_if_the_service_is_quiet()
 
         world.leave_to_safety_net();
         world.publish();
-        world.play(1, demand);
-        assert_eq!(world.has_kubernetes_hints(), is_quiet, "{demand:?}");
+        let windows = (1..=30).find(|_| {
+            world.play(1, demand);
+            world.has_kubernetes_hints()
+        });
+        // The pods of a start count as warming up for the first samples.
+        let is_at_once = windows.is_some_and(|it| it <= 3);
+        assert_eq!(is_at_once, is_quiet, "{demand:?}: {windows:?}");
     }
 }
 
