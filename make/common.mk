@@ -6,7 +6,7 @@ DIST := $(TARGET)/dist/zonewise
 # zonewise-core and the crates behind it.
 RULE_CRATES := $(addprefix --package zonewise-,core files hints load report)
 # The commit of the latest release.
-RELEASED := aacd017360672b734697c4a30d92f28801544823
+RELEASED := df1016f38e5e5def0c293fddda4ddf5b4f6d145f
 
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)

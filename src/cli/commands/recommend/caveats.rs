@@ -24,10 +24,10 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
     }
     if of_node_flags().is_some() {
         return Some(
-            "These changes need zonewise 0.2.0 or newer, with the chart's other defaults.",
+            "These changes need zonewise 0.3.0 or newer, with the chart's other defaults.",
         );
     }
-    Some("These changes need zonewise 0.2.0 or newer, with the chart's defaults.")
+    Some("These changes need zonewise 0.3.0 or newer, with the chart's defaults.")
 }
 
 /// The actions are safe only if zonewise counts the same nodes as this run.
