@@ -7,6 +7,7 @@
 
 pub(super) mod change;
 mod demand;
+pub(super) mod handover;
 mod help;
 mod needs;
 mod net;
@@ -22,6 +23,7 @@ use zonewise_hints::cluster::metadata::weights::StoredWeights;
 
 use self::change::{Review, WeightsUpdate, is_slight};
 use self::demand::DemandEstimate;
+use self::handover::Handover;
 pub use self::needs::FALL_WINDOWS;
 use self::net::NetMemory;
 use self::opt_in::OptInMemory;
@@ -105,7 +107,12 @@ impl Learner {
     }
 
     /// Ends a window. `config_hash` is that of the Service.
-    pub(super) fn observe(&mut self, config_hash: u64, reading: Reading<'_>) -> Review {
+    pub(super) fn observe(
+        &mut self,
+        config_hash: u64,
+        reading: Reading<'_>,
+        handover: &mut Handover,
+    ) -> Review {
         let service = reading.service;
         let window = reading.window;
         // New callers or zone-weights replace the old assumption, and what was learned about its error.
@@ -148,10 +155,13 @@ impl Learner {
                 ModeMemory::Net(_) => shared.demand.forget(),
             }
         }
-        let (review, wait) = match &mut self.mode {
+        let (mut review, wait) = match &mut self.mode {
             ModeMemory::OptIn(opt_in) => opt_in.window(shared, reading),
             ModeMemory::Net(net) => net.window(shared, reading),
         };
+        if let Some(update) = handover.observe(reading, matches!(review, Ok(None))) {
+            review = Ok(Some(update));
+        }
 
         // 3. What reports show.
         match &review {
@@ -227,6 +237,7 @@ impl Learner {
             ChangeCause::FixedSpread
             | ChangeCause::IdlePods
             | ChangeCause::Untested
+            | ChangeCause::ToOverlap
             | ChangeCause::MeasureAgain => false,
             _ => tuning.spread > service.tuning().spread,
         };

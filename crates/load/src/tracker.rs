@@ -19,6 +19,7 @@ use super::judge::pod_readings::PodReadings;
 use super::judge::reading::Reading;
 use super::learning::Learner;
 use super::learning::change::Change;
+use super::learning::handover::Handover;
 use super::sample::measurement::{Measurement, PodLoads};
 use super::sample::namespace::{CachedService, NamespaceLoad};
 use super::sample::pods::{PodHistory, pods};
@@ -62,6 +63,7 @@ pub struct Tracker {
     last_trigger: Option<(Box<str>, f64)>,
     /// Only a Service whose weights follow its load has one.
     learner: Option<Box<Learner>>,
+    handover: Handover,
 }
 
 /// The result of one window.
@@ -136,7 +138,7 @@ impl Tracker {
         if let Some(config_hash) = service.config_hash() {
             let new = || Box::new(Learner::new(&service, config_hash, window));
             let learner = self.learner.get_or_insert_with(new);
-            review = learner.observe(config_hash, reading);
+            review = learner.observe(config_hash, reading, &mut self.handover);
         } else {
             self.learner = None;
         }

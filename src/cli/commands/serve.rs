@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tokio::task::LocalSet;
-use zonewise_hints::settings::{Settings, Validation};
+use zonewise_hints::settings::{Settings, Validation, WeightsFrom};
 use zonewise_server::app;
 use zonewise_server::config::{
     BodyLimits, Config, Limits, Refresher, ServerConfig, Source, StatusApi, StatusConfig, Timeouts,
@@ -324,6 +324,10 @@ impl ServeArgs {
         let mut options = self.decisions.cluster_options();
         let has_query = prometheus.is_some_and(|sources| sources.load_query.is_some());
         options.lacks_cpu_samples = has_query || !self.controller.is_enabled();
+        let reads_cpu = self.controller.measures_load()
+            || options.safety_net
+            || self.decisions.settings().weights_from == WeightsFrom::Load;
+        options.lacks_metrics_role = self.has_leader() && !reads_cpu;
         // Only a leader narrows a spread.
         options.safe_start &= self.has_leader();
         options.leader_picks = self.has_leader();

@@ -80,6 +80,10 @@ impl ControllerArgs {
         self.controller
     }
 
+    pub(in crate::cli) fn measures_load(&self) -> bool {
+        self.measure_load
+    }
+
     /// The webhook configurations named by flags.
     pub(in crate::cli) fn configurations(&self) -> Vec<ConfigurationName> {
         let named = [

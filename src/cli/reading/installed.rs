@@ -145,6 +145,10 @@ impl<A: Args> Discovery<A> {
             // `serve` decides these in the same way.
             let has_leader = installed.flag("controller") != Some("false");
             options.lacks_cpu_samples = installed.flags.contains_key("load-query") || !has_leader;
+            // The chart grants the permission for any of these three settings.
+            options.lacks_metrics_role = installed.flag("measure-load") == Some("false")
+                && installed.flag("weights-from") != Some("load")
+                && !matches!(installed.flag("safety-net"), Some("" | "true"));
             options.safe_start &= has_leader;
             options.leader_picks = has_leader && self.mode() != Some(Mode::Off);
         } else if !self.is_absent() && !is_given("safe_start") {

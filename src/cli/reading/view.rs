@@ -97,8 +97,6 @@ pub(in crate::cli) struct ListedCluster {
 /// What the installation has, whatever the flags of this run say.
 #[derive(Clone, Copy)]
 pub(in crate::cli) struct InstalledFlags {
-    /// Whether the chart has given it no permission to read the pods' metrics.
-    pub lacks_metrics_role: bool,
     has_controller: bool,
 }
 
@@ -213,15 +211,8 @@ impl View {
         surveyor.platform = detection.platform(kubelet, false);
         surveyor.platform.load_window = discovery.load_window();
         surveyor.steady = listing.steady;
-        let installed = discovery.installed().map(|installed| {
-            let has_net = matches!(installed.flag("safety-net"), Some("" | "true"));
-            InstalledFlags {
-                // The chart grants the permission for any of these three settings.
-                lacks_metrics_role: installed.flag("measure-load") == Some("false")
-                    && installed.flag("weights-from") != Some("load")
-                    && !has_net,
-                has_controller: installed.flag("controller") != Some("false"),
-            }
+        let installed = discovery.installed().map(|installed| InstalledFlags {
+            has_controller: installed.flag("controller") != Some("false"),
         });
         Ok(Self {
             surveyor,

@@ -10,6 +10,7 @@ mod invalid;
 pub mod net;
 pub(crate) mod net_switch;
 mod opt_in;
+mod own_distribution;
 mod params;
 pub(crate) mod pick;
 mod precedence;

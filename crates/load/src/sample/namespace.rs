@@ -63,6 +63,8 @@ pub struct CachedService<'a> {
     routings: Result<Vec<Routing>, Silence>,
     /// Set if the Service is under the safety net.
     pub net: Option<Net>,
+    /// Whether the net may replace the Overlap of its Namespace, or has.
+    pub allows_handover: bool,
     /// Whether its hints are those of the first step from equal hints.
     pub is_in_test: bool,
     /// Whether the statement of several threads applies. The leader lifts one that looks false.
@@ -129,6 +131,7 @@ impl<'a> NamespaceLoad<'a> {
         CachedService {
             load: self,
             net,
+            allows_handover: policy.allows_handover,
             is_in_test: policy.is_in_test(&snapshot),
             states_threads: snapshot.states_threads(),
             name,
@@ -480,7 +483,8 @@ impl<'a> CachedService<'a> {
     pub(crate) fn to_store(&self, shares: Option<&[f64]>, tuning: Tuning) -> Option<StoredWeights> {
         let Some(shares) = shares else {
             if self.net.is_some() {
-                return Some(self.starting_value()?.with_tuning(Tuning::default()));
+                let nothing = self.starting_value()?.with_tuning(Tuning::default());
+                return Some(nothing.by_net());
             }
             let weights = match &self.stored {
                 Some(stored) if self.is_confirmed() => {
@@ -492,7 +496,10 @@ impl<'a> CachedService<'a> {
         };
         let capacity = self.snapshot.capacity();
         let weights = learned_weights(shares, capacity, self.stored.as_ref(), self.now)?;
-        Some(weights.with_tuning(tuning))
+        match self.net {
+            Some(_) => Some(weights.with_tuning(tuning).by_net()),
+            None => Some(weights.with_tuning(tuning)),
+        }
     }
 
     /// What to store for the starting weights, without a confirmation.

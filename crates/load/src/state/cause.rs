@@ -58,6 +58,10 @@ pub enum ChangeCause {
     Untested,
     /// The spread widens, because the leader lacks the measurements that its steps need.
     MeasureAgain,
+    /// The safety net takes a Service with `PreferSameZone` over from its Namespace's Overlap.
+    ToNet,
+    /// Overlap takes it back, because the pods' CPU capacity is unknown.
+    ToOverlap,
 }
 
 impl ChangeCause {
@@ -121,6 +125,8 @@ impl fmt::Display for ChangeCause {
             Self::EvenStep => "the first step of the spread does not suit the present pods",
             Self::Untested => "the fixed spread was lowered or the zone-weights were removed, so the load must first show where the clients are",
             Self::MeasureAgain => "the pods or zonewise's leader changed between two steps, so the pods must be measured again",
+            Self::ToNet => "the Service has PreferSameZone, so the safety net replaces the Overlap of its Namespace",
+            Self::ToOverlap => "the pods' CPU capacity is unknown, so the Overlap of the Namespace replaces the safety net",
             Self::NoPods => "the Service has no pods",
             Self::Confirmed => "the load agrees with the nodes' capacity",
         })

@@ -263,7 +263,7 @@ pub(super) fn of_installation(answer: &Answer) -> Vec<String> {
             mode.as_str()
         ));
     }
-    if view.installed.is_some_and(|it| it.lacks_metrics_role) {
+    if view.surveyor.cluster.options().lacks_metrics_role {
         let text =
             "zonewise may not read the pods' metrics. Upgrade its chart with measureLoad=true.";
         caveats.push(text.to_owned());

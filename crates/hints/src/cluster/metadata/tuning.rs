@@ -4,6 +4,7 @@
 //! release that does not know it ends it with its next weights.
 
 use std::fmt;
+use std::str::Split;
 
 use super::need::Need;
 use crate::cluster::parse::name_hash::NameHash;
@@ -19,6 +20,9 @@ pub(in crate::cluster) const UNLENT: &str = "except";
 
 /// The key that takes the place of a Service away, as in `spread=0,skip=RouteBackend`.
 pub(in crate::cluster) const SKIP: &str = "skip";
+
+/// The item that marks a value of the safety net, as in `spread=0,need=3,by=net`.
+pub(in crate::cluster) const BY_NET: &str = "by=net";
 
 /// A CPU target raises the threshold no further, except under the safety net.
 pub const MAX_RAISED: Threshold = Threshold::from_millionths(2_000_000);
@@ -55,7 +59,7 @@ impl Tuning {
     /// Reads the annotation beside weights of this `time`. A malformed value counts as absent.
     pub(in crate::cluster) fn parse(text: &str, time: &str) -> Option<Self> {
         let mut tuning = Self::default();
-        for item in text.strip_prefix(time)?.strip_prefix(' ')?.split(',') {
+        for item in items(text, time)? {
             match item.split_once('=')? {
                 ("spread", value) => tuning.spread = value.parse().ok()?,
                 ("threshold", value) => tuning.threshold = value.parse().ok()?,
@@ -90,11 +94,15 @@ impl Tuning {
     }
 }
 
+/// The items of the annotation, if it belongs to weights of this `time`.
+pub(in crate::cluster) fn items<'a>(text: &'a str, time: &str) -> Option<Split<'a, char>> {
+    Some(text.strip_prefix(time)?.strip_prefix(' ')?.split(','))
+}
+
 /// Reads [`SKIP`] in the annotation beside weights of this `time`. A cause that only a later
 /// release knows is still a skip.
 pub(in crate::cluster) fn parse_skip(text: &str, time: &str) -> Option<Skip> {
-    let items = text.strip_prefix(time)?.strip_prefix(' ')?.split(',');
-    let mut pairs = items.filter_map(|item| item.split_once('='));
+    let mut pairs = items(text, time)?.filter_map(|item| item.split_once('='));
     let (_, name) = pairs.find(|(key, _)| *key == SKIP)?;
     Some(name.parse().unwrap_or(Skip::Waiting))
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::tuning::{SKIP, TUNING, Tuning, UNLENT, parse_skip};
+use super::tuning::{self, BY_NET, SKIP, TUNING, Tuning, UNLENT, parse_skip};
 use crate::cluster::parse::loose::WireText;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::wire::{EndpointSlice, Wire as _};
@@ -41,7 +41,15 @@ const MAX_SECOND: i64 = 1 << 37;
 ///
 /// A value also gives a Service its place under an inherited Overlap, unless it has a [`Skip`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct StoredWeights(Arc<str>, Terms);
+pub struct StoredWeights(Arc<str>, Terms, Author);
+
+/// A replica that does not know [`BY_NET`] removes it from each slice that it answers for. That
+/// version of the value is then the newer one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Author {
+    Net,
+    Other,
+}
 
 /// What [`TUNING`] stores. A skipped Service has no plan to tune.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,7 +64,7 @@ impl StoredWeights {
         if text.len() > MAX_BYTES {
             return None;
         }
-        let value = Self(text.into(), Terms::Tuned(Tuning::default()));
+        let value = Self(text.into(), Terms::Tuned(Tuning::default()), Author::Other);
 
         let second = value.second()?;
         if !(0..MAX_SECOND).contains(&second) {
@@ -82,12 +90,15 @@ impl StoredWeights {
     /// Reads the annotations of a slice.
     pub fn read<T: WireText>(slice: &EndpointSlice<T>) -> Option<Self> {
         let metadata = slice.metadata()?;
-        let weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
-        let text = metadata.annotation(TUNING);
-        if let Some(skip) = text.and_then(|text| parse_skip(text, weights.time())) {
-            return Some(Self(weights.0, Terms::Skipped(skip)));
+        let mut weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
+        let text = metadata.annotation(TUNING).unwrap_or_default();
+        if let Some(skip) = parse_skip(text, weights.time()) {
+            return Some(Self(weights.0, Terms::Skipped(skip), Author::Other));
         }
-        let tuning = text.and_then(|text| Tuning::parse(text, weights.time()));
+        if tuning::items(text, weights.time()).is_some_and(|mut all| all.any(|it| it == BY_NET)) {
+            weights = weights.by_net();
+        }
+        let tuning = Tuning::parse(text, weights.time());
         Some(weights.with_tuning(tuning.unwrap_or_default()))
     }
 
@@ -95,11 +106,16 @@ impl StoredWeights {
     pub fn annotations(weights: Option<&Self>) -> [(&'static str, Option<String>); 2] {
         let mut tuning = None;
         if let Some(weights) = weights
-            && (weights.tuning() != Tuning::default() || weights.skip().is_some())
+            && (weights.tuning() != Tuning::default()
+                || weights.skip().is_some()
+                || weights.is_by_net())
         {
             let mut items = vec![weights.tuning().to_string()];
             items.extend(weights.spared_zone().map(|zone| format!("{UNLENT}={zone}")));
             items.extend(weights.skip().map(|it| format!("{SKIP}={}", it.as_str())));
+            if weights.is_by_net() {
+                items.push(BY_NET.to_owned());
+            }
             tuning = Some(format!("{} {}", weights.time(), items.join(",")));
         }
         let weights = weights.map(|weights| weights.as_str().to_owned());
@@ -125,7 +141,23 @@ impl StoredWeights {
     /// A value without weights that replaces `previous`, and takes the Service's place away.
     pub fn skipping(previous: Option<&Self>, now: Timestamp, skip: Skip) -> Option<Self> {
         let Self(text, ..) = Self::after(previous, now, &ZoneWeights::default())?;
-        Some(Self(text, Terms::Skipped(skip)))
+        Some(Self(text, Terms::Skipped(skip), Author::Other))
+    }
+
+    /// Whether the safety net has stored the value, or has taken it over.
+    pub fn is_by_net(&self) -> bool {
+        self.2 == Author::Net
+    }
+
+    /// The same value, marked as one of the safety net.
+    #[must_use]
+    pub fn by_net(self) -> Self {
+        Self(self.0, self.1, Author::Net)
+    }
+
+    /// Whether the value has weights, and not only a time.
+    pub fn has_zones(&self) -> bool {
+        self.zones().next().is_some()
     }
 
     /// The zone whose endpoints the spread does not lend to other zones.
@@ -145,11 +177,11 @@ impl StoredWeights {
             tuning = tuning.without_spread();
         }
         tuning.unlent = tuning.unlent.filter(|it| self.zone_named(*it).is_some());
-        Self(self.0, Terms::Tuned(tuning))
+        Self(self.0, Terms::Tuned(tuning), self.2)
     }
 
     /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays,
-    /// and a skip ends.
+    /// and a skip and the mark of the safety net end.
     pub fn after(previous: Option<&Self>, now: Timestamp, weights: &ZoneWeights) -> Option<Self> {
         let earliest = match previous.and_then(Self::second) {
             // The newest value wins, so the time must advance even if the clock is behind or the second is the same.
@@ -224,7 +256,7 @@ impl StoredWeights {
 
     /// Whether the value has the pod counts of callers.
     pub fn has_counts(&self) -> bool {
-        self.zones().next().is_some() && !self.is_learned() && !self.is_confirmed()
+        self.has_zones() && !self.is_learned() && !self.is_confirmed()
     }
 
     /// Like [`Self::after`] for the zones' capacity, so that [`Self::is_confirmed`] holds: 16, 16 and 32 cores become 0.16,

@@ -14,6 +14,8 @@ pub struct ClusterOptions {
     pub cpu_target: CpuTarget,
     /// Whether the load loop reads a query instead of CPU, or does not run. The safety net then protects nothing.
     pub lacks_cpu_samples: bool,
+    /// Whether no flag of a leader asks for the pods' CPU, so that it may lack the permission.
+    pub lacks_metrics_role: bool,
     /// Whether the safety net covers the Services with `PreferSameZone`. The annotation
     /// `zonewise.dev/safety-net` overrides it.
     pub safety_net: bool,

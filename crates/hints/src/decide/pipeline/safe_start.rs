@@ -28,12 +28,14 @@ use crate::decide::input::same_zone::{is_hinted_elsewhere, lends};
 use crate::decide::input::siblings::is_ignored;
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::stored::StoredHints;
-use crate::decide::policy::Policy;
+use crate::decide::policy::{OptInSource, Policy};
 use crate::decide::verdict::Verdict;
+use crate::planner::zone_weights::ZoneWeights;
 use crate::settings::{Mode, Settings};
 
-/// Like [`decide`], for the webhook. If the write begins a safe start, or gives hints to a skipped
-/// Service, the `snapshot` gets the value that the slice must store.
+/// Like [`decide`], for the webhook. If the write begins a safe start, gives hints to a skipped
+/// Service, or lends a pod under the safety net before any sample, the `snapshot` gets the value
+/// that the slice must store.
 pub fn decide_write(
     snapshot: &mut Snapshot<'_>,
     service: Option<&str>,
@@ -62,6 +64,19 @@ pub fn decide_write(
     {
         let value = StoredWeights::skipping(previous, Timestamp::UNIX_EPOCH, skip);
         *snapshot = snapshot.with_stored(value);
+    }
+    // Without this value, they would pass for the hints of a Namespace's Overlap.
+    let previous = snapshot.weights.as_ref();
+    if let Some(name) = service
+        && snapshot.cluster.options().leader_picks
+        && let Some(params) = &decision.params
+        && params.source == OptInSource::TrafficDistribution
+        && previous.is_none_or(|it| !it.is_by_net() && !it.has_zones())
+        && lends(&decision.apply(sent))
+        && Policy::of(snapshot, name, settings).net.is_some()
+    {
+        let value = StoredWeights::after(previous, Timestamp::UNIX_EPOCH, &ZoneWeights::default());
+        *snapshot = snapshot.with_stored(value.map(StoredWeights::by_net));
     }
     decision
 }
@@ -171,7 +186,7 @@ fn has_foreign_weights(snapshot: &Snapshot<'_>, name: &str, settings: &Settings)
     }
     let zones = &snapshot.capacity().capacity.zones;
     let has_nodes = |name| zones.iter().any(|it| it.nodes > 0 && &*it.name == name);
-    stored.zones().next().is_some() && !stored.zones().any(|(name, _)| has_nodes(name))
+    stored.has_zones() && !stored.zones().any(|(name, _)| has_nodes(name))
 }
 
 /// Whether the plan for the cached slices changes where a ready endpoint is lent.

@@ -210,7 +210,7 @@ fn may_hint<'a>(
     let known = state.filter(|state| state.service.is_some());
     let state = known.ok_or_else(|| unknown(true))?;
     // The policy knows only the cached slices. Nothing would remove the hints from a new foreign one.
-    if policy.is_covered_by_switch && slice.manager != Manager::EndpointSliceController {
+    if policy.is_covered && slice.manager != Manager::EndpointSliceController {
         return Err(NoPlan::untouched(Reason::LeftToKubernetes));
     }
     policy.params.clone().map(|params| (state, params))

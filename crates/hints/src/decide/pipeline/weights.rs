@@ -38,7 +38,7 @@ impl<'a> WeightsAction<'a> {
                 // Any other value would keep a place for a Service that the rules skip.
                 return it.skip().is_some();
             }
-            decision.follows_pick() && it.zones().next().is_none()
+            decision.follows_pick() && !it.has_zones()
         });
         match decision.reason {
             // zonewise does not manage these slices, so it leaves their weights alone too.

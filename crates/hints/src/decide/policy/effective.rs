@@ -6,6 +6,7 @@ use super::invalid;
 use super::net::{self, Cover, CoverGap, Net};
 use super::net_switch::NetSwitch;
 use super::opt_in::{OptIn, OptInSource, read_under};
+use super::own_distribution;
 use super::params::PlanParams;
 use super::pick;
 use super::precedence::{Owner, invalid_annotation, mode};
@@ -41,8 +42,10 @@ pub struct Policy {
     pub net: Option<Net>,
     /// Set if the safety net covers the Service.
     pub cover: Option<Cover>,
-    /// Whether the switch of the safety net covers the Service, which then has no opt-in.
-    pub(crate) is_covered_by_switch: bool,
+    /// Whether the safety net covers the Service, which then has no opt-in.
+    pub(crate) is_covered: bool,
+    /// Whether the net may replace the Overlap of the Namespace. [`Self::net`] says whether it has.
+    pub allows_handover: bool,
     /// The invalid annotation that an even load overrides, so that no decision names it.
     pub overridden: Option<Reason>,
     /// Set if the Service inherits Overlap, and can be skipped.
@@ -84,7 +87,7 @@ impl Policy {
         if service.hints_unused.is_some() || is_reserved {
             source = None;
         }
-        let is_covered_by_switch = source.is_some() && opt_in == Ok(OptIn::SafetyNet);
+        let is_covered = source.is_some() && opt_in == Ok(OptIn::SafetyNet);
         let mut cover = None;
         if source.is_some()
             && opt_in.is_err()
@@ -114,7 +117,8 @@ impl Policy {
             headroom: None,
             net: None,
             cover,
-            is_covered_by_switch,
+            is_covered,
+            allows_handover: false,
             overridden: None,
             pick: None,
         }
@@ -130,7 +134,9 @@ impl Policy {
             .as_deref()
             .and_then(|state| state.service.as_deref());
         let service = known.unwrap_or(&unknown);
-        let policy = NetSwitch::of(snapshot).policy(name, service, snapshot.namespace(), settings);
+        let policy = NetSwitch::of(snapshot)
+            .policy(name, service, snapshot.namespace(), settings)
+            .with_own_distribution(snapshot, service, settings);
         let params = policy.params.as_ref().ok();
         let pick = params.and_then(|params| pick::of(snapshot, name, params, policy.mode));
         let mut policy = policy.with_plan_rules(snapshot, name, settings);
@@ -142,6 +148,26 @@ impl Policy {
             Some(Pick::Skipped(skip)) => policy.skipped(skip, snapshot),
             Some(Pick::Placed) | None => policy,
         }
+    }
+
+    /// Gives a Service with `PreferSameZone` the safety net in place of its Namespace's Overlap.
+    fn with_own_distribution(
+        mut self,
+        snapshot: &Snapshot<'_>,
+        service: &ServiceRecord,
+        settings: &Settings,
+    ) -> Self {
+        let Ok(params) = &self.params else {
+            return self;
+        };
+        self.allows_handover =
+            !self.is_reserved && own_distribution::allows_net(snapshot, service, params, settings);
+        if self.allows_handover && own_distribution::has_net(snapshot) {
+            self.params = Ok(net::params(service, snapshot.namespace(), settings));
+            self.source = Some(OptInSource::TrafficDistribution);
+            self.is_covered = true;
+        }
+        self
     }
 
     /// Applies all that [`Self::of`] names but a skip.
@@ -209,7 +235,7 @@ impl Policy {
 
     /// Finds out whether the safety net can protect a Service that it covers.
     fn with_net(mut self, snapshot: &Snapshot<'_>, settings: &Settings) -> Self {
-        if !self.is_covered_by_switch {
+        if !self.is_covered {
             return self;
         }
         let Ok(params) = &self.params else {

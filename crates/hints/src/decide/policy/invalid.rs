@@ -74,7 +74,7 @@ pub(super) fn forbids_keeping(snapshot: &Snapshot<'_>, name: &str, settings: &Se
 /// The weights that the hints were planned with, as far as they can be read. `None` means capacity.
 fn known_weights(snapshot: &Snapshot<'_>) -> Option<ZoneWeights> {
     if let Some(stored) = &snapshot.weights
-        && stored.zones().next().is_some()
+        && stored.has_zones()
     {
         return Some(stored.zones().collect());
     }

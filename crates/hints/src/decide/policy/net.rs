@@ -2,7 +2,8 @@
 //!
 //! The switch (`net_switch.rs`) *covers* the Services that would otherwise be left to Kubernetes'
 //! `PreferSameZone`. Their owners have not asked for a plan, so a covered Service that the net
-//! can't protect keeps Kubernetes' hints.
+//! can't protect keeps Kubernetes' hints. `own_distribution.rs` adds the Services that have
+//! `PreferSameZone` under a Namespace's Overlap.
 
 use super::net_switch::NetSwitch;
 use super::opt_in::{OptIn, OptInSource, read_under};
@@ -172,7 +173,7 @@ impl Net {
         if stored.tuning().need.is_some() && params.has_learned(stored) {
             return Self::Measured;
         }
-        if stored.tuning() == Tuning::default() && stored.zones().next().is_none() {
+        if stored.tuning() == Tuning::default() && !stored.has_zones() {
             return Self::Unmeasured;
         }
         Self::Inherited

@@ -171,6 +171,11 @@ pub(super) fn by_annotation(
         return Ok(None);
     };
     Ok(Some(match mode {
+        // Kubernetes ignores the annotation on a Namespace, so its Services have no hints yet.
+        // Only Overlap has a safe start and skips.
+        TopologyMode::Heuristic(Heuristic::Auto) if owner == Owner::Namespace => {
+            OptIn::Heuristic(OptInSource::Namespace, Heuristic::Overlap)
+        }
         TopologyMode::Heuristic(heuristic) => OptIn::Heuristic(source((*key).into()), *heuristic),
         TopologyMode::Disabled => OptIn::Disabled {
             kubernetes_hints: service.traffic_distribution.is_some(),
@@ -315,7 +320,7 @@ mod tests {
         assert_eq!(read(SAME_ZONE, TopologyMode::Disabled), overlap);
         let same_node = Some(TrafficDistribution::SameNode);
         assert_eq!(read(same_node, AUTO), OptIn::SameNode);
-        let by_namespace = OptIn::Heuristic(OptInSource::Namespace, Heuristic::Auto);
+        let by_namespace = OptIn::Heuristic(OptInSource::Namespace, Heuristic::Overlap);
         assert_eq!(read(None, AUTO), by_namespace);
     }
 
@@ -332,7 +337,7 @@ mod tests {
             )
             .unwrap()
         };
-        let by_namespace = OptIn::Heuristic(OptInSource::Namespace, Heuristic::Auto);
+        let by_namespace = OptIn::Heuristic(OptInSource::Namespace, Heuristic::Overlap);
         assert_eq!(read(AUTO), by_namespace);
         assert_eq!(read(TopologyMode::Disabled), OptIn::LeftToKubernetes);
         let other = read(TopologyMode::Other("x".into()));

@@ -77,7 +77,7 @@ impl PlanParams {
         self.learns()
             && match self.callers {
                 Some(_) => stored.is_learned(),
-                None => stored.zones().next().is_some() && !stored.is_confirmed(),
+                None => stored.has_zones() && !stored.is_confirmed(),
             }
     }
 

@@ -61,6 +61,10 @@ pub fn strip_stale(
     let distribution = service.and_then(|service| service.traffic_distribution);
     let is_stale = match reason {
         Reason::NotOptedIn => left_behind && slice.has_zone_hints(),
+        // The value is the Namespace's, so Kubernetes does not sync the Service.
+        Reason::OtherHeuristic { .. } if left_behind && distribution.is_none() => {
+            slice.has_zone_hints()
+        }
         // The safety net covers a Service whose `topology-mode` is empty, so it can leave hints there.
         Reason::OtherHeuristic { value } if !value.trim().is_empty() => false,
         Reason::LeftToKubernetes | Reason::OptedOut | Reason::OtherHeuristic { .. } => {

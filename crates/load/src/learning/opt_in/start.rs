@@ -107,7 +107,7 @@ fn gets_hints_from_kubernetes(service: &CachedService<'_>) -> bool {
 /// The clients of the next pods may be elsewhere.
 fn end_weights(service: &CachedService<'_>) -> Option<WeightsUpdate> {
     let stored = service.stored.as_ref()?;
-    if stored.zones().next().is_none() || stored.is_first_of_start() {
+    if !stored.has_zones() || stored.is_first_of_start() {
         return None;
     }
     confirm::end(service, ChangeCause::NoPods)

@@ -66,10 +66,14 @@ impl DriftController {
         if state == OptInState::Unknown {
             return false;
         }
-        let was_opted_in = self.opted_in.remove(name).is_some();
-        // If another setting has replaced the opt-in, such as another implementation's heuristic,
-        // the hints may be its own.
-        if !was_opted_in || state == OptInState::Replaced {
+        // A flag changes only with a restart. Stored weights then prove the earlier opt-in.
+        let has_weights = evaluation.slices().any(|it| it.weights.is_some());
+        let was_opted_in = self.opted_in.remove(name).is_some() || has_weights;
+        // If another setting of the Service has replaced the opt-in, such as another
+        // implementation's heuristic, the hints may be its own.
+        let own = evaluation.service.as_ref().and_then(|it| it.annotations());
+        let is_replaced = own.is_some_and(|it| it.topology_mode.is_some());
+        if !was_opted_in || (state == OptInState::Replaced && (is_replaced || !has_weights)) {
             return false;
         }
 

@@ -66,23 +66,20 @@ fn find_in_namespace(
         if policy.mode == Mode::Off || policy.is_reserved {
             continue;
         }
-        let Some(params) = policy.params() else {
+        let Some(mut params) = policy.params() else {
             continue;
         };
 
-        // A skipped Service has no hints, or else even ones that follow no load.
-        if params.is_inherited_overlap() {
-            let pick = Policy::of(&Snapshot::take(cluster, Some(name)), name, settings).pick;
-            if let Some(Pick::Skipped(_)) = pick {
-                continue;
-            }
-        }
-
-        if switch == NetSwitch::On {
-            match Cover::of(&Snapshot::take(cluster, Some(name)), name, settings) {
-                Some(Cover::Protected) => is_requested = true,
-                Some(Cover::Unprotected(_)) => continue,
-                None => {}
+        if switch == NetSwitch::On || params.is_inherited_overlap() {
+            let policy = Policy::of(&Snapshot::take(cluster, Some(name)), name, settings);
+            match (policy.pick, policy.cover) {
+                // A skipped Service has no hints, or else even ones that follow no load.
+                (Some(Pick::Skipped(_)), _) | (_, Some(Cover::Unprotected(_))) => continue,
+                (_, Some(Cover::Protected)) => {
+                    params.weights_from = WeightsFrom::Load;
+                    is_requested = true;
+                }
+                _ => {}
             }
         }
 

@@ -1,0 +1,128 @@
+//! Moves a Service with `PreferSameZone` between its Namespace's Overlap and the safety net, which
+//! needs the pods' CPU capacity. `decide/policy/own_distribution.rs` says how the slices store that.
+//!
+//! Either side continues from the stored weights and spread, as after a change of the annotation.
+
+use zonewise_hints::cluster::metadata::weights::StoredWeights;
+use zonewise_hints::decide::pipeline::safe_start::first_value;
+
+use super::Reading;
+use super::change::{Change, WeightsUpdate};
+use crate::sample::namespace::CachedService;
+use crate::sample::shares::in_percent;
+use crate::state::cause::ChangeCause;
+
+/// A move is due after so many windows. That outlasts a failed read, and a rolling upgrade.
+const PATIENCE: usize = 3;
+
+/// A mark that is lost shows a replica that knows only Overlap. The next try waits so many windows.
+const RETRY: usize = 30;
+
+/// What the leader remembers. A new safe start must not reset it, so the `Learner` does not own it.
+#[derive(Debug, Default)]
+pub(crate) struct Handover {
+    /// The move that is called for, and the first window in a row in which it was.
+    wanted: Option<(Move, usize)>,
+    /// The last window in which the slices had the net's mark, or were about to get it.
+    marked_in: Option<usize>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Move {
+    ToNet,
+    ToOverlap,
+}
+
+impl Handover {
+    /// Ends a window. It returns an update only if the window `is_free` of others, and of holds.
+    pub(crate) fn observe(&mut self, reading: Reading<'_>, is_free: bool) -> Option<WeightsUpdate> {
+        let Reading {
+            service, window, ..
+        } = reading;
+        if service.net.is_none() && !service.allows_handover {
+            *self = Self::default();
+            return None;
+        }
+        if service.net.is_some() && !lacks_mark(service) {
+            self.marked_in = Some(window);
+        }
+
+        let Some(wanted) = wanted_move(reading) else {
+            self.wanted = None;
+            return None;
+        };
+        let earlier = self.wanted.filter(|(earlier, _)| *earlier == wanted);
+        let since = earlier.map_or(window, |(_, since)| since);
+        self.wanted = Some((wanted, since));
+        if !is_free || window - since < PATIENCE {
+            return None;
+        }
+        match wanted {
+            Move::ToNet if self.marked_in.is_some_and(|it| window - it < RETRY) => None,
+            Move::ToNet => {
+                self.marked_in = Some(window);
+                to_net(service)
+            }
+            Move::ToOverlap => {
+                self.marked_in = None;
+                to_overlap(service)
+            }
+        }
+    }
+}
+
+fn wanted_move(reading: Reading<'_>) -> Option<Move> {
+    let service = reading.service;
+    if reading.busy.utilization.is_some() {
+        // Under the switch, the mark keeps the net once the Namespace is annotated.
+        return lacks_mark(service).then_some(Move::ToNet);
+    }
+    // Without any samples, Overlap could only spread the traffic.
+    let has_samples = service.ready_pods() > 0 && !reading.lacks_samples();
+    let is_unknown = has_samples && !reading.busy.is_warming_up(reading.pods);
+    if service.net.is_some() && service.allows_handover && is_unknown {
+        return Some(Move::ToOverlap);
+    }
+    None
+}
+
+fn lacks_mark(service: &CachedService<'_>) -> bool {
+    let stored = service.stored.as_ref();
+    stored.is_some_and(|it| it.has_zones() && !it.is_by_net())
+}
+
+fn to_net(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    let cause = match service.net {
+        Some(_) => ChangeCause::Measured,
+        None => ChangeCause::ToNet,
+    };
+    Some(update(service, renewed(service)?.by_net(), cause))
+}
+
+fn to_overlap(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    let snapshot = &service.snapshot;
+    let stored =
+        renewed(service).or_else(|| first_value(snapshot, &snapshot.capacity().weights))?;
+    Some(update(service, stored, ChangeCause::ToOverlap))
+}
+
+/// The stored value with a new time, and without a mark. `None` if it has no weights.
+fn renewed(service: &CachedService<'_>) -> Option<StoredWeights> {
+    let stored = service.stored.as_ref().filter(|it| it.has_zones())?;
+    let renewed = StoredWeights::after(Some(stored), service.now, &stored.zones().collect())?;
+    Some(renewed.with_tuning(stored.tuning()))
+}
+
+fn update(service: &CachedService<'_>, stored: StoredWeights, cause: ChangeCause) -> WeightsUpdate {
+    let present = in_percent(&service.present, service.snapshot.capacity());
+    WeightsUpdate {
+        change: Change {
+            weights: present.clone(),
+            before: present,
+            overload: 0.0,
+        },
+        is_learned: !stored.is_confirmed(),
+        stored,
+        cause,
+    }
+}
