@@ -15,15 +15,15 @@ use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::SampleSource;
 use zonewise_client::webhook_configuration::scope::{Scope, is_excluded};
-use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::{Cluster, Resource, Writer};
 use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
 use zonewise_hints::settings::Settings;
 use zonewise_load::NetInstallation;
 use zonewise_report::{
-    Filter, Loads, Observer, OneSample, Platform, RecommendedActions, ServiceFallback,
-    SourceObjects, Survey, TrafficTable,
+    Filter, Loads, Observer, OneSample, RecommendedActions, ServiceFallback, SourceObjects, Survey,
+    TrafficTable,
 };
 
 use self::metrics::Purpose;

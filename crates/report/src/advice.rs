@@ -36,7 +36,7 @@ mod suggestion;
 use std::sync::Arc;
 
 use zonewise_hints::cluster::facts::signs::ServiceSigns;
-use zonewise_hints::cluster::facts::skip::{Mesh, Suitability};
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::store::Bypass;
 use zonewise_hints::cluster::usage::byte_rates::ServiceRate;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
@@ -66,9 +66,8 @@ pub(super) struct Measurements<'a> {
     pub load: Option<Measured>,
     /// The bytes by the zones of the clients.
     pub clients: Option<&'a ServiceRate>,
-    /// Whether bytes are measured for the Service itself, and not for its pods.
-    pub has_own_bytes: bool,
     pub signs: ServiceSigns,
+    pub objections: Vec<Objection>,
     /// Whether the files hold a slice of the Service that could not be read.
     pub lacks_slice: bool,
 }
@@ -86,8 +85,7 @@ pub(super) struct Advice<'a> {
     /// Whether a suggestion was dropped because it would make pods busy.
     withholds_for_busy_pods: bool,
     signs: ServiceSigns,
-    /// A sign that the traffic may not pass kube-proxy.
-    bypass: Option<Bypass>,
+    objections: Vec<Objection>,
     clients: Option<Clients>,
     /// The demand that the pods' load shows.
     load: Option<AssumedDemand>,
@@ -121,7 +119,7 @@ impl<'a> Advice<'a> {
             utilization: run.cpu.pods,
             withholds_for_busy_pods: false,
             signs: measurements.signs.clone(),
-            bypass: None,
+            objections: measurements.objections.clone(),
             clients: measurements.clients.map(|rate| Clients::new(run, rate)),
             load: None,
             demands: Vec::new(),
@@ -138,10 +136,6 @@ impl<'a> Advice<'a> {
 
         advice.overload = Overload::of(run, now, after, load);
         advice.overloaded_region = overloaded_region(run, after);
-        // Bytes that are measured for the Service itself did pass through it.
-        if !measurements.has_own_bytes {
-            advice.bypass = advice.suitability().and_then(|it| it.bypass());
-        }
 
         let tries_changes = depth >= Depth::Remedies;
         if tries_changes {
@@ -439,20 +433,20 @@ impl<'a> Advice<'a> {
 
     /// The code of the finding about the mesh that ignores the hints, if the pods are in one.
     pub fn mesh(&self) -> Option<&'static str> {
-        Some(match self.suitability()?.mesh()? {
-            Mesh::Istio => findings::ISTIO_MESH,
-            Mesh::Kuma => findings::KUMA_MESH,
-            Mesh::Consul => findings::CONSUL_MESH,
-        })
+        let mut objections = self.objections.iter();
+        let mesh = objections.find(|it| matches!(it, Objection::Mesh(_)))?;
+        findings::code_of(mesh)
     }
 
-    /// `None` for slices without a Service.
-    fn suitability(&self) -> Option<Suitability<'_>> {
-        Some(Suitability {
-            cluster: self.run.cluster,
-            name: self.run.service,
-            state: self.run.snapshot.service()?,
-            signs: &self.signs,
+    fn objects(&self, objection: &Objection) -> bool {
+        self.objections.contains(objection)
+    }
+
+    /// The sign that the traffic may not pass kube-proxy.
+    fn bypass(&self) -> Option<&Bypass> {
+        self.objections.iter().find_map(|it| match it {
+            Objection::Bypass(sign) => Some(sign),
+            _ => None,
         })
     }
 

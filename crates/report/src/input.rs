@@ -5,7 +5,6 @@ pub(crate) mod history;
 pub(super) mod known_gaps;
 pub(crate) mod one_sample;
 pub(crate) mod recommended;
-pub(super) mod signs;
 pub(super) mod source;
 pub(crate) mod survey;
 pub(crate) mod traffic;

@@ -17,8 +17,7 @@
 //! | `cost` | dollars |
 //! | `lists` | the order and the totals of many Services |
 //! | `preview` | what the safety net would do |
-//! | `picks` | which Services an inherited Overlap hints |
-//! | `recommend` | one action for each Service |
+//! | `recommend` | the plan, and its action for each Service |
 //! | `reporter` | the library's entry point |
 //!
 //! This crate is internal to zonewise, and its API can change in any release. `zonewise-core` is
@@ -35,7 +34,6 @@ mod facts;
 mod input;
 mod lists;
 mod outages;
-mod picks;
 mod preview;
 mod recommend;
 mod records;
@@ -60,9 +58,8 @@ pub use self::input::filter::Filter;
 pub use self::input::history::{History, NoHistory};
 pub use self::input::one_sample::{OneSample, ServiceLoads, measure_once};
 pub use self::input::recommended::{Action, Recommended, RecommendedActions};
-pub use self::input::signs::{SeenPods, Sightings};
 pub use self::input::source::{SourceObjects, slice_name};
-pub use self::input::survey::{BrokenConnections, Depth, Loads, Observer, Platform, Survey};
+pub use self::input::survey::{Depth, Loads, Observer, Survey};
 pub use self::input::traffic::{
     PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable, is_much_more,
     served_bytes,
@@ -71,17 +68,16 @@ pub use self::lists::bypassed::{bypass_caveat, command_totals};
 pub use self::lists::document::{Report, SCHEMA_VERSION};
 pub use self::lists::list::{MeasuredTotals, Sort, Totals, uneven_services};
 pub use self::lists::net_totals::{NetCounts, NetReports};
-pub use self::lists::weights::{Weighing, WeightBasis};
 pub use self::outages::dependence::{Borrower, Dependence};
 pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
-pub use self::picks::{Displacement, Picks, ServicePick};
 pub use self::preview::{
     Candidate, InZoneGain, LossForecast, NetPreview, NoForecast, Risk, WithoutForecast,
     may_be_candidate, traffic_distribution,
 };
 pub use self::recommend::{
     ChangeCommands, InheritedOverlap, NamespaceOptIn, Recommendation, ServiceAction,
-    ServiceSettings, SkippedService, StepTotals, Steps, WhyNoAction,
+    ServiceSettings, SkippedService, StepTotals, Steps, WhyNoAction, WhyNoAnnotation,
+    WithoutAnnotation,
 };
 pub use self::records::build::rewrites_when_decided;
 pub use self::records::category::Category;
@@ -101,5 +97,5 @@ pub use self::trials::endpoint_loads::EndpointLoad;
 pub use self::trials::figures::{PortsReport, QualityReport, ZoneReport};
 pub use self::trials::regions::{RegionReport, RegionalReport};
 pub use self::trials::routing::{PortGroupReport, RoutingReport, ZoneFlow};
+pub use self::trials::summary;
 pub use self::trials::summary::port_list;
-pub use self::trials::{summary, trial};

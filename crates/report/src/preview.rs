@@ -10,7 +10,7 @@
 //! `demand` fits the sample, `history` scales it to the week's peak, and `loss` makes the forecast.
 //! `candidates` judges the Services that have no hints yet, by their `peak_load`.
 
-mod assumption;
+pub(crate) mod assumption;
 mod candidates;
 mod caveats;
 mod demand;

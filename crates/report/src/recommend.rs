@@ -1,27 +1,31 @@
-//! The way from a cluster as it is to the saving: one action for each Service, and the totals.
-//!
-//! Only this module proposes settings. It chooses by the preview's candidates, the plan of Overlap,
-//! the caveats of the rows and the limit on rewrites.
+//! The way from a cluster as it is to the saving: one plan, its action for each Service, and the
+//! totals. Only this module proposes settings.
 //!
 //! | file | job |
 //! |---|---|
+//! | `plan.rs` | the Namespaces to annotate, and the limit on rewrites |
+//! | `effect.rs` | what that annotation does to a Service |
 //! | `choice.rs` | the rules that choose the action for one Service |
 //! | `choice/opt_in.rs` | those among them that give Overlap |
+//! | `choice/same_zone.rs` | those that give `PreferSameZone` |
+//! | `choice/refusal.rs` | the wording of objections |
 //! | `choice/reached.rs` | what hints have reached, and what holds the rest |
 //! | `verdict.rs` | their result |
 //! | `guess.rs` | the refusals that an annotation overrules |
 //! | `overlap.rs` | the plan under Overlap, and its safe start |
 //! | `change.rs` | the field and the annotations of an action, and its undo |
 //! | `threads.rs` | what the statement of several threads would add |
-//! | `namespaces.rs` | the annotation for whole Namespaces, and what it has reached |
+//! | `namespaces.rs` | the annotation's part of the plan, and what it has reached |
 //! | `rank.rs` | the order of the Services |
 //! | `totals.rs` | the traffic in zone and the cost of all |
 
 mod change;
 mod choice;
+mod effect;
 mod guess;
 mod namespaces;
 mod overlap;
+mod plan;
 mod rank;
 mod threads;
 mod totals;
@@ -31,24 +35,24 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
-use zonewise_hints::cluster::facts::rewrite_limit::{MAX_REWRITES, fits_rewrite_limit};
 use zonewise_hints::cluster::metadata::annotations::FOLLOWS_HINTS;
 use zonewise_hints::cluster::split;
+use zonewise_hints::picks::Sizes;
 use zonewise_hints::words::Keyword;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
-use self::choice::choose;
 pub use self::namespaces::{InheritedOverlap, NamespaceOptIn, SkippedService};
+use self::plan::Plan;
+pub use self::plan::{WhyNoAnnotation, WithoutAnnotation};
 use self::threads::threads_gain;
 pub use self::totals::StepTotals;
-use self::verdict::{ActionVerdict, Choice};
+use self::verdict::Choice;
 pub use self::verdict::{Steps, ThreadsGain, WhyNoAction};
 use super::advice::findings::KAFKA;
 use super::input::filter::Filter;
 use super::input::recommended::{Action, Recommended, RecommendedActions};
 use super::input::survey::Survey;
 use super::lists::bypassed::bypass_caveat;
-use super::lists::weights::Weights;
 use super::preview::PeakLoad;
 
 /// A caveat names a Service that the totals leave out if its pods use this part of all CPU.
@@ -60,9 +64,11 @@ const LARGE: f64 = 0.05;
 pub struct Recommendation {
     /// For all of them.
     pub totals: StepTotals,
-    /// The annotation that takes the place of most actions. `None` if it suits no Namespace.
+    /// The annotation that applies most actions. `None` if it suits no Namespace.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace_opt_in: Option<NamespaceOptIn>,
+    /// The other selected Namespaces.
+    pub without_annotation: Vec<WithoutAnnotation>,
     /// `None` unless a Namespace or the default mode selects Overlap.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inherited_overlap: Option<InheritedOverlap>,
@@ -81,6 +87,8 @@ pub struct ServiceAction {
     pub name: Arc<str>,
     /// What to change now.
     pub action: Action,
+    /// Whether the annotation of its Namespace does that, so that it needs no `change` of its own.
+    pub by_annotation: bool,
     /// Why, in a few words.
     pub reason: Keyword,
     /// Why, as sentences with figures.
@@ -110,7 +118,7 @@ pub struct ServiceAction {
     /// What could lead to a gain although no action does, in a few words.
     #[serde(skip)]
     pub remedy: Option<&'static str>,
-    /// Whether the gain of its action is unknown, because its pods have just changed.
+    /// Whether the gain of its action is unknown, because its pods lack a usable sample.
     #[serde(skip)]
     pub lacks_forecast: bool,
     /// Why its traffic counts as without hints, in a few words.
@@ -181,8 +189,8 @@ impl Recommendation {
     pub fn for_reports(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
         let mut all = RecommendedActions::new();
         let survey = &with_known_data_plane(survey);
-        let (choices, weights) = choose_all(survey, filter);
-        for service in choices.into_iter().map(|it| it.finish(survey, &weights)) {
+        let Plan { choices, sizes, .. } = Plan::new(survey, filter);
+        for service in choices.into_iter().map(|it| it.finish(survey, &sizes)) {
             let key = service.key();
             let recommended = Recommended {
                 action: service.action,
@@ -199,19 +207,22 @@ impl Recommendation {
     /// For the Services of the `filter`.
     pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
         let survey = &with_known_data_plane(survey);
-        let (mut choices, weights) = choose_all(survey, filter);
+        let mut plan = Plan::new(survey, filter);
         // Find out what only the guess of one thread withholds.
-        for choice in &mut choices {
-            choice.threads_gain = threads_gain(survey, choice);
+        for choice in &mut plan.choices {
+            choice.threads_gain = threads_gain(survey, &plan.cluster, choice);
         }
 
+        let namespace_opt_in = NamespaceOptIn::of(survey, &plan);
+        let Plan { choices, sizes, .. } = plan;
         Self {
-            totals: StepTotals::of(survey, &weights, &choices),
-            namespace_opt_in: NamespaceOptIn::of(survey, filter, &weights, &choices),
-            inherited_overlap: InheritedOverlap::of(survey, &weights, &choices),
+            totals: StepTotals::of(survey, &sizes, &choices),
+            namespace_opt_in,
+            without_annotation: plan.without_annotation,
+            inherited_overlap: InheritedOverlap::of(survey, &sizes, &choices),
             services: choices
                 .into_iter()
-                .map(|it| it.finish(survey, &weights))
+                .map(|it| it.finish(survey, &sizes))
                 .collect(),
         }
     }
@@ -226,25 +237,8 @@ fn with_known_data_plane<'a>(survey: &Survey<'a>) -> Survey<'a> {
     survey
 }
 
-/// The verdicts on the Services of the `filter`, the largest first, and their sizes.
-fn choose_all(survey: &Survey<'_>, filter: &Filter) -> (Vec<Choice>, Weights) {
-    // 1. Choose for each Service by itself.
-    let mut choices = Vec::new();
-    for name in filter.services(survey.cluster) {
-        choices.extend(choose(survey, &name));
-    }
-
-    // 2. Put the largest first, because those get the rewrites that the limit allows.
-    let weights = Weights::of(survey, choices.iter().map(|it| &it.row));
-    rank::sort(survey, &weights, &mut choices);
-    if choices.iter().any(|it| it.verdict.added_rewrites > 0) {
-        limit_rewrites(&mut choices, survey.rewrites_when_decided().into());
-    }
-    (choices, weights)
-}
-
 impl Choice {
-    fn finish(self, survey: &Survey<'_>, weights: &Weights) -> ServiceAction {
+    fn finish(self, survey: &Survey<'_>, sizes: &Sizes) -> ServiceAction {
         let (namespace, name) = split(&self.service);
         let bypass = bypass_caveat(&self.row);
         let is_of_owner = self.verdict.why_no_action == Some(WhyNoAction::OtherOwner);
@@ -276,6 +270,7 @@ impl Choice {
             );
         }
         ServiceAction {
+            by_annotation: self.is_by_annotation(),
             bypass: bypass.map(|it| it.summary.clone()),
             lacks_forecast: self.verdict.lacks_forecast,
             overruled: [],
@@ -284,7 +279,7 @@ impl Choice {
             has_upper_estimate: self.upper_bytes(survey).is_some(),
             namespace: namespace.into(),
             name: name.into(),
-            share: weights.share(&self.service),
+            share: sizes.share(&self.service),
             in_zone: self.in_zone(),
             monthly_cost: self.monthly_cost(survey),
             threads_gain: self.threads_gain,
@@ -296,30 +291,6 @@ impl Choice {
             assumes_one_thread: self.verdict.assumes_one_thread,
             needs_safe_start: self.verdict.needs_safe_start,
             load: self.verdict.load,
-        }
-    }
-}
-
-/// Withdraws the first action that would exceed the limit, and all later ones that add rewrites.
-fn limit_rewrites(choices: &mut [Choice], mut total: i64) {
-    let mut is_full = false;
-    for choice in choices {
-        let added = choice.verdict.added_rewrites;
-        if added <= 0 {
-            continue;
-        }
-        is_full |= !fits_rewrite_limit(total, added);
-        if is_full {
-            let message = format!(
-                "Overlap would keep more in zone. But with it and the larger Services, Kubernetes \
-                 would rewrite over {MAX_REWRITES} slices after a restart, which delays all Services."
-            );
-            choice.verdict = ActionVerdict {
-                assumes_one_thread: choice.verdict.assumes_one_thread,
-                ..ActionVerdict::held_back(WhyNoAction::RewriteLimit, "limit on rewrites", message)
-            };
-        } else {
-            total += added;
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use zonewise_files::Objects;
-use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::settings::Settings;
@@ -11,7 +11,7 @@ use zonewise_load::{NetInstallation, ServiceLoad, Utilizations};
 
 use crate::input::filter::Filter;
 use crate::input::source::SourceObjects;
-use crate::input::survey::{Depth, Loads, Observer, Platform, Survey};
+use crate::input::survey::{Depth, Loads, Observer, Survey};
 use crate::input::traffic::TrafficTable;
 use crate::lists::document::Report;
 use crate::lists::list::Sort;

@@ -6,8 +6,6 @@ pub(super) mod endpoint_loads;
 pub(super) mod figures;
 pub(super) mod gaps;
 pub(super) mod regions;
-pub(super) mod replay;
 pub(super) mod routing;
 pub(super) mod runs;
 pub mod summary;
-pub mod trial;

@@ -2,8 +2,7 @@
 
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
-use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
-use zonewise_report::BrokenConnections;
+use zonewise_hints::cluster::facts::data_plane::{BrokenConnections, IgnoringNodes, Requirement};
 
 use super::agent::{Agent, UNVERSIONED};
 use super::guess::Guess;

@@ -4,9 +4,8 @@ use serde_json::Value;
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
 use zonewise_files::CILIUM_CONFIG;
-use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
+use zonewise_hints::cluster::facts::data_plane::{BrokenConnections, IgnoringNodes, Requirement};
 use zonewise_hints::words;
-use zonewise_report::BrokenConnections;
 
 use super::agent::Agent;
 use super::guess::Guess;

@@ -9,9 +9,10 @@ use tokio::time::timeout;
 use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::{self, Listed};
 use zonewise_files::{DataPlaneEvidence, Input};
-use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes};
+use zonewise_hints::cluster::facts::data_plane::{
+    BrokenConnections, DataPlane, IgnoringNodes, Platform,
+};
 use zonewise_hints::cluster::store::Resource;
-use zonewise_report::{BrokenConnections, Platform};
 use zonewise_server::config::DataPlaneReading;
 
 use super::{Guess, Source};

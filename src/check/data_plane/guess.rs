@@ -1,8 +1,9 @@
 //! What the objects of a cluster suggest about its data plane.
 
 use zonewise_client::api::ApiError;
-use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
-use zonewise_report::BrokenConnections;
+use zonewise_hints::cluster::facts::data_plane::{
+    BrokenConnections, DataPlane, IgnoringNodes, Requirement,
+};
 
 use crate::check::opt_ins::ANNOTATE;
 use crate::check::report::{Finding, count_and_list, warning};

@@ -36,17 +36,11 @@ use crate::survey::metrics::Purpose;
 
 /// Show what zonewise would save, and what to annotate
 ///
-/// Shows what to change, what that saves, and why the other Services stay as they are. A Service
-/// gets PreferSameZone with the safety net, Overlap, or nothing. At the measured load and with
-/// short connections, the changes fill no pod, wherever the clients are. With --prometheus-url,
-/// that load is the week's peak. With that flag or with --bytes-from kubelets, the rows have
-/// dollars.
-///
-/// The next step is one annotation for whole Namespaces, where that suits them. zonewise then picks
-/// their Services by the same rules.
-///
-/// zonewise starts a Service under Overlap with an even load. A Service that would not get that
-/// safe start gets no Overlap.
+/// Shows one plan: an annotation for whole Namespaces, and a setting of their own for the Services
+/// that it can't reach. A Service gets Overlap, PreferSameZone, the safety net, or nothing. At the
+/// measured load and with short connections, the plan fills no pod, wherever the clients are. With
+/// --prometheus-url, that load is the week's peak. With that flag or with --bytes-from kubelets,
+/// the rows have dollars.
 ///
 /// A name only selects a Service, and the report then gives its reason in full.
 ///
@@ -101,14 +95,16 @@ pub(in crate::cli) struct RecommendArgs {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 enum RecommendOutput {
-    /// The changes, the reasons for the other Services, the totals and the next step
+    /// The 20 largest changes, the reasons for the other Services, the total and the commands
     #[default]
     Table,
+    /// The same with all changes
+    Wide,
     /// The action and the reason of every Service
     Json,
     /// A file for the transformers of a kustomization
     Kustomize,
-    /// The changes as commands, with their undo in comments
+    /// A command for each Service, with their undo in comments
     Kubectl,
     /// The change of one Service, as values for its Helm chart
     Values,
@@ -308,18 +304,11 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
         RecommendOutput::Kubectl => kubectl::print(out, answer, args.cluster.kubeconfig()),
         RecommendOutput::Kustomize => kustomize::print(out, answer),
         RecommendOutput::Values => chart_values::print(out, answer),
-        RecommendOutput::Table => {
+        RecommendOutput::Table | RecommendOutput::Wide => {
             if args.selection.has_names() {
                 report::print_in_full(out, recommendation)?;
             } else {
-                report::print_rows(out, recommendation)?;
-            }
-            if let Some(opt_in) = &recommendation.namespace_opt_in {
-                let differences = namespaces::differences(opt_in, recommendation);
-                if !differences.is_empty() {
-                    writeln!(out)?;
-                    render::wrapped(out, render::PLAIN, &differences)?;
-                }
+                report::print_rows(out, recommendation, args.output == RecommendOutput::Wide)?;
             }
             let mut caveats = caveats::deciding(answer);
             // A source can answer without the counters of some pods, and no warning shows that.

@@ -22,8 +22,9 @@ use zonewise_files::{Input, Objects, Retention};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Writer;
+use zonewise_hints::picks::Picks;
 use zonewise_hints::settings::Mode;
-use zonewise_report::{Filter, Picks, Price, Recommendation, Recommended, SourceObjects};
+use zonewise_report::{Filter, Price, Recommendation, Recommended, SourceObjects};
 
 use self::bytes::ByteStatus;
 use self::input::InputReport;
@@ -349,9 +350,9 @@ impl View {
         // For an installation that only observes, a report shows what mode Active would do.
         let observes = self.surveyor.installation.mode == Some(Mode::Observe);
         let picked = if cluster.options().leader_picks && !observes {
-            Picks::of(survey).with_reasons(cluster)
+            survey.picking(Picks::of).with_reasons(cluster)
         } else {
-            Picks::forecast(survey)
+            survey.picking(Picks::forecast)
         };
         self.surveyor.cluster = picked.into();
     }

@@ -28,6 +28,7 @@ pub(in crate::cli) enum Overflow {
     Wrap,
 }
 
+#[derive(Clone)]
 pub(in crate::cli) enum Cell {
     Text(Style, String),
     /// A fraction from 0 to 1. Bars get the width that is left, and are left out if that is too little.

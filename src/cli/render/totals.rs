@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use zonewise_hints::picks::{Weighing, WeightBasis};
 use zonewise_hints::words;
 use zonewise_hints::words::share;
 use zonewise_load::MARGIN;
 use zonewise_report::{
-    Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals, Weighing, WeightBasis,
-    bypass_caveat,
+    Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals, bypass_caveat,
 };
 
 use super::stages::stages;

@@ -1,6 +1,9 @@
 //! Every kind of finding: a fact about a Service that its owner should know. A finding can withhold suggestions, and never
 //! changes a decision. To add a kind, add its entry to [`RULES`].
 //!
+//! `cluster/facts/suitability.rs` decides whether hints suit a Service. The findings about that only
+//! word its objections.
+//!
 //! Users see a finding as a *caveat*, unless it is a `Note`:
 //!
 //! | caveat | fact | effect on the advice |
@@ -41,11 +44,12 @@
 mod bypass;
 mod cpu;
 mod data_plane;
-pub(crate) mod nodes;
+mod nodes;
 mod own_zone;
 pub(crate) mod spread;
 
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
+use zonewise_hints::cluster::facts::suitability::{Mesh, Objection};
 use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, TOPOLOGY_MODE, TopologyMode};
 use zonewise_hints::cluster::records::service::TrafficDistribution;
 use zonewise_hints::cluster::records::service_facts::ServiceFacts;
@@ -128,6 +132,29 @@ pub(super) fn severity(code: &str) -> Option<Severity> {
     rules.find(|it| it.code == code).map(|it| it.severity)
 }
 
+/// The code of the finding that words the `objection`. `None` if only `recommend` words it.
+pub(crate) fn code_of(objection: &Objection) -> Option<&'static str> {
+    Some(match objection {
+        Objection::Mesh(Mesh::Istio) => ISTIO_MESH,
+        Objection::Mesh(Mesh::Kuma) => KUMA_MESH,
+        Objection::Mesh(Mesh::Consul) => CONSUL_MESH,
+        Objection::Accelerator => ACCELERATOR,
+        Objection::Bypass(Sign::PodTargets) => POD_TARGETS,
+        Objection::Bypass(Sign::Route(_)) => ROUTE_BACKEND,
+        Objection::Bypass(Sign::Knative) => KNATIVE,
+        Objection::Bypass(Sign::ExternalLocal) => EXTERNAL_LOCAL,
+        Objection::Bypass(Sign::InternalLocal) => INTERNAL_LOCAL,
+        Objection::Bypass(Sign::MetricsPorts) => METRICS_PORTS,
+        Objection::Bypass(Sign::HeadlessTwin(_)) => HEADLESS_TWIN,
+        Objection::Bypass(Sign::Twin(_)) => TWIN,
+        Objection::ResourceClaim => RESOURCE_CLAIM,
+        Objection::IgnoredHints(_) => DATA_PLANE,
+        Objection::UnseenOptIn => UNSEEN_OPT_IN,
+        Objection::MostlyWindows => MOSTLY_WINDOWS,
+        _ => return None,
+    })
+}
+
 pub(crate) const FAILING_ZONE: &str = "FailingZone";
 pub(crate) const NO_EFFECT: &str = "NoEffect";
 pub(crate) const DATA_PLANE: &str = "DataPlane";
@@ -144,6 +171,11 @@ pub(super) const TWIN: &str = "Twin";
 pub(super) const ACCELERATOR: &str = "Accelerator";
 pub(super) const RESOURCE_CLAIM: &str = "ResourceClaim";
 pub(crate) const METRICS_PORTS: &str = "MetricsPorts";
+const POD_TARGETS: &str = "PodTargets";
+const KNATIVE: &str = "KnativeRevision";
+const EXTERNAL_LOCAL: &str = "ExternalPolicyLocal";
+const INTERNAL_LOCAL: &str = "InternalPolicyLocal";
+const MOSTLY_WINDOWS: &str = "MostlyWindows";
 
 pub(crate) const STAY_OPEN: &str = "connections may stay open, and hints can't move them";
 pub(crate) const INVALID_ANNOTATION: &str = "an annotation is invalid";
@@ -216,15 +248,15 @@ pub(super) static RULES: &[Rule] = {
     rule(Caveat, "CordonedZone", "a zone is cordoned", nodes::cordoned_zone),
     rule(Caveat, "PodsOnUnselectedNodes", "pods on unselected nodes", nodes::pods_on_unselected_nodes),
     rule(Bypass, UNSEEN_OPT_IN, NEEDS_AUTO, data_plane::would_need_auto),
-    rule(Bypass, "PodTargets", "the load balancer targets pods", |it| bypass::if_sign(it, &Sign::PodTargets)),
+    rule(Bypass, POD_TARGETS, "the load balancer targets pods", |it| bypass::if_sign(it, &Sign::PodTargets)),
     rule(Bypass, ROUTE_BACKEND, "a proxy or a load balancer may pick pods itself", bypass::route_backend),
-    rule(Bypass, "KnativeRevision", "Knative picks pods itself", |it| bypass::if_sign(it, &Sign::Knative)),
-    rule(Bypass, "ExternalPolicyLocal", "external traffic stays on its node", |it| bypass::if_sign(it, &Sign::ExternalLocal)),
-    rule(Bypass, "InternalPolicyLocal", "internal traffic stays on its node", |it| bypass::if_sign(it, &Sign::InternalLocal)),
+    rule(Bypass, KNATIVE, "Knative picks pods itself", |it| bypass::if_sign(it, &Sign::Knative)),
+    rule(Bypass, EXTERNAL_LOCAL, "external traffic stays on its node", |it| bypass::if_sign(it, &Sign::ExternalLocal)),
+    rule(Bypass, INTERNAL_LOCAL, "internal traffic stays on its node", |it| bypass::if_sign(it, &Sign::InternalLocal)),
     rule(Bypass, METRICS_PORTS, "only metrics ports", |it| bypass::if_sign(it, &Sign::MetricsPorts)),
     rule(Bypass, KAFKA, "may be Kafka, which ignores hints", bypass::kafka),
     rule(Bypass, HEADLESS_TWIN, "clients of a headless Service ignore hints", bypass::headless_twin),
-    rule(Bypass, "MostlyWindows", "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
+    rule(Bypass, MOSTLY_WINDOWS, "most clients may run on Windows, which ignores hints", nodes::mostly_windows),
     rule(Caveat, TWIN, "its pods' traffic may bypass hints through another Service", bypass::twin),
     rule(Caveat, RESOURCE_CLAIM, "a claimed device may limit the pods, not their CPU", cpu::resource_claim),
     rule(Caveat, "OpenConnections", STAY_OPEN, open_connections),
@@ -310,7 +342,7 @@ fn service_facts<'a>(advice: &'a Advice<'_>) -> Option<&'a ServiceFacts> {
 }
 
 fn open_connections(advice: &Advice<'_>) -> Option<String> {
-    if advice.is_blocked() {
+    if advice.is_blocked() || !advice.objects(&Objection::OpenConnections) {
         return None;
     }
     let facts = service_facts(advice)?;
@@ -327,7 +359,7 @@ fn open_connections(advice: &Advice<'_>) -> Option<String> {
 }
 
 fn sticky_clients(advice: &Advice<'_>) -> Option<String> {
-    if !advice.run.record()?.policies.sticky {
+    if !advice.objects(&Objection::SessionAffinity) {
         return None;
     }
     let sentence = "sessionAffinity is ClientIP, so a change of hints can move sticky clients to another pod: when you opt in, and whenever \

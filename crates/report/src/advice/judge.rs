@@ -14,10 +14,8 @@
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::keep::Quality;
+use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_load::is_overload;
-
-/// The smallest change of the in-zone share that is worth a word.
-pub(crate) const MIN_CHANGE: f64 = 0.01;
 
 /// Where the shares of a demand come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

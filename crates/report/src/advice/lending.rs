@@ -5,9 +5,9 @@ use std::sync::Arc;
 use zonewise_hints::cluster::records::slice::{Address, SliceRecord};
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::decide::checks::own_zone::at_risk;
+use zonewise_hints::trials::Settled;
 
 use crate::trials::dry_run::DryRun;
-use crate::trials::trial::Settled;
 
 /// Whether the `hints` of a trial lend a pod.
 pub(super) fn would_lend(run: &DryRun<'_>, hints: &Settled) -> bool {

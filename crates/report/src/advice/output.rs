@@ -184,7 +184,7 @@ impl DoubtReport {
     }
 
     /// Whether something other than CPU may limit the pods.
-    pub(crate) fn is_about_device(&self) -> bool {
+    fn is_about_device(&self) -> bool {
         self.kind == findings::ACCELERATOR || self.kind == findings::RESOURCE_CLAIM
     }
 

@@ -12,16 +12,16 @@ use zonewise_hints::cluster::records::slice::Manager;
 use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::reason::Reason;
+use zonewise_hints::trials::{MIN_CHANGE, Settled, Stripping, Trial};
 use zonewise_load::is_overload;
 
 use super::demand::{AssumedDemand, is_stateful};
-use super::judge::{ChangeVerdict, MIN_CHANGE, Results, Source, Table, judge};
+use super::judge::{ChangeVerdict, Results, Source, Table, judge};
 use super::lending::would_lend;
 use super::placement::{by_weights, even_spreads, more_for_own_zones, more_for_regions};
 use super::remedy;
 use super::suggestion::{Kind, Pods, Suggestion};
 use crate::trials::dry_run::DryRun;
-use crate::trials::trial::{Settled, Stripping, Trial};
 
 const PERFECT: Quality = Quality {
     worst_overload: 0.0,

@@ -5,8 +5,7 @@ use zonewise_hints::planner::allocation::{Threshold, extra_needed, neediest_zone
 use zonewise_hints::planner::counts::{ROUNDING, ratio};
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
-
-use crate::trials::trial::Trial;
+use zonewise_hints::trials::Trial;
 
 /// The limit on endpoints added to one slice of a trial.
 const MAX_ADDED: u32 = 100;

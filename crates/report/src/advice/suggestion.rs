@@ -2,13 +2,13 @@
 
 use strum::IntoStaticStr;
 use zonewise_hints::planner::keep::Quality;
+use zonewise_hints::trials::{Settled, Trial};
 use zonewise_hints::words;
 use zonewise_hints::words::share;
 
 use super::demand::is_stateful;
 use super::judge::{ChangeVerdict, Results};
 use crate::trials::dry_run::DryRun;
-use crate::trials::trial::{Settled, Trial};
 
 /// With more zones, a summary counts the moves instead of listing the pods of each zone.
 pub(super) const MAX_LISTED_ZONES: usize = 6;

@@ -14,9 +14,9 @@ use zonewise_hints::cluster::parse::wire::{Service, Wire};
 use zonewise_hints::cluster::records::slice::{SliceRecord, service_of};
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_hints::picks::SignSources;
 
 use super::known_gaps::Gaps;
-use super::signs::SignSources;
 
 /// The limit on misspelt annotations reported for one object.
 const MAX_MISSPELT: usize = 10;

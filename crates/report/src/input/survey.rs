@@ -4,15 +4,17 @@
 //! so neither the commands' reader nor the server builds until it says what it knows.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::facts::signs::ServiceSigns;
+use zonewise_hints::cluster::facts::suitability::{Objection, Suitability};
 use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::cluster::usage::sampling::Sampling;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::Policy;
+use zonewise_hints::picks::{PickInput, Sightings, ready_cores};
 use zonewise_hints::settings::Settings;
 use zonewise_load::{
     NetInstallation, ReplicaFacts, ServiceCpu, ServiceLoad, Silence, Utilizations,
@@ -21,7 +23,6 @@ use zonewise_load::{
 use super::history::History;
 use super::one_sample::OneSample;
 use super::recommended::RecommendedActions;
-use super::signs::Sightings;
 use super::source::SourceObjects;
 use super::traffic::TrafficTable;
 
@@ -54,35 +55,6 @@ pub struct Survey<'a> {
     pub platform: Platform,
     /// What `recommend` says; `None` unless a command has asked it.
     pub recommended: Option<&'a RecommendedActions>,
-}
-
-/// What the cache does not show about a cluster. The default knows nothing.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Platform {
-    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
-    pub field: Option<&'static str>,
-    /// Whether the data plane refuses connections from a zone that no hint names.
-    pub refuses_unnamed_zones: bool,
-    /// Which open connections the data plane breaks when hints change.
-    pub broken_connections: BrokenConnections,
-    /// How to end that, as a lowercase clause. `None` unless the data plane is known to break them.
-    pub remedy_for_resets: Option<&'static str>,
-    /// Whether the objects come from files, which changes the remedy for missing data.
-    pub is_from_files: bool,
-    /// The installation's `--load-window`.
-    pub load_window: Option<Duration>,
-}
-
-/// The open TCP connections that a data plane breaks if their pod stops serving their zone.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum BrokenConnections {
-    /// None is known to break.
-    #[default]
-    None,
-    /// Those that come through a node port.
-    AtNodePorts,
-    /// Any of them. A data plane that can't be read counts as such.
-    All,
 }
 
 /// Who reports, and what it knows of the zonewise that would have to act.
@@ -127,6 +99,55 @@ impl Survey<'_> {
             (None, Some(sightings)) => sightings.signs(self.cluster, service, slices),
             (None, None) => ServiceSigns::default(),
         }
+    }
+
+    /// What speaks against hints for the Service, given these `signs`.
+    pub(crate) fn objections_by(&self, name: &str, signs: &ServiceSigns) -> Vec<Objection> {
+        let Some(state) = &self.cluster.service(name) else {
+            return Vec::new();
+        };
+        let suitability = Suitability {
+            cluster: self.cluster,
+            name,
+            state,
+            signs,
+            data_plane: self.data_plane,
+            platform: self.platform,
+        };
+        let mut all = suitability.objections();
+        // Bytes that are measured for the Service itself did pass through it. Only those that are
+        // summed from pods have a pod count.
+        let bytes = self.traffic.and_then(|it| it.bytes(name));
+        if bytes.is_some_and(|it| it.report.pods.is_none()) {
+            all.retain(|it| !matches!(it, Objection::Bypass(_)));
+        }
+        all
+    }
+
+    /// The same by the signs of all its slices.
+    pub(crate) fn objections(&self, name: &str) -> Vec<Objection> {
+        let state = self.cluster.service(name).unwrap_or_default();
+        self.objections_by(name, &self.signs(name, state.slices.iter()))
+    }
+
+    /// The bytes a second that the Service serves.
+    pub(crate) fn served(&self, name: &str) -> Option<f64> {
+        self.traffic?.served(name)
+    }
+
+    /// Gives `pick` what a command knows for the picks of an inherited Overlap.
+    pub fn picking<T>(&self, pick: impl FnOnce(&PickInput<'_>) -> T) -> T {
+        pick(&PickInput {
+            cluster: self.cluster,
+            settings: self.settings,
+            data_plane: self.data_plane,
+            platform: self.platform,
+            excludes: self.excludes,
+            signs: &|name, state| self.signs(name, state.slices.iter()),
+            is_seen: &|_| true,
+            cores: &|name, state| ready_cores(state, self.sampling?.samples.get(split(name).0)?),
+            bytes: &|name| self.served(name),
+        })
     }
 
     /// Answers "what if" the Service had this `change`. `None` if the Service is unknown.

@@ -6,8 +6,9 @@
 
 use std::sync::Arc;
 
+use zonewise_hints::picks::Sizes;
+
 use super::list::Totals;
-use super::weights::Weights;
 use crate::advice::findings::METRICS_PORTS;
 use crate::advice::output::DoubtReport;
 use crate::records::row::ServiceRow;
@@ -19,12 +20,12 @@ pub fn bypass_caveat(row: &ServiceRow) -> Option<&DoubtReport> {
 
 /// The totals that a command prints for the rows of a replica, which has no CPU of most Services.
 pub fn command_totals<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Totals {
-    weighed_totals(rows.clone(), &Weights::by_pods(rows))
+    weighed_totals(rows.clone(), &super::weights::sizes_by_pods(rows))
 }
 
 pub(super) fn weighed_totals<'a>(
     rows: impl Iterator<Item = &'a ServiceRow>,
-    weights: &Weights,
+    weights: &Sizes,
 ) -> Totals {
     let mut counted = Vec::new();
     for row in rows {

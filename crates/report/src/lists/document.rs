@@ -6,7 +6,6 @@ use zonewise_hints::planner::reason::ReasonName;
 
 use super::bypassed;
 use super::list::{Sort, Totals};
-use super::weights::Weights;
 use crate::facts::capacity::CapacityReport;
 use crate::facts::notes;
 use crate::input::filter::Filter;
@@ -103,7 +102,7 @@ impl Survey<'_> {
             }
         }
 
-        let weights = Weights::of(self, services.iter().map(row));
+        let weights = self.sizes(services.iter().map(row));
         Report {
             schema_version: SCHEMA_VERSION,
             capacity,

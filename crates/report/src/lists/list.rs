@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr, VariantNames};
+use zonewise_hints::picks::{Sizes, WeightBasis};
 use zonewise_hints::words::in_percent;
 
-use super::weights::{WeightBasis, Weights, main_rows};
+use super::weights::main_rows;
 use crate::cost::TrafficTotals;
 use crate::input::filter::Filter;
 use crate::records::category::Category;
@@ -147,12 +148,12 @@ pub struct MeasuredTotals {
 impl Totals {
     /// Adds up the rows, in any order. Each Service counts by its ready endpoints.
     pub fn of<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Self {
-        Self::weighed(rows.clone(), &Weights::by_pods(rows))
+        Self::weighed(rows.clone(), &super::weights::sizes_by_pods(rows))
     }
 
     pub(super) fn weighed<'a>(
         rows: impl Iterator<Item = &'a ServiceRow> + Clone,
-        weights: &Weights,
+        weights: &Sizes,
     ) -> Self {
         let mut named: Vec<_> = rows.clone().filter(|row| !row.name.is_empty()).collect();
         named.sort_by_key(|row| (&row.namespace, &row.name));

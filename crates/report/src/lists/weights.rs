@@ -3,117 +3,31 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::store::routed::routed_endpoints;
+use zonewise_hints::picks::Sizes;
 use zonewise_hints::planner::counts::ratio;
 
 use crate::advice::findings::METRICS_PORTS;
 use crate::input::survey::Survey;
 use crate::records::row::ServiceRow;
 
-/// What stands for the traffic of a Service.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Weighing {
-    /// The measured bytes.
-    Bytes,
-    /// The CPU of its pods.
-    Cpu,
-    /// Its ready pods, because too little is measured.
-    #[default]
-    Pods,
-}
-
-/// What a total of the traffic in zone rests on.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct WeightBasis {
-    /// What the shares are shares of.
-    pub weighed_by: Weighing,
-    /// The Services that have an in-zone share, but no such figure. The total leaves them out.
-    pub unweighed: usize,
-}
-
-/// The traffic of each Service that has a share in zone.
-pub(crate) struct Weights {
-    pub basis: WeightBasis,
-    pub total: f64,
-    by_service: HashMap<String, f64>,
-}
-
-impl Weights {
-    /// For the Services of these `rows`.
-    pub(crate) fn of<'a>(survey: &Survey<'_>, rows: impl Iterator<Item = &'a ServiceRow>) -> Self {
+impl Survey<'_> {
+    /// The traffic of those Services of the `rows` that have a share in zone.
+    pub(crate) fn sizes<'a>(&self, rows: impl Iterator<Item = &'a ServiceRow>) -> Sizes {
         let counted = main_rows(rows.filter(|row| row.can_have_cost()));
-        let cores = || match survey.sampling {
-            Some(_) => cores(survey, &counted),
+        let cores = || match self.sampling {
+            Some(_) => cores(self, &counted),
             None => Vec::new(),
         };
-        Self::of_services(survey, &with_pods(&counted), cores)
+        Sizes::of(&with_pods(&counted), |name| self.served(name), cores)
     }
+}
 
-    /// Takes the bytes if any Service has them, else the CPU if most have it, and else the pods.
-    /// Each of the `services` has its ready pods, and `cores` gives their CPU in the same order.
-    pub(crate) fn of_services(
-        survey: &Survey<'_>,
-        services: &[(String, usize)],
-        cores: impl FnOnce() -> Vec<Option<f64>>,
-    ) -> Self {
-        let bytes = services
-            .iter()
-            .map(|(name, _)| Some(survey.traffic?.bytes(name)?.served));
-        let by_bytes = Self::new(Weighing::Bytes, services, bytes);
-        if by_bytes.total > 0.0 {
-            return by_bytes;
-        }
-        let by_cpu = Self::new(Weighing::Cpu, services, cores());
-        if by_cpu.total > 0.0 && 2 * by_cpu.basis.unweighed <= services.len() {
-            return by_cpu;
-        }
-        Self::of_pods(services)
-    }
-
-    pub(crate) fn by_pods<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Self {
-        let counted = main_rows(rows.filter(|row| row.can_have_cost()));
-        Self::of_pods(&with_pods(&counted))
-    }
-
-    fn of_pods(services: &[(String, usize)]) -> Self {
-        let pods = services.iter().map(|(_, pods)| ratio(*pods as u64, 1));
-        Self::new(Weighing::Pods, services, pods.map(Some))
-    }
-
-    fn new(
-        weighed_by: Weighing,
-        services: &[(String, usize)],
-        values: impl IntoIterator<Item = Option<f64>>,
-    ) -> Self {
-        let mut weights = Self {
-            basis: WeightBasis {
-                weighed_by,
-                unweighed: 0,
-            },
-            total: 0.0,
-            by_service: HashMap::new(),
-        };
-        for ((name, _), value) in services.iter().zip(values) {
-            let Some(value) = value else {
-                weights.basis.unweighed += 1;
-                continue;
-            };
-            weights.total += value;
-            weights.by_service.insert(name.clone(), value);
-        }
-        weights
-    }
-
-    /// The part of all traffic that the Service `namespace/name` has.
-    pub(crate) fn share(&self, service: &str) -> f64 {
-        match self.by_service.get(service) {
-            Some(weight) if *weight > 0.0 => weight / self.total,
-            _ => 0.0,
-        }
-    }
+/// The same if only the pods are known.
+pub(crate) fn sizes_by_pods<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Sizes {
+    let counted = main_rows(rows.filter(|row| row.can_have_cost()));
+    Sizes::of_pods(&with_pods(&counted))
 }
 
 fn with_pods(rows: &[&ServiceRow]) -> Vec<(String, usize)> {

@@ -9,7 +9,7 @@ use zonewise_hints::decide::input::same_zone::with_kubernetes_hints;
 
 /// The Service with `PreferClose`, which the patch writes wherever the name matters, and with the
 /// hints that Kubernetes then gives it. The safety net is on for it.
-pub(super) fn with_field(state: &ServiceState) -> ServiceState {
+pub(crate) fn with_field(state: &ServiceState) -> ServiceState {
     let hinted = |slice: &Arc<SliceRecord>| {
         Arc::new(SliceRecord {
             weights: None,

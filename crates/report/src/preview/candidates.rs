@@ -6,15 +6,16 @@
 //! Example: 3/2/2 pods use 25 % each, which is 1.75 pods in all. Two pods would be at 88 %.
 //!
 //! Hints can't move open connections away from a full pod. So a gRPC Service is a candidate only if
-//! its smallest pod could carry all of the traffic. Other lasting protocols get no such exception,
-//! because CPU is rarely what limits a database or a broker.
+//! its smallest pod could carry all of the traffic. Idle pods show nothing of that. Other lasting
+//! protocols get no such exception, because CPU is rarely what limits a database or a broker.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Serialize;
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::records::service::TrafficDistribution;
-use zonewise_hints::cluster::store::{Cluster, ServiceState};
+use zonewise_hints::cluster::store::{Bypass, Cluster};
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::headroom::NET_TARGET;
 use zonewise_hints::decide::policy::{Cover, NetSwitch, Policy};
@@ -30,7 +31,7 @@ use super::outlook::{InZoneGain, Protection, keeps_only_grpc, outlook};
 use super::peak_load::{Fullness, usable_cores};
 use super::zoneless::require_zones;
 use super::{FULL, NetPreview, NoForecast, WithoutForecast, caveats};
-use crate::input::survey::{BrokenConnections, Survey};
+use crate::input::survey::Survey;
 
 /// A Service without hints that has headroom for `PreferSameZone`.
 #[derive(Debug, Serialize)]
@@ -83,35 +84,6 @@ pub fn traffic_distribution(cluster: &Cluster, name: &str) -> Option<&'static st
 }
 
 impl Survey<'_> {
-    /// Whether the data plane may refuse the clients of a zone in which the Service has no pod,
-    /// because no hint names that zone.
-    pub(crate) fn may_refuse_clients(&self, name: &str) -> bool {
-        if !self.platform.refuses_unnamed_zones {
-            return false;
-        }
-        let snapshot = Snapshot::take(self.cluster, Some(name));
-        let pods = ZonePods::counts(&ZonePods::all(&snapshot));
-        // Clients can also run in a zone whose nodes don't count toward the capacity.
-        pods.values().filter(|count| **count > 0).count() < self.cluster.node_zones().len()
-    }
-
-    /// Whether new hints could make the data plane break open connections to this Service.
-    pub(crate) fn breaks_connections(&self, state: &ServiceState) -> bool {
-        match self.platform.broken_connections {
-            BrokenConnections::None => false,
-            BrokenConnections::AtNodePorts => state.facts.has_node_port,
-            BrokenConnections::All => true,
-        }
-    }
-
-    /// The remedy, if the data plane is known to break this Service's connections.
-    pub(crate) fn remedy_for_resets(&self, state: &ServiceState) -> Option<&'static str> {
-        if !self.breaks_connections(state) {
-            return None;
-        }
-        self.platform.remedy_for_resets
-    }
-
     /// A pod's load under `PreferSameZone` as a multiple of the average, if all clients of the
     /// Service `namespace/name` are in its zone with the fewest pods.
     pub(crate) fn crowding(&self, name: &str) -> Option<f64> {
@@ -145,15 +117,20 @@ impl NetPreview {
             return Ok(());
         }
         let state = survey.cluster.service(name).unwrap_or_default();
-        if survey.remedy_for_resets(&state).is_some() {
+        let is_grpc = keeps_only_grpc(&state);
+        let is_harmless = |objection: &Objection| match objection {
+            Objection::OpenConnections => {
+                is_grpc && !survey.platform.broken_connections.affect(&state)
+            }
+            // The preview changes no Service.
+            Objection::Owner(_) | Objection::Bypass(Bypass::Twin(_)) => true,
+            _ => false,
+        };
+        if !survey.objections(name).iter().all(is_harmless) {
             return Ok(());
         }
-        let is_grpc = keeps_only_grpc(&state);
-        let mut outlook = outlook(survey, name);
-        if is_grpc && outlook.only_stays_open && !survey.breaks_connections(&state) {
-            outlook.traffic_caveats.clear();
-        }
-        if outlook.protection != Protection::Possible || !outlook.traffic_caveats.is_empty() {
+        let outlook = outlook(survey, name);
+        if outlook.protection != Protection::Possible {
             return Ok(());
         }
         let load = survey.load(name);
@@ -164,9 +141,6 @@ impl NetPreview {
             return Ok(());
         };
         let pods = ZonePods::counts(&ZonePods::all(&snapshot));
-        if survey.may_refuse_clients(name) {
-            return Ok(());
-        }
 
         // A caveat means that the pods may have less headroom than the sample shows.
         if caveats::of_annotations(survey.cluster, name, survey.settings).is_some()
@@ -175,6 +149,9 @@ impl NetPreview {
             return Ok(());
         }
         let demand = Demand::measure(&load, name, timing.moment)?;
+        if is_grpc && demand.is_idle {
+            return Ok(());
+        }
         let week = Week::of(survey, name, &demand);
         let no_peaks = Peaks::default();
         let peaks = week.as_ref().map_or(&no_peaks, |it| &it.highest);

@@ -3,11 +3,12 @@
 use std::borrow::Cow;
 
 use serde::Serialize;
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_load::NetInstallation;
 
 use crate::advice::findings::STAY_OPEN;
-use crate::advice::judge::MIN_CHANGE;
 use crate::advice::output::DoubtReport;
 use crate::input::survey::{Depth, Loads, Observer, Survey};
 use crate::records::row::ServiceRow;
@@ -20,8 +21,6 @@ pub(crate) struct Outlook {
     pub protection: Protection,
     /// Why hints may not move its traffic, as lowercase clauses.
     pub traffic_caveats: Vec<Cow<'static, str>>,
-    /// Whether the only such caveat is that connections stay open.
-    pub only_stays_open: bool,
     /// Why some of its pods would get no help, as sentences.
     pub placement_caveat: Option<&'static str>,
     /// Against no hints. `None` without a gain, or if no advice can be trusted.
@@ -66,14 +65,11 @@ pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
         }
     }
     // A row has the first of these only beside advice, and words the second for an opt-in.
-    let state = survey.cluster.service(service).unwrap_or_default();
-    let is_sticky = state.service.as_ref().is_some_and(|it| it.policies.sticky);
-    let stays_open = state.stays_open();
-    let only_stays_open = stays_open && !is_sticky && traffic_caveats.is_empty();
-    if stays_open {
+    let objections = survey.objections(service);
+    if objections.contains(&Objection::OpenConnections) {
         traffic_caveats.push(STAY_OPEN.into());
     }
-    if is_sticky {
+    if objections.contains(&Objection::SessionAffinity) {
         traffic_caveats.push("session affinity keeps clients on their pod".into());
     }
     let placement_caveats = running.by_address_type(service, placement::caveat);
@@ -81,7 +77,6 @@ pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
     Outlook {
         protection: protection(&rows),
         traffic_caveats,
-        only_stays_open,
         placement_caveat: placement_caveats.into_iter().flatten().next(),
         gain: rows.iter().find_map(gain),
     }

@@ -43,6 +43,8 @@ pub(crate) struct PeakLoad {
     pub is_capacity_assumed: bool,
     /// Whether the figures are shares of one core, although the pods may use more.
     pub assumes_one_thread: bool,
+    /// Whether the pods use next to no CPU, which says nothing about their peak.
+    pub is_idle: bool,
     /// Whether a whole history has raised or confirmed the figures.
     pub has_history: bool,
     /// Whether the sample counts only if a recent change was small.
@@ -128,6 +130,7 @@ impl PeakLoad {
             is_of_limit: !demand.is_capacity_assumed && !demand.is_annotated && !assumes_one_thread,
             is_capacity_assumed: demand.is_capacity_assumed,
             assumes_one_thread,
+            is_idle: demand.is_idle,
             has_history,
             assumes_small_change: timing.assumes_small_change,
             caveat: caveats::hiding_load(&service).map(PodCaveat::message),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::json;
 use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
-use zonewise_hints::cluster::facts::skip::other_owner;
+use zonewise_hints::cluster::facts::suitability::other_owner;
 use zonewise_hints::cluster::metadata::annotations::{
     FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode,
 };

@@ -4,48 +4,53 @@
 //!    none if its first hints could fill a pod, because zonewise writes those once it is installed.
 //! 2. A Service under the safety net, or with Overlap, stays as it is.
 //! 3. A Service with `PreferSameZone` alone gets `SafetyNet`.
-//! 4. A candidate gets `PreferSameZone`.
-//! 5. Any other Service that would gain gets `Overlap`, if the webhook would give it a safe start.
-//!    One that an inherited Overlap skips gets it only if the data plane needs that annotation.
+//! 4. A Service that would gain gets `Overlap`, if the webhook would give it a safe start and the
+//!    limit on rewrites has room.
+//! 5. A candidate gets `PreferSameZone` if rule 4 gives it nothing, or if the data plane needs a
+//!    setting on the Service anyway.
 //!
+//! Whatever these rules say, a Service to which the plan's annotation gives Overlap has that action.
 //! No rule gives an action if the data plane is known to reset the Service's connections.
-//! With over eight zones to plan as one, only rule 4 gives an action. No action takes a Service back,
+//! With over eight zones to plan as one, only rule 5 gives an action. No action takes a Service back,
 //! so whoever follows the actions twice has nothing left to do.
 
 mod opt_in;
 mod reached;
+mod refusal;
+mod same_zone;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use zonewise_hints::cluster::facts::skip::other_owner;
+use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
+use zonewise_hints::cluster::facts::suitability::{Objection, other_owner};
 use zonewise_hints::cluster::metadata::annotations::{SPREAD, TopologyMode};
 use zonewise_hints::cluster::records::service::ServiceRecord;
-use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::pipeline::safe_start::would_start;
-use zonewise_hints::decide::policy::NetSwitch;
-use zonewise_hints::decide::policy::headroom::NET_TARGET;
+use zonewise_hints::decide::policy::{NetSwitch, Policy};
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::planner::zone_set::ZoneSet;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{sentence, share};
-use zonewise_load::{FullPod, ONE_THREAD, Silence, float, is_among_idle_pods, no_effect_message};
+use zonewise_load::{FullPod, ONE_THREAD, Silence, is_among_idle_pods, no_effect_message};
 
 use super::change::ServiceChange;
+use super::effect::Effect;
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
 use super::verdict::{ActionVerdict, Choice, MORE_CPU, WhyNoAction};
 use crate::advice::findings::spread::ignored_by_kubernetes;
-use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN, UNSEEN_OPT_IN};
+use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN};
 use crate::advice::output::DoubtReport;
 use crate::input::recommended::Action;
 use crate::input::survey::{Depth, Survey};
-use crate::preview::outlook::{Protection, keeps_only_grpc, outlook};
-use crate::preview::{Candidate, FULL, NetPreview, NoForecast, PeakLoad};
+use crate::preview::outlook::{Protection, outlook};
+use crate::preview::{FULL, NoForecast, PeakLoad};
 use crate::records::category::Category;
 use crate::records::diagnosis::Condition;
 use crate::records::row::ServiceRow;
@@ -60,28 +65,101 @@ const NO_SAFE_STEP: &str = "no step is safe";
 const UNPROTECTED: &str = "the net can't protect it";
 const BORROWS: &str = "it borrows pods";
 
-/// `None` if only slices of the Service `namespace/name` exist.
-pub(super) fn choose(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
+/// For the Service `namespace/name`, on which the annotations of the `planned` cluster have this
+/// `effect`. `None` if only its slices exist.
+pub(super) fn choose(
+    survey: &Survey<'_>,
+    planned: &Cluster,
+    name: &Arc<str>,
+    effect: Effect,
+) -> Option<Choice> {
     let state = survey.cluster.service(name)?;
-    let mut choice = judge(survey, name)?;
+    let judge = |survey: &Survey<'_>| judge(survey, planned, name, effect);
+    let mut choice = judge(survey)?;
+    let is_by_rules = effect == Effect::Placed && choice.verdict.action == Action::Overlap;
+    if effect.gives_overlap() && !is_by_rules {
+        choice.verdict = inherited(survey, planned, &choice)?;
+        return Some(choice);
+    }
+
     let guesses = guesses(&choice.row, &state);
     if choice.verdict.action == Action::None && !guesses.is_empty() {
-        let overruled = survey.assuming(name, ServiceState::following_hints, |it| judge(it, name));
+        let overruled = survey.assuming(name, ServiceState::following_hints, judge);
         choice = choice.noting_guesses(overruled.flatten()?, &guesses);
     }
-    if let Some(owner) = other_owner(name, &state) {
+    if let Some(owner) = other_owner(name, &state)
+        && !choice.is_by_annotation()
+    {
         choice = choice.respecting(owner.brief());
     }
     Some(choice)
 }
 
-fn judge(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
+/// The action of a Service that inherits Overlap by the plan, with the forecast under that plan.
+fn inherited(survey: &Survey<'_>, planned: &Cluster, now: &Choice) -> Option<ActionVerdict> {
+    let name = &now.service;
+    let annotated = Survey {
+        cluster: planned,
+        ..*survey
+    };
+    let then = judge(&annotated, planned, name, Effect::None)?;
+    let state = survey.cluster.service(name)?;
+    let opt_in = OptInChange {
+        heuristic: Heuristic::Overlap,
+        requirement: survey.data_plane.requirement.for_annotations(&state),
+    };
+    let change = ServiceChange::overlap(&opt_in.values(state.service.as_deref()?));
+    let message = format!(
+        "The annotation of its Namespace gives it Overlap. {}",
+        now.verdict.message
+    );
+    let mut verdict = ActionVerdict::act(Action::Overlap, change, "it inherits Overlap", message);
+
+    if now.verdict.action == Action::Overlap {
+        verdict.reason = now.verdict.reason.clone();
+        verdict.message.clone_from(&now.verdict.message);
+    } else {
+        verdict.is_incidental = true;
+    }
+
+    let rewrites = |it: &Choice| {
+        it.row
+            .added_rewrites
+            .map_or(0, |it| i64::from(it.by_decision))
+    };
+    verdict.added_rewrites = rewrites(&then) - rewrites(now);
+    verdict.needs_safe_start = then.verdict.needs_safe_start;
+    verdict.could_fill_a_pod = then.verdict.why_no_action == Some(WhyNoAction::UnsafeSettings);
+    verdict.lacks_forecast = PeakLoad::measure(survey, name).is_err();
+    let steps = then.in_zone();
+    verdict.first_step = steps.map(|it| it.first_step);
+    verdict.end = steps.map(|it| it.end);
+    if verdict.lacks_forecast && now.effect == Effect::Placed {
+        verdict.first_step = now.row.now.in_zone_share;
+        verdict.end = None;
+    }
+    Some(verdict)
+}
+
+fn judge(
+    survey: &Survey<'_>,
+    planned: &Cluster,
+    name: &Arc<str>,
+    effect: Effect,
+) -> Option<Choice> {
     let snapshot = Snapshot::take(survey.cluster, Some(name));
     let state = snapshot.service()?;
     let rows = survey.rows(name, Depth::Remedies).into_iter();
     let row = rows.rev().max_by_key(|row| row.ready_endpoints)?;
+    let policy = Policy::of(&snapshot, name, survey.settings);
+    let is_covered = policy.cover.is_some();
+    let heuristic = policy.params().map(|it| it.heuristic);
     let service = Subject {
         survey,
+        planned,
+        effect,
+        uses_overlap: heuristic == Some(Heuristic::Overlap) && !is_covered,
+        objections: survey.objections(name),
         name,
         snapshot: &snapshot,
         state,
@@ -96,6 +174,7 @@ fn judge(survey: &Survey<'_>, name: &Arc<str>) -> Option<Choice> {
     Some(Choice {
         service: name.clone(),
         verdict: service.verdict(),
+        effect,
         row,
         if_overruled: None,
         left_out: 0.0,
@@ -110,6 +189,11 @@ fn fine(message: impl Into<String>) -> ActionVerdict {
 /// One Service, with all that is known about it.
 struct Subject<'a> {
     survey: &'a Survey<'a>,
+    /// The cluster with the plan's annotations.
+    planned: &'a Cluster,
+    effect: Effect,
+    uses_overlap: bool,
+    objections: Vec<Objection>,
     name: &'a Arc<str>,
     snapshot: &'a Snapshot<'a>,
     state: &'a ServiceState,
@@ -123,15 +207,10 @@ struct Subject<'a> {
 impl Subject<'_> {
     fn verdict(&self) -> ActionVerdict {
         let verdict = self.by_rules();
-        // Each action makes pods stop serving a zone: at once, in steps, or when a borrowing ends.
         if verdict.action != Action::None
-            && let Some(remedy) = self.survey.remedy_for_resets(self.state)
+            && let Some(refusal) = self.resets()
         {
-            let message = format!(
-                "The data plane resets a zone's open TCP connections to a pod that stops serving \
-                 that zone, so new hints would break requests. To end the resets, {remedy}."
-            );
-            return ActionVerdict::none("hints would reset connections", message);
+            return refusal;
         }
         verdict
     }
@@ -161,10 +240,10 @@ impl Subject<'_> {
         if let Some(missing) = self.survey.missing_input(self.name) {
             return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, missing);
         }
-        if let Some(caveat) = self.row.doubts.iter().find(|it| it.is_about_device()) {
-            return ActionVerdict::none("CPU may not be its limit", self.in_full(caveat));
+        if let Some(verdict) = self.limited_by_device() {
+            return verdict;
         }
-        if self.uses_overlap() && self.row.pressure.is_some() {
+        if self.uses_overlap && self.row.pressure.is_some() {
             return self.with_full_pod("A pod is nearly full.");
         }
         if let Some(net) = &self.row.safety_net {
@@ -173,25 +252,20 @@ impl Subject<'_> {
         if self.row.reason_name() == Some(ReasonName::LeftToKubernetes) {
             return self.add_net();
         }
-        if self.uses_overlap() && !self.row.has_unseen_opt_in() {
+        if self.uses_overlap && !self.row.has_unseen_opt_in() {
             return self.under_overlap();
         }
         if self.row.reason_name() == Some(ReasonName::InvalidAnnotation) {
             return self.as_it_is();
         }
-        let mut preview = NetPreview::default();
-        preview.try_candidate(self.survey, self.name);
-        if let Some(verdict) = preview.candidates.first().and_then(|it| self.candidate(it)) {
-            return verdict;
-        }
-        let verdict = self.respecting_skip(self.opt_in());
-        if !verdict.assumes_one_thread
-            && !preview.no_headroom_in_one_core.is_empty()
-            && let Ok(load) = self.measure()
+        let overlap = self.opt_in();
+        let needs_own_setting = self.objections.contains(&Objection::UnseenOptIn);
+        if (overlap.action == Action::Overlap && !needs_own_setting)
+            || self.effect == Effect::Placed
         {
-            return verdict.noting_guess(&load);
+            return overlap;
         }
-        verdict
+        self.same_zone_or(overlap)
     }
 
     /// The full record behind the row.
@@ -249,11 +323,6 @@ impl Subject<'_> {
              enough headroom for PreferSameZone get an action."
         );
         Some(ActionVerdict::none("over eight zones", message))
-    }
-
-    fn uses_overlap(&self) -> bool {
-        let heuristic = self.row.heuristic.as_deref();
-        heuristic == Some(Heuristic::Overlap.as_str()) && self.row.safety_net.is_none()
     }
 
     fn measure(&self) -> Result<PeakLoad, NoForecast> {
@@ -428,7 +497,7 @@ impl Subject<'_> {
             return Some(ActionVerdict::none("its spread is 100%", message));
         }
         // Such a Service has no action left, so its state says more than an exclusion would.
-        if self.uses_overlap() {
+        if self.uses_overlap {
             return None;
         }
 
@@ -451,13 +520,8 @@ impl Subject<'_> {
             let message = net.message_with_remedy();
             return ActionVerdict::held_back(WhyNoAction::Unprotected, UNPROTECTED, message);
         }
-        let silence = self
-            .row
-            .measured
-            .as_ref()
-            .and_then(|it| it.reason.as_deref());
-        let passing = [Silence::RecentChange, Silence::Rollout];
-        if passing.iter().any(|it| silence == Some(it.as_str())) {
+        let load = self.survey.loads.load(self.name);
+        if let Some(Err(Silence::RecentChange | Silence::Rollout)) = load.map(|it| it.measurement) {
             let wait = "Its pods or hints have just changed. Take another sample in two minutes.";
             let Some(borrowing) = &net.borrowing else {
                 return ActionVerdict::held_back(WhyNoAction::Waits, "waits for samples", wait);
@@ -581,14 +645,14 @@ impl Subject<'_> {
             return None;
         }
         let load = self.measure().ok()?;
-        if self.uses_overlap() && self.trial.safe_start(Some(&load)).is_some() {
+        if self.uses_overlap && self.trial.safe_start(Some(&load)).is_some() {
             return None;
         }
         let fullest = load.mean * self.trial.decided_crowding();
         if fullest < FULL {
             return None;
         }
-        let remedy = if self.uses_overlap() {
+        let remedy = if self.uses_overlap {
             let safe = self.trial.least_safe_spread(&load);
             format!("set {SPREAD}={}%", safe.map_or(EVEN, |(spread, _)| spread))
         } else {
@@ -609,140 +673,5 @@ impl Subject<'_> {
             ..ActionVerdict::held_back(WhyNoAction::UnsafeSettings, "set a spread first", message)
         };
         Some(verdict.noting_guess(&load))
-    }
-
-    fn candidate(&self, candidate: &Candidate) -> Option<ActionVerdict> {
-        let field = self.survey.platform.field?;
-        let load = self.measure().ok()?;
-        let in_one_zone = self.in_one_zone(&load);
-        let mut message = format!("{in_one_zone} So it has headroom wherever its clients are.");
-        if self.state.stays_open() {
-            message = format!(
-                "Its gRPC connections stay open, but even all of them would take one pod only to \
-                 {}. So it has headroom wherever its clients are.",
-                share(Some(self.in_one_pod(&load)))
-            );
-        }
-        let adds_net = NetSwitch::of(self.snapshot) != NetSwitch::On;
-        let change = ServiceChange::same_zone(Some(field), adds_net);
-        Some(ActionVerdict {
-            load: Some(load),
-            first_step: Some(candidate.gain.in_zone_after),
-            ..ActionVerdict::act(Action::PreferSameZone, change, "it has headroom", message)
-        })
-    }
-
-    /// The verdict on a Service whose traffic new hints may not move, or whose plan is unsure.
-    fn caveat(&self) -> Option<ActionVerdict> {
-        if let Some(verdict) = self.too_many_zones(false) {
-            return Some(verdict);
-        }
-        for caveat in &self.row.doubts {
-            // The opt-in is what makes the data plane see the hints that the owner has asked for.
-            if caveat.kind == UNSEEN_OPT_IN && self.row.has_unseen_opt_in() {
-                continue;
-            }
-            if caveat.is_about_ignored_hints() {
-                let message = format!("{} {}", sentence(&caveat.summary), self.in_full(caveat));
-                return Some(ActionVerdict::none(IGNORED, message));
-            }
-            if caveat.withholds_advice || caveat.is_about_bypass() {
-                return Some(ActionVerdict {
-                    caveat: caveat.rule,
-                    ..ActionVerdict::none(caveat.summary.clone(), self.in_full(caveat))
-                });
-            }
-        }
-        if self.survey.may_refuse_clients(self.name) {
-            let message = "The data plane can refuse the clients in a zone without pods, once \
-                           the Service has hints.";
-            return Some(ActionVerdict::none("a zone has no pod", message));
-        }
-        if self.state.stays_open() {
-            return Some(self.open_connections());
-        }
-        if self.record.policies.sticky {
-            let message = "New hints would move clients that rely on keeping their pod.";
-            return Some(ActionVerdict::none("session affinity", message));
-        }
-        None
-    }
-
-    fn open_connections(&self) -> ActionVerdict {
-        let mut message = String::from(
-            "A port suggests connections that stay open, as with gRPC or a database. Hints can't \
-             move those away from a full pod, so first limit their age to about a minute, as in \
-             docs/connections.md.",
-        );
-        if let Some(obstacle) = self.obstacle_to_grpc() {
-            message = format!("{message} {obstacle}");
-        }
-        ActionVerdict {
-            remedy: Some("a limit on their age"),
-            ..ActionVerdict::none("open connections", message)
-        }
-    }
-
-    /// Why the exception for a small gRPC Service does not apply, as a sentence.
-    fn obstacle_to_grpc(&self) -> Option<String> {
-        if self.survey.breaks_connections(self.state) {
-            let risk = "The data plane may also break open connections when hints change. \
-                        zonewise also assumes this if it may not list DaemonSets.";
-            return Some(risk.into());
-        }
-        if !keeps_only_grpc(self.state) {
-            return None;
-        }
-        let state = match self.measure() {
-            // Another rule is in the way.
-            Ok(load) if self.in_one_pod(&load) < NET_TARGET => return None,
-            Ok(load) => format!("It would be at {}", share(Some(self.in_one_pod(&load)))),
-            Err(why) => {
-                let cause = why.cause(self.survey.platform.is_from_files);
-                format!("That is unknown, because {cause}")
-            }
-        };
-        let target = share(Some(NET_TARGET));
-        Some(format!(
-            "For gRPC, it can be enough that one pod would stay under {target} with all of the \
-             traffic. {state}."
-        ))
-    }
-
-    /// How full the smallest pod would be with all of the traffic.
-    fn in_one_pod(&self, load: &PeakLoad) -> f64 {
-        load.mean * float(self.row.ready_endpoints)
-    }
-
-    /// The sentence that says how full `PreferSameZone` could make a pod.
-    fn in_one_zone(&self, load: &PeakLoad) -> String {
-        let subject = if load.has_history {
-            "At the week's peak, all"
-        } else {
-            "All"
-        };
-        let capacity = if load.assumes_one_thread {
-            "one core"
-        } else if load.is_of_limit {
-            "a pod's limit"
-        } else {
-            "a pod's CPU capacity"
-        };
-        let crowding = self.survey.crowding(self.name);
-        let needed = share(crowding.map(|it| it * load.counted));
-
-        let mut conditions = Vec::new();
-        if load.counted > load.mean {
-            conditions.push("every pod is as slow as the busiest one");
-        }
-        if load.unready > 0.0 {
-            conditions.push("the ready pods take over the CPU of the unready ones");
-        }
-        let mut text =
-            format!("{subject} its traffic in one zone would need {needed} of {capacity}");
-        if !conditions.is_empty() {
-            text = format!("{text}, if {}", conditions.join(" and "));
-        }
-        text + "."
     }
 }

@@ -24,6 +24,7 @@ use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
+use zonewise_hints::trials::Stripping;
 use zonewise_load::{
     MARGIN, STEPS, TEST_RESERVE, TESTS, step_overload, would_be_busy, would_be_nearly_busy_from,
 };
@@ -32,7 +33,6 @@ use crate::input::survey::Survey;
 use crate::preview::{FULL, PeakLoad};
 use crate::records::spread::{least_spread, with_fixed_spread};
 use crate::trials::dry_run::DryRun;
-use crate::trials::trial::Stripping;
 
 /// The hints of Overlap under one fixed spread.
 #[derive(Clone)]

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use zonewise_hints::picks::{Sizes, Weighing};
 use zonewise_hints::planner::counts::ratio;
 
 use super::verdict::Choice;
 use crate::input::survey::Survey;
-use crate::lists::weights::{Pod, Weighing, Weights, cores_of, ready_pods};
+use crate::lists::weights::{Pod, cores_of, ready_pods};
 
 /// Puts the largest first, and finds out how much the totals lack of those without a share.
-pub(super) fn sort(survey: &Survey<'_>, weights: &Weights, choices: &mut [Choice]) {
-    let counted = choices.iter().filter(|it| weights.share(&it.service) > 0.0);
+pub(super) fn sort(survey: &Survey<'_>, sizes: &Sizes, choices: &mut [Choice]) {
+    let counted = choices.iter().filter(|it| sizes.share(&it.service) > 0.0);
     let counted: BTreeSet<Pod> = counted.flat_map(|it| ready_pods(survey, &it.row)).collect();
     let size = |pods: &BTreeSet<Pod>| match survey.sampling {
         Some(_) => pods.iter().filter_map(|pod| cores_of(survey, pod)).sum(),
@@ -27,13 +28,13 @@ pub(super) fn sort(survey: &Survey<'_>, weights: &Weights, choices: &mut [Choice
 
     // An upper estimate counts, so that a low one hides no Service.
     let rank = |choice: &Choice| {
-        if weights.basis.weighed_by == Weighing::Bytes
+        if sizes.basis.weighed_by == Weighing::Bytes
             && let Some(bytes) = survey.traffic.and_then(|it| it.bytes(&choice.service))
             && let Some(upper) = bytes.upper_for_rank()
         {
-            return upper / weights.total;
+            return upper / sizes.total;
         }
-        weights.share(&choice.service)
+        sizes.share(&choice.service)
     };
     choices.sort_by(|one, other| {
         let order = rank(other).total_cmp(&rank(one));

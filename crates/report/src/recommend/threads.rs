@@ -2,10 +2,10 @@
 //! knows whether that statement is true, so no action makes it.
 
 use zonewise_hints::cluster::split;
-use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::cluster::store::{Cluster, ServiceState};
 
 use super::choice::choose;
-use super::verdict::{Choice, ThreadsGain, WhyNoAction};
+use super::verdict::{Choice, ThreadsGain};
 use crate::input::survey::Survey;
 use crate::preview::PeakLoad;
 
@@ -13,7 +13,11 @@ use crate::preview::PeakLoad;
 const CLEARLY_MORE: f64 = 0.1;
 
 /// `None` unless the Service of the `choice` would keep clearly more in zone.
-pub(super) fn threads_gain(survey: &Survey<'_>, choice: &Choice) -> Option<ThreadsGain> {
+pub(super) fn threads_gain(
+    survey: &Survey<'_>,
+    planned: &Cluster,
+    choice: &Choice,
+) -> Option<ThreadsGain> {
     let name = &choice.service;
     let in_zone = choice.in_zone()?.end;
     // These two conditions only spare a second choice.
@@ -26,12 +30,9 @@ pub(super) fn threads_gain(survey: &Survey<'_>, choice: &Choice) -> Option<Threa
         return None;
     }
 
-    let choose = |survey: &Survey<'_>| choose(survey, name);
+    let planned = &planned.assuming([(name.clone(), planned.service(name)?.with_threads().into())]);
+    let choose = |survey: &Survey<'_>| choose(survey, planned, name, choice.effect);
     let stated = survey.assuming(name, ServiceState::with_threads, choose)??;
-    let is_over_limit = choice.verdict.why_no_action == Some(WhyNoAction::RewriteLimit);
-    if is_over_limit && stated.verdict.added_rewrites > 0 {
-        return None;
-    }
     let gain = stated.in_zone()?.end - in_zone;
     if gain < CLEARLY_MORE {
         return None;

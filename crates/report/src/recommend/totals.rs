@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use zonewise_hints::picks::{Sizes, WeightBasis};
 
 use super::verdict::{Choice, Steps, ThreadsGain};
 use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
-use crate::lists::weights::{WeightBasis, Weights};
 
 /// The result for all selected Services.
 #[derive(Debug, Default, Serialize)]
@@ -41,9 +41,9 @@ pub struct StepTotals {
 }
 
 impl StepTotals {
-    pub(super) fn of(survey: &Survey<'_>, weights: &Weights, choices: &[Choice]) -> Self {
+    pub(super) fn of(survey: &Survey<'_>, sizes: &Sizes, choices: &[Choice]) -> Self {
         let mut totals = Self {
-            basis: weights.basis,
+            basis: sizes.basis,
             ..Self::default()
         };
         let mut upper_bytes = 0.0;
@@ -69,7 +69,7 @@ impl StepTotals {
                 upper_bytes += upper;
                 upper_in_zone.add(in_zone, |it| upper * it);
             }
-            let share = weights.share(&choice.service);
+            let share = sizes.share(&choice.service);
             if let Some(gain) = choice.threads_gain {
                 totals.threads_gain.get_or_insert_default().add(gain, share);
             }

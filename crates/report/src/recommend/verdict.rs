@@ -7,6 +7,7 @@ use zonewise_hints::words::{Keyword, sentence};
 use zonewise_load::{FullPod, is_among_idle_pods};
 
 use super::change::ServiceChange;
+use super::effect::Effect;
 use crate::advice::findings::RuleId;
 use crate::input::recommended::Action;
 use crate::input::survey::Survey;
@@ -40,6 +41,7 @@ pub enum WhyNoAction {
 
 /// An action, with its reason and its result.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct ActionVerdict {
     pub action: Action,
     pub reason: Keyword,
@@ -54,6 +56,10 @@ pub(super) struct ActionVerdict {
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
     pub lacks_forecast: bool,
+    /// Whether the Service gets Overlap only because its Namespace does.
+    pub is_incidental: bool,
+    /// Whether the first hints of an inherited Overlap would be unsafe.
+    pub could_fill_a_pod: bool,
     /// The traffic in zone after the first step and in the end. `None` stands for the decided
     /// hints.
     pub first_step: Option<f64>,
@@ -147,6 +153,7 @@ pub(super) struct Choice {
     /// That of the address type with the most ready endpoints.
     pub row: ServiceRow,
     pub verdict: ActionVerdict,
+    pub effect: Effect,
     /// The traffic in zone with the action that only a guess has ruled out.
     pub if_overruled: Option<Steps>,
     /// The part of all CPU that its pods use, as far as they count in no share.
@@ -155,6 +162,12 @@ pub(super) struct Choice {
 }
 
 impl Choice {
+    /// Whether the plan's annotation applies the action.
+    pub(super) fn is_by_annotation(&self) -> bool {
+        self.effect.gives_overlap()
+            || (self.effect == Effect::Net && self.verdict.action == Action::SafetyNet)
+    }
+
     /// `None` if the Service has no share in zone, for example because it is headless.
     pub(super) fn in_zone(&self) -> Option<Steps> {
         let planned = self.planned()?;

@@ -79,12 +79,8 @@ impl Survey<'_> {
                 matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
         }
         measurements.signs = self.signs(run.service, run.before.iter());
-        if let Some(table) = self.traffic {
-            let bytes = table.bytes(run.service);
-            // Only bytes that are summed from pods have a pod count.
-            measurements.has_own_bytes = bytes.is_some_and(|it| it.report.pods.is_none());
-            measurements.clients = table.clients(run.service);
-        }
+        measurements.objections = self.objections_by(run.service, &measurements.signs);
+        measurements.clients = self.traffic.and_then(|it| it.clients(run.service));
         let recommended = self.recommended.and_then(|it| it.get(run.service));
         let load = self.loads.load(run.service);
         let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer, run.service);

@@ -10,6 +10,7 @@ use zonewise_hints::cluster::usage::utilization::Pressure;
 use zonewise_hints::decide::{Decision, Verdict};
 use zonewise_hints::planner::reason::{Reason, ReasonName};
 use zonewise_hints::settings::Mode;
+use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::{Keyword, count};
 use zonewise_load::has_headroom;
 
@@ -17,7 +18,6 @@ use super::category::Category;
 use super::facts::{AddedRewrites, Labels, ObjectFault, has_hint_problem};
 use crate::advice::Advice;
 use crate::advice::findings::FAILING_ZONE;
-use crate::advice::judge::MIN_CHANGE;
 use crate::advice::output::{DoubtReport, Placement};
 use crate::facts::measured::MeasuredReport;
 use crate::input::recommended::Recommended;

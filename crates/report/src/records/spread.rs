@@ -12,6 +12,7 @@ use zonewise_hints::cluster::usage::utilization::BUSY;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::planner::floor::EVEN;
+use zonewise_hints::trials::Stripping;
 use zonewise_hints::words::{at_least_of_pods, share};
 use zonewise_load::would_be_nearly_busy;
 
@@ -19,7 +20,6 @@ use super::row::ServiceRow;
 use crate::trials::command;
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::QualityReport;
-use crate::trials::trial::Stripping;
 
 /// The spread of a Service: the percentage of its region's pods that serves each zone at least.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

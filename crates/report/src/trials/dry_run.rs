@@ -25,10 +25,9 @@ use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::settings::{Mode, Settings};
+use zonewise_hints::trials::{Replay, Step, Trial, without_hints};
 use zonewise_load::{Health, NetInstallation, ServiceCpu};
 
-use super::replay::{Replay, Step};
-use super::trial::{Trial, without_hints};
 use crate::input::survey::{Loads, Survey};
 
 /// The slices of one Service and address type. Each decision sees the earlier results, as consecutive writes would.

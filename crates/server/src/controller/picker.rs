@@ -1,6 +1,6 @@
 //! The leader's part in an inherited Overlap: it gives places to Services, and takes them away.
 //!
-//! `Picks` in `zonewise-report` has the rules. This module decides when to apply them, reads what
+//! `Picks` in `zonewise-hints` has the rules. This module decides when to apply them, reads what
 //! they need, and hands the result to the drift controller. It writes only to give or take a place,
 //! so a Service that never gets one costs no write.
 
@@ -21,12 +21,10 @@ use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Policy, stored_pick};
+use zonewise_hints::picks::{Displacement, Picks, ServicePick};
 use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::settings::{Mode, Settings};
-use zonewise_load::NetInstallation;
-use zonewise_report::{
-    Displacement, Loads, Observer, Picks, ServicePick, Sightings, Survey, TrafficTable,
-};
+use zonewise_report::TrafficTable;
 
 use self::reading::PodReads;
 pub use self::reading::{DataPlaneReader, DataPlaneReading};
@@ -225,22 +223,14 @@ impl Picker {
         }));
         let scopes = self.state.scopes.load_full();
         let traffic = (self.traffic)();
-        let sightings: &Sightings = &picking.sightings;
-        Picks::of(&Survey {
+        Picks::of_leader(
             cluster,
-            settings: &self.decisions,
-            source: None,
-            sightings: Some(sightings),
-            excludes: &|service, slice| scope::is_excluded(&scopes, cluster, service, slice),
-            data_plane: picking.data_plane,
-            observer: Observer::Command(NetInstallation::default()),
-            loads: Loads::Unknown,
-            traffic: traffic.as_deref(),
-            sampling: None,
-            history: None,
-            platform: picking.platform,
-            recommended: None,
-        })
+            &self.decisions,
+            &picking.sightings,
+            (picking.data_plane, picking.platform),
+            &|service, slice| scope::is_excluded(&scopes, cluster, service, slice),
+            &|service| traffic.as_ref()?.served(service),
+        )
     }
 
     fn propose(&self, name: &Arc<str>, pick: Pick) {

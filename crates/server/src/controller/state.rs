@@ -8,9 +8,9 @@ use kube::Client;
 use tokio::sync::Notify;
 use zonewise_client::status_api::summary::PickingSummary;
 use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
+use zonewise_hints::picks::Sightings;
 use zonewise_hints::planner::reason::Skip;
-use zonewise_report::{Platform, Sightings};
 
 use super::calls::{self, CONFIGURATION_PERIOD};
 use super::lease::Leadership;

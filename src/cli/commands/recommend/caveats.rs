@@ -5,10 +5,11 @@ use std::io::{self, Write};
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_files::Problem;
 use zonewise_hints::cluster::metadata::annotations::THREADS;
+use zonewise_hints::picks::Weighing;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_load::Health;
-use zonewise_report::{Action, Recommendation, ServiceAction, Weighing, WhyNoAction};
+use zonewise_report::{Action, Recommendation, ServiceAction, WhyNoAction};
 
 use super::Answer;
 use crate::cli::flags::decisions::NodeArgs;

@@ -1,51 +1,56 @@
 //! The sentences about Overlap for whole Namespaces.
 
-use std::collections::HashSet;
+use std::collections::BTreeMap;
 
 use zonewise_hints::cluster::metadata::annotations::HEURISTIC;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::FIELD_MANAGER;
 use zonewise_hints::words::{count, dollars, share, short_list};
 use zonewise_report::{
-    Action, InheritedOverlap, NamespaceOptIn, Recommendation, SkippedService, StepTotals,
+    InheritedOverlap, NamespaceOptIn, SkippedService, WhyNoAnnotation, WithoutAnnotation,
 };
 
 use crate::cli::flags::repeat::Invocation;
-use crate::cli::render;
 use crate::cli::support::shell_line;
 
-/// What the annotation would do. It leads to the command.
-pub(super) fn proposal(opt_in: &NamespaceOptIn, totals: &StepTotals) -> String {
-    let mut gain = format!("up to {} stays in zone", share(Some(opt_in.in_zone)));
-    if let (Some(now), Some(then)) = (totals.monthly_cost, opt_in.monthly_cost)
-        && then < now.now
-        && let Some(saving) = render::amount(Some(now.now - then))
-    {
-        gain = format!("{gain}, which saves {saving} a month");
+/// A sentence for each reason why Namespaces get no annotation.
+pub(super) fn why_not_annotated(all: &[WithoutAnnotation]) -> String {
+    let mut groups: BTreeMap<WhyNoAnnotation, Vec<&WithoutAnnotation>> = BTreeMap::new();
+    for namespace in all {
+        groups.entry(namespace.reason).or_default().push(namespace);
     }
-    format!(
-        "One annotation gives Overlap to {}, and to later ones. Then {gain}:",
-        count(opt_in.hinted.len(), "Service"),
-    )
+    let sentences = groups.into_iter().map(|(reason, group)| {
+        let namespaces: Vec<&str> = group.iter().map(|it| &*it.namespace).collect();
+        let services: Vec<&str> = group
+            .iter()
+            .filter_map(|it| it.service.as_deref())
+            .collect();
+        let cause = cause(reason, &short_list(&services));
+        format!("No annotation for {}: {cause}.", short_list(&namespaces))
+    });
+    sentences.collect::<Vec<_>>().join(" ")
 }
 
-/// Where the annotation differs from the actions of the single Services. It may be empty.
-pub(super) fn differences(opt_in: &NamespaceOptIn, recommendation: &Recommendation) -> String {
-    let mut sentences = Vec::new();
-    if !opt_in.skipped.is_empty() {
-        let skipped = by_reason(&opt_in.skipped);
-        sentences.push(format!("The annotation below skips {skipped}."));
+fn cause(reason: WhyNoAnnotation, services: &str) -> String {
+    use WhyNoAnnotation as Why;
+    match reason {
+        Why::ExcludedService => {
+            format!("it would give Overlap to {services}, which zonewise.dev/safety-net excludes")
+        }
+        Why::UnsuitedService => {
+            format!("it would give Overlap to {services}, which hints don't suit")
+        }
+        Why::NoSafeStart => format!("it would give Overlap to {services} without a safe start"),
+        Why::LessInZone => format!("{services} would keep less traffic in zone"),
+        Why::RewriteLimit => "the limit on rewrites has no room".into(),
+        Why::DataPlane => "it does not suit the data plane".into(),
+        Why::NoData => "the load of the Services is unknown".into(),
+        Why::NoGain => "no Service would gain from it".into(),
+        Why::PartialSelection => "only some Services are selected".into(),
+        Why::HasSetting => "a heuristic or a topology-mode is set there already".into(),
+        Why::DefaultMode => "the installation's defaultMode applies".into(),
+        Why::NotActive => "zonewise.dev/mode is not Active".into(),
     }
-    let hinted: HashSet<&str> = opt_in.hinted.iter().map(|it| &**it).collect();
-    let mut others = recommendation.names(|it| it.action != Action::Overlap);
-    others.retain(|it| hinted.contains(&**it));
-    if !others.is_empty() {
-        let others = short_list(&others);
-        sentences.push(format!(
-            "Unlike the advice above, the annotation gives Overlap to {others}."
-        ));
-    }
-    sentences.join(" ")
 }
 
 /// The command that annotates the Namespaces, in the cluster that the `invocation` has read.

@@ -1,12 +1,11 @@
 //! The end of the report: the state of earlier changes, and what to do next.
 
-use std::collections::HashSet;
 use std::io::{self, Write};
 
 use zonewise_client::docs::doc_link;
 use zonewise_hints::words;
 use zonewise_load::Health;
-use zonewise_report::{ServiceAction, WhyNoAction};
+use zonewise_report::WhyNoAction;
 
 use super::{Answer, caveats, namespaces, risk_of_applying};
 use crate::cli::flags::repeat::unused_file;
@@ -45,6 +44,8 @@ impl Answer {
             let text = format!("The safety net can't protect {names}. The full reason says why.");
             render::wrapped(out, render::BOLD, &text)?;
         }
+        let declined = namespaces::why_not_annotated(&self.recommendation.without_annotation);
+        render::wrapped(out, render::PLAIN, &declined)?;
         self.install(out)?;
 
         let steps = self.steps();
@@ -72,20 +73,23 @@ impl Answer {
         let Some(opt_in) = &self.recommendation.namespace_opt_in else {
             return Vec::from_iter(self.apply());
         };
+        let changed = self.recommendation.changed();
+        let (inherited, own): (Vec<_>, Vec<_>) = changed.partition(|it| it.by_annotation);
         let mut steps = vec![Step {
-            text: namespaces::proposal(opt_in, &self.recommendation.totals),
+            text: format!(
+                "One annotation changes {}, and covers later ones:",
+                words::count(inherited.len(), "Service")
+            ),
             commands: vec![namespaces::command(opt_in, &self.invocation)],
             note: self.invocation.cluster_note(),
         }];
-        let changed = self.recommendation.changed().map(ServiceAction::key);
-        let hinted: HashSet<&str> = opt_in.hinted.iter().map(|it| &**it).collect();
-        let missed = changed.filter(|it| !hinted.contains(&**it)).count();
-        if missed > 0
+        if !own.is_empty()
             && let Some(script) = self.apply()
         {
             let text = format!(
-                "That misses {missed} of the changes above. To get all of them instead, but none for \
-                 later Services, use -o kustomize, -o values, or a script with their undo:"
+                "Then set the own setting of {}, with -o kustomize, -o values, or a script with \
+                 its undo:",
+                words::count(own.len(), "Service")
             );
             steps.push(Step { text, ..script });
         }

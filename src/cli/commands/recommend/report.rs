@@ -1,52 +1,104 @@
-//! Prints a recommendation for people: the changes, the reasons for the other Services, the caveats
-//! and the totals.
+//! Prints a recommendation for people: one table with the changes and the reasons for the other
+//! Services, the caveats and the total.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use zonewise_client::docs::doc_url;
+use zonewise_hints::picks::Weighing;
 use zonewise_hints::words;
 use zonewise_report::{
-    Action, Recommendation, ServiceAction, StepTotals, Steps, Weighing, WhyNoAction, is_much_more,
+    Action, Recommendation, ServiceAction, StepTotals, Steps, WhyNoAction, is_much_more,
 };
 
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 
-const COST: &str = "COST/MO";
-const SHARE: &str = "SHARE";
+/// The changes that the table shows, unless it is wide.
+const MAX_CHANGES: usize = 20;
+
+/// One Service that changes, or all that stay as they are for one reason.
+struct Row {
+    name: String,
+    share: String,
+    cost: String,
+    saving: String,
+    in_zone: String,
+    action: Cell,
+}
 
 /// Prints a row for each change, and then one for each reason of the other Services.
 pub(in crate::cli) fn print_rows(
     out: &mut impl Write,
     recommendation: &Recommendation,
+    is_wide: bool,
 ) -> io::Result<()> {
-    // Where traffic between zones is free, the shares of the bytes say more.
-    let cost = recommendation.totals.monthly_cost;
-    let has_dollars = cost.is_some_and(|it| it.now > 0.0 || it.end > 0.0);
-
     // The sort is stable, so of equal gains, the largest Service comes first.
     let mut changed: Vec<_> = recommendation.changed().collect();
     changed.sort_by(|one, other| {
         let by_forecast = one.lacks_forecast.cmp(&other.lacks_forecast);
         by_forecast.then(other.gain().total_cmp(&one.gain()))
     });
-    let groups = Group::all(recommendation);
-    if !changed.is_empty() {
-        let title = format!("Change {}:", words::count(changed.len(), "Service"));
-        render::wrapped(out, render::BOLD, &title)?;
-        print_changes(out, &changed, has_dollars)?;
-    }
-    if groups.is_empty() {
-        return Ok(());
-    }
-    if !changed.is_empty() {
-        writeln!(out)?;
-    }
-    let others = words::count(recommendation.services.len() - changed.len(), "Service");
-    let title = format!("No change for {others}. To read a reason in full, name a Service.");
+    let title = format!(
+        "Change {} of {}. To read a reason in full, name a Service.",
+        changed.len(),
+        words::count(recommendation.services.len(), "Service")
+    );
     render::wrapped(out, render::BOLD, &title)?;
-    print_groups(out, &groups, has_dollars)
+
+    let limit = if is_wide { usize::MAX } else { MAX_CHANGES };
+    let (shown, hidden) = changed.split_at(changed.len().min(limit));
+    let has_annotation = recommendation.namespace_opt_in.is_some();
+    let mut rows: Vec<Row> = shown
+        .iter()
+        .map(|it| Row::of_change(it, has_annotation))
+        .collect();
+    if !hidden.is_empty() {
+        let name = format!("{} more", hidden.len());
+        rows.push(Group(hidden.to_vec()).row(name, "-o wide shows these changes".into()));
+    }
+    rows.extend(
+        Group::by_reason(recommendation)
+            .iter()
+            .map(Group::unchanged),
+    );
+
+    let names = Column::left("NAMESPACE/NAME").overflow(Overflow::OwnLine);
+    let mut table = Table::of(&rows).with(names, |it| it.name.clone());
+    // Where traffic between zones is free, the shares of the bytes say more.
+    let cost = recommendation.totals.monthly_cost;
+    if cost.is_some_and(|it| it.now > 0.0 || it.end > 0.0) {
+        table = table
+            .with(Column::right("COST/MO"), |it| it.cost.clone())
+            .with(Column::right("SAVES/MO"), |it| it.saving.clone());
+    } else {
+        table = table.with(Column::right("SHARE"), |it| it.share.clone());
+    }
+    table
+        .with(Column::left("IN ZONE"), |it| it.in_zone.clone())
+        .with(Column::left("ACTION").overflow(Overflow::Wrap), |it| {
+            it.action.clone()
+        })
+        .print(out, render::width())?;
+
+    let actions: BTreeSet<Action> = changed.iter().map(|it| it.action).collect();
+    let legend: Vec<_> = actions.into_iter().map(meaning).collect();
+    render::wrapped(out, render::DIM, &legend.join(" "))
+}
+
+impl Row {
+    fn of_change(service: &ServiceAction, has_annotation: bool) -> Self {
+        let mut text = service.action.to_string();
+        if has_annotation && !service.by_annotation {
+            text.push_str(" (own setting)");
+        }
+        text.push_str(&remark(service));
+        let mut row = Group::of(service).row(service.key(), Cell::styled(render::CYAN, text));
+        if service.lacks_forecast {
+            row.saving = dollars(None);
+        }
+        row
+    }
 }
 
 /// Prints a paragraph for each Service.
@@ -69,42 +121,6 @@ pub(super) fn print_in_full(
     Ok(())
 }
 
-fn print_changes(
-    out: &mut impl Write,
-    changed: &[&ServiceAction],
-    has_dollars: bool,
-) -> io::Result<()> {
-    let names = Column::left("NAMESPACE/NAME").overflow(Overflow::OwnLine);
-    let mut table = Table::of(changed).with(names, |it| it.key());
-    if has_dollars {
-        table = table
-            .with(Column::right(COST), |it| {
-                dollars(it.monthly_cost.map(|cost| cost.now))
-            })
-            .with(Column::right("SAVES/MO"), |it| dollars(saving(it)));
-    } else {
-        table = table.with(Column::right(SHARE), |it| words::share(Some(it.share)));
-    }
-    table
-        .with(Column::left("IN ZONE"), |it| in_zone(it))
-        .with(Column::left("ACTION").overflow(Overflow::Wrap), |it| {
-            action(it)
-        })
-        .print(out, render::width())?;
-
-    let actions: BTreeSet<Action> = changed.iter().map(|it| it.action).collect();
-    let legend: Vec<_> = actions.into_iter().map(meaning).collect();
-    render::wrapped(out, render::DIM, &legend.join(" "))
-}
-
-fn saving(service: &ServiceAction) -> Option<f64> {
-    if service.lacks_forecast {
-        return None;
-    }
-    let cost = service.monthly_cost?;
-    Some(cost.now - cost.end)
-}
-
 fn meaning(action: Action) -> &'static str {
     match action {
         Action::PreferSameZone => "PreferSameZone keeps traffic in its zone, with the safety net.",
@@ -121,128 +137,117 @@ fn dollars(amount: Option<f64>) -> String {
     }
 }
 
-/// From now to the end.
-fn in_zone(service: &ServiceAction) -> String {
-    let steps = service.in_zone;
-    render::change(steps.map(|it| it.now), steps.map(|it| it.end), words::share)
-}
-
-/// The action, and why it adds no saving.
-fn action(service: &ServiceAction) -> Cell {
-    if let (Some(bypass), Some(remedy)) = (&service.bypass, service.remedy) {
-        let text = format!("{}; {bypass}; could help: {remedy}", service.action);
-        return Cell::styled(render::CYAN, text);
+/// Why an action adds no saving, after a semicolon. It is empty if it does.
+fn remark(service: &ServiceAction) -> String {
+    let gains_nothing = service
+        .in_zone
+        .is_some_and(|it| it.end <= it.now && it.end < 1.0);
+    match (&service.bypass, service.remedy) {
+        (Some(bypass), Some(remedy)) => format!("; {bypass}; could help: {remedy}"),
+        (Some(_), None) => "; may bypass hints".into(),
+        _ if service.lacks_forecast => "; gain unknown without a steady sample".into(),
+        _ if service.action == Action::Overlap && gains_nothing => "; gains at a lower load".into(),
+        _ => String::new(),
     }
-    let remark = if service.bypass.is_some() {
-        "; may bypass hints"
-    } else if service.lacks_forecast {
-        "; gain unknown, as pods just changed"
-    } else if service.action == Action::Overlap
-        && service.in_zone.is_some_and(|it| it.end <= it.now)
-    {
-        "; gains at a lower load"
-    } else {
-        ""
-    };
-    Cell::styled(render::CYAN, format!("{}{remark}", service.action))
 }
 
-/// The Services that have no action for one reason.
-struct Group<'a> {
-    reason: &'a str,
-    largest: &'a ServiceAction,
-    /// What could help every one of them.
-    remedy: Option<&'static str>,
-    services: usize,
-    share: f64,
-    monthly_cost: Option<Steps>,
-}
+/// The Services of one row, the largest first.
+struct Group<'a>(Vec<&'a ServiceAction>);
 
 impl<'a> Group<'a> {
-    /// Those with the most traffic between zones come first.
-    fn all(recommendation: &'a Recommendation) -> Vec<Self> {
+    fn of(service: &'a ServiceAction) -> Self {
+        Self(vec![service])
+    }
+
+    /// The Services without an action. Those with the most traffic between zones come first.
+    fn by_reason(recommendation: &'a Recommendation) -> Vec<Self> {
         let mut groups: Vec<Self> = Vec::new();
         for service in &recommendation.services {
             if service.action != Action::None {
                 continue;
             }
-            // The right hints lower no bill if the traffic bypasses them.
-            let reason: &str = match &service.bypass {
-                Some(bypass) if service.why_no_action == Some(WhyNoAction::Done) => bypass,
-                _ => &service.reason,
-            };
-            match groups.iter_mut().find(|it| it.reason == reason) {
-                Some(group) => group.add(service),
-                None => groups.push(Self::of(reason, service)),
+            match groups
+                .iter_mut()
+                .find(|it| reason(it.0[0]) == reason(service))
+            {
+                Some(group) => group.0.push(service),
+                None => groups.push(Self::of(service)),
             }
         }
         groups.sort_by(|one, other| {
-            let cost = |it: &Self| it.monthly_cost.map_or(0.0, |cost| cost.now);
+            let cost = |it: &Self| it.monthly_cost().map_or(0.0, |cost| cost.now);
             let by_cost = cost(other).total_cmp(&cost(one));
-            by_cost.then(other.share.total_cmp(&one.share))
+            by_cost.then(other.share().total_cmp(&one.share()))
         });
         groups
     }
 
-    fn of(reason: &'a str, largest: &'a ServiceAction) -> Self {
-        Self {
-            reason,
-            largest,
-            remedy: largest.remedy,
-            services: 1,
-            share: largest.share,
-            monthly_cost: largest.monthly_cost,
+    fn share(&self) -> f64 {
+        self.0.iter().map(|it| it.share).sum()
+    }
+
+    fn monthly_cost(&self) -> Option<Steps> {
+        let mut sum = None::<Steps>;
+        for cost in self.0.iter().filter_map(|it| it.monthly_cost) {
+            sum.get_or_insert_default().add(cost, |it| it);
+        }
+        sum
+    }
+
+    /// `None` if hints apply to none of the Services.
+    fn in_zone(&self) -> Option<Steps> {
+        let total = self.share();
+        if total <= 0.0 {
+            return self.0[0].in_zone;
+        }
+        let mut mean = Steps::default();
+        for service in &self.0 {
+            mean.add(service.in_zone.unwrap_or_default(), |it| {
+                it * service.share / total
+            });
+        }
+        Some(mean)
+    }
+
+    fn row(&self, name: String, action: Cell) -> Row {
+        let (in_zone, cost) = (self.in_zone(), self.monthly_cost());
+        Row {
+            name,
+            share: words::share(in_zone.map(|_| self.share())),
+            cost: dollars(cost.map(|it| it.now)),
+            saving: dollars(cost.map(|it| it.now - it.end)),
+            in_zone: render::change(
+                in_zone.map(|it| it.now),
+                in_zone.map(|it| it.end),
+                words::share,
+            ),
+            action,
         }
     }
 
-    fn add(&mut self, service: &ServiceAction) {
-        self.services += 1;
-        if service.remedy != self.remedy {
-            self.remedy = None;
+    /// Such a row saves something while zonewise is at work on an earlier change.
+    fn unchanged(&self) -> Row {
+        let largest = self.0[0];
+        let name = match self.0.len() {
+            1 => largest.key(),
+            services => format!("{services}, such as {}", largest.key()),
+        };
+        let mut text = format!("none: {}", reason(largest));
+        if let Some(remedy) = largest.remedy
+            && self.0.iter().all(|it| it.remedy == Some(remedy))
+        {
+            text = format!("{text}; could help: {remedy}");
         }
-        self.share += service.share;
-        if let Some(cost) = service.monthly_cost {
-            self.monthly_cost.get_or_insert_default().add(cost, |it| it);
-        }
-    }
-
-    /// Its cost falls without an action while zonewise is at work on an earlier one.
-    fn cost(&self) -> String {
-        let cost = self.monthly_cost;
-        render::change(cost.map(|it| it.now), cost.map(|it| it.end), dollars)
-    }
-
-    /// A Service to which hints do not apply has no share.
-    fn share(&self) -> String {
-        if self.largest.in_zone.is_none() {
-            return words::share(None);
-        }
-        words::share(Some(self.share))
-    }
-
-    fn reason_and_remedy(&self) -> String {
-        match self.remedy {
-            Some(remedy) => format!("{}; could help: {remedy}", self.reason),
-            None => self.reason.to_owned(),
-        }
+        self.row(name, text.into())
     }
 }
 
-fn print_groups(out: &mut impl Write, groups: &[Group<'_>], has_dollars: bool) -> io::Result<()> {
-    let names = Column::left("SERVICES").overflow(Overflow::OwnLine);
-    let mut table = Table::of(groups).with(names, |it| match it.services {
-        1 => it.largest.key(),
-        services => format!("{services}, such as {}", it.largest.key()),
-    });
-    if has_dollars {
-        table = table.with(Column::right(COST), Group::cost);
-    } else {
-        table = table.with(Column::right(SHARE), Group::share);
+/// The right hints lower no bill if the traffic bypasses them.
+fn reason(service: &ServiceAction) -> &str {
+    match &service.bypass {
+        Some(bypass) if service.why_no_action == Some(WhyNoAction::Done) => bypass,
+        _ => &service.reason,
     }
-    let reasons = Column::left("REASON").overflow(Overflow::Wrap);
-    table
-        .with(reasons, Group::reason_and_remedy)
-        .print(out, render::width())
 }
 
 pub(in crate::cli) fn print_totals(

@@ -9,10 +9,10 @@ use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::decide::policy::{Policy, stored_pick};
+use zonewise_hints::picks::{Displacement, Picks, SeenPods, Sightings};
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::webhook::mutate::mutate;
-use zonewise_report::{Depth, Displacement, Picks, Reporter, SeenPods, Sightings, Survey};
 
 use super::*;
 use crate::cluster::review;
@@ -71,10 +71,9 @@ impl Fixture {
     fn leaders_picks(&self, signs: Vec<PodSign>) -> Picks {
         let web = ("shop/web".into(), SeenPods { cores: None, signs });
         let cluster = self.writer().cluster();
-        Picks::of(&Survey {
-            sightings: Some(&Sightings::new(ProxiedServices::default(), [web].into())),
-            ..Reporter::new(&cluster, &self.settings, Depth::Decisions).into()
-        })
+        let sightings = Sightings::new(ProxiedServices::default(), [web].into());
+        let platform = Default::default();
+        Picks::of_leader(&cluster, &self.settings, &sightings, platform, &|_, _| false, &|_| None)
     }
 
     /// Caches the `stored` slice, and returns it after a write of Kubernetes' controller, which

@@ -1,7 +1,9 @@
-//! Which hints a cluster's data plane follows. It is an input of reports, and no decision reads it.
+//! Which hints a cluster's data plane follows. It is an input of the picks and of reports.
 //!
 //! A data plane reads Kubernetes' settings on the Service itself, but not `zonewise.dev/heuristic`, the Namespace or
 //! zonewise's flags.
+
+use std::time::Duration;
 
 use serde::Deserialize;
 
@@ -18,6 +20,46 @@ pub struct DataPlane {
     pub requirement: Requirement,
     /// Whether a node drops external traffic if its pods are hinted only for other zones.
     pub drops_lent_pods: bool,
+}
+
+/// What the cache does not show about a cluster. The default knows nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Platform {
+    /// The `trafficDistribution` that keeps traffic in zone. `None` if Kubernetes is too old.
+    pub field: Option<&'static str>,
+    /// Whether the data plane refuses connections from a zone that no hint names.
+    pub refuses_unnamed_zones: bool,
+    /// Which open connections the data plane breaks when hints change.
+    pub broken_connections: BrokenConnections,
+    /// How to end that, as a lowercase clause. `None` unless the data plane is known to break them.
+    pub remedy_for_resets: Option<&'static str>,
+    /// Whether the objects come from files, which changes the remedy for missing data.
+    pub is_from_files: bool,
+    /// The installation's `--load-window`.
+    pub load_window: Option<Duration>,
+}
+
+/// The open TCP connections that a data plane breaks if their pod stops serving their zone.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum BrokenConnections {
+    /// None is known to break.
+    #[default]
+    None,
+    /// Those that come through a node port.
+    AtNodePorts,
+    /// Any of them. A data plane that can't be read counts as such.
+    All,
+}
+
+impl BrokenConnections {
+    /// Whether new hints could make the data plane break open connections to this Service.
+    pub fn affect(self, state: &ServiceState) -> bool {
+        match self {
+            Self::None => false,
+            Self::AtNodePorts => state.facts.has_node_port,
+            Self::All => true,
+        }
+    }
 }
 
 /// The nodes whose data plane ignores all hints. The names are those of the status API.

@@ -11,7 +11,7 @@
 use jiff::Timestamp;
 
 use super::params::PlanParams;
-use crate::cluster::facts::skip::Suitability;
+use crate::cluster::facts::suitability::Suitability;
 use crate::cluster::metadata::pick::Pick;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::store::ServiceState;

@@ -40,7 +40,7 @@ fn has_both_local(advice: &Advice<'_>) -> bool {
 }
 
 pub(super) fn route_backend(advice: &Advice<'_>) -> Option<String> {
-    let Some(Bypass::Route(kind)) = &advice.bypass else {
+    let Some(Bypass::Route(kind)) = advice.bypass() else {
         return None;
     };
     Some(format!(
@@ -61,7 +61,7 @@ pub(super) fn kafka(advice: &Advice<'_>) -> Option<String> {
 }
 
 pub(super) fn headless_twin(advice: &Advice<'_>) -> Option<String> {
-    let Some(Bypass::HeadlessTwin(twin)) = &advice.bypass else {
+    let Some(Bypass::HeadlessTwin(twin)) = advice.bypass() else {
         return None;
     };
     Some(format!(
@@ -71,7 +71,7 @@ pub(super) fn headless_twin(advice: &Advice<'_>) -> Option<String> {
 }
 
 pub(super) fn twin(advice: &Advice<'_>) -> Option<String> {
-    let Some(Bypass::Twin(twin)) = &advice.bypass else {
+    let Some(Bypass::Twin(twin)) = advice.bypass() else {
         return None;
     };
     Some(format!(
@@ -83,7 +83,7 @@ pub(super) fn twin(advice: &Advice<'_>) -> Option<String> {
 /// The sentence about a `sign` that names no other object, if the Service shows that sign.
 pub(super) fn if_sign(advice: &Advice<'_>, sign: &Bypass) -> Option<String> {
     // With both policies Local, the figures hold for no clients, and `both_policies_local` says so.
-    if advice.bypass.as_ref() != Some(sign) || has_both_local(advice) {
+    if advice.bypass() != Some(sign) || has_both_local(advice) {
         return None;
     }
     let sentence = match sign {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::metadata::annotations::{
     CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU, THREADS,
 };
 use zonewise_hints::cluster::metadata::tuning::Tuning;
-use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
 use zonewise_hints::decide::policy::headroom::bearable_threshold;
 use zonewise_hints::decide::policy::{Cover, OptInSource, configured_threshold};
@@ -348,7 +348,7 @@ fn describe(invalid: &InvalidValue) -> String {
 }
 
 pub(super) fn accelerator(advice: &Advice<'_>) -> Option<String> {
-    if !advice.has_sign(PodSign::Accelerator) {
+    if !advice.objects(&Objection::Accelerator) {
         return None;
     }
     let sentence = "The pods have a GPU or another accelerator. zonewise measures only their CPU, \
@@ -357,7 +357,7 @@ pub(super) fn accelerator(advice: &Advice<'_>) -> Option<String> {
 }
 
 pub(super) fn resource_claim(advice: &Advice<'_>) -> Option<String> {
-    if !advice.suitability()?.claims_device() {
+    if !advice.objects(&Objection::ResourceClaim) {
         return None;
     }
     let sentence = "The pods claim a device, which may be a GPU. zonewise measures only their \

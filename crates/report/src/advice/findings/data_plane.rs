@@ -1,6 +1,7 @@
 //! The findings about hints that the data plane ignores.
 
 use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
+use zonewise_hints::cluster::facts::suitability::Objection;
 
 use crate::advice::Advice;
 
@@ -8,7 +9,7 @@ const RISK_OF_AUTO: &str =
     "With topology-mode: Auto, hints can overload pods while zonewise is down.";
 
 pub(super) fn ignoring(advice: &Advice<'_>, nodes: IgnoringNodes) -> Option<String> {
-    if advice.run.data_plane.ignoring != nodes {
+    if !advice.objects(&Objection::IgnoredHints(nodes)) {
         return None;
     }
     Some("A change gives its result only on nodes that follow hints. To see what they need, run zonewise check.".into())

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::metadata::annotations::CALLERS;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
-use zonewise_hints::cluster::store::MeasuredCapacity;
 use zonewise_hints::decide::input::dead_pods::DeadPods;
 use zonewise_hints::decide::policy::Net;
 use zonewise_hints::planner::capacity::Exclusion;
@@ -157,25 +157,14 @@ pub(super) fn windows_nodes(advice: &Advice<'_>) -> Option<String> {
     node_notes::about_windows(run.snapshot.capacity())
 }
 
-/// Whether most clients of a Service may run on Windows nodes, which ignore hints.
-pub(crate) fn is_mostly_windows(capacity: &MeasuredCapacity, has_callers: bool) -> bool {
-    // Callers show where the clients run. Without usable zones, no gain needs a caveat.
-    !has_callers
-        && capacity.capacity.obstacle().is_none()
-        && capacity.facts.windows_weight >= capacity.weights.iter().sum()
-}
-
 /// Applies if the figures leave out at least as much traffic as they describe.
 pub(super) fn mostly_windows(advice: &Advice<'_>) -> Option<String> {
-    let run = advice.run;
-    let capacity = run.snapshot.capacity();
-    let has_callers = run.params.as_ref().is_some_and(|it| it.callers.is_some());
-    if !is_mostly_windows(capacity, has_callers) {
+    if !advice.objects(&Objection::MostlyWindows) {
         return None;
     }
     Some(format!(
         "{} If the clients run only on Linux, list them in {CALLERS}.",
-        node_notes::about_windows(capacity)?
+        node_notes::about_windows(advice.run.snapshot.capacity())?
     ))
 }
 

@@ -143,6 +143,10 @@ impl TrafficTable {
         self.services.is_empty()
     }
 
+    pub fn served(&self, service: &str) -> Option<f64> {
+        Some(self.bytes(service)?.served)
+    }
+
     pub(crate) fn bytes(&self, service: &str) -> Option<&ServiceBytes> {
         self.services.get(service)
     }

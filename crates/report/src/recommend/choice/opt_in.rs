@@ -1,19 +1,19 @@
 //! Whether a Service gets Overlap. It must gain, and the webhook must give it a safe start.
 
-use zonewise_hints::cluster::metadata::pick::Pick;
+use zonewise_hints::cluster::facts::rewrite_limit::MAX_REWRITES;
 use zonewise_hints::cluster::store::ServiceState;
-use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::reason::{Reason, Skip};
+use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::{count, sentence};
 
 use super::{FEW_PODS, NO_DATA, Subject};
 use crate::advice::findings::UNSEEN_OPT_IN;
-use crate::advice::judge::MIN_CHANGE;
 use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::preview::{NoForecast, PeakLoad};
 use crate::recommend::change::ServiceChange;
+use crate::recommend::effect::Effect;
 use crate::recommend::overlap::OverlapPlan;
 use crate::recommend::verdict::{ActionVerdict, WhyNoAction};
 use crate::records::category::Category;
@@ -27,39 +27,44 @@ impl Subject<'_> {
         if let Some(obstacle) = self.snapshot.capacity().capacity.obstacle() {
             return ActionVerdict::none("the nodes allow no plan", obstacle.message());
         }
-        if let Some(verdict) = self.caveat() {
+        if let Some(verdict) = self.refusal() {
             return verdict;
         }
         if let Some(plan) = self.trial.plan(self.own_spread())
             && let Some(reason) = self.use_of(&plan)
         {
-            return self.start_overlap(&plan, reason);
+            return self.respecting_skip(&plan, reason);
         }
         self.without_gain()
     }
 
-    /// Withdraws an opt-in that would only overrule the leader's pick.
-    pub(super) fn respecting_skip(&self, verdict: ActionVerdict) -> ActionVerdict {
-        let policy = Policy::of(self.snapshot, self.name, self.survey.settings);
-        let Some(Pick::Skipped(skip)) = policy.pick else {
-            return verdict;
-        };
-        if verdict.action != Action::Overlap {
-            return verdict;
-        }
-        let message = Reason::Skipped(skip).message();
-        match skip {
-            // `choose` withdraws the action of a Service that has another owner.
-            Skip::DataPlane | Skip::KubeSystem | Skip::Owned => verdict,
-            Skip::RewriteLimit => {
+    /// An opt-in of the Service's own must not overrule how the leader shares the places.
+    fn respecting_skip(&self, plan: &OverlapPlan, reason: &'static str) -> ActionVerdict {
+        match self.effect {
+            Effect::Skipped(skip @ Skip::RewriteLimit) => {
+                let message = format!(
+                    "Overlap would keep more in zone. But with it and the larger Services, \
+                     Kubernetes would rewrite over {MAX_REWRITES} slices after a restart, which \
+                     delays all Services."
+                );
                 ActionVerdict::held_back(WhyNoAction::RewriteLimit, skip.brief(), message)
             }
-            Skip::Waiting => ActionVerdict {
-                first_step: verdict.first_step,
-                end: verdict.end,
-                ..ActionVerdict::held_back(WhyNoAction::Waits, skip.brief(), message)
-            },
-            _ => ActionVerdict::none(skip.brief(), message),
+            Effect::Skipped(skip @ Skip::NoGain) => {
+                ActionVerdict::none(skip.brief(), Reason::Skipped(skip).message())
+            }
+            Effect::Skipped(skip @ Skip::Waiting) => {
+                let verdict = self.start_overlap(plan, reason);
+                if verdict.action != Action::Overlap {
+                    return verdict;
+                }
+                let message = Reason::Skipped(skip).message();
+                ActionVerdict {
+                    first_step: verdict.first_step,
+                    end: verdict.end,
+                    ..ActionVerdict::held_back(WhyNoAction::Waits, skip.brief(), message)
+                }
+            }
+            _ => self.start_overlap(plan, reason),
         }
     }
 

@@ -2,10 +2,10 @@
 
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
 use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::{sentence, share};
 
 use super::{Subject, fine};
-use crate::advice::judge::MIN_CHANGE;
 use crate::facts::weights::WeightsSource;
 use crate::recommend::verdict::{ActionVerdict, WhyNoAction};
 use crate::trials::figures::ZoneReport;
@@ -22,7 +22,7 @@ impl Subject<'_> {
         }
 
         let spread = self.snapshot.fixed_spread();
-        if spread > 0 && self.uses_overlap() && self.gains_without_spread() {
+        if spread > 0 && self.uses_overlap && self.gains_without_spread() {
             let message = format!("{reached} {SPREAD} is {spread}%, which holds the rest.");
             return ActionVerdict::held_back(
                 WhyNoAction::Done,

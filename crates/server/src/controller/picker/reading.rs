@@ -15,11 +15,11 @@ use zonewise_client::samples::metrics_api::not_installed;
 use zonewise_client::samples::source::{Cause, SampleSource as _, SourceError};
 use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_client::status_api::summary::PickingSummary;
-use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::cluster::usage::samples::Samples;
-use zonewise_report::{Platform, SeenPods, Sightings};
+use zonewise_hints::picks::{SeenPods, Sightings};
 
 use super::Picker;
 use crate::controller::state::Picking;

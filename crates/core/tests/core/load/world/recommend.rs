@@ -1,10 +1,11 @@
 //! Asks `recommend` about the Service, as a user does before zonewise is installed.
 
+use zonewise_hints::cluster::facts::data_plane::Platform;
 use zonewise_hints::cluster::store::{ClusterOptions, StoreRules, Writer};
 use zonewise_hints::cluster::usage::sampling::Sampling;
 use zonewise_hints::settings::{Settings, WeightsFrom};
 use zonewise_report::{
-    Depth, Filter, Loads, OneSample, Platform, Recommendation, Reporter, ServiceAction, Survey,
+    Depth, Filter, Loads, OneSample, Recommendation, Reporter, ServiceAction, Survey,
 };
 
 use super::World;

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use zonewise_hints::cluster::records::slice::SliceRecord;
-use zonewise_hints::decide::pipeline::slice::decide_stored;
-use zonewise_hints::decide::repair::rounds::Rounds;
-use zonewise_hints::decide::{Decision, Snapshot, decide_all};
-use zonewise_hints::settings::Settings;
+use crate::cluster::records::slice::SliceRecord;
+use crate::decide::pipeline::slice::decide_stored;
+use crate::decide::repair::rounds::Rounds;
+use crate::decide::{Decision, Snapshot, decide_all};
+use crate::settings::Settings;
 
 /// What a replay does with a decision.
-pub(crate) enum Step {
+pub enum Step {
     /// The slice stays as it is.
     Skip,
     /// This version replaces the slice.
@@ -20,7 +20,7 @@ pub(crate) enum Step {
 }
 
 /// The result of a replay.
-pub(crate) struct Replay {
+pub struct Replay {
     pub slices: Vec<Arc<SliceRecord>>,
     /// The decision of the last round that [represents the Service](Decision::outranks); `None` without slices.
     pub overall: Option<Decision>,
@@ -99,9 +99,9 @@ fn with_address_type<'a>(snapshot: &Snapshot<'a>, slices: &[Arc<SliceRecord>]) -
 
 #[cfg(test)]
 mod tests {
-    use zonewise_hints::cluster::records::slice::AddressType;
-    use zonewise_hints::cluster::store::Cluster;
-    use zonewise_hints::decide::repair::rounds::MAX_ROUNDS;
+    use crate::cluster::records::slice::AddressType;
+    use crate::cluster::store::Cluster;
+    use crate::decide::repair::rounds::MAX_ROUNDS;
 
     use super::*;
 

@@ -3,16 +3,16 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 
-use zonewise_hints::cluster::facts::signs::{ProxiedServices, ServiceSigns};
-use zonewise_hints::cluster::parse::name_hash::NameHash;
-use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::records::slice::SliceRecord;
-use zonewise_hints::cluster::split;
-use zonewise_hints::cluster::store::routed::routed_endpoints;
-use zonewise_hints::cluster::store::{Bypass, Cluster, ServiceState};
-use zonewise_hints::cluster::usage::pod_signs::PodSign;
-use zonewise_hints::cluster::usage::samples::Samples;
-use zonewise_hints::cluster::usage::sampling::Sampling;
+use crate::cluster::facts::signs::{ProxiedServices, ServiceSigns};
+use crate::cluster::parse::name_hash::NameHash;
+use crate::cluster::parse::pod_id::PodId;
+use crate::cluster::records::slice::SliceRecord;
+use crate::cluster::split;
+use crate::cluster::store::routed::routed_endpoints;
+use crate::cluster::store::{Bypass, Cluster, ServiceState};
+use crate::cluster::usage::pod_signs::PodSign;
+use crate::cluster::usage::samples::Samples;
+use crate::cluster::usage::sampling::Sampling;
 
 /// What a leader has read beside its cache. It reads only while a Service can be skipped.
 #[derive(Debug, Default)]
@@ -50,7 +50,7 @@ impl Sightings {
         }
     }
 
-    pub(crate) fn signs<'s>(
+    pub fn signs<'s>(
         &self,
         cluster: &Cluster,
         service: &str,
@@ -68,7 +68,7 @@ impl Sightings {
 }
 
 /// The CPU that the ready pods of a Service use. `None` if none has a sample.
-pub(crate) fn ready_cores(state: &ServiceState, samples: &Samples) -> Option<f64> {
+pub fn ready_cores(state: &ServiceState, samples: &Samples) -> Option<f64> {
     if !samples.is_cpu() {
         return None;
     }
@@ -119,7 +119,7 @@ struct Entrance {
 type BypassedPods = HashMap<(NameHash, PodId), Vec<Entrance>>;
 
 #[derive(Debug, Default)]
-pub(crate) struct SignSources<'a> {
+pub struct SignSources<'a> {
     proxied: Option<&'a ProxiedServices>,
     sampling: Option<&'a Sampling>,
     bypassed_pods: Arc<OnceLock<BypassedPods>>,

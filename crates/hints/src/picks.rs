@@ -1,43 +1,60 @@
 //! Picks the Services that an inherited Overlap hints. The leader stores the result, and the
 //! commands forecast it.
 //!
-//! 1. A Service that hints don't suit is skipped, by the rules of `recommend`.
+//! 1. A Service that hints don't suit is skipped, by `cluster/facts/suitability.rs`.
 //! 2. The Services that can't be skipped count first toward the limit on rewrites.
 //! 3. A Service that has a place keeps it. `places.rs` gives the free places to the others, and
 //!    finds those that should change hands.
 
 mod places;
+mod sightings;
+mod sizes;
 
 use std::sync::Arc;
 
-use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
-use zonewise_hints::cluster::facts::rewrite_limit::MAX_REWRITES;
-use zonewise_hints::cluster::facts::skip::Suitability;
-use zonewise_hints::cluster::metadata::pick::Pick;
-use zonewise_hints::cluster::records::rewrites::managed;
-use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
-use zonewise_hints::cluster::split;
-use zonewise_hints::cluster::store::{Cluster, ServiceState};
-use zonewise_hints::decide::Snapshot;
-use zonewise_hints::decide::input::traffic::{by_port, quality};
-use zonewise_hints::decide::pipeline::safe_start::would_start;
-use zonewise_hints::decide::policy::Policy;
-use zonewise_hints::planner::floor::EVEN;
-use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::planner::reason::Skip;
-use zonewise_hints::settings::{Mode, Settings};
-
 use self::places::Claim;
 pub use self::places::Displacement;
-use super::advice::findings::nodes::is_mostly_windows;
-use super::advice::judge::MIN_CHANGE;
-use super::input::signs::ready_cores;
-use super::input::survey::Survey;
-use super::lists::weights::Weights;
-use super::trials::trial::{Trial, without_hints};
+pub use self::sightings::{SeenPods, Sightings, SignSources, ready_cores};
+pub use self::sizes::{Sizes, Weighing, WeightBasis};
+use crate::cluster::facts::data_plane::{DataPlane, Platform};
+use crate::cluster::facts::rewrite_limit::MAX_REWRITES;
+use crate::cluster::facts::signs::ServiceSigns;
+use crate::cluster::facts::suitability::Suitability;
+use crate::cluster::metadata::pick::Pick;
+use crate::cluster::records::rewrites::managed;
+use crate::cluster::records::slice::{AddressType, SliceRecord};
+use crate::cluster::store::{Cluster, ServiceState};
+use crate::decide::Snapshot;
+use crate::decide::input::traffic::{by_port, quality};
+use crate::decide::pipeline::safe_start::would_start;
+use crate::decide::policy::Policy;
+use crate::planner::floor::EVEN;
+use crate::planner::heuristic::Heuristic;
+use crate::planner::reason::Skip;
+use crate::settings::{Mode, Settings};
+use crate::trials::{MIN_CHANGE, Trial, without_hints};
 
 /// Only the largest of the waiting Services are planned, until they could fill so many places.
 const CHALLENGERS: usize = 2 * MAX_REWRITES as usize;
+
+/// All that the picks read. Services are named as `namespace/name`.
+#[derive(Clone, Copy)]
+pub struct PickInput<'a> {
+    pub cluster: &'a Cluster,
+    pub settings: &'a Settings,
+    pub data_plane: DataPlane,
+    pub platform: Platform,
+    /// Whether the webhook's selectors exclude a slice of a Service.
+    pub excludes: &'a dyn Fn(&str, &SliceRecord) -> bool,
+    /// What the routes and the pods show of a Service.
+    pub signs: &'a dyn Fn(&str, &ServiceState) -> ServiceSigns,
+    /// Whether its pods have been read.
+    pub is_seen: &'a dyn Fn(&str) -> bool,
+    /// The CPU that its ready pods use.
+    pub cores: &'a dyn Fn(&str, &ServiceState) -> Option<f64>,
+    /// The bytes a second that it serves.
+    pub bytes: &'a dyn Fn(&str) -> Option<f64>,
+}
 
 /// The Services that can be skipped, sorted by name.
 #[derive(Debug, Default)]
@@ -64,29 +81,51 @@ impl Picks {
         settings.default_mode == Some(Heuristic::Overlap) || cluster.has_namespace_opt_in()
     }
 
-    pub fn of(survey: &Survey<'_>) -> Self {
-        if !Self::may_exist(survey.cluster, survey.settings) {
+    /// What a leader picks, which knows only its `sightings` of the routes and the pods.
+    pub fn of_leader(
+        cluster: &Cluster,
+        settings: &Settings,
+        sightings: &Sightings,
+        (data_plane, platform): (DataPlane, Platform),
+        excludes: &dyn Fn(&str, &SliceRecord) -> bool,
+        bytes: &dyn Fn(&str) -> Option<f64>,
+    ) -> Self {
+        Self::of(&PickInput {
+            cluster,
+            settings,
+            data_plane,
+            platform,
+            excludes,
+            signs: &|name, state| sightings.signs(cluster, name, state.slices.iter()),
+            is_seen: &|name| sightings.pods.contains_key(name),
+            cores: &|name, _| sightings.pods.get(name)?.cores,
+            bytes,
+        })
+    }
+
+    pub fn of(input: &PickInput<'_>) -> Self {
+        if !Self::may_exist(input.cluster, input.settings) {
             return Self::default();
         }
         let mut picks = Vec::new();
         let mut contenders = Vec::new();
         let mut room = i64::from(MAX_REWRITES);
-        for name in survey.cluster.service_names() {
-            let snapshot = Snapshot::take(survey.cluster, Some(&name));
+        for name in input.cluster.service_names() {
+            let snapshot = Snapshot::take(input.cluster, Some(&name));
             let Some(state) = snapshot.service() else {
                 continue;
             };
-            let policy = Policy::of(&snapshot, &name, survey.settings);
+            let policy = Policy::of(&snapshot, &name, input.settings);
             let (Some(present), mode) = (policy.pick, policy.mode) else {
-                room -= rewrites_of_other(&snapshot, &name, policy, survey.settings);
+                room -= rewrites_of_other(&snapshot, &name, policy, input.settings);
                 continue;
             };
             if mode == Mode::Off {
                 continue;
             }
 
-            let is_excluded = state.slices.iter().any(|it| (survey.excludes)(&name, it));
-            let refusal = survey.refusal(&name, &snapshot, state);
+            let is_excluded = state.slices.iter().any(|it| (input.excludes)(&name, it));
+            let refusal = input.refusal(&name, state);
             let mut pick = ServicePick {
                 name: name.clone(),
                 present,
@@ -96,12 +135,9 @@ impl Picks {
             };
             // A leader that has not read the pods can't tell whether hints suit them. A Service
             // without pods saves nothing, so its place is open to others.
-            let is_seen = state.ready_endpoints() == 0
-                || survey
-                    .sightings
-                    .is_none_or(|it| it.pods.contains_key(&name));
+            let is_seen = state.ready_endpoints() == 0 || (input.is_seen)(&name);
             if !pick.is_writable {
-                room -= i64::from(survey.cluster.rewrites(&name).slices());
+                room -= i64::from(input.cluster.rewrites(&name).slices());
             } else if refusal.is_some() {
                 // Its place is free only once its hints are gone.
                 if present == Pick::Placed {
@@ -118,20 +154,20 @@ impl Picks {
         }
 
         // Neither an isolation nor failing nodes show what a Service usually saves.
-        let capacity = survey.cluster.capacity();
+        let capacity = input.cluster.capacity();
         if capacity.isolation.is_empty() && !capacity.frozen {
-            share_places(survey, &mut picks, &contenders, room);
+            share_places(input, &mut picks, &contenders, room);
         }
         Self(picks)
     }
 
-    /// The cluster of the `survey` once a leader has stored its picks.
-    pub fn forecast(survey: &Survey<'_>) -> Cluster {
-        let mut options = survey.cluster.options().clone();
+    /// The cluster of the `input` once a leader has stored its picks.
+    pub fn forecast(input: &PickInput<'_>) -> Cluster {
+        let mut options = input.cluster.options().clone();
         options.leader_picks = true;
-        let cluster = &survey.cluster.with_options(options);
-        let picks = Self::of(&Survey { cluster, ..*survey });
-        picks.assume(survey.cluster, |it| match it.displacement {
+        let cluster = &input.cluster.with_options(options);
+        let picks = Self::of(&PickInput { cluster, ..*input });
+        picks.assume(input.cluster, |it| match it.displacement {
             Some(Displacement::Excess) => Some(Pick::Skipped(Skip::RewriteLimit)),
             Some(Displacement::Outranked) | None => Some(it.wanted),
         })
@@ -153,7 +189,7 @@ impl Picks {
 
 /// Gives out the `room` for rewrites. Each of the `contenders` has its index in `picks`.
 fn share_places(
-    survey: &Survey<'_>,
+    input: &PickInput<'_>,
     picks: &mut [ServicePick],
     contenders: &[(usize, Arc<ServiceState>)],
     room: i64,
@@ -165,13 +201,13 @@ fn share_places(
         awake().map(|(index, state)| (name(*index).to_owned(), state.ready_endpoints()));
     let cores = || {
         let all = awake();
-        all.map(|(index, state)| survey.cores(name(*index), state))
+        all.map(|(index, state)| (input.cores)(name(*index), state))
             .collect()
     };
-    let weights = Weights::of_services(survey, &with_pods.collect::<Vec<_>>(), cores);
+    let sizes = Sizes::of(&with_pods.collect::<Vec<_>>(), input.bytes, cores);
     let mut by_size: Vec<_> = contenders
         .iter()
-        .map(|(index, state)| (weights.share(name(*index)), *index, state))
+        .map(|(index, state)| (sizes.share(name(*index)), *index, state))
         .collect();
     by_size.sort_by(|one, other| other.0.total_cmp(&one.0));
 
@@ -186,7 +222,7 @@ fn share_places(
                 continue;
             }
         }
-        let gain = gain(survey, &pick.name, state).unwrap_or(0.0);
+        let gain = gain(input, &pick.name, state).unwrap_or(0.0);
         let claim = Claim {
             index,
             saving: size * gain,
@@ -235,8 +271,8 @@ fn rewrites_of_other(
 
 /// How much more of its traffic Overlap would keep in zone than no hints do. It ignores stored
 /// weights, because a Service without a place has none to compare.
-fn gain(survey: &Survey<'_>, name: &str, state: &ServiceState) -> Option<f64> {
-    let mut snapshot = Snapshot::take(survey.cluster, Some(name)).with_stored(None);
+fn gain(input: &PickInput<'_>, name: &str, state: &ServiceState) -> Option<f64> {
+    let mut snapshot = Snapshot::take(input.cluster, Some(name)).with_stored(None);
     // An even load is the switch for an incident, which should cost no Service its place.
     if snapshot.fixed_spread() == EVEN {
         snapshot = snapshot.without_fixed_spread();
@@ -248,7 +284,7 @@ fn gain(survey: &Survey<'_>, name: &str, state: &ServiceState) -> Option<f64> {
             .filter(|it| it.address_type == address_type);
         let own = without_hints(&own.cloned().collect::<Vec<_>>());
         let slices: Vec<&SliceRecord> = own.iter().map(Arc::as_ref).collect();
-        let trial = Trial::new(&snapshot, name, &slices, survey.settings)?;
+        let trial = Trial::new(&snapshot, name, &slices, input.settings)?;
         let trial = trial.with_heuristic(Heuristic::Overlap).joined();
         let weights = trial.weights(&trial.params()?);
         let unhinted = quality(&by_port(&snapshot, &slices, &weights))?;
@@ -257,43 +293,19 @@ fn gain(survey: &Survey<'_>, name: &str, state: &ServiceState) -> Option<f64> {
     gain_of(AddressType::Ipv4).or_else(|| gain_of(AddressType::Ipv6))
 }
 
-impl Survey<'_> {
-    /// Why hints don't suit the Service, if its Namespace or the default mode opts it in.
-    pub(crate) fn refusal(
-        &self,
-        name: &str,
-        snapshot: &Snapshot<'_>,
-        state: &ServiceState,
-    ) -> Option<Skip> {
+impl PickInput<'_> {
+    /// Why hints don't suit the Service.
+    fn refusal(&self, name: &str, state: &ServiceState) -> Option<Skip> {
         let suitability = Suitability {
             cluster: self.cluster,
             name,
             state,
-            signs: &self.signs(name, state.slices.iter()),
+            signs: &(self.signs)(name, state),
+            data_plane: self.data_plane,
+            platform: self.platform,
         };
         // The webhook sees no signs, and would ignore a place that only they allow.
         let in_cache = || Suitability::skip_by_cache(self.cluster, name, state);
-        if let Some(skip) = suitability.skip().or_else(in_cache) {
-            return Some(skip);
-        }
-        let ignoring = self.data_plane.ignoring;
-        let has_callers = snapshot.annotations().callers.is_some();
-        let is_unsuited = matches!(ignoring, IgnoringNodes::Some | IgnoringNodes::All)
-            || !self.data_plane.requirement.is_met(state)
-            || self.remedy_for_resets(state).is_some()
-            || self.may_refuse_clients(name)
-            || is_mostly_windows(snapshot.capacity(), has_callers);
-        if is_unsuited {
-            return Some(Skip::DataPlane);
-        }
-        None
-    }
-
-    /// The CPU that the ready pods of a Service use.
-    fn cores(&self, name: &str, state: &ServiceState) -> Option<f64> {
-        match self.sightings {
-            Some(sightings) => sightings.pods.get(name)?.cores,
-            None => ready_cores(state, self.sampling?.samples.get(split(name).0)?),
-        }
+        suitability.skip().or_else(in_cache)
     }
 }

@@ -4,28 +4,25 @@ use std::collections::HashMap;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
 
-use zonewise_hints::cluster::facts::data_plane::Requirement;
-use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
-use zonewise_hints::cluster::metadata::annotations::Annotations;
-use zonewise_hints::cluster::records::service::ServiceRecord;
-use zonewise_hints::cluster::records::slice::{
-    Address, EndpointRecord, HintSet, Readiness, SliceRecord,
-};
-use zonewise_hints::decide::input::endpoint_set::duplicate_rank;
-use zonewise_hints::decide::input::same_zone::with_kubernetes_hints;
-use zonewise_hints::decide::input::siblings::is_ignored;
-use zonewise_hints::decide::input::snapshot::EndpointZone;
-use zonewise_hints::decide::input::traffic::by_port;
-use zonewise_hints::decide::input::{callers, ports, traffic};
-use zonewise_hints::decide::pipeline::service;
-use zonewise_hints::decide::policy::{PlanParams, Policy};
-use zonewise_hints::decide::{Decision, Snapshot, Verdict};
-use zonewise_hints::planner::allocation::Threshold;
-use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::planner::keep::Quality;
-use zonewise_hints::settings::Settings;
-
 use super::replay::{Replay, Step};
+use crate::cluster::facts::data_plane::Requirement;
+use crate::cluster::facts::opt_in_change::OptInChange;
+use crate::cluster::metadata::annotations::Annotations;
+use crate::cluster::records::service::ServiceRecord;
+use crate::cluster::records::slice::{Address, EndpointRecord, HintSet, Readiness, SliceRecord};
+use crate::decide::input::endpoint_set::duplicate_rank;
+use crate::decide::input::same_zone::with_kubernetes_hints;
+use crate::decide::input::siblings::is_ignored;
+use crate::decide::input::snapshot::EndpointZone;
+use crate::decide::input::traffic::by_port;
+use crate::decide::input::{callers, ports, traffic};
+use crate::decide::pipeline::service;
+use crate::decide::policy::{PlanParams, Policy};
+use crate::decide::{Decision, Snapshot, Verdict};
+use crate::planner::allocation::Threshold;
+use crate::planner::heuristic::Heuristic;
+use crate::planner::keep::Quality;
+use crate::settings::Settings;
 
 /// A hypothetical version of a Service and its slices of one address type.
 #[derive(Debug, Clone)]
@@ -42,7 +39,7 @@ pub struct Trial<'a> {
     /// The number of added endpoints.
     added: u32,
     /// What the annotations must meet, or else the hints have no effect.
-    pub(crate) requirement: Requirement,
+    pub requirement: Requirement,
 }
 
 impl<'a> Trial<'a> {
@@ -118,7 +115,7 @@ impl<'a> Trial<'a> {
     }
 
     /// The same trial in another state of the cluster.
-    pub(crate) fn in_snapshot(&self, snapshot: &'a Snapshot<'a>) -> Self {
+    pub fn in_snapshot(&self, snapshot: &'a Snapshot<'a>) -> Self {
         Self {
             snapshot,
             ..self.clone()
@@ -136,7 +133,7 @@ impl<'a> Trial<'a> {
         self.policy().params()
     }
 
-    pub(crate) fn policy(&self) -> Policy {
+    pub fn policy(&self) -> Policy {
         let snapshot = self.snapshot.with_service(self.service.clone());
         Policy::of(&snapshot, self.name, self.settings)
     }
@@ -178,7 +175,7 @@ impl<'a> Trial<'a> {
         changed
     }
 
-    pub(crate) fn with_annotations(&self, change: impl FnOnce(&mut Annotations)) -> Self {
+    pub fn with_annotations(&self, change: impl FnOnce(&mut Annotations)) -> Self {
         let mut changed = self.clone();
         change(&mut changed.service.annotations);
         changed
@@ -199,7 +196,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Moves the ready endpoints of a [joined](Self::joined) trial, so that each zone has `pods[zone]`.
-    pub(crate) fn with_pods_in(&self, pods: &[u32]) -> Self {
+    pub fn with_pods_in(&self, pods: &[u32]) -> Self {
         let mut changed = self.clone();
         for slice in &mut changed.slices {
             let zones = (0..=u16::MAX).zip(pods);
@@ -220,7 +217,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Whether every node of the zone is cordoned.
-    pub(crate) fn is_cordoned(&self, zone: usize) -> bool {
+    pub fn is_cordoned(&self, zone: usize) -> bool {
         let mut cordoned = self.snapshot.capacity().facts.cordoned_zones.iter();
         cordoned.any(|it| usize::from(*it) == zone)
     }
@@ -293,14 +290,14 @@ impl<'a> Trial<'a> {
     }
 
     /// The hints that Kubernetes writes for `PreferSameZone`.
-    pub(crate) fn in_own_zones(&self, weights: &[u64]) -> Option<Settled> {
+    pub fn in_own_zones(&self, weights: &[u64]) -> Option<Settled> {
         let slices = self.slices.iter().map(with_kubernetes_hints).map(Arc::new);
         self.settled(slices.collect(), weights, true)
     }
 
     /// Writes the slices until they stop changing. `None` if they do not, or if a slice neither gets hints nor may be
     /// stripped.
-    pub(crate) fn settle(&self, stripping: Stripping) -> Option<Settled> {
+    pub fn settle(&self, stripping: Stripping) -> Option<Settled> {
         if stripping == Stripping::Fails && !self.requirement.accepts_annotations(&self.service) {
             return None;
         }
@@ -353,7 +350,7 @@ impl<'a> Trial<'a> {
 
 /// What it means for a trial if a slice loses its hints.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stripping {
+pub enum Stripping {
     /// The trial has the result without hints.
     Allowed,
     /// The trial has no result.
@@ -362,14 +359,14 @@ pub(crate) enum Stripping {
 
 /// The slices of a trial once they stop changing, and their result under its weights.
 #[derive(Clone)]
-pub(crate) struct Settled {
+pub struct Settled {
     pub slices: Vec<Arc<SliceRecord>>,
     pub quality: Quality,
     pub has_hints: bool,
 }
 
 /// The slices as a data plane sees them that ignores their hints.
-pub(crate) fn without_hints(slices: &[Arc<SliceRecord>]) -> Vec<Arc<SliceRecord>> {
+pub fn without_hints(slices: &[Arc<SliceRecord>]) -> Vec<Arc<SliceRecord>> {
     let unhinted = slices
         .iter()
         .map(|it| it.with_zone_hints(|_, _| HintSet::Empty));

@@ -1,0 +1,100 @@
+//! `PreferSameZone`, for a quiet Service that a Namespace's Overlap can't reach.
+
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::{Cover, NetSwitch};
+use zonewise_hints::words::share;
+use zonewise_load::float;
+
+use super::Subject;
+use crate::input::recommended::Action;
+use crate::preview::assumption::with_field;
+use crate::preview::{Candidate, NetPreview, PeakLoad};
+use crate::recommend::change::ServiceChange;
+use crate::recommend::verdict::ActionVerdict;
+
+impl Subject<'_> {
+    /// `PreferSameZone` if the Service is a candidate, and else the `other` verdict.
+    pub(super) fn same_zone_or(&self, other: ActionVerdict) -> ActionVerdict {
+        let mut preview = NetPreview::default();
+        preview.try_candidate(self.survey, self.name);
+        if let Some(verdict) = preview.candidates.first().and_then(|it| self.candidate(it)) {
+            return verdict;
+        }
+        if !other.assumes_one_thread
+            && !preview.no_headroom_in_one_core.is_empty()
+            && let Ok(load) = self.measure()
+        {
+            return other.noting_guess(&load);
+        }
+        other
+    }
+
+    /// Beside the plan's annotation, the field can also lead to Overlap.
+    fn would_get_net(&self) -> bool {
+        let changed = (self.name.clone(), with_field(self.state).into());
+        let cluster = self.planned.assuming([changed]);
+        let snapshot = Snapshot::take(&cluster, Some(self.name));
+        Cover::of(&snapshot, self.name, self.survey.settings) == Some(Cover::Protected)
+    }
+
+    fn candidate(&self, candidate: &Candidate) -> Option<ActionVerdict> {
+        let field = self.survey.platform.field?;
+        if !self.would_get_net() {
+            return None;
+        }
+        let load = self.measure().ok()?;
+        let in_one_zone = self.in_one_zone(&load);
+        let mut message = format!("{in_one_zone} So it has headroom wherever its clients are.");
+        if self.state.stays_open() {
+            message = format!(
+                "Its gRPC connections stay open, but even all of them would take one pod only to \
+                 {}. So it has headroom wherever its clients are.",
+                share(Some(self.in_one_pod(&load)))
+            );
+        }
+        let adds_net = NetSwitch::of(self.snapshot) != NetSwitch::On;
+        let change = ServiceChange::same_zone(Some(field), adds_net);
+        Some(ActionVerdict {
+            load: Some(load),
+            first_step: Some(candidate.gain.in_zone_after),
+            ..ActionVerdict::act(Action::PreferSameZone, change, "it has headroom", message)
+        })
+    }
+
+    /// How full the smallest pod would be with all of the traffic.
+    pub(super) fn in_one_pod(&self, load: &PeakLoad) -> f64 {
+        load.mean * float(self.row.ready_endpoints)
+    }
+
+    /// The sentence that says how full `PreferSameZone` could make a pod.
+    pub(super) fn in_one_zone(&self, load: &PeakLoad) -> String {
+        let subject = if load.has_history {
+            "At the week's peak, all"
+        } else {
+            "All"
+        };
+        let capacity = if load.assumes_one_thread {
+            "one core"
+        } else if load.is_of_limit {
+            "a pod's limit"
+        } else {
+            "a pod's CPU capacity"
+        };
+        let crowding = self.survey.crowding(self.name);
+        let needed = share(crowding.map(|it| it * load.counted));
+
+        let mut conditions = Vec::new();
+        if load.counted > load.mean {
+            conditions.push("every pod is as slow as the busiest one");
+        }
+        if load.unready > 0.0 {
+            conditions.push("the ready pods take over the CPU of the unready ones");
+        }
+        let mut text =
+            format!("{subject} its traffic in one zone would need {needed} of {capacity}");
+        if !conditions.is_empty() {
+            text = format!("{text}, if {}", conditions.join(" and "));
+        }
+        text + "."
+    }
+}

@@ -1,0 +1,297 @@
+//! The plan: one annotation for each Namespace that it suits, and then a setting of their own for
+//! the Services that it can't reach.
+//!
+//! A Namespace gets the annotation if that helps one of its Services, and leaves none worse off.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::Serialize;
+use zonewise_hints::cluster::facts::rewrite_limit::fits_rewrite_limit;
+use zonewise_hints::cluster::records::service::ServiceRecord;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::pipeline::safe_start::would_start;
+use zonewise_hints::decide::policy::{NetSwitch, Policy};
+use zonewise_hints::picks::{Picks, Sizes};
+use zonewise_hints::planner::heuristic::Heuristic;
+use zonewise_hints::planner::reason::Skip;
+use zonewise_hints::settings::Mode;
+use zonewise_hints::trials::MIN_CHANGE;
+
+use super::choice::choose;
+use super::effect::Effect;
+use super::rank;
+use super::verdict::Choice;
+use crate::input::filter::Filter;
+use crate::input::survey::Survey;
+
+/// A Namespace for which the plan has no annotation.
+#[derive(Debug, Serialize)]
+pub struct WithoutAnnotation {
+    pub namespace: String,
+    pub reason: WhyNoAnnotation,
+    /// The Service that stands in the way, as `namespace/name`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<Arc<str>>,
+}
+
+/// Why the plan does not annotate a Namespace.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+pub enum WhyNoAnnotation {
+    /// It would give hints to a Service that `zonewise.dev/safety-net` excludes.
+    ExcludedService,
+    /// It would replace a Service's hints, although zonewise's would not suit it.
+    UnsuitedService,
+    /// It would give a Service first hints that could fill a pod.
+    NoSafeStart,
+    /// A Service would keep less traffic in zone.
+    LessInZone,
+    /// The limit on rewrites has no room for its Services.
+    RewriteLimit,
+    /// The data plane would not follow the hints.
+    DataPlane,
+    /// The load of the Services that it would hint is unknown.
+    NoData,
+    /// It would help no Service.
+    NoGain,
+    /// Names or a selector cover only some Services.
+    PartialSelection,
+    /// The Namespace selects a heuristic already, or opts out.
+    HasSetting,
+    /// The installation's default mode applies.
+    DefaultMode,
+    /// The Namespace's mode is not `Active`.
+    NotActive,
+}
+
+pub(super) struct Plan {
+    /// The cluster with the annotations, and with the picks that follow.
+    pub cluster: Cluster,
+    pub annotated: BTreeSet<String>,
+    /// Sorted.
+    pub without_annotation: Vec<WithoutAnnotation>,
+    /// The largest first.
+    pub choices: Vec<Choice>,
+    pub sizes: Sizes,
+}
+
+impl Plan {
+    /// For the Services of the `filter`.
+    pub(super) fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
+        let mut names = filter.services(survey.cluster);
+        names.retain(|name| {
+            survey
+                .cluster
+                .service(name)
+                .is_some_and(|it| it.service.is_some())
+        });
+        let namespaces: BTreeSet<&str> = names.iter().map(|it| split(it).0).collect();
+        let mut annotated = BTreeSet::new();
+        let mut without_annotation = Vec::new();
+        for namespace in namespaces.into_iter().map(str::to_owned) {
+            if let Some(reason) = obstacle_in_settings(survey, filter, &namespace) {
+                without_annotation.push(WithoutAnnotation::new(&namespace, reason, None));
+            } else {
+                annotated.insert(namespace);
+            }
+        }
+
+        // 1. A Namespace that drops out leaves its places to the others, so they are picked again.
+        let mut choices: BTreeMap<Arc<str>, Choice> = BTreeMap::new();
+        let cluster = loop {
+            let cluster = with_annotations(survey, &annotated);
+            for name in &names {
+                let effect = Effect::of(survey, &cluster, name);
+                if choices.get(name).is_none_or(|it| it.effect != effect) {
+                    let choice = choose(survey, &cluster, name, effect);
+                    choices.extend(choice.map(|it| (name.clone(), it)));
+                }
+            }
+            let declined = declined(survey, &cluster, &annotated, &choices);
+            if declined.is_empty() {
+                break cluster;
+            }
+            for it in &declined {
+                annotated.remove(&it.namespace);
+            }
+            without_annotation.extend(declined);
+        };
+        without_annotation.sort_by(|one, other| one.namespace.cmp(&other.namespace));
+
+        // 2. Put the largest first, because those get the rewrites that the limit still allows.
+        let mut choices: Vec<Choice> = choices.into_values().collect();
+        let sizes = survey.sizes(choices.iter().map(|it| &it.row));
+        rank::sort(survey, &sizes, &mut choices);
+        limit_rewrites(survey, &cluster, &mut choices);
+        Self {
+            cluster,
+            annotated,
+            without_annotation,
+            choices,
+            sizes,
+        }
+    }
+}
+
+impl WithoutAnnotation {
+    fn new(namespace: &str, reason: WhyNoAnnotation, service: Option<&Choice>) -> Self {
+        Self {
+            namespace: namespace.to_owned(),
+            reason,
+            service: service.map(|it| it.service.clone()),
+        }
+    }
+}
+
+fn obstacle_in_settings(
+    survey: &Survey<'_>,
+    filter: &Filter,
+    namespace: &str,
+) -> Option<WhyNoAnnotation> {
+    let record = survey.cluster.namespace(namespace).unwrap_or_default();
+    let own = &record.annotations;
+    let policy = Policy::resolve(
+        "",
+        &ServiceRecord::default(),
+        Some(&record),
+        survey.settings,
+    );
+    if own.heuristic.is_some() || own.topology_mode.is_some() {
+        Some(WhyNoAnnotation::HasSetting)
+    } else if survey.settings.default_mode.is_some() {
+        Some(WhyNoAnnotation::DefaultMode)
+    } else if policy.mode != Mode::Active {
+        Some(WhyNoAnnotation::NotActive)
+    } else if !filter.names.is_empty() || filter.selector.is_some() || filter.text.is_some() {
+        Some(WhyNoAnnotation::PartialSelection)
+    } else {
+        None
+    }
+}
+
+/// The cluster once the `namespaces` have the annotation, and the leader has picked.
+fn with_annotations(survey: &Survey<'_>, namespaces: &BTreeSet<String>) -> Cluster {
+    let records = namespaces.iter().map(|namespace| {
+        let mut record = survey.cluster.namespace(namespace).unwrap_or_default();
+        Arc::make_mut(&mut record).annotations.heuristic = Some(Ok(Heuristic::Overlap));
+        (namespace.as_str().into(), record)
+    });
+    let cluster = survey.cluster.assuming_namespaces(records);
+    if namespaces.is_empty() {
+        return cluster;
+    }
+    let cluster = &cluster;
+    Survey { cluster, ..*survey }.picking(Picks::forecast)
+}
+
+/// Those of the `annotated` Namespaces that the annotation does not suit.
+fn declined(
+    survey: &Survey<'_>,
+    planned: &Cluster,
+    annotated: &BTreeSet<String>,
+    choices: &BTreeMap<Arc<str>, Choice>,
+) -> Vec<WithoutAnnotation> {
+    // The leader can't skip these Services, so nothing else keeps them within the limit.
+    let is_taken_over = |it: &&Choice| it.effect == Effect::TakenOver;
+    let taken_over = choices.values().filter(is_taken_over);
+    let added = taken_over.map(|it| it.verdict.added_rewrites).sum();
+    let has_room = fits_rewrite_limit(survey.cluster.all_rewrites().slices.into(), added);
+
+    let all: Vec<&Choice> = choices.values().collect();
+    let mut declined = Vec::new();
+    for own in all.chunk_by(|one, other| split(&one.service).0 == split(&other.service).0) {
+        let (namespace, _) = split(&own[0].service);
+        if !annotated.contains(namespace) {
+            continue;
+        }
+        let adds_rewrites = |it: &&Choice| is_taken_over(it) && it.verdict.added_rewrites > 0;
+        let obstacle = own
+            .iter()
+            .find_map(|it| Some((harm(survey, planned, it)?, Some(*it))));
+        if let Some((reason, service)) = obstacle {
+            declined.push(WithoutAnnotation::new(namespace, reason, service));
+        } else if !has_room && own.iter().any(adds_rewrites) {
+            let reason = WhyNoAnnotation::RewriteLimit;
+            declined.push(WithoutAnnotation::new(namespace, reason, None));
+        } else if let Some(reason) = why_futile(own) {
+            declined.push(WithoutAnnotation::new(namespace, reason, None));
+        }
+    }
+    declined
+}
+
+/// How the annotation would leave the Service of the `choice` worse off.
+fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNoAnnotation> {
+    if !choice.effect.gives_overlap() {
+        return None;
+    }
+    let name = &choice.service;
+    let snapshot = Snapshot::take(planned, Some(name));
+    if NetSwitch::of(&snapshot) == NetSwitch::Excluded {
+        return Some(WhyNoAnnotation::ExcludedService);
+    }
+    let has_hints = snapshot.slices().any(|it| it.has_zone_hints());
+    let is_safe = has_hints
+        || choice.row.ready_endpoints == 0
+        || would_start(&snapshot, name, survey.settings);
+    if !is_safe || choice.verdict.could_fill_a_pod {
+        return Some(WhyNoAnnotation::NoSafeStart);
+    }
+    if choice.effect == Effect::Placed {
+        return None;
+    }
+
+    if survey.objections(name).iter().any(|it| it.skip().is_some()) {
+        return Some(WhyNoAnnotation::UnsuitedService);
+    }
+    let decided = choice.row.after.in_zone_share?;
+    let is_at_risk = choice.row.pressure.is_some() || choice.row.lends_a_pod();
+    if decided - choice.in_zone()?.end >= MIN_CHANGE && !is_at_risk {
+        return Some(WhyNoAnnotation::LessInZone);
+    }
+    None
+}
+
+/// Why the annotation would help none of the Services of a Namespace.
+fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
+    let any = |test: &dyn Fn(&Choice) -> bool| choices.iter().any(|it| test(it));
+    if any(&|it| it.is_by_annotation() && !it.verdict.is_incidental) {
+        None
+    } else if any(&|it| it.effect == Effect::Placed && it.verdict.lacks_forecast) {
+        Some(WhyNoAnnotation::NoData)
+    } else if any(&|it| it.effect == Effect::Skipped(Skip::RewriteLimit)) {
+        Some(WhyNoAnnotation::RewriteLimit)
+    } else if any(&|it| it.effect == Effect::Skipped(Skip::DataPlane)) {
+        Some(WhyNoAnnotation::DataPlane)
+    } else {
+        Some(WhyNoAnnotation::NoGain)
+    }
+}
+
+/// Withdraws the first own opt-in that would exceed the limit, and all later ones that add rewrites.
+fn limit_rewrites(survey: &Survey<'_>, planned: &Cluster, choices: &mut [Choice]) {
+    let adds_own = |it: &Choice| it.verdict.added_rewrites > 0 && !it.is_by_annotation();
+    if !choices.iter().any(adds_own) {
+        return;
+    }
+    let inherited = choices.iter().filter(|it| it.is_by_annotation());
+    let mut total: i64 = inherited.map(|it| it.verdict.added_rewrites).sum();
+    total += i64::from(survey.rewrites_when_decided());
+
+    let mut is_full = false;
+    for choice in choices.iter_mut().filter(|it| adds_own(it)) {
+        let added = choice.verdict.added_rewrites;
+        is_full |= !fits_rewrite_limit(total, added);
+        if !is_full {
+            total += added;
+            continue;
+        }
+        let beyond = Effect::Skipped(Skip::RewriteLimit);
+        if let Some(other) = choose(survey, planned, &choice.service, beyond) {
+            choice.verdict = other.verdict;
+            choice.effect = beyond;
+        }
+    }
+}
