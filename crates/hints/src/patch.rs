@@ -269,6 +269,7 @@ mod tests {
             reason: None,
             params: None,
             mode: Mode::Active,
+            is_eligible: true,
             capacity: Arc::new(MeasuredCapacity::new(capacity, false)),
         }
     }

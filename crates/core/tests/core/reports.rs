@@ -13,7 +13,7 @@ use zonewise_report::{
     Category, Depth, Filter, ObjectFault, Report, Reporter, ServiceReport, ServiceRow, Sort, Totals,
 };
 
-use crate::builders::{self, Build as _, endpoint, node, slice};
+use crate::builders::{self, Build as _, MANAGED_BY, endpoint, node, slice};
 use crate::decisions::annotate;
 use crate::now;
 
@@ -271,6 +271,32 @@ fn small(annotations: &Value, endpoints: &[(&str, &str)]) -> Objects {
         services: vec![web.distribution("PreferSameZone")],
         slices: vec![slice("web-1", "web", endpoints).by_controller()],
     }
+}
+
+#[test]
+fn in_mode_off_a_service_with_only_ignored_slices_is_ineligible() {
+    let settings = Settings {
+        ignored_slice_managers: vec!["mesh".to_owned()],
+        ..Settings::default()
+    };
+    let category = |managers: &[&str]| {
+        let mut objects = small(&json!({"zonewise.dev/mode": "Off"}), &[]);
+        objects.slices.clear();
+        for (number, manager) in managers.iter().enumerate() {
+            let endpoints = [endpoint(format!("10.0.0.{number}")).in_zone("a")];
+            let slice = slice(format!("web-{number}"), "web", endpoints);
+            objects.slices.push(slice.labelled(MANAGED_BY, *manager));
+        }
+        let cluster = load(&objects);
+        let row = &Reporter::new(&cluster, &settings, Depth::Decisions).rows("shop/web")[0];
+        assert_eq!(json!(row)["reason"], "ModeOff");
+        row.category
+    };
+    assert_eq!(category(&["mesh"]), Category::Ineligible);
+    assert_eq!(category(&["mesh", "mesh"]), Category::Ineligible);
+    assert_eq!(category(&["mesh", "other"]), Category::SwitchedOff);
+    assert_eq!(category(&["other", "mesh"]), Category::SwitchedOff);
+    assert_eq!(category(&[]), Category::SwitchedOff);
 }
 
 #[test]

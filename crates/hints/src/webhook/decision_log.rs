@@ -154,6 +154,7 @@ mod tests {
                 reason,
                 params: None,
                 mode: Mode::Active,
+                is_eligible: true,
                 capacity: Arc::default(),
             },
         };

@@ -1,11 +1,7 @@
 //! The state of a Service in one word. Lists sort and count by it.
 
-use std::sync::Arc;
-
 use serde::{Deserialize, Serialize};
-use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
 use zonewise_hints::decide::Verdict;
-use zonewise_hints::decide::input::siblings::is_ignored;
 use zonewise_hints::planner::reason::{Reason, Skip};
 
 use crate::trials::dry_run::DryRun;
@@ -50,7 +46,10 @@ impl Category {
                 Self::NotOptedIn
             }
             (_, Some(Reason::Skipped(_))) => Self::Skipped,
-            (_, Some(Reason::ModeOff)) if could_have_hints(run) => Self::SwitchedOff,
+            // The mode `Off` is the reason even for a Service that hints would never reach.
+            (_, Some(Reason::ModeOff)) if run.overall.is_eligible && run.is_proxied() => {
+                Self::SwitchedOff
+            }
             (Verdict::Kept, _) => Self::Kept,
             (Verdict::Hints | Verdict::Strip, _) if ready == 0 => Self::Idle,
             (Verdict::Hints, _) => Self::Hinted,
@@ -83,14 +82,4 @@ impl Category {
             Self::Ineligible => "not eligible",
         }
     }
-}
-
-/// The mode `Off` is the reason even for a Service that hints would never reach.
-fn could_have_hints(run: &DryRun<'_>) -> bool {
-    let is_ignored = |slice: &Arc<SliceRecord>| is_ignored(slice, run.settings);
-    let has_only_ignored = !run.before.is_empty() && run.before.iter().all(is_ignored);
-    run.is_proxied()
-        && !has_only_ignored
-        && run.address_type != AddressType::Other
-        && !run.settings.is_reserved(run.service)
 }

@@ -24,6 +24,9 @@ pub struct Decision {
     pub params: Option<PlanParams>,
     /// Controls whether the decision is applied. It comes from the settings or a Namespace annotation.
     pub mode: Mode,
+    /// False if zonewise would change the slice in no mode: it has no Service, a reserved one, an
+    /// ignored manager, or an unsupported address type. In mode `Off`, `reason` does not tell.
+    pub is_eligible: bool,
     /// The capacity used for the decision. Zone numbers index its zones. If a hint names a zone without capacity, such zones
     /// follow the others.
     pub capacity: Arc<MeasuredCapacity>,
@@ -58,6 +61,7 @@ impl Decision {
             reason: Some(reason),
             params: None,
             mode: Mode::Active,
+            is_eligible: true,
             capacity: Arc::default(),
         }
     }
@@ -79,6 +83,7 @@ impl Decision {
     pub fn outranks(&self, earlier: &Self) -> bool {
         let rank = |decision: &Self| match decision.reason {
             Some(Reason::IgnoredManager { .. }) => 0,
+            Some(Reason::ModeOff) if !decision.is_eligible => 0,
             None => 1,
             Some(_) => 2,
         };

@@ -55,7 +55,9 @@ fn decide_under(
     stored: &StoredHints,
     settings: &Settings,
 ) -> Decision {
-    let allowed = may_hint(snapshot, service, sent, settings, policy);
+    let eligibility = check_slice(service, sent, settings, policy);
+    let is_eligible = eligibility.is_ok();
+    let allowed = may_hint(snapshot, sent, policy, eligibility);
     let planned = match &allowed {
         Ok((state, params)) => {
             let slice = stored.apply_to(sent);
@@ -71,7 +73,15 @@ fn decide_under(
         Err(no_plan) => Err(no_plan.clone()),
     };
     let params = allowed.ok().map(|(_, params)| params);
-    conclude(snapshot, sent, stored, policy.mode, params, planned)
+    conclude(
+        snapshot,
+        sent,
+        stored,
+        policy.mode,
+        is_eligible,
+        params,
+        planned,
+    )
 }
 
 /// Decides the hints that the Service's cached slices have once all of them are written. Returns one decision for each
@@ -91,7 +101,9 @@ pub fn decide_all(
     // The first slice of an address type plans for its siblings too. Their results wait here for their turn.
     let mut waiting = BTreeMap::new();
     let decisions = cached.slices.iter().map(|slice| {
-        let allowed = may_hint(snapshot, service, slice, settings, &policy);
+        let eligibility = check_slice(service, slice, settings, &policy);
+        let is_eligible = eligibility.is_ok();
+        let allowed = may_hint(snapshot, slice, &policy, eligibility);
         let planned = match &allowed {
             Ok((state, params)) => {
                 if !waiting.contains_key(&*slice.name) {
@@ -120,6 +132,7 @@ pub fn decide_all(
             slice,
             &StoredHints::AsSent,
             policy.mode,
+            is_eligible,
             params,
             planned,
         )
@@ -133,6 +146,7 @@ fn conclude(
     sent: &SliceRecord,
     stored: &StoredHints,
     mode: Mode,
+    is_eligible: bool,
     params: Option<PlanParams>,
     planned: Planned,
 ) -> Decision {
@@ -162,6 +176,7 @@ fn conclude(
         reason,
         params,
         mode,
+        is_eligible,
         capacity,
     }
 }
@@ -176,23 +191,20 @@ pub fn decide_stored(
     decide(snapshot, service, slice, &StoredHints::AsSent, settings)
 }
 
-/// Checks that zonewise may hint the slice. Returns its Service and the plan parameters.
-fn may_hint<'a>(
-    snapshot: &'a Snapshot<'_>,
+/// Checks for what keeps zonewise from the slice in every mode, and under every opt-in.
+fn check_slice(
     service: Option<&str>,
     slice: &SliceRecord,
     settings: &Settings,
     policy: &Policy,
-) -> Result<(&'a ServiceState, PlanParams), NoPlan> {
-    if policy.mode == Mode::Off {
-        return Err(NoPlan::untouched(Reason::ModeOff));
-    }
+) -> Result<(), NoPlan> {
     if slice.address_type == AddressType::Other {
         return Err(NoPlan::untouched(Reason::UnsupportedAddressType));
     }
-    let unknown = |has_label| NoPlan::untouched(Reason::UnknownService { has_label });
     if service.is_none() {
-        return Err(unknown(false));
+        return Err(NoPlan::untouched(Reason::UnknownService {
+            has_label: false,
+        }));
     }
     if is_ignored(slice, settings) {
         let manager = slice.manager.as_str().unwrap_or_default().into();
@@ -201,6 +213,21 @@ fn may_hint<'a>(
     if policy.is_reserved {
         return Err(NoPlan::untouched(Reason::ReservedService));
     }
+    Ok(())
+}
+
+/// Checks that zonewise may hint the slice, whose `eligibility` comes from [`check_slice`].
+/// Returns its Service and the plan parameters.
+fn may_hint<'a>(
+    snapshot: &'a Snapshot<'_>,
+    slice: &SliceRecord,
+    policy: &Policy,
+    eligibility: Result<(), NoPlan>,
+) -> Result<(&'a ServiceState, PlanParams), NoPlan> {
+    if policy.mode == Mode::Off {
+        return Err(NoPlan::untouched(Reason::ModeOff));
+    }
+    eligibility?;
     // The checks above need no cached Service. Until the caches sync, a Service may exist without being cached, so this check
     // comes before the lookup.
     if !snapshot.synced {
@@ -208,7 +235,11 @@ fn may_hint<'a>(
     }
     let state = snapshot.service.as_deref();
     let known = state.filter(|state| state.service.is_some());
-    let state = known.ok_or_else(|| unknown(true))?;
+    let Some(state) = known else {
+        return Err(NoPlan::untouched(Reason::UnknownService {
+            has_label: true,
+        }));
+    };
     // The policy knows only the cached slices. Nothing would remove the hints from a new foreign one.
     if policy.is_covered && slice.manager != Manager::EndpointSliceController {
         return Err(NoPlan::untouched(Reason::LeftToKubernetes));
