@@ -67,12 +67,12 @@ pub struct NetReport {
     /// What protects the Service, as a lowercase clause.
     pub remedy: Option<Cow<'static, str>>,
     /// The shell command that applies the remedy, if a known change of the Service does.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<Box<str>>,
     /// The fullest pod's share of its CPU capacity.
     pub fullest: Option<f64>,
     /// The container behind that share, if it is a sidecar.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub sidecar: Option<Arc<str>>,
     /// An unprotected Service can still have borrowed pods.
     pub borrowing: Option<Box<Borrowing>>,

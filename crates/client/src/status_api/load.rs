@@ -65,7 +65,7 @@ pub struct BusyService {
     /// Whether no pod has headroom, so that hints can't help.
     pub all_full: bool,
     /// A pod that stays nearly full although hints don't explain it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub full_pod: Option<NamedPod>,
     /// Whether the pods are short of CPU only by the guess that they have one thread.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

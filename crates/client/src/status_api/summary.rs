@@ -32,7 +32,7 @@ pub struct ReplicaSummary {
     /// How many of them have a CPU target.
     pub services_with_cpu_target: usize,
     /// Absent if the safety net is off, and no annotation turns it on.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub safety_net: Option<NetCounts>,
     pub totals: Totals,
     /// Those of the overloaded Services in `totals` whose pods all have headroom.
@@ -42,11 +42,11 @@ pub struct ReplicaSummary {
     #[serde(skip_deserializing)]
     pub services_with_lent_pods: usize,
     /// Why the files of `--from-files` can't be read. All figures are then those of the last read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub input_problem: Option<Arc<String>>,
     pub failing_services: Vec<Arc<str>>,
     /// Absent unless a zone is isolated.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub unprotected: Option<Unprotected>,
     pub rewrites: Rewrites,
     /// `None` if the replica can't measure.
@@ -54,7 +54,7 @@ pub struct ReplicaSummary {
     /// `None` without a source of bytes.
     pub traffic: Option<TrafficSummary>,
     /// Absent unless this replica leads, and a Service inherits Overlap.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub picking: Option<PickingSummary>,
 }
 

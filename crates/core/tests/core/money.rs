@@ -12,7 +12,7 @@ use zonewise_hints::cluster::store::StoreRules;
 use zonewise_hints::cluster::usage::byte_rates::{ByteRates, ServiceRate};
 use zonewise_hints::settings::Settings;
 use zonewise_report::{
-    Depth, Filter, Price, Report, Reporter, Savings, ServiceRow, Sort, SourceObjects, TrafficTable,
+    Depth, Filter, Price, Report, Reporter, Savings, Sort, SourceObjects, TrafficTable,
 };
 
 use crate::builders::{self, Build as _, node, service, slice};
@@ -328,10 +328,6 @@ fn an_existing_row_takes_new_bytes() {
         assert_ne!(bare, priced);
         assert_eq!(bare.with_traffic(reporter.traffic), priced);
         assert_eq!(priced.with_traffic(None), bare);
-        // An older replica does not send the key.
-        let mut sent = json!(priced);
-        sent.as_object_mut().unwrap().remove("traffic").unwrap();
-        assert_eq!(serde_json::from_value::<ServiceRow>(sent).unwrap(), bare);
     });
 }
 

@@ -20,7 +20,7 @@ pub enum Weighing {
 
 /// What a total of the traffic in zone rests on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
+#[serde(rename_all = "camelCase")]
 pub struct WeightBasis {
     /// What the shares are shares of.
     pub weighed_by: Weighing,

@@ -15,7 +15,7 @@ use crate::records::row::ServiceRow;
 
 /// The sums over the eligible Services with measured bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
+#[serde(rename_all = "camelCase")]
 pub struct TrafficTotals {
     /// The number of these Services.
     pub services: usize,
@@ -45,7 +45,7 @@ pub struct TrafficTotals {
 
 /// The saving that [`TrafficTotals`] leaves out, in dollars a month.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
+#[serde(rename_all = "camelCase")]
 pub struct Savings {
     /// What the Services that zonewise hints save against Kubernetes' own hints. `None` if it is unknown.
     pub monthly_saved_by_zonewise: Option<f64>,

@@ -28,17 +28,15 @@ pub struct CapacityReport {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub isolated_zones: Vec<IsolatedZoneReport>,
     /// Why the annotation that isolates zones is ignored; absent unless it is invalid.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub invalid_isolation: Option<String>,
     /// Whether shares follow CPU or node count.
     pub measure: Measure,
     /// Sorted by name.
     pub zones: Vec<ZoneCapacityReport>,
     /// The zones in which every counted node is cordoned. They keep their share.
-    #[serde(default)]
     pub cordoned_zones: Vec<Arc<str>>,
     /// The zones in which every node is NotReady. They have no share, unless capacity is frozen.
-    #[serde(default)]
     pub not_ready_zones: Vec<Arc<str>>,
     /// Counted nodes without a zone or CPU.
     pub insufficient_nodes: Vec<InsufficientNodeReport>,

@@ -65,7 +65,6 @@ pub struct CallerReport {
     /// Endpoints that are left out because their zone is unknown.
     pub without_zone: u32,
     /// Endpoints that are left out because they run on Windows nodes.
-    #[serde(default)]
     pub on_windows: u32,
 }
 

@@ -34,7 +34,7 @@ pub use self::table::{ServingPods, TrafficTable, is_much_more, served_bytes};
 
 /// The measured bytes of a Service, and their cost. All of its address types have the same bytes.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
+#[serde(rename_all = "camelCase")]
 pub struct TrafficReport {
     /// Measured, in both directions. It has all bytes of the ready pods, even if other Services share them.
     pub bytes_per_second: f64,
@@ -57,7 +57,7 @@ pub struct TrafficReport {
     /// The first few other Services of the namespace that kube-proxy sends to the same pods.
     pub shared_with: Box<[Arc<str>]>,
     /// The parts of `bytes_per_second` that other Services have too.
-    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
     pub shared_pods: Box<[SharedPods]>,
     /// Whether the zones of clients are known. The full record then has a [`DemandReport`](crate::DemandReport).
     pub has_client_zones: bool,

@@ -101,33 +101,27 @@ pub struct Totals {
     /// The number of Services in each non-empty category. A dual-stack Service counts in its more urgent one.
     pub categories: BTreeMap<Category, usize>,
     /// How many of the `Hinted` and `Stripped` Services are only [previews](ServiceRow::is_preview).
-    #[serde(default)]
     pub previews: BTreeMap<Category, usize>,
     /// Services with a problem.
     pub problems: usize,
     /// Services that have drifted.
     pub drifted: usize,
     /// Services that would gain from moving pods.
-    #[serde(default)]
     pub misplaced: usize,
     /// What the in-zone shares rest on.
     #[serde(flatten)]
     pub basis: WeightBasis,
     /// If no Service had hints.
-    #[serde(default)]
     pub without_hints: QualityReport,
     /// With the stored hints.
     pub now: QualityReport,
     /// With the decided hints.
     pub after: QualityReport,
     /// With moved pods wherever that is advised.
-    #[serde(default)]
     pub possible: QualityReport,
     /// `None` if no Service has a measured load.
-    #[serde(default)]
     pub measured: Option<MeasuredTotals>,
     /// `None` if no eligible Service has measured bytes.
-    #[serde(default)]
     pub traffic: Option<TrafficTotals>,
 }
 

@@ -44,7 +44,7 @@ impl NetReports {
 
 /// How many Services have each state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
+#[serde(rename_all = "camelCase")]
 pub struct NetCounts {
     watching: usize,
     borrowing: usize,

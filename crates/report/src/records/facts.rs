@@ -19,7 +19,7 @@ pub(super) fn has_hint_problem(run: &DryRun<'_>, advice: &Advice<'_>, category: 
 
 /// The results of a row's rules, so that the page need not repeat them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
+#[serde(rename_all = "camelCase")]
 pub struct Labels {
     pub(crate) preview: bool,
     pub(crate) lacks_ceiling: bool,
@@ -35,7 +35,7 @@ impl Labels {
 
 /// How many more slices of a row Kubernetes' controller would rewrite under the decided hints. A count is negative for fewer.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
+#[serde(rename_all = "camelCase")]
 pub struct AddedRewrites {
     /// From the stored to the decided hints.
     pub by_decision: i16,

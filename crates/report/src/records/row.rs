@@ -39,25 +39,23 @@ pub struct ServiceRow {
     #[serde(flatten)]
     pub details: Arc<RowDetails>,
     /// `None` if nothing measures the Service. It is apart from `details`, because no two Services have the same load.
-    #[serde(default)]
     pub measured: Option<Arc<MeasuredReport>>,
     /// `None` if the Service has no measured bytes.
-    #[serde(default)]
     pub traffic: Option<Arc<TrafficReport>>,
     /// `None` if the objects are sound, or if the row's reason names what is wrong.
-    #[serde(default, rename = "flaw", skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "flaw", skip_serializing_if = "Option::is_none")]
     pub fault: Option<ObjectFault>,
     /// `None` if no hint changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub added_rewrites: Option<AddedRewrites>,
     /// `None` unless the safety net covers the Service.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub safety_net: Option<Box<NetReport>>,
     /// Whether the measured load is above the threshold, but every pod is known to have headroom.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub uneven: bool,
     /// `None` unless a command has asked `recommend`, and that has an action or a reason for no hints.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub recommended: Option<Box<Recommended>>,
     /// For readers of the JSON.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
@@ -101,7 +99,6 @@ pub struct RowDetails {
     /// The number of ready endpoints. Duplicates count once.
     pub ready_endpoints: usize,
     /// If the Service had no hints.
-    #[serde(default)]
     pub without_hints: QualityReport,
     /// With the stored hints. Includes ignored slices, because kube-proxy reads them.
     pub now: QualityReport,
@@ -118,10 +115,8 @@ pub struct RowDetails {
     /// The reason or the remedies in a few words; may be empty.
     pub why: String,
     /// `None` unless moving pods would gain.
-    #[serde(default)]
     pub placement: Option<Box<Placement>>,
     /// The facts that speak against the figures.
-    #[serde(default)]
     pub doubts: Box<[DoubtReport]>,
 }
 

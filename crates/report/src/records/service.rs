@@ -61,13 +61,12 @@ pub struct ServiceReport {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub load_remedies: Vec<LoadRemedy>,
     /// The zones that the measured bytes come from; absent unless they are known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub demand: Option<DemandReport>,
     /// The ways to move pods. If that costs availability or is no gain, the row has no `placement`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub placement_steps: Vec<PlacementStep>,
     /// What happens to the hints if zonewise is down; `None` if the Service does not exist.
-    #[serde(default)]
     pub if_down: Option<OutageReport>,
     /// The caveats and other findings, as sentences.
     pub notes: Vec<String>,
