@@ -100,8 +100,8 @@ impl Model {
             None => (0..set.members().len()).map(Backend::behind_all).collect(),
         };
         let seen = |backend: Backend<'_>| {
-            let copy = set.usable_entries(backend).next();
-            self.seen(copy.expect("one copy is used").1, port)
+            let copy = set.usable(backend).next();
+            self.seen(copy.expect("one copy is used").record, port)
         };
         backends.into_iter().map(seen).collect()
     }

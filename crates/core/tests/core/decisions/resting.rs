@@ -1,11 +1,6 @@
 //! Slices whose hints could change with every write.
 
 use serde_json::{Value, json};
-use zonewise_files::typed_slice;
-use zonewise_hints::cluster::records::slice::SliceRecord;
-use zonewise_hints::decide::Snapshot;
-use zonewise_hints::decide::input::endpoint_set::EndpointSet;
-use zonewise_hints::planner::zone_set::ZoneSet;
 
 use super::{Fixture, annotated, slice_from};
 use crate::builders::{self, node};
@@ -111,23 +106,6 @@ fn in_one_region_slices_do_not_wait_for_each_other_on_a_port_without_ready_endpo
     env.add(starting("web-1", 10)).add(starting("web-2", 20));
     let slice = starting("web-1", 10);
     assert_eq!(env.stored_hints(&slice, Some(&slice)), "a");
-}
-
-#[test]
-fn the_view_of_a_request_marks_its_members_and_projects_their_hints() {
-    let cluster = Fixture::auto().writer().cluster();
-    let read = |slice: Value| SliceRecord::read(&typed_slice(&slice).unwrap());
-    let [sent, sibling] = [slice_from("web-0", "aB", 1), slice_from("web-1", "ca", 0)].map(read);
-    let merged = EndpointSet::gather(&[&sent, &sibling], &Snapshot::take(&cluster, None));
-    let members = merged.members().iter();
-    let marks = members.map(|it| (it.in_request, it.needs_hint, it.in_sibling.is_some()));
-    assert_eq!(
-        marks.collect::<Vec<_>>(),
-        [(false, false, true), (true, true, true)]
-    );
-    let hints = [ZoneSet::one(2), ZoneSet::one(0)];
-    assert_eq!(merged.project(&hints), [hints[1], ZoneSet::EMPTY]);
-    assert_eq!(merged.port_set_of(1, &[5, 3]), 3);
 }
 
 #[test]

@@ -272,6 +272,10 @@ mod tests {
         assert_eq!(sampled(&debugged), ["0", "1", "2"]);
     }
 
+    fn is_rollout([one, other]: [Revision; 2]) -> bool {
+        one.workload() == other.workload() && one != other
+    }
+
     #[test]
     fn a_clone_set_with_two_templates_is_a_rollout() {
         let revision = |(name, hash): (&str, &str)| {
@@ -280,7 +284,7 @@ mod tests {
         };
         for (second, is_mixed) in [("2c", true), ("1f", false)] {
             let pods = [("web-abcde", "1f"), ("web-fghij", second)].map(revision);
-            assert_eq!(Revision::are_mixed(pods.into_iter()), is_mixed);
+            assert_eq!(is_rollout(pods), is_mixed);
         }
     }
 
@@ -289,7 +293,7 @@ mod tests {
         let are_mixed = |label: &str, pods: [(&str, &str); 2]| {
             let read = |(name, hash)| read(name, &json!({label: hash}), &json!({}));
             let revisions = pods.map(|pod| read(pod).unwrap().revision.unwrap());
-            Revision::are_mixed(revisions.into_iter())
+            is_rollout(revisions)
         };
         let deployment = |pods: [(&str, &str); 2]| are_mixed("pod-template-hash", pods);
         assert!(deployment([("web-1f-abcde", "1f"), ("web-2c-fghij", "2c")]));

@@ -59,15 +59,6 @@ impl Revision {
     pub fn workload(self) -> PodId {
         self.workload
     }
-
-    /// Whether any workload appears with two templates.
-    pub fn are_mixed(revisions: impl Iterator<Item = Self>) -> bool {
-        let mut all: Vec<Self> = revisions.collect();
-        all.sort_unstable();
-        // Sorted and without repeats, two neighbors of one workload must differ in their template.
-        all.dedup();
-        all.windows(2).any(|two| two[0].workload == two[1].workload)
-    }
 }
 
 /// The names of the containers in pods that have several.

@@ -12,8 +12,6 @@
 //! If an address serves one named port on two port numbers, it counts as two endpoints, because kube-proxy identifies
 //! endpoints by address and port number.
 
-mod request;
-
 use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::ops::Range;
@@ -36,14 +34,6 @@ pub struct Member<'a> {
     pub slice: usize,
     /// The index of `record` in that slice.
     pub index: usize,
-    /// Whether the request's slice has a ready entry for this member. Only [`EndpointSet::gather`] sets this field and
-    /// the next two.
-    pub needs_hint: bool,
-    /// The best ready, non-terminating entry in a sibling, preferably with hints. kube-proxy may use it instead of the
-    /// request's entry, so their hints should agree.
-    pub in_sibling: Option<&'a EndpointRecord>,
-    /// Whether `record` is in the request's slice.
-    pub in_request: bool,
     /// The member's range in `EndpointSet::entries`.
     entries: Range<usize>,
 }
@@ -131,8 +121,6 @@ pub struct EndpointSet<'a> {
     /// One item for each endpoint of each slice.
     sources: Vec<Vec<HintSource>>,
     has_duplicates: bool,
-    /// The index of the request's slice, after [`Self::gather`].
-    request: Option<usize>,
 }
 
 impl<'a> EndpointSet<'a> {
@@ -149,7 +137,6 @@ impl<'a> EndpointSet<'a> {
             members: Vec::with_capacity(all.len()),
             sources: slices.iter().map(not_ready).collect(),
             has_duplicates: false,
-            request: None,
         };
         // A Service with too many ports gets no plan anyway.
         let groups = LazyCell::new(|| ports::uneven(slices).unwrap_or_default());
@@ -189,9 +176,6 @@ impl<'a> EndpointSet<'a> {
             region: (snapshot.capacity()).region_of(zone.counted(), used.record.node),
             slice: used.slice,
             index: used.index,
-            needs_hint: false,
-            in_sibling: None,
-            in_request: false,
             entries: start..self.entries.len(),
         });
         HintSource::Member(self.members.len() - 1)
@@ -230,10 +214,7 @@ impl<'a> EndpointSet<'a> {
 
     /// The ready entries that kube-proxy may pick, best first. Skips terminating entries unless every ready entry is
     /// terminating.
-    pub(in crate::decide) fn usable(
-        &self,
-        backend: Backend<'_>,
-    ) -> impl Iterator<Item = &SliceEntry<'a>> {
+    pub fn usable(&self, backend: Backend<'_>) -> impl Iterator<Item = &SliceEntry<'a>> {
         let mut first_is_terminating = None;
         let ready = self
             .entries(backend)

@@ -192,7 +192,7 @@ pub fn variants<'a>(slices: &[&'a SliceRecord]) -> Vec<usize> {
 }
 
 /// A union-find structure over slice indexes.
-pub struct Links(Vec<usize>);
+pub(in crate::decide) struct Links(Vec<usize>);
 
 impl Links {
     /// Starts with no links.
