@@ -3,15 +3,15 @@
 pub mod answer;
 pub mod decision_log;
 pub mod json;
-pub mod managers;
+mod managers;
 pub mod mutate;
-pub mod person;
+mod person;
 pub mod probe;
 pub mod review;
-pub mod sent;
-pub mod trigger_time;
+mod sent;
+mod trigger_time;
 pub mod validate;
-pub mod warnings;
+mod warnings;
 mod weights;
 
 /// The URL path of the mutating webhook.

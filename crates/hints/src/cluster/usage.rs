@@ -1,7 +1,7 @@
 //! What pods use: samples of their CPU and bytes, and how full they are. Start at `samples.rs`.
 
 pub mod byte_rates;
-pub mod counter_gaps;
+mod counter_gaps;
 pub mod pod_metrics;
 pub mod pod_resources;
 pub mod pod_signs;

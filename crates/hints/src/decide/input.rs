@@ -11,4 +11,4 @@ pub mod siblings;
 pub mod snapshot;
 pub mod stored;
 pub mod traffic;
-pub mod zones;
+pub(crate) mod zones;

@@ -13,5 +13,5 @@ pub mod service;
 pub mod slice;
 mod steps;
 pub(super) mod usable_zones;
-pub mod validation;
+pub(crate) mod validation;
 pub mod weights;
