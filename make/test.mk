@@ -102,4 +102,4 @@ test-connections: need-go $(GUNICORN)
 .PHONY: quantities
 quantities: need-go ## Check the CPU vectors against apimachinery's parser
 	$(call step,CPU quantities by apimachinery)
-	@cd tests/quantities && $(call fast_go,run) . | cmp - ../../crates/core/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'
+	@cd tests/quantities && $(call fast_go,run) . | cmp - ../../crates/hints/tests/vectors/quantities.jsonl && echo '5,000 expected values are as committed'

@@ -1,7 +1,7 @@
 // Command quantities writes test vectors for reading CPU quantities: 5,000 distinct strings, each with the value that
 // Kubernetes parses, one JSON object per line. Every run writes the same bytes.
 //
-//	go run . > ../../crates/core/tests/vectors/quantities.jsonl
+//	go run . > ../../crates/hints/tests/vectors/quantities.jsonl
 //
 // A line is {"text":"3920m","milliCPU":"3920"}: the exact value, rounded towards positive infinity to whole millicores,
 // as a decimal of any length. Where Kubernetes refuses the text, milliCPU is null: {"text":"1e3m","milliCPU":null}.

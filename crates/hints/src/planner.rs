@@ -62,3 +62,6 @@ pub mod regions;
 pub mod zone_set;
 pub mod zone_weights;
 pub(crate) mod zoneless;
+
+#[cfg(test)]
+mod tests;

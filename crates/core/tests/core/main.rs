@@ -5,7 +5,6 @@
 
 mod advice;
 mod annotations;
-mod auto_vectors;
 mod cases;
 mod decisions;
 mod files;
@@ -18,7 +17,6 @@ mod mutate;
 mod naming;
 mod opt_in;
 mod properties;
-mod quantity_vectors;
 mod regions;
 mod released_paths;
 mod replica_table;

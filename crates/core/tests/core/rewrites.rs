@@ -111,7 +111,7 @@ fn address_types_are_separate_and_other_managers_do_not_count() {
 
 #[test]
 fn auto_adds_hints_exactly_when_the_topology_cache_does() {
-    for line in include_str!("../vectors/auto-allocations.jsonl").lines() {
+    for line in include_str!("../../../hints/tests/vectors/auto-allocations.jsonl").lines() {
         let vector: Value = serde_json::from_str(line).unwrap();
         let entries = |key: &str| vector[key].as_object().unwrap().iter();
         let endpoints = entries("endpoints").map(|(zone, count)| {

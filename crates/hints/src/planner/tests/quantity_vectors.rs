@@ -1,7 +1,8 @@
 //! CPU quantities against apimachinery's own parser: `tests/quantities` wrote the expected values.
 
 use serde::Deserialize;
-use zonewise_hints::planner::quantity::{Millicores, parse_cpu};
+
+use crate::planner::quantity::{Millicores, parse_cpu};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -21,7 +22,7 @@ fn clamp(exact: &str) -> Millicores {
 
 #[test]
 fn five_thousand_strings_parse_as_apimachinery_parses_them() {
-    let lines: Vec<&str> = include_str!("../vectors/quantities.jsonl")
+    let lines: Vec<&str> = include_str!("../../../tests/vectors/quantities.jsonl")
         .lines()
         .collect();
     assert_eq!(lines.len(), 5000);

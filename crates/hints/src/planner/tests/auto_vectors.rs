@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use zonewise_hints::planner::allocation::{Needs, Threshold};
-use zonewise_hints::planner::auto::Origin;
-use zonewise_hints::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu};
-use zonewise_hints::planner::quantity::Millicores;
-use zonewise_hints::planner::reason::Reason;
-use zonewise_hints::planner::{counts, plan};
+
+use crate::planner::allocation::{Needs, Threshold};
+use crate::planner::auto::Origin;
+use crate::planner::capacity::{Capacity, CapacityNode, CapacityRules, Cpu};
+use crate::planner::quantity::Millicores;
+use crate::planner::reason::Reason;
+use crate::planner::{counts, plan};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -73,7 +74,7 @@ impl Vector {
 }
 
 fn vectors() -> Vec<Vector> {
-    let lines = include_str!("../vectors/auto-allocations.jsonl").lines();
+    let lines = include_str!("../../../tests/vectors/auto-allocations.jsonl").lines();
     lines
         .map(|line| serde_json::from_str(line).unwrap())
         .collect()
