@@ -7,8 +7,6 @@
 //! pods are at 95 % and 65 % of their limits. The first counts as 80 %, because new hints would not move what it does on top.
 //! But a pod without any headroom counts in full if Overlap gives it more than the average traffic.
 
-use std::collections::BTreeMap;
-
 use jiff::Timestamp;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
@@ -191,7 +189,6 @@ pub fn assess<'a>(
     let utilization = Utilization {
         busiest: busiest.usage.share(),
         mean: mean(shown.pods.iter().map(|it| it.usage.share())),
-        mean_of_request: mean_of_request(service, &all),
         basis: busiest.usage.basis,
         assumes_one_thread: busiest.usage.assumes_one_thread(),
         pressure,
@@ -429,17 +426,4 @@ fn usages<'a>(
         return None;
     }
     Some((all, isolated))
-}
-
-/// The pods' mean share of their whole request, as an autoscaler sees it, in the region where it is highest.
-fn mean_of_request(service: &CachedService<'_>, all: &[PodUsage<'_>]) -> Option<f64> {
-    let annotated = service.snapshot.service()?.cpu_capacity();
-    let mut by_region: BTreeMap<Option<u16>, BTreeMap<PodId, f64>> = BTreeMap::new();
-    for pod in all {
-        let request = annotated.or_else(|| service.samples().resources(pod.sample)?.request())?;
-        let shares = by_region.entry(pod.region).or_default();
-        shares.insert(pod.pod, pod.sample.load / request);
-    }
-    let means = by_region.values().map(|it| mean(it.values().copied()));
-    means.reduce(f64::max)
 }

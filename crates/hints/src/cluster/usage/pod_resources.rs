@@ -209,12 +209,7 @@ impl PodResources {
         }
     }
 
-    /// The pod's CPU request.
-    pub fn request(&self) -> Option<f64> {
-        self.request
-    }
-
-    /// Like [`Self::request`], but a sidecar without one does not void that of the container `app`.
+    /// The pod's CPU request. A sidecar without one does not void that of the container `app`.
     pub fn request_beside_sidecars(&self, app: Option<NameHash>) -> Option<f64> {
         let is_app_sized = self.containers.iter().any(|(name, ..)| Some(*name) == app);
         if self.request.is_none() && is_app_sized && self.requested > 0.0 {
@@ -344,7 +339,7 @@ mod tests {
         }});
         let expected = [(0.5, Basis::Request), (0.25, Basis::Request)];
         assert_eq!(shares(&pod, 0.5, 0.25), expected);
-        assert_eq!(PodResources::read(&pod).request(), Some(2.0));
+        assert_eq!(PodResources::read(&pod).request, Some(2.0));
     }
 
     #[test]
@@ -412,6 +407,6 @@ mod tests {
         let pod = json!({"spec": spec});
         let expected = [(1.0, Basis::Limit), (0.5, Basis::Limit)];
         assert_eq!(shares(&pod, 1.0, 1.0), expected);
-        assert_eq!(PodResources::read(&pod).request(), Some(2.0));
+        assert_eq!(PodResources::read(&pod).request, Some(2.0));
     }
 }

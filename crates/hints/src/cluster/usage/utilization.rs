@@ -73,8 +73,6 @@ pub struct Utilization {
     pub busiest: f64,
     /// The mean share, in the region where it is highest.
     pub mean: f64,
-    /// The same as a share of the request, or of `zonewise.dev/cpu-capacity`.
-    pub mean_of_request: Option<f64>,
     /// Where the capacity of the busiest pod comes from.
     pub basis: Basis,
     /// Whether that capacity is only the guess that the pod has one thread.
