@@ -23,7 +23,7 @@ mod rollout;
 mod served;
 mod target;
 mod trust;
-pub(crate) mod versions;
+mod versions;
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -34,7 +34,12 @@ use kube::{Api, Client};
 use time::OffsetDateTime;
 use zonewise_client::api::{ApiError, call};
 use zonewise_client::connect::{ApiConnection, VersionError};
+use zonewise_client::data_plane::{Source, guess};
 use zonewise_client::duration::HumanDuration;
+use zonewise_client::finding::{
+    Finding, Outage, Status, failed_read, inconclusive, not_checked, ok, warning,
+};
+use zonewise_client::versions::Version;
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_client::webhook_configuration::{Kind, WebhookConfiguration};
 use zonewise_hints::cluster::store::ClusterOptions;
@@ -47,13 +52,9 @@ use self::configuration::OwnWebhook;
 use self::connections::TestPod;
 use self::opt_ins::OptIns;
 use self::probe::{Clues, ProbeOutcome};
-use self::report::{
-    Finding, NamedFinding, Outage, Status, failed_read, failures, inconclusive, inconclusive_lines,
-    not_checked, ok, warning,
-};
+use self::report::{NamedFinding, failures, inconclusive_lines};
 use self::served::{Handshakes, TlsCheck};
 use self::trust::CaBundle;
-use self::versions::Version;
 use crate::replicas::installed::{Installed, Search};
 use crate::replicas::{Installation, ReplicaError};
 
@@ -251,8 +252,8 @@ async fn add_remaining(
     let kubelet = cluster.kubelets.first().copied();
     let ignored = &cluster.ignored_slice_managers;
     let is_measured = options.test_pod.is_some();
-    let mut data_plane =
-        data_plane::check(client, &groups, &opt_ins, kubelet, ignored, is_measured).await;
+    let guess = guess(Source::Cluster(client), async || kubelet).await;
+    let mut data_plane = data_plane::check(guess, &groups, &opt_ins, ignored, is_measured).await;
     if !is_measured {
         data_plane = data_plane::as_guess(data_plane);
     }

@@ -16,8 +16,13 @@ fn main() -> std::io::Result<()> {
 
     // `env!` would read the variables of the crate that uses a link, so the address is a macro.
     let definition = format!(
-        "#[doc(hidden)] #[macro_export] macro_rules! doc_prefix {{ () => {{ {prefix:?} }}; }}"
+        "/// A page under `docs/`, with an optional anchor, as one word: its address in a published
+         /// release, or else its path in the checkout.
+         #[macro_export]
+         macro_rules! doc_url {{
+             ($page:literal) => {{ concat!({prefix:?}, \"docs/\", $page) }};
+         }}"
     );
     let folder = std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR");
-    std::fs::write(Path::new(&folder).join("doc_prefix.rs"), definition)
+    std::fs::write(Path::new(&folder).join("doc_url.rs"), definition)
 }

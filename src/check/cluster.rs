@@ -5,8 +5,11 @@ use std::collections::BTreeSet;
 use kube::Client;
 use zonewise_client::api::ApiError;
 use zonewise_client::api::loader::{self, Listed};
+use zonewise_client::data_plane::Detection;
+use zonewise_client::finding::{Finding, Outage, failure, inconclusive, not_checked, ok, warning};
 use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::PickingSummary;
+use zonewise_client::versions::{Version, kubelet};
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::records::rewrites::Rewrites;
 use zonewise_hints::cluster::store::{Resource, Writer};
@@ -19,11 +22,7 @@ use zonewise_report::{
     rewrites_when_decided,
 };
 
-use super::data_plane::Detection;
-use super::report::{
-    Finding, Outage, count_and_list, failure, inconclusive, not_checked, ok, warning,
-};
-use super::versions::{Version, kubelet};
+use super::report::count_and_list;
 use super::{Rules, load, net_state};
 use crate::replicas::live::LiveReplica;
 use crate::replicas::{Installation, ReplicaError};
@@ -519,6 +518,7 @@ mod tests {
 
     use jiff::Timestamp;
     use serde_json::{Value, json};
+    use zonewise_client::finding::Status;
     use zonewise_client::webhook_configuration::scope::Scope;
     use zonewise_files::Objects;
     use zonewise_hints::cluster::facts::data_plane::DataPlane;
@@ -527,7 +527,6 @@ mod tests {
 
     use super::*;
     use crate::builders::{self, Build as _, endpoint};
-    use crate::check::report::Status;
 
     const ZONES: [&str; 2] = ["zone-a", "zone-b"];
 

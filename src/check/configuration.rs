@@ -8,11 +8,13 @@ use kube::core::Selector;
 use time::OffsetDateTime;
 use zonewise_client::api::{ApiError, call, for_each};
 use zonewise_client::docs::doc_url;
+use zonewise_client::finding::{
+    Finding, Outage, failed_optional_read, failure, not_checked, ok, warning,
+};
 use zonewise_client::webhook_configuration::{self, DOMAIN, Kind, Webhook, WebhookConfiguration};
 use zonewise_hints::webhook::VALIDATE_PATH;
 use zonewise_hints::words;
 
-use super::report::{Finding, Outage, failed_optional_read, failure, not_checked, ok, warning};
 use super::served::{Handshakes, TlsCheck};
 use super::trust::CaBundle;
 
@@ -358,10 +360,10 @@ mod tests {
     use base64::Engine as _;
     use serde_json::{Value, json};
     use zonewise_client::certs::{self, Signer, Validity, read};
+    use zonewise_client::finding::Status;
     use zonewise_client::webhook_configuration::TlsAddress;
 
     use super::*;
-    use crate::check::report::Status;
 
     fn configuration(name: &str, webhooks: &[Value]) -> WebhookConfiguration {
         let json = json!({"metadata": {"name": name}, "webhooks": webhooks});

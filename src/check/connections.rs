@@ -20,12 +20,12 @@ use tokio::net::TcpListener;
 use zonewise_client::api::call;
 use zonewise_client::docs::doc_url;
 use zonewise_client::duration::HumanDuration;
+use zonewise_client::finding::{Finding, not_checked, ok, warning};
 use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
 use zonewise_hints::planner::capacity::ZONE_LABEL;
 
 use self::service::TestService;
 use self::tally::{CONNECTIONS, PATIENCE, Tally};
-use super::report::{Finding, not_checked, ok, warning};
 use super::target::pods_advice;
 
 /// The pod of `helm test`, in which this process runs.
@@ -203,9 +203,9 @@ fn ignored_advice(node: &str) -> String {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use zonewise_client::finding::Status;
 
     use super::*;
-    use crate::check::report::Status;
 
     fn slice(replicas: &[(&str, bool)]) -> EndpointSlice {
         let endpoints: Vec<_> = replicas

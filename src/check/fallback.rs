@@ -1,9 +1,10 @@
 //! Checks whether the hints that Kubernetes writes without zonewise would overload pods.
 
+use zonewise_client::finding::{Finding, Status, ok, warning};
 use zonewise_hints::words;
 use zonewise_report::ServiceFallback;
 
-use super::report::{Finding, Status, count_and_list, ok, warning};
+use super::report::count_and_list;
 
 pub(super) fn check(fallbacks: &[ServiceFallback]) -> Finding {
     let (chosen, others): (Vec<_>, Vec<_>) = fallbacks.iter().partition(|it| it.is_own_choice);

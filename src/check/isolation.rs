@@ -1,9 +1,8 @@
 //! Reports the isolated zones.
 
+use zonewise_client::finding::{Finding, warning};
 use zonewise_hints::cluster::metadata::annotations::ISOLATE;
 use zonewise_report::CapacityReport;
-
-use super::report::{Finding, warning};
 
 /// `None` if the annotation is absent or has expired.
 pub(super) fn check(capacity: &CapacityReport) -> Option<Finding> {

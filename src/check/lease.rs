@@ -4,9 +4,9 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::{Api, Client};
 
-use super::report::{Finding, Outage, not_checked, ok, warning};
 use super::trust::format_duration;
 use zonewise_client::api::{ApiError, call};
+use zonewise_client::finding::{Finding, Outage, not_checked, ok, warning};
 
 const NO_LEADER: Outage = Outage::Symptom("no replica leads");
 
@@ -58,9 +58,9 @@ fn evaluate(lease: &Lease, name: &str, now: Timestamp) -> Finding {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use zonewise_client::finding::Status;
 
     use super::*;
-    use crate::check::report::Status;
 
     #[test]
     fn an_expired_or_released_lease_is_a_warning() {

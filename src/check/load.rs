@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use zonewise_client::docs::doc_link;
 use zonewise_client::duration::HumanDuration;
+use zonewise_client::finding::{Finding, ok, warning};
 use zonewise_client::samples::source::Cause;
 use zonewise_client::status_api::load::{
     BusyService, Held, LoadState, LoadSummary, Overloaded, StayingSpread,
@@ -13,8 +14,6 @@ use zonewise_hints::cluster::metadata::annotations::{CPU_CAPACITY, SPREAD, THREA
 use zonewise_hints::words;
 use zonewise_load::{FullPod, NOT_READY_WINDOWS, WINDOWS, windows_per_sample};
 use zonewise_report::LOOP_VALUES;
-
-use super::report::{Finding, ok, warning};
 
 /// `load` is `None` if the replica has no controller. The result is `None` if no Service is opted in.
 pub(super) fn of_replica(
@@ -339,10 +338,10 @@ fn list_loads(load: &LoadSummary, services: &[&Overloaded]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use zonewise_client::finding::Status;
 
-    use super::super::report::Status;
     use super::*;
+    use serde_json::{Value, json};
 
     fn summary(changes: &Value) -> LoadSummary {
         let mut summary = json!({"state": "Ok", "services": 3, "measured": 2, "learned": 0, "overloaded": [], "holds": [],

@@ -1,10 +1,10 @@
 //! Checks that the safety net protects the Services that it covers.
 
+use zonewise_client::finding::{Finding, ok, warning};
 use zonewise_client::status_api::list::Detail;
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_report::{Filter, NetReports, NetState, ServiceRow};
 
-use super::report::{Finding, ok, warning};
 use crate::replicas::ReplicaError;
 use crate::replicas::live::LiveReplica;
 

@@ -11,9 +11,9 @@ use kube::api::PostParams;
 use kube::{Api, Client};
 
 use super::api_groups::ApiGroups;
-use super::report::{Finding, ok, warning};
 use crate::replicas::Installation;
 use zonewise_client::api::{ApiError, call};
+use zonewise_client::finding::{Finding, ok, warning};
 
 const NEEDS: &str = "OpenShift requires permission to create endpointslices/restricted";
 

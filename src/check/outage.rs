@@ -3,13 +3,12 @@
 use kube::Client;
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
+use zonewise_client::finding::{Finding, Outage, Status, not_checked, ok, warning};
 use zonewise_hints::settings::{Mode, Settings};
 
 use super::Rules;
 use super::cluster::ClusterState;
-use super::report::{
-    Finding, NamedFinding, Outage, Status, count_and_list, not_checked, ok, warning,
-};
+use super::report::{NamedFinding, count_and_list};
 use crate::strip::opt_ins::{Claim, InstalledClaim, OptInFlags, OptIns};
 use crate::strip::selection::{Selection, StripPlan};
 

@@ -1,9 +1,8 @@
 //! Checks that the leader can tell which Services an inherited Overlap suits.
 
 use zonewise_client::docs::doc_url;
+use zonewise_client::finding::{Finding, warning};
 use zonewise_client::status_api::summary::PickingSummary;
-
-use super::report::{Finding, warning};
 
 /// Adds what the leader can't read to the `finding` about the Services.
 pub(super) fn add_to(mut finding: Finding, picking: &PickingSummary) -> Finding {

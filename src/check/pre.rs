@@ -4,11 +4,11 @@ use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessR
 use kube::api::PostParams;
 use kube::{Api, Client};
 use zonewise_client::api::call;
+use zonewise_client::finding::{Finding, failure, not_checked, ok, warning};
 use zonewise_client::webhook_configuration::Kind;
 use zonewise_hints::words;
 
 use super::configuration;
-use super::report::{Finding, failure, not_checked, ok, warning};
 
 /// What Helm creates with the chart's default values, as `resource.group`. Helm stores the release in a Secret.
 const NAMESPACED: [&str; 7] = [

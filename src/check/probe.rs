@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 use zonewise_client::api::ApiError;
 use zonewise_client::docs::doc_url;
+use zonewise_client::finding::{Finding, Outage, Status, failure, ok, warning};
 use zonewise_client::probe::{nonce, responder};
 use zonewise_client::webhook_configuration::Webhook;
 use zonewise_client::webhook_configuration::scope::{NamespaceLabels, selects};
@@ -22,7 +23,6 @@ use zonewise_hints::webhook::probe;
 use zonewise_hints::webhook::probe::Responder;
 
 use super::configuration;
-use super::report::{self, Finding, Outage, failure, ok, warning};
 use super::served::{TRUST_ADVICE, TlsCheck};
 use super::target::{Readyz, pods_advice};
 
@@ -256,7 +256,7 @@ fn why_unanswered(clues: &Clues<'_>) -> (String, String) {
         );
     }
     if let TlsCheck::Checked(served) = clues.served
-        && served.status == report::Status::Failure
+        && served.status == Status::Failure
     {
         return row(
             &served.message,
@@ -306,7 +306,6 @@ fn guesses(clues: &Clues<'_>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::report::Status;
     use super::*;
 
     fn webhook(selectors: Value) -> Webhook {

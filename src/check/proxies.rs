@@ -4,12 +4,13 @@
 mod ingress_nginx;
 
 use kube::Client;
+use zonewise_client::finding::{Finding, Status, failed_optional_read, ok, warning};
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_report::CapacityReport;
 
 use super::api_groups::ApiGroups;
 use super::opt_ins::OptIns;
-use super::report::{Finding, Status, count_and_list, failed_optional_read, ok, warning};
+use super::report::count_and_list;
 
 /// A proxy that an API group reveals.
 struct Proxy {

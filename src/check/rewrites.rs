@@ -1,11 +1,12 @@
 //! Checks how long a restart of the controller manager would keep the EndpointSlice controller busy with rewrites.
 
+use zonewise_client::finding::{Finding, ok, warning};
 use zonewise_hints::cluster::facts::rewrite_limit::rewrite_delay;
 use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, TOPOLOGY_MODE};
 use zonewise_hints::words;
 use zonewise_report::ServiceFallback;
 
-use super::report::{Finding, count_and_list, ok, warning};
+use super::report::count_and_list;
 
 pub(super) fn check(slices: u32, fallbacks: &[ServiceFallback]) -> Finding {
     let count = words::count(slices as usize, "slice");
@@ -42,10 +43,10 @@ pub(super) fn check(slices: u32, fallbacks: &[ServiceFallback]) -> Finding {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use zonewise_client::finding::Status;
 
-    use super::super::report::Status;
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn more_than_ten_seconds_are_a_warning_with_the_remedies_that_help() {

@@ -2,9 +2,9 @@
 
 use k8s_openapi::api::apps::v1::Deployment;
 use kube::{Api, Client, ResourceExt as _};
+use zonewise_client::finding::{Finding, Outage, failed_read, failure, inconclusive, ok, warning};
 
 use super::Options;
-use super::report::{Finding, Outage, failed_read, failure, inconclusive, ok, warning};
 use crate::replicas::Installation;
 use crate::replicas::installed::{Installed, SearchError};
 

@@ -13,10 +13,10 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use zonewise_client::certs::read::Certificate;
 use zonewise_client::certs::{self, signatures, trust};
+use zonewise_client::finding::{Finding, Status, failure, ok, warning};
 use zonewise_client::webhook_configuration::{TlsAddress, Webhook};
 use zonewise_hints::words::with_causes;
 
-use super::report::{Finding, Status, failure, ok, warning};
 use super::trust::{CaBundle, describe_expiry, expires_soon, validity_failure};
 
 const TIMEOUT: Duration = Duration::from_secs(3);

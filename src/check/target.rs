@@ -10,6 +10,7 @@ use kube::api::ListParams;
 use kube::client::Body;
 use kube::{Api, Client, Resource as _};
 use zonewise_client::api::{ApiError, call, for_each, objects};
+use zonewise_client::finding::{Finding, Outage, failure, not_checked, ok};
 use zonewise_client::webhook_configuration::{DEFAULT_PORT, Webhook};
 use zonewise_hints::cluster::parse::wire::EndpointSlice;
 use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
@@ -17,7 +18,6 @@ use zonewise_hints::webhook::MUTATE_PATH;
 use zonewise_hints::words;
 
 use super::configuration::REAPPLY_ADVICE;
-use super::report::{Finding, Outage, failure, not_checked, ok};
 
 /// The advice if the pods of the webhook's Service, which is in `namespace`, do not serve.
 pub(super) fn pods_advice(namespace: &str) -> String {
@@ -186,9 +186,9 @@ async fn ready_endpoints(client: &Client, service: &ServiceReference) -> Result<
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use zonewise_client::finding::Status;
 
     use super::*;
-    use crate::check::report::Status;
 
     #[test]
     fn a_replica_that_is_not_ready_is_told_apart_from_one_that_is_not_reached() {

@@ -4,10 +4,9 @@ use jiff::{SignedDuration, Timestamp};
 use time::OffsetDateTime;
 use zonewise_client::certs::Validity;
 use zonewise_client::certs::read::{self, Certificate};
+use zonewise_client::finding::{Finding, Outage, Status, failure, ok, warning};
 use zonewise_client::webhook_configuration::Webhook;
 use zonewise_hints::words;
-
-use super::report::{Finding, Outage, Status, failure, ok, warning};
 
 /// How long before expiry the check warns. Capped at a third of the certificate's lifetime, when renewal is due.
 const EXPIRY_WARNING: time::Duration = time::Duration::days(14);

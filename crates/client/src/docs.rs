@@ -3,16 +3,7 @@
 //! The project owns no address, and anyone could register one that it named. So a link is the
 //! page's path in the checkout. Only a published release has an address, which `build.rs` reads.
 
-include!(concat!(env!("OUT_DIR"), "/doc_prefix.rs"));
-
-/// A page under `docs/`, with an optional anchor, as one word: its address in a published release,
-/// or else its path in the checkout.
-#[macro_export]
-macro_rules! doc_url {
-    ($page:literal) => {
-        concat!($crate::doc_prefix!(), "docs/", $page)
-    };
-}
+include!(concat!(env!("OUT_DIR"), "/doc_url.rs"));
 
 /// For messages: the page in a checkout, and then its published address. It is a macro so that
 /// `concat!` and `format!` accept it.

@@ -9,12 +9,18 @@
     reason = "this crate's documentation is for contributors"
 )]
 
+// A crate can't import a macro that it generates, so this one comes first.
+#[macro_use]
+pub mod docs;
+
 pub mod api;
 pub mod certs;
 pub mod connect;
-pub mod docs;
+pub mod data_plane;
 mod downloads;
 pub mod duration;
+pub mod finding;
+pub mod image;
 pub mod kubelets;
 pub mod pace;
 pub mod pricing;
@@ -25,6 +31,7 @@ pub mod routes;
 pub mod samples;
 mod service_pods;
 pub mod status_api;
+pub mod versions;
 pub mod webhook_configuration;
 mod workload;
 mod zero_counters;

@@ -11,7 +11,6 @@ pub use crate::controller::certificates::rules::CertificateRules;
 pub use crate::controller::drift::DriftSettings;
 pub use crate::controller::load::LoadSettings;
 pub use crate::controller::owner::OwnerDeployment;
-pub use crate::controller::picker::{DataPlaneReader, DataPlaneReading};
 pub use crate::controller::work_queue::Delays;
 pub use crate::server::Limits;
 pub use crate::server::clients::ClientCa;

@@ -11,12 +11,12 @@ use kube::api::{DeleteParams, ListParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 use zonewise_client::api::{ApiError, call};
+use zonewise_client::finding::{Finding, not_checked, warning};
 use zonewise_hints::cluster::metadata::annotations::TOPOLOGY_MODE;
 use zonewise_hints::cluster::records::slice::{MANAGED_BY_LABEL, SERVICE_NAME_LABEL};
 use zonewise_hints::helm_test::HELM_TEST_MANAGER;
 
 use super::{Endpoints, TestPod};
-use crate::check::report::{Finding, not_checked, warning};
 
 /// The zone that the replicas are hinted for. kube-proxy ignores all hints unless each endpoint has one.
 const OTHER_ZONE: &str = "zonewise-elsewhere";

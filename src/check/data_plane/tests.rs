@@ -6,14 +6,15 @@ use hyper::{Request, Response};
 use kube::Client;
 use kube::client::Body;
 use serde_json::{Value, json};
+use zonewise_client::data_plane::{Source, guess};
+use zonewise_client::finding::Status;
 use zonewise_files::{DataPlaneEvidence, Input};
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 
-use super::cilium::SERVICE_TOPOLOGY;
 use super::*;
 use crate::builders::{self, Build as _};
-use crate::check::report::Status;
 
+const SERVICE_TOPOLOGY: &str = "enable-service-topology";
 const DAEMON_SETS: &str = "/apis/apps/v1/daemonsets";
 const CONFIG: &str = "/api/v1/namespaces/kube-system/configmaps/cilium-config";
 
@@ -63,7 +64,8 @@ async fn check_server<const N: usize>(
     let client = Client::new(service, "default");
     let groups = ApiGroups::read(&client).await;
     let opt_ins = OptIns::new(&client, []);
-    check(&client, &groups, &opt_ins, None, &managers, false).await
+    let guess = guess(Source::Cluster(&client), async || None).await;
+    check(guess, &groups, &opt_ins, &managers, false).await
 }
 
 async fn with_config(names: &[&str], config: (u16, Value)) -> (Status, String) {

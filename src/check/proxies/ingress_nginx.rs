@@ -9,12 +9,11 @@ use k8s_openapi::api::core::v1::{Container, Pod};
 use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use zonewise_client::api::{ApiError, for_each, objects};
+use zonewise_client::finding::{Finding, failed_optional_read, ok, warning};
 use zonewise_hints::cluster::parse::wire::{EndpointSlice, Node, Wire as _};
 use zonewise_hints::planner::capacity::ZONE_LABEL;
 use zonewise_hints::words;
 use zonewise_report::CapacityReport;
-
-use crate::check::report::{Finding, failed_optional_read, ok, warning};
 
 const PROGRAM: &str = "/nginx-ingress-controller";
 const FLAG: &str = "--enable-topology-aware-routing";

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use kube::Client;
 use zonewise_client::docs::doc_link;
+use zonewise_client::finding::{Outage, Status};
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::words;
 use zonewise_load::Health;
 
 use crate::check::connections::TestPod;
 use crate::check::report::{
-    CheckReport, Line, NamedFinding, Outage, Status, failed_names, failures, inconclusive_lines,
+    CheckReport, Line, NamedFinding, failed_names, failures, inconclusive_lines,
 };
 use crate::check::{self, Options, Rules};
 use crate::cli::flags::connect::ClusterArgs;

@@ -14,6 +14,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use zonewise_client::api::PAGE_TIMEOUT;
+use zonewise_client::data_plane::Detection;
 use zonewise_files::Retention;
 use zonewise_load::NetInstallation;
 use zonewise_report::{Depth, Filter, ServiceRow, Survey};
@@ -21,7 +22,6 @@ use zonewise_report::{Depth, Filter, ServiceRow, Survey};
 use self::fail_on::{Basis, FailOn};
 use self::preview::Candidates;
 use self::services::ServiceArgs;
-use crate::check::data_plane::Detection;
 use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
 use crate::cli::flags::decisions::DecisionArgs;
@@ -33,7 +33,7 @@ use crate::cli::flags::repeat::Invocation;
 use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::flags::{selection, values};
 use crate::cli::reading::invalid;
-use crate::cli::reading::view::data_plane::Interest;
+use crate::cli::reading::view::data_plane::{self, Interest};
 use crate::cli::reading::view::{Request, View};
 use crate::cli::render;
 use crate::cli::support::{Failure, warn};
@@ -168,7 +168,7 @@ impl ExplainArgs {
         } else {
             Interest::Figures
         };
-        for warning in detection.warnings(rows, interest, !self.files.is_empty()) {
+        for warning in data_plane::warnings(detection, rows, interest, !self.files.is_empty()) {
             warn(&warning);
         }
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use kube::Client;
 use serde::Serialize;
+use zonewise_client::data_plane::Detection;
 use zonewise_client::docs::doc_link;
 use zonewise_client::duration::HumanDuration;
 use zonewise_files::{Problem, Retention};
@@ -21,7 +22,6 @@ use zonewise_hints::words;
 use zonewise_report::{IsolatedZoneReport, SCHEMA_VERSION};
 
 use self::installed::InstalledArgs;
-use crate::check::data_plane::Detection;
 use crate::cli::flags::connect::ClusterArgs;
 use crate::cli::flags::files::{self, FileArgs};
 use crate::cli::flags::given::is_given;

@@ -3,13 +3,13 @@
 use std::io::{self, Write};
 
 use serde::Serialize;
+use zonewise_client::image::image_tag;
 use zonewise_hints::VERSION;
 
 use crate::cli::flags::connect::ClusterArgs;
 use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::render::{self, Column, Output, Table};
 use crate::cli::support::Failure;
-use crate::image::image_tag;
 
 /// The commit of this build; see `build.rs`.
 fn commit() -> Option<&'static str> {

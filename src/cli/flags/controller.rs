@@ -12,7 +12,6 @@ use zonewise_server::config::{
 use super::connect::ApiConnection;
 use super::prometheus::Sources;
 use super::values;
-use crate::check::data_plane::Detection;
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Controller")]
@@ -173,7 +172,6 @@ impl ControllerArgs {
             },
             load,
             load_source,
-            read_data_plane: Detection::for_leader,
         }
     }
 }

@@ -13,6 +13,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use zonewise_client::api::Progress;
+use zonewise_client::data_plane::Detection;
 use zonewise_client::kubelets::{self, Kubelets};
 use zonewise_client::prometheus::peaks::{self, Peaks};
 use zonewise_client::routes::Routes;
@@ -33,7 +34,6 @@ use self::refusals::Refusals;
 use self::releases::Releases;
 use super::installed::Discovery;
 use super::invalid;
-use crate::check::data_plane::Detection;
 use crate::cli::flags::bytes::{ByteSource, BytesArgs};
 use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
 use crate::cli::flags::decisions::{DecisionArgs, NodeArgs};

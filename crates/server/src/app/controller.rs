@@ -18,7 +18,7 @@ use crate::controller::load::metrics::LoadCollector;
 use crate::controller::load::{LoadLoop, LoadSettings};
 use crate::controller::metrics::ControllerMetrics;
 use crate::controller::owner::OwnerDeployment;
-use crate::controller::picker::{DataPlaneReader, Picker};
+use crate::controller::picker::Picker;
 use crate::server::drain::{Drain, Phase};
 use crate::status::StatusState;
 use crate::thread::on_runtime;
@@ -38,7 +38,6 @@ pub struct ControllerConfig {
     pub drift: DriftSettings,
     pub load: LoadSettings,
     pub load_source: Box<dyn SampleSource>,
-    pub read_data_plane: DataPlaneReader,
 }
 
 /// What the certificate task shares with a running controller.
@@ -106,7 +105,6 @@ impl ControllerConfig {
             state: status.controller.clone(),
             client: client.clone(),
             metrics: metrics.with_window(self.load.window).with_signs(),
-            read_data_plane: self.read_data_plane,
             traffic: Box::new(move || with_traffic.traffic_table()),
         };
         measure_load(self.load_source, self.load, picker, &drift, registry, tasks);

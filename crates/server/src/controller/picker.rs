@@ -27,7 +27,6 @@ use zonewise_hints::settings::{Mode, Settings};
 use zonewise_report::TrafficTable;
 
 use self::reading::PodReads;
-pub use self::reading::{DataPlaneReader, DataPlaneReading};
 use super::lease::Leadership;
 use super::load::proposals::{Proposal, Proposals};
 use super::state::{ControllerState, Picking};
@@ -55,7 +54,6 @@ pub(crate) struct Picker {
     pub state: Arc<ControllerState>,
     pub client: Client,
     pub metrics: MetricsApi,
-    pub read_data_plane: DataPlaneReader,
     /// The newest measured bytes.
     pub traffic: Box<dyn Fn() -> Option<Arc<TrafficTable>> + Send + Sync>,
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use zonewise_client::data_plane::Detection;
 use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::load::LoadState;
 use zonewise_client::status_api::summary::ReplicaSummary;
@@ -17,7 +18,6 @@ use zonewise_report::{
 use super::fail_on::{Basis, FailOn};
 use super::services::{self, ServiceArgs};
 use super::{ExplainArgs, ExplainOutput, needed_help};
-use crate::check::data_plane::Detection;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::support::{Failure, warn};
 use crate::replicas::live::LiveReplica;

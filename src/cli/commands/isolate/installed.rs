@@ -1,8 +1,8 @@
 //! The flags of `serve` that decide what an isolation does. They come from the installation where possible.
 
+use zonewise_client::data_plane::Detection;
 use zonewise_hints::cluster::store::Writer;
 
-use crate::check::data_plane::Detection;
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::values;
 use crate::isolate::preview::ClusterCopy;

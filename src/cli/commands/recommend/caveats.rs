@@ -13,7 +13,7 @@ use zonewise_report::{Action, Recommendation, ServiceAction, WhyNoAction};
 
 use super::Answer;
 use crate::cli::flags::decisions::NodeArgs;
-use crate::cli::reading::view::data_plane::Interest;
+use crate::cli::reading::view::data_plane::{self, Interest};
 use crate::cli::reading::view::{Origin, View};
 use crate::cli::render;
 
@@ -147,9 +147,8 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
              The Service's reason has the spread."
         ));
     }
-    let of_data_plane = view
-        .detection
-        .warnings([], Interest::Net, view.files().is_some());
+    let of_data_plane =
+        data_plane::warnings(&view.detection, [], Interest::Net, view.files().is_some());
     caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
     caveats.extend(of_unread_objects(recommendation, view));
     // Files without Nodes say nothing about the zones, and have a warning of their own.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kube::Client;
+use zonewise_client::data_plane::Detection;
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::store::{ClusterOptions, Resource, Writer};
 use zonewise_hints::settings::{Settings, WeightsFrom};
@@ -10,7 +11,6 @@ use zonewise_hints::words;
 use zonewise_report::{DistributionCommands, ServiceFallback};
 
 use super::{StripArgs, connection_suffix};
-use crate::check::data_plane::Detection;
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::support::warn;
 use crate::strip::opt_ins::OptIns;

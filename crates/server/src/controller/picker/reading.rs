@@ -6,16 +6,13 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
-use kube::Client;
 use tokio::time::Instant;
-use zonewise_client::api::ApiError;
+use zonewise_client::data_plane::Detection;
 use zonewise_client::routes::Routes;
 use zonewise_client::samples::metrics_api::not_installed;
 use zonewise_client::samples::source::{Cause, SampleSource as _, SourceError};
 use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_client::status_api::summary::PickingSummary;
-use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::cluster::usage::samples::Samples;
@@ -26,17 +23,6 @@ use crate::controller::state::Picking;
 
 /// The pods of a namespace are read again after so many windows.
 const REFRESH_WINDOWS: u32 = 5;
-
-/// Guesses the data plane, as the commands do.
-pub type DataPlaneReader = fn(Client) -> BoxFuture<'static, DataPlaneReading>;
-
-/// What the DaemonSets and their settings show.
-pub struct DataPlaneReading {
-    pub data_plane: DataPlane,
-    pub platform: Platform,
-    /// Why some of those objects are unknown.
-    pub error: Option<ApiError>,
-}
 
 /// What the pods have shown so far.
 #[derive(Default)]
@@ -69,8 +55,10 @@ impl Picker {
         // The pods can take long, so the routes come last, and are fresh.
         self.read_pods(pods, names, waiting, summary).await;
 
-        let reading = (self.read_data_plane)(self.client.clone()).await;
-        match reading.error {
+        // kube-proxy counts as current unless its image says otherwise, because a list of the nodes
+        // in each window would cost too much.
+        let detection = Detection::of_cluster(&self.client, async || None).await;
+        match detection.unread() {
             Some(error) if error.is_refusal() => {
                 summary.refused.push("the data plane's settings".to_owned());
             }
@@ -89,8 +77,8 @@ impl Picker {
         }
         Some(Picking {
             sightings: Arc::new(Sightings::new(routes.proxied, pods.by_service.clone())),
-            data_plane: reading.data_plane,
-            platform: reading.platform,
+            data_plane: detection.data_plane(),
+            platform: detection.platform(None, false),
             ..Picking::default()
         })
     }

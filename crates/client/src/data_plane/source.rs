@@ -3,12 +3,13 @@
 use kube::api::{ApiResource, GroupVersionKind};
 use kube::{Api, Client};
 use serde_json::Value;
-use zonewise_client::api::loader::{Listed, list_kind};
-use zonewise_client::api::{ApiError, call};
 use zonewise_files::DataPlaneObjects;
 
+use crate::api::loader::{Listed, list_kind};
+use crate::api::{ApiError, call};
+
 #[derive(Clone, Copy)]
-pub(crate) enum Source<'a> {
+pub enum Source<'a> {
     Cluster(&'a Client),
     Files(&'a DataPlaneObjects),
 }

@@ -1,32 +1,30 @@
-//! The guess of the data plane as an input of reports. Every command takes it from here.
+//! The guess of the data plane as an input of the picks and of reports.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use kube::Client;
 use tokio::time::timeout;
-use zonewise_client::api::ApiError;
-use zonewise_client::api::loader::{self, Listed};
 use zonewise_files::{DataPlaneEvidence, Input};
 use zonewise_hints::cluster::facts::data_plane::{
     BrokenConnections, DataPlane, IgnoringNodes, Platform,
 };
 use zonewise_hints::cluster::store::Resource;
-use zonewise_server::config::DataPlaneReading;
 
 use super::{Guess, Source};
-use crate::check::versions::{self, Version};
+use crate::api::ApiError;
+use crate::api::loader::{self, Listed};
+use crate::versions::{self, Version};
 
 /// The report works without the guess, so it waits no longer than this.
 const PATIENCE: Duration = Duration::from_secs(10);
 const HASTE: Duration = Duration::from_secs(3);
 
-pub(crate) struct Detection(pub Result<Guess, ApiError>);
+pub struct Detection(pub Result<Guess, ApiError>);
 
 impl Detection {
     /// Also returns the version of the oldest kubelet.
-    pub(crate) async fn of_files(input: &mut Input) -> (Self, Option<Version>) {
+    pub async fn of_files(input: &mut Input) -> (Self, Option<Version>) {
         let evidence = DataPlaneEvidence::take(input);
         let kubelets = evidence.kubelet_versions.iter();
         let kubelet = kubelets.filter_map(|text| Version::read(text)).min();
@@ -34,7 +32,7 @@ impl Detection {
         (Self(guess), kubelet)
     }
 
-    pub(crate) async fn of_cluster(
+    pub async fn of_cluster(
         client: &Client,
         kubelet: impl AsyncFnOnce() -> Option<Version>,
     ) -> Self {
@@ -44,7 +42,7 @@ impl Detection {
     }
 
     /// For a caller that lacks the versions of the nodes. This lists them if the guess needs them.
-    pub(crate) async fn without_nodes(client: &Client) -> Self {
+    pub async fn without_nodes(client: &Client) -> Self {
         let mut listed = Ok(());
         let oldest_kubelet = async || {
             let mut kubelets = BTreeSet::new();
@@ -57,25 +55,12 @@ impl Detection {
     }
 
     /// For a command of an emergency, which can't wait long.
-    pub(crate) async fn in_haste(client: &Client) -> Self {
+    pub async fn in_haste(client: &Client) -> Self {
         let detection = timeout(HASTE, Self::without_nodes(client)).await;
         detection.unwrap_or_else(|_| Self(Err(ApiError::timeout(HASTE))))
     }
 
-    /// For the leader. It takes kube-proxy for a current one unless its image says otherwise,
-    /// because a list of the nodes in each window would cost too much.
-    pub(crate) fn for_leader(client: Client) -> BoxFuture<'static, DataPlaneReading> {
-        Box::pin(async move {
-            let detection = Self::of_cluster(&client, async || None).await;
-            DataPlaneReading {
-                data_plane: detection.data_plane(),
-                platform: detection.platform(None, false),
-                error: detection.unread().cloned(),
-            }
-        })
-    }
-
-    pub(crate) fn unread(&self) -> Option<&ApiError> {
+    pub fn unread(&self) -> Option<&ApiError> {
         match &self.0 {
             Ok(guess) => guess.unread.as_ref(),
             Err(ApiError::NotFound(_)) => None,
@@ -84,11 +69,11 @@ impl Detection {
     }
 
     /// The permissions are optional, so a refusal is no failure.
-    pub(crate) fn has_failed(&self) -> bool {
+    pub fn has_failed(&self) -> bool {
         self.unread().is_some_and(|error| !error.is_refusal())
     }
 
-    pub(crate) fn platform(&self, kubelet: Option<Version>, is_from_files: bool) -> Platform {
+    pub fn platform(&self, kubelet: Option<Version>, is_from_files: bool) -> Platform {
         let mut platform = Platform {
             field: self.same_zone_field(kubelet),
             is_from_files,
@@ -120,7 +105,7 @@ impl Detection {
         }
     }
 
-    pub(crate) fn data_plane(&self) -> DataPlane {
+    pub fn data_plane(&self) -> DataPlane {
         let mut data_plane = self.0.as_ref().map(Guess::data_plane).unwrap_or_default();
         if self.has_failed() && data_plane.ignoring == IgnoringNodes::None {
             data_plane.ignoring = IgnoringNodes::Unknown;

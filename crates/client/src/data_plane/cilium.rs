@@ -1,8 +1,6 @@
 //! Guesses from Cilium's settings and its version which zone hints it follows. GKE Dataplane V2 is a Cilium too.
 
 use serde_json::Value;
-use zonewise_client::api::ApiError;
-use zonewise_client::docs::doc_url;
 use zonewise_files::CILIUM_CONFIG;
 use zonewise_hints::cluster::facts::data_plane::{BrokenConnections, IgnoringNodes, Requirement};
 use zonewise_hints::words;
@@ -10,9 +8,10 @@ use zonewise_hints::words;
 use super::agent::Agent;
 use super::guess::Guess;
 use super::source::{Source, kind};
-use crate::check::report::{Finding, not_checked, ok, warning};
+use crate::api::ApiError;
+use crate::finding::{Finding, not_checked, ok, warning};
 
-pub(super) const SERVICE_TOPOLOGY: &str = "enable-service-topology";
+const SERVICE_TOPOLOGY: &str = "enable-service-topology";
 
 /// The name of the DaemonSet in GKE Dataplane V2.
 pub(super) const ANETD: &str = "anetd";

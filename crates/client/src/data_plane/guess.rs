@@ -1,14 +1,15 @@
 //! What the objects of a cluster suggest about its data plane.
 
-use zonewise_client::api::ApiError;
 use zonewise_hints::cluster::facts::data_plane::{
     BrokenConnections, DataPlane, IgnoringNodes, Requirement,
 };
 
-use crate::check::opt_ins::ANNOTATE;
-use crate::check::report::{Finding, count_and_list, warning};
+use crate::api::ApiError;
+use crate::finding::Finding;
 
-pub(crate) struct Guess {
+/// What the DaemonSets and their settings show.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct Guess {
     /// It says nothing about single Services.
     pub finding: Finding,
     pub ignoring: IgnoringNodes,
@@ -23,12 +24,14 @@ pub(crate) struct Guess {
     pub remedy_for_resets: Option<&'static str>,
     /// Whether the finding is about another program than kube-proxy.
     pub is_replacement: bool,
+    /// Whether kube-proxy has a DaemonSet.
+    pub has_kube_proxy: bool,
     /// A failed read that could have changed the guess.
     pub unread: Option<ApiError>,
 }
 
 /// What a program needs on a Service to follow its hints.
-pub(crate) struct Needs {
+pub struct Needs {
     pub program: String,
     pub requirement: Requirement,
 }
@@ -45,6 +48,7 @@ impl Guess {
             broken_connections: BrokenConnections::None,
             remedy_for_resets: None,
             is_replacement: false,
+            has_kube_proxy: false,
             unread: None,
         }
     }
@@ -58,7 +62,7 @@ impl Guess {
     }
 
     /// What a report needs of the guess.
-    pub(crate) fn data_plane(&self) -> DataPlane {
+    pub fn data_plane(&self) -> DataPlane {
         let requirement = self.needs.as_ref().map(|needs| needs.requirement);
         DataPlane {
             ignoring: self.ignoring,
@@ -80,31 +84,5 @@ impl Guess {
             needs: Some(needs),
             ..self
         }
-    }
-}
-
-impl Needs {
-    /// How to opt in, so that the program sees it.
-    pub(super) fn advice(&self) -> &'static str {
-        match self.requirement {
-            Requirement::Auto => {
-                "annotate each Service with service.kubernetes.io/topology-mode: Auto and zonewise.dev/heuristic: Overlap"
-            }
-            _ => ANNOTATE,
-        }
-    }
-
-    /// The warning for the `services` that do not meet the requirement.
-    pub(crate) fn unmet_by(&self, services: Vec<String>) -> Finding {
-        let message = format!(
-            "{} does not see the setting that opts in, and so ignores the hints, of {}",
-            self.program,
-            count_and_list(&services)
-        );
-        let advice = format!(
-            "{}; zonewise.dev/heuristic alone, a Namespace's annotations and defaultMode do not reach the data plane",
-            self.advice()
-        );
-        warning(message, advice).for_services(services)
     }
 }

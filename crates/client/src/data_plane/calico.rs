@@ -1,13 +1,12 @@
 //! Guesses whether Calico serves ClusterIPs, and whether its version follows zone hints.
 
-use zonewise_client::api::ApiError;
-use zonewise_client::docs::doc_url;
 use zonewise_hints::cluster::facts::data_plane::{BrokenConnections, IgnoringNodes, Requirement};
 
 use super::agent::{Agent, UNVERSIONED};
 use super::guess::Guess;
 use super::source::{Source, kind};
-use crate::check::report::{not_checked, ok, warning};
+use crate::api::ApiError;
+use crate::finding::{not_checked, ok, warning};
 
 const SERVED: &str = "Calico with eBPF serves ClusterIPs and";
 
