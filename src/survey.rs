@@ -144,7 +144,12 @@ impl Surveyor {
     }
 
     /// Samples and measures these Services, unless that takes long.
-    pub(crate) async fn measure_in_haste(&mut self, client: &Client, names: Vec<String>) {
+    pub(crate) async fn measure_in_haste(
+        &mut self,
+        client: &Client,
+        names: Vec<String>,
+        purpose: Purpose,
+    ) {
         if names.is_empty() {
             return;
         }
@@ -153,7 +158,7 @@ impl Surveyor {
             ..Filter::default()
         };
         let source = MetricsApi::new(client.clone(), PAGE_TIMEOUT);
-        let read = self.sample(&source, &filter, Purpose::Report);
+        let read = self.sample(&source, &filter, purpose);
         match tokio::time::timeout(SAMPLE_TIMEOUT, read).await {
             Ok(()) => self.measure(&filter),
             Err(_) => warn("no load is measured, because reading the pods' CPU takes too long"),
@@ -170,7 +175,8 @@ impl Surveyor {
         let all = names.iter().filter_map(|it| survey.fallback(it.as_ref()));
         let (borrowers, mut all): (Vec<_>, Vec<_>) = all.partition(|it| it.borrows);
         let borrowers: Vec<String> = borrowers.into_iter().map(|it| it.service).collect();
-        self.measure_in_haste(client, borrowers.clone()).await;
+        self.measure_in_haste(client, borrowers.clone(), Purpose::Fallback)
+            .await;
         let survey = self.survey(None);
         all.extend(borrowers.iter().filter_map(|name| survey.fallback(name)));
         all

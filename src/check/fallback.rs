@@ -21,7 +21,7 @@ pub(super) fn check(fallbacks: &[ServiceFallback]) -> Finding {
     overloads(&others).and(returns)
 }
 
-/// These Services had their `trafficDistribution` before zonewise, so an uneven load alone is no reason to warn. The finding
+/// The owners of these Services chose their `trafficDistribution`, so an uneven load alone is no reason to warn. The finding
 /// has no `services`, because scripts remove the field from those.
 fn own_choices(fallbacks: &[&ServiceFallback]) -> Finding {
     let mut busy = Vec::new();
@@ -55,7 +55,7 @@ fn own_choices(fallbacks: &[&ServiceFallback]) -> Finding {
 
     let services = words::count(fallbacks.len(), "Service");
     let finding = ok(format!(
-        "without zonewise, {services} with only a trafficDistribution would return to Kubernetes' hints"
+        "without zonewise, {services} with a trafficDistribution would return to Kubernetes' hints"
     ));
     let unknown = fallbacks
         .iter()
@@ -98,8 +98,8 @@ fn overloads(fallbacks: &[&ServiceFallback]) -> Finding {
             "if zonewise is down, Kubernetes' own hints overload pods of {}",
             count_and_list(&described)
         ),
-        "remove topology-mode: Auto and trafficDistribution from the overloaded Services, in Git too, unless ingress-nginx or Calico \
-         with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints a command for each. If that ends \
+        "remove topology-mode: Auto from the overloaded Services, in Git too, unless ingress-nginx or Calico \
+         with eBPF serves them. zonewise strip -A --dry-run changes nothing, and prints the commands. If that ends \
          an opt-in, ask zonewise recommend for a new one",
     );
     finding.for_services(services)

@@ -18,6 +18,7 @@ use zonewise_report::{CapacityReport, Exposure, FilledPods, Reservation, SourceO
 
 use super::change::Change;
 use crate::survey::Surveyor;
+use crate::survey::metrics::Purpose;
 
 /// What a change would do.
 #[derive(Debug, Serialize)]
@@ -77,7 +78,9 @@ impl<'a> ClusterCopy<'a> {
         }
         let filled = self.filled_pods(change).into_iter();
         let names = filled.map(|it| it.service).collect();
-        self.surveyor.measure_in_haste(client, names).await;
+        self.surveyor
+            .measure_in_haste(client, names, Purpose::Report)
+            .await;
         Ok(())
     }
 

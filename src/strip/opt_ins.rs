@@ -1,4 +1,7 @@
 //! Finds out whose hints a slice has, by its Service's opt-in and the webhook's selectors.
+//!
+//! `strip` *claims* hints as zonewise's by the installation's settings. *Leftovers* are neither
+//! claimed nor asked for by Kubernetes.
 
 use std::sync::Arc;
 
@@ -11,8 +14,8 @@ use zonewise_hints::cluster::parse::wire::{Namespace, Service};
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, Resource, StoreRules, Writer};
-use zonewise_hints::decide::policy::{NetSwitch, OptInSource, Policy};
-use zonewise_hints::decide::repair::removal::Strip;
+use zonewise_hints::decide::input::fallback::Fallback;
+use zonewise_hints::decide::policy::{NetSwitch, Policy};
 use zonewise_hints::settings::{Mode, Settings};
 
 use super::candidate::Candidate;
@@ -155,19 +158,14 @@ impl OptIns {
         } else {
             None
         };
-        match Strip::of(source, slice.has_kubernetes_hints) {
-            Strip::Remove => Rule::Remove,
-            Strip::Kubernetes => Rule::LeftToKubernetes,
-            Strip::NotOurs if slice.is_asked_by_kubernetes(service) => Rule::OfKubernetes,
-            Strip::NotOurs if self.claim.leftovers => Rule::Remove,
-            Strip::NotOurs => Rule::Leftover,
+        let asks_for_own_zones = service.and_then(Fallback::of) == Some(Fallback::SameZone);
+        match source {
+            Some(_) if asks_for_own_zones && slice.has_kubernetes_hints => Rule::LeftToKubernetes,
+            Some(_) => Rule::Remove,
+            None if slice.is_asked_by_kubernetes(service) => Rule::OfKubernetes,
+            None if self.claim.leftovers => Rule::Remove,
+            None => Rule::Leftover,
         }
-    }
-
-    /// Whether only its `trafficDistribution` opts the slice's `service` in, so that its owner has chosen Kubernetes' hints.
-    pub(super) fn chose_fallback(&self, slice: &Candidate, service: &ServiceRecord) -> bool {
-        let policy = self.policy(slice, service, self.flags());
-        policy.source == Some(OptInSource::TrafficDistribution)
     }
 
     /// What to remove from a slice; `None` if it stays as it is.

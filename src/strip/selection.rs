@@ -7,6 +7,7 @@ use kube::api::ListParams;
 use zonewise_client::api::{ApiError, for_each, objects};
 use zonewise_client::removal::StoredSlice;
 use zonewise_hints::cluster::parse::wire::Namespace;
+use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::records::slice::SERVICE_NAME_LABEL;
 use zonewise_report::fallback_removal;
 
@@ -77,9 +78,12 @@ pub(crate) struct StripPlan {
     pub unasked: Vec<String>,
     /// The Services that lose hints which can't be Kubernetes' own, by `namespace/name`.
     pub hinted_by_zonewise: BTreeSet<String>,
-    /// The Services that return to the hints of their own `trafficDistribution`, by `namespace/name`.
+    /// The opted-in Services that have a `trafficDistribution`, by `namespace/name`.
     pub returning: BTreeSet<String>,
-    /// The other Services that Kubernetes hints once zonewise does not, by `namespace/name`. Each has the command that prevents it.
+    /// Those of them with weights, or with other hints than Kubernetes' own. No other has help,
+    /// stored or decided.
+    pub may_have_help: BTreeSet<String>,
+    /// The Services with `topology-mode: Auto`, by `namespace/name`, and the command that removes it.
     pub handed_over: BTreeMap<String, String>,
     /// The Services that have a slice here, by `namespace/name`.
     pub services: BTreeSet<String>,
@@ -109,12 +113,6 @@ impl StripPlan {
         })
         .await?;
         Ok(plan)
-    }
-
-    /// The returning Services that lose hints or weights. No other has help, stored or decided.
-    pub(crate) fn may_have_help(&self) -> BTreeSet<&String> {
-        let services = self.candidates.iter().map(|slice| &slice.service);
-        services.filter(|it| self.returning.contains(*it)).collect()
     }
 
     /// Spares the slices of the Services that `have_auto_hints`, because Kubernetes would write
@@ -152,15 +150,29 @@ impl StripPlan {
             && matches!(rule, Rule::Remove | Rule::LeftToKubernetes)
             && slice.is_of_controller
         {
-            if services.chose_fallback(&slice, &service) {
-                self.returning.insert(slice.service.clone());
-            } else if let Some(command) = fallback_removal(&slice.service, &service) {
-                self.handed_over.insert(slice.service.clone(), command);
-            }
+            self.add_fallback(&slice, &service);
         }
 
         if services.removal(&slice, rule).is_some() {
             self.candidates.push(slice);
+        }
+    }
+
+    fn add_fallback(&mut self, slice: &Candidate, service: &ServiceRecord) {
+        let name = &slice.service;
+        if service.traffic_distribution.is_some() {
+            self.returning.insert(name.clone());
+            if !slice.has_kubernetes_hints || slice.weights.is_some() {
+                self.may_have_help.insert(name.clone());
+            }
+        }
+        // The pods' load decides about the field, so this command leaves it alone.
+        let without_field = ServiceRecord {
+            traffic_distribution: None,
+            ..service.clone()
+        };
+        if let Some(command) = fallback_removal(name, &without_field) {
+            self.handed_over.insert(name.clone(), command);
         }
     }
 }
@@ -301,6 +313,11 @@ mod tests {
             decide(same_zone(), KUBERNETES, own.clone()),
             Rule::LeftToKubernetes
         );
+        let opted_in = same_zone().annotated("zonewise.dev/heuristic", "Overlap");
+        assert_eq!(
+            decide(opted_in, KUBERNETES, own.clone()),
+            Rule::LeftToKubernetes
+        );
         let strips = |rule| rule == Rule::Remove;
         assert!(strips(decide(auto(), KUBERNETES, own.clone())));
         assert!(strips(decide(same_zone(), "by-hand", own.clone())));
@@ -390,7 +407,7 @@ mod tests {
             let slice = Candidate::of(&slice(manager, endpoints), opt_ins.settings());
             let mut plan = StripPlan::default();
             plan.add(slice.unwrap(), &opt_ins);
-            let is_handed_over = plan.handed_over.contains_key("shop/web");
+            let is_handed_over = plan.handed_over.len() + plan.returning.len() == 1;
             assert_eq!(is_handed_over, expected, "{service} {manager} {endpoints}");
         }
     }

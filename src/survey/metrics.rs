@@ -38,6 +38,8 @@ pub(crate) enum Purpose {
     Preview,
     /// All Services that hints could help.
     Advice,
+    /// All selected Services, because each borrows pods.
+    Fallback,
 }
 
 impl Purpose {
@@ -48,6 +50,7 @@ impl Purpose {
         }
         match self {
             Self::Report => false,
+            Self::Fallback => true,
             Self::Preview => may_be_candidate(cluster, name, survey.settings),
             Self::Advice => {
                 let state = cluster.service(name).unwrap_or_default();
@@ -114,7 +117,9 @@ fn warn_of_unread(unread: &BTreeMap<&str, ApiError>, purpose: Purpose) {
     for (&service, error) in unread {
         let status = match error {
             // Many users may not read pods, and only the preview and advice depend on them.
-            ApiError::Forbidden(_) | ApiError::NotFound(_) if purpose == Purpose::Report => {
+            ApiError::Forbidden(_) | ApiError::NotFound(_)
+                if matches!(purpose, Purpose::Report | Purpose::Fallback) =>
+            {
                 continue;
             }
             ApiError::Forbidden(_) => Some(403),

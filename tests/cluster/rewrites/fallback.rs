@@ -96,12 +96,9 @@ pub async fn the_controller_does_what_if_down_predicts() {
     }
     let endangered = [
         "shop/even-auto",
-        "shop/even-close",
         "shop/fitting-auto",
         "shop/seven-auto",
-        "shop/seven-close",
         "shop/tie-auto",
-        "shop/tie-close",
     ];
     check_names(&ns, &endangered).await;
 

@@ -80,21 +80,21 @@ async fn after_a_stop_nothing_says_to_wait_for_a_leader() {
 }
 
 #[tokio::test]
-async fn the_way_out_keeps_a_traffic_distribution_that_is_the_only_opt_in() {
+async fn the_way_out_keeps_a_traffic_distribution_whatever_opts_the_service_in() {
     let own = service("web")
         .distribution("PreferSameZone")
         .annotated("zonewise.dev/zone-weights", "a=9,b=1");
     let safety_net = "--traffic-distribution=Overlap";
-    for (web, is_removed) in [(own.clone(), false), (own.mode(OVERLAP), true)] {
+    for web in [own.clone(), own.mode(OVERLAP)] {
         let line = finding_with(shop(web.clone(), SHARED), "fallback", &[safety_net]).await;
         assert_eq!(line["status"], "warning", "{line:#}");
         let advice = line["advice"].as_str().unwrap();
-        assert_eq!(advice.contains("remove"), is_removed, "{line:#}");
+        assert!(!advice.contains("remove"), "{line:#}");
 
         let output = run_on(shop(web, OWN), &["strip", "-A", "--dry-run", safety_net]).await;
         let text = stderr(&output);
-        assert_eq!(text.contains("kubectl patch"), is_removed, "{text}");
-        assert_eq!(text.contains("Keep that field"), !is_removed, "{text}");
+        assert!(!text.contains("kubectl patch"), "{text}");
+        assert!(text.contains("Keep that field"), "{text}");
     }
 }
 

@@ -1,12 +1,14 @@
 //! What commands say about a Service under the safety net, by the state of the installation.
 
+use std::slice::from_ref;
+
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{DEPLOYMENTS, SERVICES, SLICES, deployment, installed, record, run};
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
-use crate::binary::stderr;
+use crate::binary::{stderr, stdout};
 use crate::builders::Build as _;
 use crate::explain::net_state::{LENT, UNEVEN, objects, with_need};
 
@@ -35,8 +37,8 @@ pub(super) fn with_objects(server: FixedServer, objects: &[Value]) -> FixedServe
     let now = json!({"timestamp": Timestamp::now().to_string()});
     let samples: Vec<Value> = samples.iter().map(|it| it.clone().merged(&now)).collect();
     server
-        .with_list(SERVICES, std::slice::from_ref(web))
-        .with_list(SLICES, std::slice::from_ref(slice))
+        .with_list(SERVICES, from_ref(web))
+        .with_list(SLICES, from_ref(slice))
         .with_list("/api/v1/nodes", nodes)
         .with_list("/apis/metrics.k8s.io/v1beta1/pods", &samples)
         .with_list(
@@ -143,5 +145,77 @@ async fn after_an_uninstall_the_stored_measurement_shows_strip_a_borrower() {
         let text = stderr(&output);
         assert_eq!(text.contains("kubectl patch"), finding.is_some(), "{text}");
         assert!(finding.is_none_or(|it| text.contains(it)), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn strip_removes_the_field_of_an_opted_in_service_only_if_a_pod_may_be_busy() {
+    const HEURISTIC: &str = "zonewise.dev/heuristic";
+    // As in the safe start, each pod serves all zones, so the load shows no zone's demand.
+    let starting = |millicores| {
+        let pods = ["abc", "abc", "bac", "bac", "cab", "cab"];
+        objects(pods.map(|it| (it, millicores)).to_vec().leak())
+    };
+    let unhinted = |millicores| {
+        let mut objects = starting(millicores);
+        for endpoint in objects[1]["endpoints"].as_array_mut().unwrap() {
+            endpoint["hints"] = Value::Null;
+        }
+        // No hints can meet this threshold.
+        objects[1]["endpoints"].as_array_mut().unwrap().pop();
+        objects[0] = objects[0].take().annotated(HEURISTIC, "Auto");
+        objects
+    };
+    let shop = json!({"metadata": {"name": "shop"}}).annotated(HEURISTIC, "Overlap");
+    for (objects, is_removed, finding) in [
+        (objects(&LOADED), false, "will return"),
+        (starting(150), false, "no pod busy"),
+        (starting(400), true, "load is unknown"),
+        (unhinted(100), false, "no pod busy"),
+        (unhinted(400), true, "load is unknown"),
+        (objects(LENT), true, "would be busy"),
+    ] {
+        for is_inherited in [false, true] {
+            let mut objects = objects.clone();
+            let mut web = objects[0].take();
+            web = web.annotated("zonewise.dev/safety-net", Value::Null);
+            if !is_inherited && web["metadata"]["annotations"][HEURISTIC].is_null() {
+                web = web.annotated(HEURISTIC, "Overlap");
+            }
+            objects[0] = web;
+            let server = FixedServer::new().with_list("/api/v1/namespaces", from_ref(&shop));
+            let output = run(with_objects(server, &objects), "strip -A --dry-run").await;
+            let text = stderr(&output);
+            assert!(text.contains(finding), "{finding} {is_inherited}: {text}");
+            assert_eq!(text.contains("kubectl patch"), is_removed, "{text}");
+            let stays = stdout(&output).contains("1 slice left to Kubernetes");
+            assert_eq!(stays, finding == "will return", "{text}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn strip_removes_auto_after_the_field_and_keeps_a_harmless_field() {
+    for (pods, removed) in [
+        (&LOADED[..], &["topology-mode"][..]),
+        (LENT, &["trafficDistribution", "topology-mode"]),
+    ] {
+        let mut objects = objects(pods);
+        objects[0] = objects[0].take().mode("Auto");
+        let output = run(
+            with_objects(running(1, &[]), &objects),
+            "strip -A --dry-run",
+        )
+        .await;
+        let text = stderr(&output);
+        let commands: Vec<&str> = text
+            .lines()
+            .filter(|it| it.starts_with("  kubectl"))
+            .collect();
+        assert_eq!(commands.len(), removed.len(), "{text}");
+        for (command, setting) in commands.iter().zip(removed) {
+            assert!(command.contains(&format!("{setting}\":null")), "{text}");
+            assert_eq!(command.contains("spec"), *setting == "trafficDistribution");
+        }
     }
 }

@@ -2,11 +2,12 @@
 //! controller writes them, so the Service gets its [`Fallback`].
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zonewise_hints::cluster::facts::opt_in_change::set_mode;
-use zonewise_hints::cluster::records::service::ServiceRecord;
+use zonewise_hints::cluster::records::service::{ServiceRecord, TrafficDistribution};
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::usage::utilization::BUSY;
 use zonewise_hints::decide::Verdict;
@@ -14,7 +15,6 @@ use zonewise_hints::decide::input::fallback::{Fallback, are_hints_of_auto};
 use zonewise_hints::decide::input::same_zone::lends;
 use zonewise_hints::decide::input::traffic::{by_port, quality};
 use zonewise_hints::decide::pipeline::safety_net::is_split_by_isolation;
-use zonewise_hints::decide::policy::{OptInSource, Policy};
 use zonewise_hints::words::{Keyword, busiest, looks_even};
 use zonewise_load::{MARGIN, Pods, Scale, fullest, is_overload, would_be_nearly_busy};
 
@@ -73,12 +73,13 @@ pub struct ServiceFallback {
     pub is_unknown: bool,
     /// The rewrites that `topology-mode: Auto` would avoid. 0 if Kubernetes' Auto could overload a pod.
     pub avoidable_rewrites: u32,
-    /// Whether only its `trafficDistribution` opts the Service in. The fallback is then the routing that its owner chose.
+    /// Whether the fallback is the Service's `trafficDistribution`, which its owner chose.
     #[serde(default)]
     pub is_own_choice: bool,
-    /// For such a Service, whether the fallback would make a pod busy. `None` unless the demand and the pods' CPU are known.
+    /// For a Service with that field, whether the field would make a pod busy. `None` if unknown.
     pub makes_pods_busy: Option<bool>,
-    /// For such a Service, whether a zone borrows pods, or should by the stored measurement.
+    /// For a Service with that field, whether a zone uses the pods of another, or should by the
+    /// stored measurement.
     #[serde(default)]
     pub borrows: bool,
     /// Whether the stored hints are those of Kubernetes' Auto. Only a command knows this.
@@ -105,18 +106,21 @@ impl ServiceFallback {
         {
             avoidable_rewrites = 0;
         }
-        let is_own_choice = is_own_choice(run);
+        let field = effective_field(run);
+        let is_auto = run.record().and_then(Fallback::of) == Some(Fallback::Auto);
         let mut makes_pods_busy = None;
-        if is_own_choice && worst_overload.is_some() {
+        // The traffic of single nodes is unknown, so node hints have no figure.
+        if field == Some(TrafficDistribution::SameZone) && has_known_routing(run) {
             makes_pods_busy = own_zones_make_pods_busy(run, measured);
         }
-        // Samples from before the loss of a pod understate what the others need.
-        if is_outdated && makes_pods_busy == Some(false) {
+        // Samples from before the loss of a pod understate what the others need. Without hints, all
+        // samples count as outdated, because they show no demand. But they still show the mean.
+        if is_outdated && makes_pods_busy == Some(false) && !is_unhinted_across_zones(&run.before) {
             makes_pods_busy = None;
         }
         Self {
-            is_own_choice,
-            borrows: is_own_choice && borrows(run),
+            is_own_choice: field.is_some() && !is_auto,
+            borrows: field.is_some() && borrows(run),
             has_auto_hints: has_auto_hints(run),
             makes_pods_busy,
             service: run.service.to_owned(),
@@ -162,9 +166,7 @@ impl OutageReport {
         };
         // The traffic of single nodes is unknown, so node hints have no figure.
         if let Kubernetes(fallback @ (Fallback::Auto | Fallback::SameZone)) = successor
-            && run.is_proxied()
-            && run.gap.is_none()
-            && !run.has_ignored_hints()
+            && has_known_routing(run)
         {
             report.add_load(fallback, run, measured);
         }
@@ -208,32 +210,58 @@ fn borrows(run: &DryRun<'_>) -> bool {
     let is_measured = run.before.iter().any(|slice| slice.weights.is_some());
     // A webhook that can't be reached leaves the decided hints out, and is a likely cause of a stop.
     let should_borrow = is_measured && run.after.iter().any(|it| lends(it));
-    !run.has_ignored_hints() && (should_borrow || run.before.iter().any(|it| lends(it)))
+    let is_lent = should_borrow || run.before.iter().any(|it| lends(it));
+    let gets_no_hints =
+        is_unhinted_across_zones(&run.before) && is_unhinted_across_zones(&run.after);
+    !run.has_ignored_hints() && (is_lent || gets_no_hints)
 }
 
-fn is_own_choice(run: &DryRun<'_>) -> bool {
-    Policy::of(run.snapshot, run.service, run.settings).source
-        == Some(OptInSource::TrafficDistribution)
+/// Without hints, each zone uses the pods of all zones.
+fn is_unhinted_across_zones(slices: &[Arc<SliceRecord>]) -> bool {
+    let endpoints = slices.iter().flat_map(|slice| &slice.endpoints);
+    let ready = endpoints.filter(|it| it.is_ready());
+    let mut zones = ready.filter_map(|it| it.zone);
+    let first = zones.next();
+    zones.any(|zone| Some(zone) != first) && !slices.iter().any(|it| it.has_zone_hints())
+}
+
+/// The Service's `trafficDistribution`, unless Kubernetes writes none of its slices.
+fn effective_field(run: &DryRun<'_>) -> Option<TrafficDistribution> {
+    if Successor::of(run) == Some(Successor::OtherManager) {
+        return None;
+    }
+    run.record()?.traffic_distribution
+}
+
+fn has_known_routing(run: &DryRun<'_>) -> bool {
+    run.is_proxied() && run.gap.is_none() && !run.has_ignored_hints()
 }
 
 /// A measurement replaces the weights here, because those may only be a guess by the nodes.
 fn own_zones_make_pods_busy(run: &DryRun<'_>, measured: &[Vec<u64>]) -> Option<bool> {
-    let pods = run.cpu.pods?;
-    if is_guess(run, measured) || pods.mean_fullness().is_none() {
-        return None;
+    if !measured.is_empty() {
+        return is_busy_under(run, measured);
     }
+    let weights = run.weights();
+    if !is_guess(run, measured) {
+        return is_busy_under(run, &[weights]);
+    }
+    // Quiet pods have headroom wherever the clients run: 2/2/2 pods at 15 % would reach 45 %.
+    let zones = 0..weights.len();
+    let only_from = |sender| zones.clone().map(|it| u64::from(it == sender)).collect();
+    let extremes: Vec<Vec<u64>> = zones.clone().map(only_from).collect();
+    is_busy_under(run, &extremes).filter(|is_busy| !is_busy)
+}
+
+/// Whether own-zone hints make a pod busy under any of the `demands`.
+fn is_busy_under(run: &DryRun<'_>, demands: &[Vec<u64>]) -> Option<bool> {
+    let pods = run.cpu.pods.filter(|it| it.mean_fullness().is_some())?;
     // The mean leaves out isolated pods, so it can't show that all pods have headroom.
     let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
     let mut otherwise = Some(false);
     if is_split_by_isolation(run.snapshot, &slices) {
         otherwise = (fullest(pods)? > BUSY).then_some(true);
     }
-    let weights = [run.weights()];
-    let demands = if measured.is_empty() {
-        &weights[..]
-    } else {
-        measured
-    };
     match Load::under(Fallback::SameZone, run, demands)? {
         Load::Busiest(load) if would_be_nearly_busy(&pods, load) => Some(true),
         Load::Busiest(load) if load > MARGIN && is_busy_without_help(run) => Some(true),

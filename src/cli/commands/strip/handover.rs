@@ -1,6 +1,6 @@
 //! Names the Services that get Kubernetes' own hints after `strip`, their load, and the commands that prevent this.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kube::Client;
 use zonewise_client::data_plane::Detection;
@@ -29,7 +29,7 @@ pub(super) async fn predict(
     decisions: &DecisionArgs,
     mut options: ClusterOptions,
 ) -> Fallbacks {
-    if plan.handed_over.is_empty() && plan.may_have_help().is_empty() {
+    if plan.handed_over.is_empty() && plan.may_have_help.is_empty() {
         return Fallbacks::new();
     }
     let installed = decisions.settings();
@@ -55,18 +55,18 @@ pub(super) async fn predict(
         }
     }
     surveyor.data_plane = Detection::in_haste(client).await.data_plane();
-    let mut names = Vec::from_iter(plan.may_have_help());
-    names.extend(plan.handed_over.keys());
-    let all = surveyor.fallbacks(client, &names).await;
+    let names: BTreeSet<&String> = plan.handed_over.keys().chain(&plan.may_have_help).collect();
+    let all = surveyor.fallbacks(client, &Vec::from_iter(names)).await;
     all.into_iter().map(|it| (it.service.clone(), it)).collect()
 }
 
-/// Prints the Services that borrow, and then the others with the highest load first.
+/// Prints the Services that borrow, and then those with `Auto`, the highest load first. A Service
+/// with both must lose its field first, because Kubernetes acts on that once `Auto` is gone.
 pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallbacks: &Fallbacks) {
     let is_busy = |name: &String| fallbacks.get(name).and_then(|it| it.makes_pods_busy);
     let mut with_headroom = Vec::new();
     let mut endangered = Vec::new();
-    for name in plan.may_have_help() {
+    for name in &plan.may_have_help {
         match fallbacks.get(name) {
             Some(fallback) if fallback.relies_on_borrowing() => endangered.push(name),
             Some(fallback) if fallback.borrows => with_headroom.push(name),
@@ -78,7 +78,8 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallb
     if plan.handed_over.is_empty() && endangered.is_empty() {
         return;
     }
-    let count = words::count(plan.handed_over.len() + endangered.len(), "Service");
+    let named: BTreeSet<&String> = plan.handed_over.keys().chain(endangered.clone()).collect();
+    let count = words::count(named.len(), "Service");
     warn(&format!(
         "without zonewise, Kubernetes writes its own hints for {count} with topology-mode: Auto or a trafficDistribution. \
          They ignore the load, so they can overload a pod."
@@ -118,14 +119,14 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallb
     }
 }
 
-/// These Services get no command, because their owners chose their `trafficDistribution`.
+/// These Services keep their `trafficDistribution`, because their owners chose it.
 fn report_returning(services: usize, borrowing: &[&String]) {
     if services == 0 {
         return;
     }
     let count = words::count(services, "Service");
     anstream::eprintln!(
-        "{count} with only a trafficDistribution will return to Kubernetes' own hints. Keep that field."
+        "{count} with a trafficDistribution will return to Kubernetes' own hints. Keep that field."
     );
     if !borrowing.is_empty() {
         anstream::eprintln!(

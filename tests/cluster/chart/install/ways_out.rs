@@ -30,8 +30,9 @@ const CEILING: f64 = 0.2 + 1e-9;
 /// The Service whose weights are stored on its slice, as after the load loop has learned them. The others have fixed ones.
 const LEARNED: &str = "learned";
 
-/// The Services that Kubernetes would take over.
-const ENDANGERED: [&str; 4] = ["auto", "both", LEARNED, "web"];
+/// The Services that Kubernetes would take over, by their setting.
+const WITH_AUTO: [&str; 3] = ["auto", "both", LEARNED];
+const WITH_FIELD: [&str; 2] = ["both", "web"];
 
 /// Each Service with its opt-in.
 fn opt_ins() -> [(&'static str, Value); 6] {
@@ -103,13 +104,21 @@ async fn opt_in(env: &InstallEnv, proxy: &mut KubeProxy) -> String {
 /// Runs the dry run of `strip`, and then the commands that it prints.
 async fn remove_fallbacks(env: &InstallEnv, preview: &[String]) {
     let output = run(env, preview).await;
-    for name in ENDANGERED {
+    for name in WITH_FIELD {
+        let reason = format!("# shop/{name}: it relies on borrowed pods");
+        assert!(output.contains(&reason), "{output}");
+    }
+    for name in WITH_AUTO {
         let load = format!("# shop/{name}: busiest +80%, overloaded\n");
         assert!(output.contains(&load), "{output}");
     }
     let printed = output.lines().filter(|line| line.starts_with("  kubectl "));
     let printed: Vec<&str> = printed.collect();
-    assert_eq!(printed.len(), ENDANGERED.len(), "{output}");
+    assert_eq!(
+        printed.len(),
+        WITH_AUTO.len() + WITH_FIELD.len(),
+        "{output}"
+    );
     run(env, &printed).await;
 }
 

@@ -194,6 +194,6 @@ fn a_services_own_traffic_distribution_is_judged_by_the_cpu_of_its_pods() {
         assert_eq!(found.makes_pods_busy, is_busy, "{demand:?} {capacity}");
 
         annotate(&mut scene.objects.services[0], KEY, "Overlap");
-        assert!(!fallback(&scene).is_own_choice);
+        assert!(fallback(&scene).is_own_choice);
     }
 }

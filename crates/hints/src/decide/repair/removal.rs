@@ -1,16 +1,12 @@
-//! Rules for removing hints outside of planning: after an opt-in ends, and in `zonewise strip`.
+//! Rules for removing hints after an opt-in ends.
 //!
 //! The leader removes hints directly when an opt-in ends. Resubmitting the slice would not work, because the webhook
 //! ignores Services that are not opted in.
-//!
-//! `strip` *claims* hints as zonewise's by the installation's settings. *Leftovers* are neither claimed nor asked for by
-//! Kubernetes.
 
 use crate::cluster::records::service::{ServiceRecord, TrafficDistribution};
 use crate::cluster::records::slice::{Manager, SliceRecord};
 use crate::decide::input::same_zone::is_hinted_elsewhere;
 use crate::decide::pipeline::decision::{Action, Decision};
-use crate::decide::policy::OptInSource;
 use crate::decide::verdict::Verdict;
 use crate::planner::reason::Reason;
 
@@ -78,26 +74,4 @@ pub fn strip_stale(
         return None;
     }
     Some(Decision::bare(reason.clone()))
-}
-
-/// What `zonewise strip` does with the hints of a slice.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Strip {
-    /// Leave them: the Service is not opted in.
-    NotOurs,
-    /// Leave them: Kubernetes would write them again.
-    Kubernetes,
-    /// Remove them.
-    Remove,
-}
-
-impl Strip {
-    /// Chooses the action from the opt-in source and from whether the slice has Kubernetes' own hints.
-    pub fn of(source: Option<OptInSource>, has_kubernetes_hints: bool) -> Self {
-        match source {
-            None => Self::NotOurs,
-            Some(OptInSource::TrafficDistribution) if has_kubernetes_hints => Self::Kubernetes,
-            Some(_) => Self::Remove,
-        }
-    }
 }
