@@ -11,6 +11,7 @@ use zonewise_client::status_api::list::Detail;
 use zonewise_client::status_api::summary::PickingSummary;
 use zonewise_client::versions::{Version, kubelet};
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::records::namespace::NamespaceRecord;
 use zonewise_hints::cluster::records::rewrites::Rewrites;
 use zonewise_hints::cluster::store::{Resource, Writer};
 use zonewise_hints::decide::Verdict;
@@ -38,7 +39,9 @@ pub(super) struct ClusterState {
     /// Only a replica knows this.
     pub load: Option<Finding>,
     net: Option<Finding>,
-    covered: NetReports,
+    pub covered: NetReports,
+    /// The Namespaces whose only opt-in is `topology-mode: Auto`. Only a command knows them.
+    auto_namespaces: Vec<Box<str>>,
     mode: Mode,
     pub ignored_slice_managers: Vec<String>,
     nodes: Result<(), ApiError>,
@@ -87,6 +90,7 @@ impl ClusterState {
         let state = Self {
             net: net_state::of_replica(&replica, &rows).await?,
             covered,
+            auto_namespaces: Vec::new(),
             fallbacks,
             rows,
             capacity: replica.summary.capacity,
@@ -167,6 +171,7 @@ impl ClusterState {
             load: None,
             net: net_state::check(&covered, cluster.options().safety_net),
             covered,
+            auto_namespaces: cluster.namespaces_where(says_only_auto),
             rows,
             mode: survey.settings.mode,
             ignored_slice_managers: survey.settings.ignored_slice_managers.clone(),
@@ -330,6 +335,22 @@ impl ClusterState {
         if let Some(unreadable) = self.unreadable() {
             return unreadable;
         }
+        let finding = self.taken_over();
+        if self.auto_namespaces.is_empty() {
+            return finding;
+        }
+        finding.and(warning(
+            format!(
+                "Kubernetes ignores topology-mode: Auto on a Namespace, but after an installation it \
+                 gives Overlap to the Services in {}",
+                self.auto_namespaces.join(", ")
+            ),
+            "to avoid that, run kubectl annotate namespace NAME service.kubernetes.io/topology-mode- \
+             service.kubernetes.io/topology-aware-hints- before you install, and change Git too",
+        ))
+    }
+
+    fn taken_over(&self) -> Finding {
         // A Service under the safety net keeps Kubernetes' hints, and has a line of its own.
         let keeps_hints = |row: &ServiceRow| self.covered.get(&row.key()).is_some() && !row.changes;
         let names =
@@ -492,6 +513,10 @@ impl ClusterState {
         )
         .in_outage(Outage::Symptom("hints are outdated"))
     }
+}
+
+fn says_only_auto(namespace: &NamespaceRecord) -> bool {
+    namespace.annotations.says_auto() && namespace.annotations.heuristic.is_none()
 }
 
 /// Whether zonewise decides the hints of this Service.

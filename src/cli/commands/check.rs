@@ -48,7 +48,8 @@ Exit status:
 
 The checks: ", doc_link!("troubleshooting.md#checks")))]
 pub(in crate::cli) struct CheckArgs {
-    /// Check whether zonewise can be installed on this cluster, and what it would change
+    /// Check whether zonewise can be installed on this cluster, and what it would change. As
+    /// in the chart, the safety net is on unless --safety-net or --traffic-distribution says otherwise
     #[arg(long, conflicts_with_all = ["webhook_configuration", "lease_name"])]
     pre: bool,
     /// Retry until no check fails and the rollout of zonewise is complete, for at most this long; 5m without a value
@@ -156,7 +157,12 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     };
 
     let decisions = discovery.args_or(&args.decisions);
-    let options = discovery.options(decisions, &search.installation.namespace);
+    let settings = decisions.settings();
+    let mut options = discovery.options(decisions, &search.installation.namespace);
+    // The chart turns the net on unless `trafficDistribution` is set.
+    if args.pre && !is_given("safety_net") {
+        options.safety_net = settings.traffic_distribution.is_none();
+    }
     // The pod of `helm test` may list webhook configurations, but not get one.
     let mut installation = if scope.is_some() {
         discovery.net_installation_by_deployment()
@@ -169,7 +175,7 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
     }
     Rules {
         installation,
-        settings: decisions.settings(),
+        settings,
         is_installed: discovery.installed().is_some(),
         lacks_settings: discovery.lacks_settings(&scopes),
         options,

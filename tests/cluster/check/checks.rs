@@ -434,7 +434,7 @@ pub async fn check_before_and_during_an_installation(env: &TestEnv) {
     let names = report.with_status("ok");
     assert_eq!(
         names.join(" "),
-        "api-server permissions existing-webhooks nodes existing-opt-ins versions data-plane"
+        "api-server permissions existing-webhooks nodes existing-opt-ins safety-net versions data-plane"
     );
     each_line_is_documented(&names);
     let report = check_as(&env.kubeconfig_as("unprivileged"), &["--pre"]).await;

@@ -161,6 +161,61 @@ async fn check_calls_its_answer_a_guess() {
 }
 
 #[tokio::test]
+async fn check_names_the_services_whose_connections_the_end_of_a_borrowing_resets() {
+    let by_packet = json!({"enable-service-topology": "true"});
+    let by_socket = by_packet.clone().with("/kube-proxy-replacement", "true");
+    let node_port =
+        json!({"spec": {"type": "NodePort", "ports": [{"port": 80, "nodePort": 30080}]}});
+    let excluded = json!({}).annotated("zonewise.dev/safety-net", "false");
+    let opted_in = json!({}).mode(OVERLAP);
+    for (settings, change, remedy) in [
+        (&by_packet, json!({}), Some("socketLB")),
+        (&by_packet, excluded, None),
+        (&by_packet, opted_in, None),
+        (&by_socket, json!({}), None),
+        (&by_socket, node_port, Some("without node ports")),
+    ] {
+        let mut case = Case::read("cilium-gains").hinted();
+        case.object("ConfigMap")["data"] = settings.clone();
+        let service = case.object("Service");
+        *service = service.take().distribution("PreferClose").merged(&change);
+        let slice = case.object("EndpointSlice");
+        *slice = slice.take().by_controller();
+        for flag in ["--pre", "--safety-net"] {
+            let line = finding_with(case.server(), "safety-net", &[flag]).await;
+            assert_eq!(
+                has(&line, "message", "resets"),
+                remedy.is_some(),
+                "{line:#}"
+            );
+            let Some(remedy) = remedy else { continue };
+            assert_eq!(line["status"], "warning");
+            assert_eq!(line["services"], json!(["media/thumbs"]));
+            assert!(has(&line, "advice", remedy) && has(&line, "advice", "safety-net=false"));
+        }
+    }
+}
+
+#[tokio::test]
+async fn before_an_installation_check_names_each_namespace_with_only_auto() {
+    let namespace = |name: &str| json!({"kind": "Namespace", "metadata": {"name": name}});
+    let mut case = Case::read("cilium-gains");
+    case.0.extend([
+        namespace("old").annotated("service.kubernetes.io/topology-aware-hints", "auto"),
+        namespace("auto").mode("Auto"),
+        namespace("chosen")
+            .mode("Auto")
+            .annotated(HEURISTIC, "Auto"),
+        namespace("disabled").mode("Disabled"),
+    ]);
+    let line = finding_with(case.server(), "existing-opt-ins", &["--pre"]).await;
+    assert_eq!(line["status"], "warning", "{line:#}");
+    let message = line["message"].as_str().unwrap();
+    assert!(message.ends_with(" in auto, old"), "{message}");
+    assert!(has(&line, "advice", &format!("{TOPOLOGY_MODE}-")));
+}
+
+#[tokio::test]
 async fn a_decision_is_firm_if_the_data_plane_sees_its_opt_in() {
     let case = Case::read("cilium-gains").annotated("Service", TOPOLOGY_MODE, OVERLAP);
     let (record, warnings) = case.explain(&[]).await;

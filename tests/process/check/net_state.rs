@@ -24,3 +24,17 @@ async fn the_check_counts_the_states_and_names_an_unprotected_service() {
         assert!(line["message"].to_string().contains(fact), "{line}");
     }
 }
+
+#[tokio::test]
+async fn before_an_installation_the_net_is_on_as_in_the_chart() {
+    let web = service("web").distribution("PreferSameZone");
+    for (flags, covered) in [
+        (&["--pre"][..], json!(["shop/web"])),
+        (&["--pre", "--safety-net"], json!(["shop/web"])),
+        (&["--pre", "--safety-net=false"], Value::Null),
+        (&["--pre", "--traffic-distribution=Overlap"], Value::Null),
+    ] {
+        let line = finding_with(shop(web.clone(), OWN), "safety-net", flags).await;
+        assert_eq!(line["services"], covered, "{flags:?}: {line}");
+    }
+}

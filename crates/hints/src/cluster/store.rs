@@ -248,6 +248,15 @@ impl Cluster {
         all.any(|it| it.annotations.heuristic.is_some() || it.annotations.topology_mode.is_some())
     }
 
+    /// The sorted names of the cached Namespaces whose settings match.
+    pub fn namespaces_where(&self, matches: impl Fn(&NamespaceRecord) -> bool) -> Vec<Box<str>> {
+        let cached = self.tables.namespaces.pin();
+        let matching = cached.iter().filter(|(_, record)| matches(record));
+        let mut names: Vec<Box<str>> = matching.map(|(name, _)| Box::from(&**name)).collect();
+        names.sort();
+        names
+    }
+
     /// The labels of a Namespace, if it exists.
     pub fn namespace_labels(&self, name: &str) -> Option<HashedLabels> {
         self.tables
