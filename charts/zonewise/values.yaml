@@ -40,9 +40,10 @@ validation:
 safetyNet:
   # -- Let a zone of a `PreferSameZone` (or `PreferClose`) Service borrow pods when its own would be nearly full (docs/safety-net.md). The
   # annotation `zonewise.dev/safety-net` overrides this, and both override `trafficDistribution`. It needs metrics-server and the
-  # controller, and does not work with `prometheus.loadQuery`. The leader gets the permission of `measureLoad`.
+  # controller, and does not work with `prometheus.loadQuery`. The leader gets the permission of `measureLoad`. `auto` is `true`, unless
+  # `controller.enabled` or `measureLoad` is false, or `prometheus.loadQuery` or `trafficDistribution` is set.
   # @section -- Behavior
-  enabled: false
+  enabled: auto
 
 # -- How hints are planned for Services that only have `trafficDistribution: PreferSameZone` (or `PreferClose`): zonewise's `Auto`, `Overlap` or
 # `PreferZone`. With `None` Kubernetes hints them, unless an annotation on the Service or its Namespace opts them in.

@@ -85,6 +85,27 @@ fn the_safe_start_is_on_wherever_a_leader_can_end_it() {
 }
 
 #[test]
+fn by_default_the_safety_net_is_on_wherever_it_works_and_overrides_nothing() {
+    let query = json!({"prometheus": {"url": "http://prometheus:9090", "loadQuery": "up"}});
+    let by_heuristic = json!({"trafficDistribution": "Overlap"});
+    for (values, is_on) in [
+        (json!({}), true),
+        (json!({"safetyNet": {"enabled": null}}), true),
+        (json!({"safetyNet": {"enabled": false}}), false),
+        (without_controller(), false),
+        (json!({"measureLoad": false}), false),
+        (with_net(&json!({"measureLoad": false})), true),
+        (query, false),
+        (with_net(&by_heuristic), true),
+        (by_heuristic, false),
+    ] {
+        let objects = Helm::four().objects(&Release::usual(), &values);
+        let expected = is_on.then_some("true");
+        assert_eq!(objects.flag("--safety-net"), expected, "{values}");
+    }
+}
+
+#[test]
 fn the_safety_net_is_refused_without_samples_of_the_cpu() {
     let query = json!({"prometheus": {"url": "http://prometheus:9090", "loadQuery": "up"}});
     for (values, names) in [

@@ -213,8 +213,8 @@ fn notes_ask_for_an_image_only_if_the_default_is_used() {
 fn notes_suggest_a_pilot_only_if_the_net_is_off_and_can_work() {
     let query = json!({"prometheus": {"url": "http://prometheus:9090", "loadQuery": "up"}});
     for (values, has_pilot) in [
-        (json!({}), true),
-        (json!({"safetyNet": {"enabled": true}}), false),
+        (json!({"safetyNet": {"enabled": false}}), true),
+        (json!({}), false),
         (json!({"mode": "Off"}), false),
         (without_controller(), false),
         (query, false),
@@ -229,8 +229,10 @@ fn notes_say_how_to_find_full_pods_after_an_upgrade_that_can_end_a_borrowing() {
     let helm = Helm::four();
     let warns = |notes: String| notes.contains("docs/safety-net.md#undo");
     for (values, expected) in [
-        (json!({}), true),
+        (json!({"safetyNet": {"enabled": false}}), true),
+        (json!({"trafficDistribution": "Overlap"}), true),
         (without_controller(), true),
+        (json!({}), false),
         (json!({"safetyNet": {"enabled": true}}), false),
         (
             json!({"safetyNet": {"enabled": true}, "mode": "Observe"}),

@@ -152,8 +152,12 @@ fn by_default_a_rendered_manifest_has_no_job(helm: &Helm) {
 }
 
 fn the_job_knows_of_the_safety_net(helm: &Helm) {
-    for is_on in [true, false] {
-        let arguments = arguments_of_the_job(helm, "v1", &at("safetyNet.enabled", json!(is_on)));
+    for (value, is_on) in [
+        (json!("auto"), true),
+        (json!(true), true),
+        (json!(false), false),
+    ] {
+        let arguments = arguments_of_the_job(helm, "v1", &at("safetyNet.enabled", value));
         let has_flag = arguments.contains("--safety-net=true");
         assert_eq!(has_flag, is_on, "{arguments}");
     }

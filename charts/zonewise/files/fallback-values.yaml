@@ -149,7 +149,7 @@ revisionHistoryLimit: 3
 runtimeClassName: ""
 safeStart: true
 safetyNet:
-  enabled: false
+  enabled: auto
 securityContext: {}
 service:
   annotations: {}

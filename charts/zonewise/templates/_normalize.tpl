@@ -11,6 +11,11 @@ that helm renders includes it first, because helm promises no order of files.
 {{- $fallback := .Files.Get "files/fallback-values.yaml" | fromYaml -}}
 {{- include "zonewise.addMissing" (list .Values $fallback) -}}
 {{- $_ := set .Values.image "tag" (include "zonewise.decimal" .Values.image.tag) -}}
+{{- /* auto turns the safety net on where it can work, and where it would not override trafficDistribution. */ -}}
+{{- if eq (toString .Values.safetyNet.enabled) "auto" -}}
+{{- $hasCpuSamples := and .Values.controller.enabled .Values.measureLoad (not .Values.prometheus.loadQuery) -}}
+{{- $_ := set .Values.safetyNet "enabled" (and $hasCpuSamples (eq .Values.trafficDistribution "None")) -}}
+{{- end -}}
 {{- /* The default status port yields to the other two, as values.yaml says. */ -}}
 {{- $ports := .Values.ports -}}
 {{- if eq (int $ports.status) (int $fallback.ports.status) -}}

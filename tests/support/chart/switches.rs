@@ -151,7 +151,10 @@ fn decisions() -> Vec<Switch> {
             switch("readPodResources", json!(false)),
             &json!({"measureLoad": true}),
         ),
-        switch("safetyNet.enabled", json!(true)),
+        given(
+            switch("safetyNet.enabled", json!(true)),
+            &json!({"safetyNet": {"enabled": false}}),
+        ),
         switch("targetCpuUtilization", json!("80%")),
         switch("overloadThreshold", json!(0.35)),
         switch("regionLabel", json!("example.com/site")),

@@ -221,7 +221,6 @@ async fn the_stop_fills_no_pod_and_claims_no_protection(env: &mut InstallEnv) {
 /// Installs the chart with the safety net, and creates `shop/web` with two pods in each zone.
 async fn cover_a_service(env: &mut InstallEnv, timeout_seconds: u8) {
     let values = json!({
-        "safetyNet": {"enabled": true},
         "replicaCount": 1,
         "loadWindowSeconds": 1,
         "shutdownDelaySeconds": 0,

@@ -58,7 +58,7 @@ async fn the_cleanup_job_ends_the_borrowing(env: &InstallEnv) {
 }
 
 pub async fn a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled() {
-    let mut env = start(&json!({})).await;
+    let mut env = start(&json!({"safetyNet": {"enabled": false}})).await;
     roll_out(&mut env).await;
     let [pilot] = commands("safety-net.md", "Pilot");
     let [exclude] = commands("safety-net.md", "Exclude");
@@ -112,7 +112,7 @@ pub async fn the_commands_of_the_notes_work_in_their_order() {
     let mut env = start(&json!({})).await;
     roll_out(&mut env).await;
     let lines = commands_of_the_notes(&env);
-    let [rollout, test, recommend, pilot, stop @ ..] = &lines[..] else {
+    let [rollout, test, recommend, exclude, stop @ ..] = &lines[..] else {
         panic!("commands are missing: {lines:?}");
     };
 
@@ -121,8 +121,10 @@ pub async fn the_commands_of_the_notes_work_in_their_order() {
     assert_eq!(*test, command("helm -n zonewise test "));
 
     run(&env, &[recommend]).await;
+    wait_for(&env, Hints::Borrowed).await;
+    run(&env, &[exclude]).await;
     wait_for(&env, Hints::OfKubernetes).await;
-    run(&env, &[pilot]).await;
+    run(&env, &[exclude.replace("=false", "-")]).await;
     wait_for(&env, Hints::Borrowed).await;
 
     for node in ["node-a", "node-b", "node-c"] {
