@@ -6,7 +6,7 @@ use zonewise_client::finding::{Finding, Status, ok, warning};
 use zonewise_client::status_api::list::Detail;
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::store::ServiceState;
-use zonewise_report::{BrokenConnections, Filter, NetReports, NetState, ServiceRow};
+use zonewise_report::{Filter, NetReports, NetState, ServiceRow};
 
 use super::opt_ins::OptIns;
 use super::report::count_and_list;
@@ -50,11 +50,7 @@ pub(super) async fn with_resets(
     let Some(remedy) = guess.remedy_for_resets else {
         return finding;
     };
-    let is_reset = |state: &ServiceState| match guess.broken_connections {
-        BrokenConnections::None => false,
-        BrokenConnections::AtNodePorts => state.facts.has_node_port,
-        BrokenConnections::All => true,
-    };
+    let is_reset = |state: &ServiceState| guess.broken_connections.affect(state);
     let mut services = match opt_ins.matching(is_reset).await {
         Ok(services) => services,
         Err(error) => return finding.lacking("the Services", Some(error)),

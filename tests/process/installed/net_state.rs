@@ -174,6 +174,8 @@ async fn strip_removes_the_field_of_an_opted_in_service_only_if_a_pod_may_be_bus
         (unhinted(100), false, "no pod busy"),
         (unhinted(400), true, "load is unknown"),
         (objects(LENT), true, "would be busy"),
+        (with_need(objects(&LOADED)), false, "will return"),
+        (with_need(objects(LENT)), true, "would be busy"),
     ] {
         for is_inherited in [false, true] {
             let mut objects = objects.clone();

@@ -73,7 +73,14 @@ impl Fixture {
         let cluster = self.writer().cluster();
         let sightings = Sightings::new(ProxiedServices::default(), [web].into());
         let platform = Default::default();
-        Picks::of_leader(&cluster, &self.settings, &sightings, platform, &|_, _| false, &|_| None)
+        Picks::of_leader(
+            &cluster,
+            &self.settings,
+            &sightings,
+            platform,
+            &|_, _| false,
+            &|_| None,
+        )
     }
 
     /// Caches the `stored` slice, and returns it after a write of Kubernetes' controller, which
