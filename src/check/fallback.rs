@@ -113,7 +113,8 @@ mod tests {
 
     fn uneven(service: &str, is_own_choice: bool, is_busy: Option<bool>) -> ServiceFallback {
         let fallback = json!({"service": service, "worstOverload": 0.8, "overloads": true, "isUnknown": false,
-            "avoidableRewrites": 0, "isOwnChoice": is_own_choice, "makesPodsBusy": is_busy});
+            "avoidableRewrites": 0, "isOwnChoice": is_own_choice, "makesPodsBusy": is_busy,
+            "borrows": false});
         serde_json::from_value(fallback).unwrap()
     }
 

@@ -51,7 +51,8 @@ mod tests {
     #[test]
     fn more_than_ten_seconds_are_a_warning_with_the_remedies_that_help() {
         let fallback = |service: &str, avoidable: u32| {
-            let json = json!({"service": service, "overloads": false, "isUnknown": false, "avoidableRewrites": avoidable});
+            let json = json!({"service": service, "overloads": false, "isUnknown": false,
+                "avoidableRewrites": avoidable, "isOwnChoice": false, "borrows": false});
             serde_json::from_value(json).unwrap()
         };
         for (slices, avoidable, status, remedies) in [

@@ -74,13 +74,11 @@ pub struct ServiceFallback {
     /// The rewrites that `topology-mode: Auto` would avoid. 0 if Kubernetes' Auto could overload a pod.
     pub avoidable_rewrites: u32,
     /// Whether the fallback is the Service's `trafficDistribution`, which its owner chose.
-    #[serde(default)]
     pub is_own_choice: bool,
     /// For a Service with that field, whether the field would make a pod busy. `None` if unknown.
     pub makes_pods_busy: Option<bool>,
     /// For a Service with that field, whether a zone uses the pods of another, or should by the
     /// stored measurement.
-    #[serde(default)]
     pub borrows: bool,
     /// Whether the stored hints are those of Kubernetes' Auto. Only a command knows this.
     #[serde(skip)]
