@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -19,6 +20,14 @@ metadata: {name: orders}
 spec: {selector: {app: others}, ports: [{name: grpc, port: 80, targetPort: 8080}]}
 `
 
+// With a request of 1 ms, the pods of the zone that sends most are beyond 80 % of this capacity.
+const sameZoneService = `---
+apiVersion: v1
+kind: Service
+metadata: {name: pay, annotations: {zonewise.dev/cpu-capacity: 30m}}
+spec: {selector: {app: pay}, trafficDistribution: PreferSameZone, ports: [{port: 80, targetPort: 8080}]}
+`
+
 func ingressManifest(service string) string {
 	return fmt.Sprintf(`---
 apiVersion: networking.k8s.io/v1
@@ -28,22 +37,25 @@ spec: {defaultBackend: {service: {name: %[1]s, port: {number: 80}}}}
 `, service)
 }
 
-// The latest release hints every Service of such a Namespace, so the test also rolls back to it,
-// and upgrades again.
+// The latest release gives Overlap to a Service with PreferSameZone in such a Namespace, so the
+// test also rolls back to it, and upgrades again.
 func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
 	upgrade := func() {
 		run(t, "helm", "-n", "zonewise", "upgrade", "zonewise", chart, "--reset-then-reuse-values", "--set", "image.tag=,"+currentImage())
 		awaitReplicas(t)
 	}
-	install(t, os.Getenv("NODES_RELEASED_CHART"), releasedImage(), fmt.Sprintf("loadWindowSeconds=%.0f", startWindow.Seconds()))
+	install(t, os.Getenv("NODES_RELEASED_CHART"), releasedImage(), "safetyNet.enabled=true", fmt.Sprintf("loadWindowSeconds=%.0f", startWindow.Seconds()))
 	upgrade()
 
-	// Only web gets so much traffic that its load shows the clients. The others share their pods.
+	// Only web and pay get so much traffic that their load shows the clients. The others share their pods.
 	createLoadedWeb(t, webRates, 30, "")
 	create(t, kube.Servers("others", 6, 0)+grpcService+serviceManifest("blog", "others", "")+ingressManifest("blog"))
+	create(t, kube.Servers("pay", 6, time.Millisecond)+sameZoneService)
 	awaitUnhinted(t, "web", "orders", "blog")
+	awaitHints(t, "pay", inZone)
 	time.Sleep(proxyDelay)
 	callShop(t)
+	awaitBorrowingUnderTheNet(t)
 
 	terminal := newTerminal(t)
 	annotateByTheReport(t, terminal)
@@ -56,6 +68,7 @@ func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
 		t.Errorf("only %.0f %% of the requests to web stay in zone", 100*share)
 	}
 	awaitUnhinted(t, "orders", "blog")
+	check(t, borrowsUnderTheNet(t))
 	show(t, terminal, recommend+" --fail-on actions")
 	show(t, terminal, "zonewise explain --live -n shop")
 	show(t, terminal, "zonewise check")
@@ -68,16 +81,43 @@ func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
 
 	run(t, "helm", "-n", "zonewise", "rollback", "zonewise", "1")
 	awaitReplicas(t)
-	for _, service := range []string{"orders", "blog", "later"} {
-		eventually(t, func() error { return hasStartingSpread(t, service) })
+	// With any write, the release takes pay over for Overlap.
+	run(t, "kubectl", "-n", shop, "annotate", "endpointslices", "-l", "kubernetes.io/service-name=pay", "example.com/written=again")
+	if tuning := storedTuning(t, "pay"); strings.Contains(tuning, "by=net") {
+		t.Fatalf("the release has left pay the tuning %q", tuning)
 	}
+	check(t, borrows(t))
+	awaitUnhinted(t, "orders", "blog", "later")
 	check(t, hasHints(t, "web", inZone))
 	expectShopAnswers(t, "the rollback", startWindow)
 
 	upgrade()
 	awaitUnhinted(t, "orders", "blog", "later")
 	check(t, hasHints(t, "web", inZone))
+	check(t, borrows(t))
+	awaitBorrowingUnderTheNet(t)
 	expectShopAnswers(t, "the upgrade", startWindow)
+}
+
+func borrows(t *testing.T) error {
+	if endpoints := endpointsOf(t, "pay"); usedBy(endpoints, "zone-a") <= 2 {
+		return fmt.Errorf("pay has the hints %q", kube.Hints(endpoints))
+	}
+	return nil
+}
+
+func borrowsUnderTheNet(t *testing.T) error {
+	report, err := explain("pay", "--live")
+	if err == nil && report.SafetyNet.State != "Borrowing" {
+		return fmt.Errorf("the leader says %+v about pay", report)
+	}
+	return cmp.Or(err, borrows(t))
+}
+
+func awaitBorrowingUnderTheNet(t *testing.T) {
+	t.Helper()
+	check(t, kube.Eventually(narrowingTime, func() error { return borrowsUnderTheNet(t) }))
+	t.Logf("pay has the hints %s, and the tuning %q", kube.Hints(endpointsOf(t, "pay")), storedTuning(t, "pay"))
 }
 
 // annotateByTheReport runs the next step of recommend, once that has samples.
@@ -103,7 +143,7 @@ func awaitUnhinted(t *testing.T, services ...string) {
 func callShop(t *testing.T) map[string]traffic {
 	t.Helper()
 	few := rates{"zone-a": 1, "zone-b": 1, "zone-c": 1}
-	return callAll(t, map[string]rates{"web": webRates, "orders": few, "blog": few})
+	return callAll(t, map[string]rates{"web": webRates, "pay": unevenRates, "orders": few, "blog": few})
 }
 
 // expectShopAnswers waits, and then checks that all requests since the last count got an answer.

@@ -12,6 +12,7 @@ mod kubelets;
 mod named;
 mod namespaces;
 mod one_step;
+mod plan;
 mod ports_and_routes;
 mod random;
 mod reached;

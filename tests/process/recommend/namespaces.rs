@@ -7,7 +7,7 @@ use super::*;
 const ANNOTATE: &str =
     "kubectl annotate --field-manager=zonewise namespace shop zonewise.dev/heuristic=Overlap";
 
-fn opted_in(name: &str) -> Value {
+pub(super) fn opted_in(name: &str) -> Value {
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
     namespace.annotated("zonewise.dev/heuristic", "Overlap")
 }
@@ -16,7 +16,7 @@ fn with_spec(key: &str, spec: &Value) -> Workload {
     loaded(key).merged(&json!({"spec": spec}))
 }
 
-fn grpc(key: &str) -> Workload {
+pub(super) fn grpc(key: &str) -> Workload {
     with_spec(key, &json!({"ports": [{"name": "grpc", "port": 9000}]}))
 }
 
@@ -121,21 +121,26 @@ fn the_saving_is_what_the_present_hints_keep_in_zone() {
 fn a_namespace_in_which_a_service_would_be_worse_off_gets_the_script() {
     let weighted = loaded("shop/other").annotated("zonewise.dev/weights-from", "capacity");
     let excluded = loaded("shop/other").annotated(SAFETY_NET, "false");
-    for harmed in [grpc("shop/other").in_same_zone(), weighted, excluded] {
+    let auto = grpc("shop/other").annotated(TOPOLOGY_MODE, "Auto");
+    let uneven = Workload::new("shop/other", [4, 1, 1], 100).in_same_zone();
+    let with_ceiling = uneven.annotated("zonewise.dev/overload-threshold", "20%");
+    for (harmed, reason) in [
+        (auto, "UnsuitedService"),
+        (with_ceiling, "LessInZone"),
+        (weighted, "NoSafeStart"),
+        (excluded, "ExcludedService"),
+    ] {
         let folder = cluster(&[], &[loaded("shop/web"), harmed, loaded("blog/web")]);
-        let opt_in = recommend(&folder, "")["namespaceOptIn"].take();
-        assert_eq!(opt_in["namespaces"], json!(["blog"]));
-        assert!(output(&folder, "").contains("-o kubectl"));
+        let report = recommend(&folder, "");
+        assert_eq!(report["namespaceOptIn"]["namespaces"], json!(["blog"]));
+        let why = json!({"namespace": "shop", "reason": reason, "service": "shop/other"});
+        assert_eq!(report["withoutAnnotation"], json!([why]));
+        let text = in_one_line(&output(&folder, ""));
+        assert!(
+            text.contains("No annotation for shop") && text.contains("-o kubectl"),
+            "{text}"
+        );
     }
-}
-
-#[test]
-fn a_service_with_its_own_field_is_named_before_and_counted_after() {
-    let workloads = [loaded("shop/web"), quiet("shop/api").in_same_zone()];
-    let before = in_one_line(&output(&cluster(&[], &workloads), ""));
-    assert!(before.contains("gives Overlap to shop/api."), "{before}");
-    let after = recommend(&cluster(&[opted_in("shop")], &workloads), "");
-    assert_eq!(after["inheritedOverlap"]["hinted"], 2);
 }
 
 #[test]

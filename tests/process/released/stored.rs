@@ -106,10 +106,11 @@ fn each_form_of_the_annotations_opens_whole() {
             "start": tuning.is_start,
             "test": tuning.is_test,
             "skip": weights.skip(),
+            "net": weights.is_by_net(),
         });
         let unset = json!({
             "confirmed": false, "spread": 0, "threshold": 0, "need": null, "except": null,
-            "start": false, "test": false, "skip": null,
+            "start": false, "test": false, "skip": null, "net": false,
         });
         let mut expected = unset.as_object().unwrap().clone();
         expected.extend(form["opens"].as_object().unwrap().clone());

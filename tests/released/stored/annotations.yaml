@@ -92,3 +92,10 @@
     zonewise.dev/tuning: 2026-01-01T00:00:00Z spread=0,skip=RouteBackend
   opens: {millionths: [], skip: RouteBackend}
   hints: a a b b c c
+
+# 0.3.0: the mark of the safety net. The Service of the test has its own opt-in, which ignores that.
+- stored:
+    zonewise.dev/weights: 2026-01-01T00:00:00Z zone-a=33.33,zone-b=33.33,zone-c=33.33
+    zonewise.dev/tuning: 2026-01-01T00:00:00Z spread=0,need=3,by=net
+  opens: {millionths: [33330000, 33330000, 33330000], need: 3.0, net: true}
+  hints: a a b b c c

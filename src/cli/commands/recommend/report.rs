@@ -146,6 +146,7 @@ fn remark(service: &ServiceAction) -> String {
         (Some(bypass), Some(remedy)) => format!("; {bypass}; could help: {remedy}"),
         (Some(_), None) => "; may bypass hints".into(),
         _ if service.lacks_forecast => "; gain unknown without a steady sample".into(),
+        _ if service.in_zone.is_some_and(|it| it.end < it.now) => "; evens its load".into(),
         _ if service.action == Action::Overlap && gains_nothing => "; gains at a lower load".into(),
         _ => String::new(),
     }

@@ -2,6 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::metadata::annotations::{FOLLOWS_HINTS, HEURISTIC, ISOLATE, SPREAD};
 use zonewise_hints::cluster::metadata::pick::Pick;
@@ -72,7 +73,7 @@ impl Fixture {
         let web = ("shop/web".into(), SeenPods { cores: None, signs });
         let cluster = self.writer().cluster();
         let sightings = Sightings::new(ProxiedServices::default(), [web].into());
-        let platform = Default::default();
+        let platform = (DataPlane::default(), Platform::default());
         Picks::of_leader(
             &cluster,
             &self.settings,
@@ -159,6 +160,66 @@ fn a_service_that_kubernetes_would_hint_is_never_skipped() {
         env.add(skipped_slice());
         assert_eq!(env.pick(), None);
         assert_ne!(hints_of(&env.sync(&skipped_slice())), BARE);
+    }
+}
+
+fn has_net(env: &Fixture) -> bool {
+    let cluster = env.writer().cluster();
+    let snapshot = Snapshot::take(&cluster, Some("shop/web"));
+    let policy = Policy::of(&snapshot, "shop/web", &env.settings);
+    assert_eq!(policy.cover.is_some(), policy.net.is_some());
+    let has_net = policy.net.is_some();
+    assert_eq!(policy.params().unwrap().heuristic, Heuristic::Overlap);
+    has_net
+}
+
+#[test]
+fn prefer_same_zone_gets_the_net_unless_that_would_not_protect_it() {
+    for field in ["PreferSameZone", "PreferClose"] {
+        let own = || grpc().distribution(field);
+        assert!(has_net(&with_leader(own())));
+        for (key, value) in [
+            (HEURISTIC, "Overlap"),
+            ("zonewise.dev/safety-net", "false"),
+            ("zonewise.dev/overload-threshold", "30%"),
+            ("zonewise.dev/zone-weights", "a=1,b=1"),
+            ("zonewise.dev/callers", "front"),
+            ("zonewise.dev/weights-from", "capacity"),
+            ("service.kubernetes.io/topology-mode", "Auto"),
+        ] {
+            assert!(!has_net(&with_leader(own().annotated(key, value))), "{key}");
+        }
+
+        let mut env = with_leader(own());
+        env.options.lacks_cpu_samples = true;
+        assert!(!has_net(&env));
+        let mut env = with_leader(own());
+        env.options.lacks_metrics_role = true;
+        assert!(!has_net(&env));
+    }
+}
+
+#[test]
+fn the_even_hints_of_an_incident_leave_a_service_under_the_net() {
+    let own = json!({}).distribution("PreferSameZone");
+    let evened =
+        with_leader(own.clone().annotated(SPREAD, "100%")).sync(&hinted(six_pods(), LOCAL));
+    assert_eq!(hints_of(&evened), EVEN);
+    let mut env = with_leader(own);
+    assert_eq!(hints_of(&env.sync(&evened)), LOCAL);
+    assert!(has_net(&env));
+}
+
+#[test]
+fn auto_on_a_namespace_has_the_start_and_the_skips_of_overlap() {
+    for (changes, hints) in [(json!({}), EVEN), (grpc(), BARE)] {
+        let mut env = with_leader(changes);
+        env.add(namespace("shop").mode("Auto"));
+        assert_eq!(hints_of(&env.sync(&six_pods())), BARE);
+        assert_eq!(
+            hints_of(&env.sync(&six_pods().annotated(WEIGHTS, TIME))),
+            hints
+        );
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests the safety net, whose mark is 80 %. All loads are in cores.
 
 mod cases;
+mod handover;
 mod population;
 
 use zonewise_hints::cluster::metadata::tuning::TUNING;

@@ -10,6 +10,7 @@ use zonewise_hints::decide::pipeline::kept::EndpointHints;
 use zonewise_hints::decide::pipeline::safe_start::decide_write;
 use zonewise_hints::decide::pipeline::weights::WeightsAction;
 use zonewise_hints::decide::{Decision, Snapshot, decide_all};
+use zonewise_hints::settings::WeightsFrom;
 use zonewise_load::ChangeCause;
 
 use super::{NAME, Pod, World, annotations, store_rules};
@@ -36,6 +37,18 @@ impl World {
         self.scene.slices[0] = self.scene.slices[0].take().by_controller();
         let mut options = ClusterOptions::new(store_rules());
         options.safety_net = true;
+        self.cache = Writer::with_options(options);
+    }
+
+    /// The Service only sets `PreferSameZone`, and its Namespace selects Overlap. The chart's net
+    /// is off.
+    pub fn inherit_overlap_beside_same_zone(&mut self) {
+        self.leave_to_safety_net();
+        annotations(&mut self.scene.namespace)["zonewise.dev/heuristic"] = "Overlap".into();
+        self.settings.weights_from = WeightsFrom::Load;
+        let mut options = ClusterOptions::new(store_rules());
+        options.leader_picks = true;
+        options.safe_start = true;
         self.cache = Writer::with_options(options);
     }
 

@@ -72,6 +72,29 @@ async fn a_new_leader_withdraws_hints_weights_and_tuning_in_one_patch() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_new_leader_withdraws_the_hints_of_a_default_mode_that_has_ended() {
+    let slice = hinted(Manager::CONTROLLER, OWN_ZONES);
+    let restart = |slice| start("Active", web(None), slice, Settings::default());
+    let (withdrawn, _) = play(&mut restart(weighted(slice.clone()))).await;
+    assert_eq!(hints_of(&withdrawn), NONE);
+    // Without stored weights, the hints may be those of another webhook.
+    assert_eq!(play(&mut restart(slice)).await.1, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn hints_are_withdrawn_once_the_namespace_names_another_implementation() {
+    let slice = weighted(hinted(Manager::CONTROLLER, OWN_ZONES));
+    let server = ApiServer::new();
+    server.stored().slices = vec![slice.clone()];
+    let mut writer = cluster(vec![web(None)], vec![slice]);
+    let shop = json!({"metadata": {"name": "shop"}}).annotated(TOPOLOGY_MODE, "example.com/Other");
+    writer.apply_namespace(&serde_json::from_value(shop).unwrap());
+    let mut replica =
+        DriftReplica::start_with(writer, &server, Settings::default(), Duration::ZERO);
+    assert_eq!(hints_of(&play(&mut replica).await.0), NONE);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_service_that_is_off_by_itself_loses_its_hints_and_weights() {
     let off = web(Some(OVERLAP)).annotated("zonewise.dev/mode", "Off");
     let slice = weighted(hinted(Manager::CONTROLLER, LENT));

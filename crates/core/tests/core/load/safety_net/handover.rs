@@ -1,0 +1,136 @@
+//! A Service with `PreferSameZone` under its Namespace's Overlap.
+
+use super::super::world::float;
+use super::*;
+
+/// Under Kubernetes' hints, the pods of zones b and c use 40 % of their limit.
+const UNEVEN_PODS: &str = "a a a a b c";
+const EVEN_CLIENTS: [f64; 3] = [0.2; 3];
+
+fn annotated(pods: &str) -> World {
+    let mut world = net(pods);
+    world.scene.nodes = ["a", "b", "c"].map(|zone| node(zone, zone, 4)).into();
+    world.inherit_overlap_beside_same_zone();
+    world
+}
+
+impl World {
+    /// 0.2.0 gives such a Service Overlap, as this version does with the net excluded.
+    fn as_last_release(&mut self, act: impl FnOnce(&mut Self)) {
+        const SWITCH: &str = "zonewise.dev/safety-net";
+        annotations(&mut self.scene.services[0])[SWITCH] = "false".into();
+        act(self);
+        annotations(&mut self.scene.services[0])[SWITCH].take();
+    }
+
+    /// That release writes the tuning anew, without the items that it does not know.
+    fn write_through_last_release(&mut self) {
+        let tuning = &mut annotations(&mut self.scene.slices[0])[TUNING];
+        if let Some(text) = tuning.as_str() {
+            *tuning = text.replace(",by=net", "").into();
+        }
+        self.as_last_release(Self::publish);
+    }
+
+    fn is_marked(&self) -> bool {
+        let tuning = self.stored_annotation(TUNING);
+        tuning.is_some_and(|it| it.ends_with("by=net"))
+    }
+
+    fn all_hints(&self) -> Vec<Vec<char>> {
+        self.pods.iter().map(|it| it.hints.clone()).collect()
+    }
+
+    /// The share of its limit that the busiest pod needs.
+    fn fullest(&self, cores: [f64; 3]) -> f64 {
+        let ready = self.pods.iter().filter(|it| it.is_ready).count();
+        cores.iter().sum::<f64>() / float(ready) * (1.0 + self.overload()) / 0.5
+    }
+}
+
+#[test]
+fn it_keeps_kubernetes_hints_while_its_pods_have_room() {
+    let mut world = annotated(UNEVEN_PODS);
+    assert_eq!(world.send(60, EVEN_CLIENTS), 0);
+}
+
+#[test]
+fn a_lost_pod_fills_no_other_although_the_net_of_the_chart_is_off() {
+    let clients = [0.6; 3];
+    let mut world = annotated(SIX);
+    assert_eq!(world.send(10, clients), 0);
+    world.set_first_pod_ready(false);
+    assert!(world.fullest(clients) < 0.9, "{}", world.fullest(clients));
+}
+
+#[test]
+fn an_upgrade_moves_it_to_the_net_and_fills_no_pod() {
+    for (pods, clients, ends_in_zone) in [
+        (UNEVEN_PODS, EVEN_CLIENTS, true),
+        (UNEVEN_PODS, [0.001; 3], true),
+        (UNEVEN_PODS, [0.6; 3], false),
+        (SIX, [1.2, 0.3, 0.3], false),
+    ] {
+        // The upgrade comes during the safe start, or long after it.
+        for windows_before in [2, 90] {
+            let mut world = annotated(pods);
+            world.as_last_release(|it| {
+                it.publish();
+                it.send(windows_before, clients);
+            });
+            world.change_leader();
+            for window in 0..90 {
+                world.send(1, clients);
+                let fullest = world.fullest(clients);
+                assert!(fullest < 1.0, "{pods}, {clients:?}, {window}: {fullest}");
+            }
+            assert!(world.is_marked(), "{pods}, {clients:?}");
+            assert_eq!(world.has_kubernetes_hints(), ends_in_zone, "{clients:?}");
+        }
+    }
+}
+
+#[test]
+fn the_hints_do_not_alternate_while_replicas_of_both_versions_answer() {
+    for clients in [EVEN_CLIENTS, [0.6; 3]] {
+        let mut world = annotated(UNEVEN_PODS);
+        world.send(20, clients);
+        world.write_through_last_release();
+        for _ in 0..25 {
+            world.send(1, clients);
+            let hints = world.all_hints();
+            world.write_through_last_release();
+            assert_eq!(world.all_hints(), hints);
+            world.publish();
+            assert_eq!(world.all_hints(), hints);
+            assert!(world.fullest(clients) < 1.0);
+        }
+
+        // The old replica is gone.
+        world.send(10, clients);
+        assert!(world.is_marked());
+    }
+}
+
+#[test]
+fn it_has_overlap_while_the_capacity_of_its_pods_is_unknown() {
+    let mut world = annotated(UNEVEN_PODS);
+    let sizes = (world.limit.take(), world.request.take());
+    world.send(60, EVEN_CLIENTS);
+    assert!(
+        !world.is_marked() && world.overload() < 0.25,
+        "{}",
+        world.overload()
+    );
+
+    (world.limit, world.request) = sizes;
+    world.send(60, EVEN_CLIENTS);
+    assert!(world.is_marked() && world.has_kubernetes_hints());
+}
+
+#[test]
+fn without_any_sample_it_keeps_kubernetes_hints() {
+    let mut world = annotated(UNEVEN_PODS);
+    world.is_sampled = false;
+    assert_eq!(world.send(60, EVEN_CLIENTS), 0);
+}
