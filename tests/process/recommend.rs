@@ -59,6 +59,11 @@ fn cluster(others: &[Value], workloads: &[Workload]) -> Folder {
     Folder::with("a", dump(&others, workloads))
 }
 
+/// A data plane that no Namespace's annotation reaches, so that a candidate gets `PreferSameZone`.
+fn on_cilium() -> Vec<Value> {
+    resets::cilium(&["bpf-lb-sock"])
+}
+
 #[track_caller]
 fn output(folder: &Folder, arguments: &str) -> String {
     let output = folder.run(format!("recommend -f a {arguments}").trim_end());

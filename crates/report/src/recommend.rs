@@ -37,10 +37,12 @@ use serde::Serialize;
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 use zonewise_hints::cluster::metadata::annotations::FOLLOWS_HINTS;
 use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::picks::Sizes;
 use zonewise_hints::words::Keyword;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
+use self::effect::Effect;
 pub use self::namespaces::{InheritedOverlap, NamespaceOptIn, SkippedService};
 use self::plan::Plan;
 pub use self::plan::{WhyNoAnnotation, WithoutAnnotation};
@@ -185,12 +187,31 @@ impl Recommendation {
         self.changed().next().is_some()
     }
 
+    /// The Services whose load [`Self::new`] needs. A name only selects a Service, so its action
+    /// is the one that it has in the plan for its Namespace.
+    pub fn scope(cluster: &Cluster, filter: &Filter) -> Filter {
+        filter.widened(cluster)
+    }
+
+    /// The same for [`Self::for_reports`], which should be quick. It covers the Namespace only if
+    /// the annotation would replace the hints of a selected Service.
+    pub fn scope_for_reports(survey: &Survey<'_>, filter: &Filter) -> Filter {
+        let names = filter.services(survey.cluster);
+        let planned = plan::annotated(survey.cluster, names.iter().map(|it| split(it).0));
+        if names
+            .iter()
+            .any(|it| Effect::of(survey, &planned, it) == Effect::TakenOver)
+        {
+            return filter.widened(survey.cluster);
+        }
+        filter.clone()
+    }
+
     /// The actions for other reports.
     pub fn for_reports(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
         let mut all = RecommendedActions::new();
         let survey = &with_known_data_plane(survey);
-        let Plan { choices, sizes, .. } = Plan::new(survey, filter);
-        for service in choices.into_iter().map(|it| it.finish(survey, &sizes)) {
+        for service in Plan::new(survey, filter).into_actions(survey) {
             let key = service.key();
             let recommended = Recommended {
                 action: service.action,
@@ -207,24 +228,28 @@ impl Recommendation {
     /// For the Services of the `filter`.
     pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
         let survey = &with_known_data_plane(survey);
-        let mut plan = Plan::new(survey, filter);
+        let scope = Self::scope(survey.cluster, filter);
+        let mut plan = Plan::new(survey, &scope).select(survey, filter);
         // Find out what only the guess of one thread withholds.
         for choice in &mut plan.choices {
             choice.threads_gain = threads_gain(survey, &plan.cluster, choice);
         }
 
-        let namespace_opt_in = NamespaceOptIn::of(survey, &plan);
-        let Plan { choices, sizes, .. } = plan;
         Self {
-            totals: StepTotals::of(survey, &sizes, &choices),
-            namespace_opt_in,
-            without_annotation: plan.without_annotation,
-            inherited_overlap: InheritedOverlap::of(survey, &sizes, &choices),
-            services: choices
-                .into_iter()
-                .map(|it| it.finish(survey, &sizes))
-                .collect(),
+            totals: StepTotals::of(survey, &plan.sizes, &plan.choices),
+            namespace_opt_in: NamespaceOptIn::of(survey, &plan),
+            without_annotation: std::mem::take(&mut plan.without_annotation),
+            inherited_overlap: InheritedOverlap::of(survey, &plan.sizes, &plan.choices),
+            services: plan.into_actions(survey),
         }
+    }
+}
+
+impl Plan {
+    fn into_actions(self, survey: &Survey<'_>) -> Vec<ServiceAction> {
+        let is_annotated = !self.annotated.is_empty();
+        let finish = |choice: Choice| choice.finish(survey, &self.sizes, is_annotated);
+        self.choices.into_iter().map(finish).collect()
     }
 }
 
@@ -238,7 +263,7 @@ fn with_known_data_plane<'a>(survey: &Survey<'a>) -> Survey<'a> {
 }
 
 impl Choice {
-    fn finish(self, survey: &Survey<'_>, sizes: &Sizes) -> ServiceAction {
+    fn finish(self, survey: &Survey<'_>, sizes: &Sizes, is_annotated: bool) -> ServiceAction {
         let (namespace, name) = split(&self.service);
         let bypass = bypass_caveat(&self.row);
         let is_of_owner = self.verdict.why_no_action == Some(WhyNoAction::OtherOwner);
@@ -270,7 +295,7 @@ impl Choice {
             );
         }
         ServiceAction {
-            by_annotation: self.is_by_annotation(),
+            by_annotation: is_annotated && self.is_by_annotation(),
             bypass: bypass.map(|it| it.summary.clone()),
             lacks_forecast: self.verdict.lacks_forecast,
             overruled: [],

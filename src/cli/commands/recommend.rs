@@ -245,9 +245,10 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
     }
 
     // 2. Read the load, the week's peaks and the bytes.
-    view.sample(&filter, Purpose::Advice, args.metrics_timeout)
+    let scope = Recommendation::scope(&cluster, &filter);
+    view.sample(&scope, Purpose::Advice, args.metrics_timeout)
         .await;
-    view.read_peaks(&filter).await;
+    view.read_peaks(&scope).await;
     if args.output.is_for_applying()
         && let Some(risk) = risk_of_applying(input.as_ref(), &view.surveyor.peaks)
     {
@@ -256,7 +257,7 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
     let price = args.price.price_per_gb;
     let bytes = view.read_bytes(&args.bytes, price, &mut invocation).await;
     view.pick();
-    view.surveyor.measure(&filter);
+    view.surveyor.measure(&scope);
 
     // 3. Choose the actions.
     let recommendation = Recommendation::new(&view.surveyor.survey(Some(&view.source())), &filter);

@@ -369,6 +369,11 @@ impl View {
             advisor.cluster = advisor.cluster.with_options(options).into();
             advisor.settings = of_chart.settings();
         }
+        // Only files have the pods of the Services that are not selected.
+        let filter = &match self.files() {
+            Some(_) => Recommendation::scope_for_reports(&advisor.survey(None), filter),
+            None => filter.clone(),
+        };
         advisor.measure(filter);
         let actions = Recommendation::for_reports(&advisor.survey(Some(&self.source())), filter);
         if let Some(problem) = advisor.peaks.problem()

@@ -18,12 +18,13 @@ fn with_overlap(mut workload: Workload) -> Workload {
 
 #[test]
 fn a_candidate_gets_the_field_and_the_net_unless_that_is_on() {
-    let advice = advice_for(quiet("shop/web"));
+    let advice = recommend(&cluster(&on_cilium(), &[quiet("shop/web")]), "")["services"][0].take();
     assert_eq!(outcome(&advice), "PreferSameZone");
     let change = json!({"trafficDistribution": "PreferClose", "annotations": {SAFETY_NET: "true"}});
     assert_eq!(advice["change"], change);
 
-    let pilot = cluster(&[namespace(SAFETY_NET, "true")], &[quiet("shop/web")]);
+    let others = [on_cilium(), vec![namespace(SAFETY_NET, "true")]].concat();
+    let pilot = cluster(&others, &[quiet("shop/web")]);
     let change = &recommend(&pilot, "")["services"][0]["change"];
     assert_eq!(*change, json!({"trafficDistribution": "PreferClose"}));
 }
@@ -72,6 +73,7 @@ fn the_cpu_of_unready_pods_counts_as_traffic() {
         for index in 6..9 {
             slice["endpoints"][index]["conditions"]["ready"] = json!(false);
         }
+        objects.extend(on_cilium());
         let advice = &recommend(&cluster(&objects, &[]), "")["services"][0];
         assert_eq!(outcome(advice), action, "{advice}");
     }
@@ -212,7 +214,7 @@ fn a_service_with_another_owner_is_left_out_unless_it_is_annotated() {
     let annotated = workloads.map(|it| it.annotated(FOLLOWS_HINTS, "true"));
     assert_eq!(
         outcomes(&recommend(&cluster(&[], &annotated), "")),
-        "dns=PreferSameZone, logs=PreferSameZone, web=PreferSameZone"
+        "dns=Overlap, logs=Overlap, web=Overlap"
     );
 }
 
@@ -469,7 +471,7 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
         quiet("shop/peaky"),
         without_start(Workload::new("shop/busy", TWO_EACH, 900)),
     ];
-    let folder = cluster(&[], &workloads);
+    let folder = cluster(&on_cilium(), &workloads);
     let by_cpu = recommend(&folder, "");
     assert_eq!(
         outcomes(&by_cpu),
@@ -498,7 +500,7 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
     let text = in_one_line(&text);
     for part in [
         "shop/peaky $315 $315 33% → 100% Overlap",
-        "shop/busy $105 no safe start",
+        "shop/busy $105 $0 33% none: no safe start",
         // Counters can miss bytes, and can't tell a Service's own from those of its calls.
         "$420 now; these changes save about $315.",
         "It may have a caller's bytes",

@@ -244,7 +244,7 @@ fn the_commands_agree_on_random_clusters() {
 #[tokio::test]
 async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() {
     for count in [2, 51] {
-        let mut workloads = vec![quiet("shop/web")];
+        let mut workloads = vec![quiet("shop/web").in_same_zone()];
         workloads.extend((1..count).map(|it| loaded(&format!("shop/s{it}"))));
         let server = serving(&workloads).start();
         let address = format!("--server=127.0.0.1:{}", server.port());
@@ -264,7 +264,7 @@ async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() 
             if count == 2 {
                 assert_eq!(
                     compare(&run).into_iter().collect::<Vec<_>>(),
-                    ["Overlap", "PreferSameZone"]
+                    ["Overlap", "SafetyNet"]
                 );
                 let list = run("explain -A --mode=Observe");
                 assert!(!list.contains("recommend: no action"), "{list}");
@@ -311,8 +311,8 @@ fn explain_repeats_the_warning_about_unsafe_first_hints() {
 fn flags_that_recommend_lacks_never_change_its_action() {
     let folder = cluster(&[], &[quiet("shop/web")]);
     for (flag, printed) in [
-        ("--mode=Observe", "recommend: PreferSameZone"),
-        ("--overload-threshold=0.5", "recommend: PreferSameZone"),
+        ("--mode=Observe", "recommend: Overlap"),
+        ("--overload-threshold=0.5", "recommend: Overlap"),
         ("--capacity=nodes", "not opted in"),
     ] {
         let list = folder.run(&format!("explain -A -f a {flag}"));

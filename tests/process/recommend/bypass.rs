@@ -165,7 +165,7 @@ fn only_the_annotation_overrules_a_guess_and_makes_the_traffic_count() {
 
     for (sign, objects) in guessed(&web.clone().annotated(FOLLOWS_HINTS, "true")) {
         let report = recommend(&cluster(&objects, &[]), "shop/web");
-        assert_eq!(entry(&report, "web")["action"], "PreferSameZone", "{sign}");
+        assert_eq!(entry(&report, "web")["action"], "Overlap", "{sign}");
         let in_zone = steps(&report["totals"]["inZone"]);
         assert_eq!(in_zone, ["33", "100", "100"], "{sign}");
     }
@@ -188,7 +188,7 @@ fn only_the_annotation_overrules_a_port_and_a_claim() {
     let claim = json!({"spec": {"resourceClaims": [{"name": "device"}]}});
     let redis = json!({"spec": {"ports": [{"name": "redis", "port": 80}]}});
     for (kind, patch) in [("Pod", claim), ("Service", redis)] {
-        for (value, action) in [("false", "None"), ("true", "PreferSameZone")] {
+        for (value, action) in [("false", "None"), ("true", "Overlap")] {
             let web = quiet("shop/web").annotated(FOLLOWS_HINTS, value);
             let report = recommend(&cluster(&patched(&web, kind, &patch), &[]), "shop/web");
             assert_eq!(report["services"][0]["action"], action, "{patch}");
@@ -230,7 +230,7 @@ fn a_twin_keeps_its_action_but_adds_no_gain_until_the_route_is_overruled() {
         let site = patched(&site, "Pod", &json!({"spec": {"readinessGates": gate}}));
         let folder = cluster(&[site, others.clone()].concat(), &[]);
         let report = recommend(&folder, "");
-        assert_eq!(entry(&report, "preview")["action"], "PreferSameZone");
+        assert_eq!(entry(&report, "preview")["action"], "Overlap");
         assert_eq!(steps(&report["totals"]["inZone"])[2], end);
     }
 }
@@ -266,7 +266,7 @@ fn a_pod_can_leave_the_ambient_mode_of_its_namespace() {
     let mode = "istio.io/dataplane-mode";
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
     let namespace = namespace.merged(&with_label(mode, "ambient"));
-    for (value, action) in [("none", "PreferSameZone"), ("other", "None")] {
+    for (value, action) in [("none", "Overlap"), ("other", "None")] {
         let mut objects = patched(&quiet("shop/web"), "PodMetrics", &with_label(mode, value));
         objects.push(namespace.clone());
         let report = recommend(&cluster(&objects, &[]), "");
@@ -294,7 +294,7 @@ fn an_accelerator_rules_out_every_action_and_is_a_caveat_of_the_preview() {
     }
     let ordinary = with_resource("vpc.amazonaws.com/pod-eni");
     let folder = cluster(&patched(&quiet("shop/web"), "Pod", &ordinary), &[]);
-    assert_eq!(outcomes(&recommend(&folder, "")), "web=PreferSameZone");
+    assert_eq!(outcomes(&recommend(&folder, "")), "web=Overlap");
 }
 
 #[tokio::test]
@@ -329,7 +329,7 @@ fn an_unready_pod_without_a_sample_is_a_caveat() {
         let mut objects = Workload::new("shop/web", [3, 2, 2], 100).objects();
         objects.retain(|it| has_sample || it["metadata"]["name"] != "web-p0");
         objects.last_mut().unwrap()["endpoints"][0]["conditions"] = json!({"ready": false});
-        let items = [nodes(EQUAL_ZONES), objects].concat();
+        let items = [nodes(EQUAL_ZONES), on_cilium(), objects].concat();
         let report = recommend(&Folder::with("a", list("List", &items).to_string()), "");
         assert_eq!(outcomes(&report), "web=PreferSameZone");
         let caveats = report["caveats"].to_string();

@@ -15,13 +15,13 @@ fn on_fargate(provisioned: &str) -> Vec<Value> {
 
 #[tokio::test]
 async fn a_pod_without_a_limit_is_judged_by_what_fargate_gave_it() {
-    for (provisioned, expected) in [
-        ("0.25vCPU 0.5GB", "web=Overlap"),
-        ("0.5vCPU 3GB", "web=PreferSameZone"),
-    ] {
+    for (provisioned, expected) in [("0.25vCPU 0.5GB", "need 120%"), ("0.5vCPU 3GB", "need 60%")] {
         let objects = on_fargate(provisioned);
-        assert_eq!(outcomes(&recommend(&cluster(&objects, &[]), "")), expected);
+        let of_files = recommend(&cluster(&objects, &[]), "");
         let of_cluster = ask_json(serving_objects(&objects)).await;
-        assert_eq!(outcomes(&of_cluster), expected);
+        for report in [of_files, of_cluster] {
+            let message = report["services"][0]["message"].to_string();
+            assert!(message.contains(expected), "{message}");
+        }
     }
 }

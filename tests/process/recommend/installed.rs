@@ -156,9 +156,12 @@ async fn the_actions_follow_the_settings_of_the_installation() {
     let net = with(&["--safety-net", "--weights-from=load"]).await;
     assert_eq!(
         outcomes(&net),
-        "large=Overlap, local=fine as it is, web=PreferSameZone"
+        "large=Overlap, local=fine as it is, web=Overlap"
     );
-    assert_eq!(net["services"][2]["change"]["annotations"], Value::Null);
+    // Without a safe start, a candidate gets the field. The net is on already.
+    let unstarted = with(&["--safety-net"]).await;
+    let change = json!({"trafficDistribution": "PreferClose"});
+    assert_eq!(unstarted["services"][2]["change"], change);
 
     // Without a controller, there is neither a net nor a safe start.
     let alone = with(&["--controller=false"]).await;
@@ -223,7 +226,7 @@ async fn an_unknown_data_plane_is_a_caveat_and_stops_only_the_action_for_grpc() 
     let report = ask_json(server).await;
     assert_eq!(
         outcomes(&report),
-        "large=Overlap, web=PreferSameZone, rpc=open connections"
+        "large=Overlap, web=Overlap, rpc=open connections"
     );
     let caveat = report["caveats"][0].as_str().unwrap();
     assert!(caveat.contains("data plane is unknown"), "{caveat}");

@@ -113,7 +113,11 @@ fn a_refusal_names_all_that_the_annotation_would_overrule() {
     let folder = cluster(&[super::bypass::ingress("web")], &[web]);
     let report = output(&folder, "web").replace("\n ", "");
     let script = folder.run("recommend -f a web -o kubectl");
-    for sign in ["Ingress", "may be Kafka", "revert a change"] {
+    for sign in [
+        "a proxy or a load balancer",
+        "may be Kafka",
+        "revert a change",
+    ] {
         assert!(report.contains(sign), "{report}");
         assert!(stderr(&script).contains(sign), "{script:?}");
     }

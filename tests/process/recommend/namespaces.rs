@@ -179,5 +179,8 @@ fn the_largest_savings_get_the_places_that_the_others_leave() {
     let skipped =
         [2, 1, 0].map(|it| json!({"service": format!("shop/s{it}"), "reason": "RewriteLimit"}));
     assert_eq!(report["inheritedOverlap"]["skipped"], json!(skipped));
-    assert_eq!(report["totals"]["actions"], json!({"None": 203}));
+    assert_eq!(
+        report["totals"]["actions"],
+        json!({"None": 200, "PreferSameZone": 3})
+    );
 }

@@ -19,6 +19,7 @@ fn with_four_cores(workload: &Workload) -> Folder {
         let resources = json!({"requests": {"cpu": "4"}, "limits": {"cpu": "4"}});
         pod["spec"]["containers"][0]["resources"] = resources;
     }
+    objects.extend(on_cilium());
     cluster(&objects, &[])
 }
 
@@ -57,7 +58,7 @@ fn pods_that_have_just_changed_get_the_safe_start_in_the_last_row_without_a_savi
     let large = Workload::new("shop/large", [4; 3], 450);
     let folder = cluster(&just_changed(large), &[quiet("shop/small")]);
     let report = recommend(&folder, "");
-    assert_eq!(outcomes(&report), "large=Overlap, small=PreferSameZone");
+    assert_eq!(outcomes(&report), "large=Overlap, small=Overlap");
     let advice = &report["services"][0];
     assert_eq!(
         advice["change"],

@@ -120,6 +120,19 @@ fn the_rest_of_the_plan_is_still_offered_after_the_annotation() {
 }
 
 #[test]
+fn a_named_service_has_the_action_of_the_whole_plan() {
+    let mut auto = quiet("shop/auto").annotated(TOPOLOGY_MODE, "Auto");
+    auto.hint_own_zones();
+    let folder = cluster(&[], &[loaded("shop/web"), auto]);
+    assert_eq!(
+        outcomes(&recommend(&folder, "")),
+        "web=Overlap, auto=Overlap"
+    );
+    let named = recommend(&folder, "shop/auto");
+    assert_eq!(own_settings(&named), [("auto", "Overlap")].into());
+}
+
+#[test]
 fn each_namespace_without_the_annotation_has_a_reason() {
     let workloads = [loaded("shop/web"), grpc("calls/web"), loaded("done/web")];
     let folder = cluster(&[opted_in("done")], &workloads);

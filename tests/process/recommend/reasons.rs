@@ -11,9 +11,9 @@ fn with_port(workload: Workload, name: &str, port: u16) -> Workload {
 fn only_a_broker_s_port_counts_as_kafka() {
     const KAFKA: &str = "may be Kafka, which ignores hints";
     for (name, port, expected) in [
-        ("kafka-connect", 8083, "PreferSameZone"),
-        ("http-kafka-bridge", 8080, "PreferSameZone"),
-        ("kafka-metrics", 9308, "PreferSameZone"),
+        ("kafka-connect", 8083, "Overlap"),
+        ("http-kafka-bridge", 8080, "Overlap"),
+        ("kafka-metrics", 9308, "Overlap"),
         ("kafka-internal", 9093, KAFKA),
         ("tcp-kafka", 9093, KAFKA),
         ("broker", 9092, KAFKA),

@@ -114,22 +114,21 @@ fn every_change_has_a_row_and_the_other_services_one_for_each_reason() {
             _ => loaded(&key("grpc")).merged(&grpc),
         });
     }
-    let report = output(&cluster(&[], &workloads), "");
+    let report = output(&cluster(&[], &workloads), "-o wide");
     let names = report
         .lines()
-        .take_while(|it| !it.starts_with("The annotation"))
         .filter_map(|it| it.strip_prefix("shop/change-"));
     let names: Vec<_> = names.map(|it| it.split(' ').next().unwrap()).collect();
     let mut expected: Vec<_> = (0..20).rev().map(|it| format!("{:02}", 3 * it)).collect();
     expected.push("hot".to_owned());
     assert_eq!(names, expected);
 
-    assert_eq!(
-        row(&report, "20, such as shop/owned"),
-        "20, such as shop/owned-01 36% a controller owns it"
-    );
-    let of_grpc = row(&report, "20, such as shop/grpc");
-    assert!(of_grpc.contains("grpc-02 36% open connections; could help: a limit"));
+    for group in [
+        "20, such as shop/owned-01 36% 33% none: a controller owns it",
+        "20, such as shop/grpc-02 36% 33% none: open connections; could help: a limit",
+    ] {
+        assert!(in_one_line(&report).contains(group), "{report}");
+    }
     assert!(
         report.lines().all(|it| it.chars().count() <= 80),
         "{report}"
@@ -189,7 +188,7 @@ fn missing_metrics_do_not_read_as_nothing_to_gain() {
     objects.retain(|it| it["kind"] != "PodMetrics");
     let report = output(&cluster(&objects, &[]), "");
     assert!(
-        row(&report, "shop/web").ends_with("the pods' metrics"),
+        in_one_line(&report).contains("not enough data; could help: the pods' metrics"),
         "{report}"
     );
     assert!(

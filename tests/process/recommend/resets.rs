@@ -33,7 +33,7 @@ pub(super) fn calico(tag: &str) -> Vec<Value> {
     vec![agent("calico-node", &container)]
 }
 
-/// Each Service is named after the action that it would get.
+/// Each Service is named after the action that it would get on Cilium.
 fn one_for_each_action() -> [Workload; 3] {
     [
         quiet("shop/prefersamezone"),
@@ -73,11 +73,7 @@ fn a_remedied_or_unknown_data_plane_stops_no_action() {
     ] {
         let report = recommend(&cluster(&data_plane, &one_for_each_action()), "");
         for service in report["services"].as_array().unwrap() {
-            assert_eq!(
-                service["name"],
-                outcome(service).to_lowercase(),
-                "{data_plane:?}"
-            );
+            assert_ne!(service["action"], "None", "{data_plane:?}");
         }
     }
 }

@@ -101,7 +101,8 @@ fn no_gain_is_named_if_it_is_small_or_the_guess_is_not_the_obstacle() {
 fn the_statement_makes_a_candidate_in_both_commands() {
     let web = Workload::new("shop/web", TWO_EACH, 600);
     for (value, action, candidates) in [("several", "PreferSameZone", 1), ("auto", "Overlap", 0)] {
-        let folder = cluster(&with_two_cores(&web.clone().annotated(THREADS, value)), &[]);
+        let objects = with_two_cores(&web.clone().annotated(THREADS, value));
+        let folder = cluster(&[objects, on_cilium()].concat(), &[]);
         assert_eq!(outcome(&recommend(&folder, "")["services"][0]), action);
         let preview = &folder.report("-A --safety-net -f a")["safetyNetPreview"];
         assert_eq!(preview["candidates"].as_array().unwrap().len(), candidates);

@@ -203,7 +203,7 @@ fn busy_after(days: usize) -> FixedServer {
 }
 
 async fn with_store(store: FixedServer, format: &str) -> Output {
-    let folder = cluster(&[], &[quiet("shop/web")]);
+    let folder = cluster(&on_cilium(), &[quiet("shop/web")]);
     let url = format!("http://127.0.0.1:{}", store.port());
     run(&folder, &format!("-f a --prometheus-url {url} -o {format}")).await
 }

@@ -897,7 +897,8 @@ fn a_namespace_that_opts_out_names_the_services_that_kubernetes_takes_over() {
     let namespace = |name: &str, annotations: Value| json!({"kind": "Namespace", "metadata": {"name": name, "annotations": annotations}});
     let key = || json!({"zonewise.dev/heuristic": "Overlap"});
     let off = || json!({"zonewise.dev/heuristic": "Overlap", "zonewise.dev/mode": "Off"});
-    let near = service("web", &json!({})).distribution("PreferClose");
+    let near = service("web", &json!({"zonewise.dev/overload-threshold": "20%"}))
+        .distribution("PreferClose");
     for (service, name, new, expected) in [
         (&near, "shop", json!({}), true),
         (&near, "shop", off(), true),

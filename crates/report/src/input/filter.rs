@@ -34,6 +34,26 @@ impl Filter {
             && self.selector.as_ref().is_none_or(has_labels)
     }
 
+    /// Whether it can select a part of a Namespace.
+    pub(crate) fn is_partial(&self) -> bool {
+        !self.names.is_empty() || self.selector.is_some() || self.text.is_some()
+    }
+
+    /// The filter for the whole Namespace of the selected Services, or for all if they have several.
+    pub(crate) fn widened(&self, cluster: &Cluster) -> Self {
+        let services = self.services(cluster);
+        let mut namespaces: Vec<&str> = services.iter().map(|it| split(it).0).collect();
+        namespaces.dedup();
+        match namespaces[..] {
+            [only] if self.is_partial() => Self {
+                namespace: Some(only.to_owned()),
+                ..Self::default()
+            },
+            [_, _, ..] if self.is_partial() => Self::default(),
+            _ => self.clone(),
+        }
+    }
+
     /// The sorted `namespace/name` of the Services that it [selects](Self::selects).
     pub fn services(&self, cluster: &Cluster) -> Vec<Arc<str>> {
         let mut names = cluster.service_names();

@@ -133,6 +133,26 @@ impl Plan {
             sizes,
         }
     }
+
+    /// Keeps the Services of the `filter`. A part of a Namespace gets their actions as own settings.
+    pub(super) fn select(mut self, survey: &Survey<'_>, filter: &Filter) -> Self {
+        if !filter.is_partial() {
+            return self;
+        }
+        self.choices
+            .retain(|it| filter.selects(survey.cluster, &it.service));
+        self.sizes = survey.sizes(self.choices.iter().map(|it| &it.row));
+        rank::sort(survey, &self.sizes, &mut self.choices);
+
+        let partial =
+            |it: String| WithoutAnnotation::new(&it, WhyNoAnnotation::PartialSelection, None);
+        let all = &mut self.without_annotation;
+        all.extend(std::mem::take(&mut self.annotated).into_iter().map(partial));
+        let selected: BTreeSet<&str> = self.choices.iter().map(|it| split(&it.service).0).collect();
+        all.retain(|it| selected.contains(&*it.namespace));
+        all.sort_by(|one, other| one.namespace.cmp(&other.namespace));
+        self
+    }
 }
 
 impl WithoutAnnotation {
@@ -164,21 +184,28 @@ fn obstacle_in_settings(
         Some(WhyNoAnnotation::DefaultMode)
     } else if policy.mode != Mode::Active {
         Some(WhyNoAnnotation::NotActive)
-    } else if !filter.names.is_empty() || filter.selector.is_some() || filter.text.is_some() {
+    } else if filter.is_partial() {
         Some(WhyNoAnnotation::PartialSelection)
     } else {
         None
     }
 }
 
+/// The `cluster` with the annotation on these `namespaces`.
+pub(super) fn annotated<'a>(
+    cluster: &Cluster,
+    namespaces: impl Iterator<Item = &'a str>,
+) -> Cluster {
+    cluster.assuming_namespaces(namespaces.map(|namespace| {
+        let mut record = cluster.namespace(namespace).unwrap_or_default();
+        Arc::make_mut(&mut record).annotations.heuristic = Some(Ok(Heuristic::Overlap));
+        (namespace.into(), record)
+    }))
+}
+
 /// The cluster once the `namespaces` have the annotation, and the leader has picked.
 fn with_annotations(survey: &Survey<'_>, namespaces: &BTreeSet<String>) -> Cluster {
-    let records = namespaces.iter().map(|namespace| {
-        let mut record = survey.cluster.namespace(namespace).unwrap_or_default();
-        Arc::make_mut(&mut record).annotations.heuristic = Some(Ok(Heuristic::Overlap));
-        (namespace.as_str().into(), record)
-    });
-    let cluster = survey.cluster.assuming_namespaces(records);
+    let cluster = annotated(survey.cluster, namespaces.iter().map(String::as_str));
     if namespaces.is_empty() {
         return cluster;
     }
@@ -257,10 +284,15 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
 /// Why the annotation would help none of the Services of a Namespace.
 fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
     let any = |test: &dyn Fn(&Choice) -> bool| choices.iter().any(|it| test(it));
-    if any(&|it| it.is_by_annotation() && !it.verdict.is_incidental) {
-        None
-    } else if any(&|it| it.effect == Effect::Placed && it.verdict.lacks_forecast) {
+    let is_helped = |it: &Choice| it.is_by_annotation() && !it.verdict.is_incidental;
+    let is_placed = |it: &Choice| it.effect == Effect::Placed;
+    // Without samples, a safe start would never end.
+    if any(&|it| is_placed(it) && it.verdict.lacks_forecast)
+        && !any(&|it| is_placed(it) && is_helped(it))
+    {
         Some(WhyNoAnnotation::NoData)
+    } else if any(&is_helped) {
+        None
     } else if any(&|it| it.effect == Effect::Skipped(Skip::RewriteLimit)) {
         Some(WhyNoAnnotation::RewriteLimit)
     } else if any(&|it| it.effect == Effect::Skipped(Skip::DataPlane)) {

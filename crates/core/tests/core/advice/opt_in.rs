@@ -100,7 +100,10 @@ fn an_opt_in_of_the_namespace_names_the_data_planes_that_miss_it() {
 
 #[test]
 fn an_inherited_opt_in_beside_a_traffic_distribution_is_told_to_replace_it() {
-    let mut objects = with(&json!({}), Some("PreferSameZone"));
+    let mut objects = with(
+        &json!({"zonewise.dev/safety-net": "false"}),
+        Some("PreferSameZone"),
+    );
     let namespace =
         json!({"kind": "Namespace", "metadata": {"name": "shop", "annotations": {KEY: "Overlap"}}});
     objects

@@ -211,7 +211,7 @@ fn services_inherit_and_can_override_namespace_annotations() {
         env.add(namespace(annotations));
         env.verdict(&slice("aabc"))
     };
-    let auto = || json!({"service.kubernetes.io/topology-mode": "Auto"});
+    let auto = || json!({"zonewise.dev/heuristic": "Auto"});
     let overlap = || json!({"service.kubernetes.io/topology-mode": "zonewise.dev/Overlap"});
     let stripped = "Strip MinAllocationExceedsOverloadThreshold";
     assert_eq!(in_namespace(json!({}), auto()), stripped);

@@ -112,6 +112,8 @@ pub struct World {
     /// Without both, the leader can't read the pods, so that it guesses no capacity either.
     pub limit: Option<f64>,
     pub request: Option<f64>,
+    /// Whether the leader may not read the pods, whatever they have.
+    pub refuses_pods: bool,
     /// The first so many pods belong to another Deployment, with half the limit.
     pub small_pods: usize,
 
@@ -188,6 +190,7 @@ impl World {
             bias: Vec::new(),
             limit: None,
             request: None,
+            refuses_pods: false,
             small_pods: 0,
             drift: 0.0,
             bursts_in_day: 0,

@@ -115,7 +115,7 @@ fn the_hints_do_not_alternate_while_replicas_of_both_versions_answer() {
 #[test]
 fn it_has_overlap_while_the_capacity_of_its_pods_is_unknown() {
     let mut world = annotated(UNEVEN_PODS);
-    let sizes = (world.limit.take(), world.request.take());
+    world.refuses_pods = true;
     world.send(60, EVEN_CLIENTS);
     assert!(
         !world.is_marked() && world.overload() < 0.25,
@@ -123,7 +123,7 @@ fn it_has_overlap_while_the_capacity_of_its_pods_is_unknown() {
         world.overload()
     );
 
-    (world.limit, world.request) = sizes;
+    world.refuses_pods = false;
     world.send(60, EVEN_CLIENTS);
     assert!(world.is_marked() && world.has_kubernetes_hints());
 }

@@ -161,7 +161,7 @@ impl World {
         }
         // The leader knows new resources at once.
         self.known_resources.clear();
-        self.can_read_pods =
-            self.limit.is_some() || self.request.is_some() || self.prefers_same_zone();
+        let has_size = self.limit.is_some() || self.request.is_some();
+        self.can_read_pods = (has_size || self.prefers_same_zone()) && !self.refuses_pods;
     }
 }
