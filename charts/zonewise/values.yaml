@@ -46,7 +46,7 @@ safetyNet:
   enabled: auto
 
 # -- How hints are planned for Services that only have `trafficDistribution: PreferSameZone` (or `PreferClose`): zonewise's `Auto`, `Overlap` or
-# `PreferZone`. With `None` Kubernetes hints them, unless an annotation on the Service or its Namespace opts them in.
+# `PreferZone`. With `None` Kubernetes hints them, unless the safety net or an annotation applies.
 # @section -- Behavior
 trafficDistribution: None
 

@@ -23,8 +23,10 @@ struct Case {
     change: Value,
 }
 
+/// Overlap skips a gRPC Service, so a quiet one gets `PreferSameZone`.
 fn quiet() -> Workload {
-    Workload::new("shop/web", [2; 3], 100)
+    let grpc = json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}});
+    Workload::new("shop/web", [2; 3], 100).merged(&grpc)
 }
 
 fn cases() -> [Case; 3] {

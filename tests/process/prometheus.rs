@@ -234,7 +234,7 @@ fn one_command_prints_the_largest_savings_first() {
         ("web", "$1,051"),
         ("search", "$526"),
     ] {
-        for part in [name, saving, "PreferSameZone"] {
+        for part in [name, saving, "Overlap"] {
             let found = rest.split_once(part);
             rest = found
                 .unwrap_or_else(|| panic!("no {part} in order: {text}"))

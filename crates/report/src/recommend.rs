@@ -132,6 +132,9 @@ pub struct ServiceAction {
     /// Whether its bytes may be far above their estimate.
     #[serde(skip)]
     pub has_upper_estimate: bool,
+    /// Whether it gets Overlap only because its Namespace does.
+    #[serde(skip)]
+    is_incidental: bool,
     /// The load that the safety of the action rests on, if there is one.
     #[serde(skip)]
     load: Option<PeakLoad>,
@@ -215,6 +218,7 @@ impl Recommendation {
             let key = service.key();
             let recommended = Recommended {
                 action: service.action,
+                is_incidental: service.is_incidental,
                 reason: service.reason,
                 message: service.message,
                 in_zone_share: service.in_zone.map(|it| it.end),
@@ -298,6 +302,7 @@ impl Choice {
             by_annotation: is_annotated && self.is_by_annotation(),
             bypass: bypass.map(|it| it.summary.clone()),
             lacks_forecast: self.verdict.lacks_forecast,
+            is_incidental: self.verdict.is_incidental,
             overruled: [],
             remedy,
             is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,

@@ -43,7 +43,7 @@ tests![
     safety_net::a_pilot_borrows_until_it_is_excluded_undone_or_uninstalled(),
     safety_net::the_commands_of_the_notes_work_in_their_order(),
     safety_net::the_chart_value_lends_until_it_is_undone_or_uninstalled(),
-    ways_out::strip_removes_the_hints_that_a_default_mode_has_left(),
+    ways_out::the_leader_withdraws_the_hints_of_a_default_mode_that_has_ended(),
     ways_out::no_documented_way_out_overloads_a_pod(),
     rendered::applying_the_manifest_twice_leaves_zonewise_hinting(),
     rendered::the_job_does_nothing_after_a_move_from_helm_to_manifests(),

@@ -11,8 +11,10 @@ use super::tools::kustomize;
 use crate::chart::helm::output_of;
 use crate::support::plane::{self, Plane};
 
+/// Overlap skips a gRPC Service, so a quiet one gets `PreferSameZone`.
 pub(super) fn quiet(key: &str) -> Workload {
-    Workload::new(key, [2; 3], 100)
+    let grpc = json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}});
+    Workload::new(key, [2; 3], 100).merged(&grpc)
 }
 
 fn loaded(key: &str) -> Workload {

@@ -292,7 +292,7 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
     until(
         "the need",
         || tuning(&api),
-        Some("threshold=200,need=3.3".into()),
+        Some("threshold=200,need=3.3,by=net".into()),
     )
     .await;
     shows(
@@ -307,7 +307,7 @@ async fn as_a_safety_net_for_prefer_same_zone_the_threshold_rises_with_spare_cpu
     until(
         "the fall",
         || tuning(&api),
-        Some("threshold=21,need=10.89".into()),
+        Some("threshold=21,need=10.89,by=net".into()),
     )
     .await;
     shows(

@@ -15,7 +15,7 @@ fn on_fargate(provisioned: &str) -> Vec<Value> {
 
 #[tokio::test]
 async fn a_pod_without_a_limit_is_judged_by_what_fargate_gave_it() {
-    for (provisioned, expected) in [("0.25vCPU 0.5GB", "need 120%"), ("0.5vCPU 3GB", "need 60%")] {
+    for (provisioned, expected) in [("0.25vCPU 0.5GB", "need 180%"), ("0.5vCPU 3GB", "need 90%")] {
         let objects = on_fargate(provisioned);
         let of_files = recommend(&cluster(&objects, &[]), "");
         let of_cluster = ask_json(serving_objects(&objects)).await;

@@ -84,19 +84,22 @@ fn the_annotations_of_the_actions_keep_their_names() {
     let loaded = |key| Workload::new(key, [2; 3], 450);
     let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
     let guess = Workload::new("shop/guess", [2; 3], 100).merged(&kafka);
+    let grpc = json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}});
     let workloads = [
         loaded("shop/loaded"),
         guess.annotated("recommend.zonewise.dev/follows-hints", "true"),
+        Workload::new("shop/quiet", [2; 3], 90).merged(&grpc),
     ];
     let folder = Folder::with("a", dump(&nodes([8; 3]), &workloads));
-    let output = folder.run("recommend loaded guess -o json -f a");
+    let output = folder.run("recommend loaded guess quiet -o json -f a");
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     let of_loaded = json!({
         "service.kubernetes.io/topology-mode": "zonewise.dev/Overlap",
     });
-    let of_guess = json!({"zonewise.dev/safety-net": "true"});
+    let of_quiet = json!({"zonewise.dev/safety-net": "true"});
     assert_eq!(report["services"][0]["change"]["annotations"], of_loaded);
-    assert_eq!(report["services"][1]["change"]["annotations"], of_guess);
+    assert_eq!(report["services"][1]["change"]["annotations"], of_loaded);
+    assert_eq!(report["services"][2]["change"]["annotations"], of_quiet);
 }
 
 const ROUTES: [&str; 20] = [

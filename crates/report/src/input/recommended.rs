@@ -41,6 +41,9 @@ pub struct Recommended {
     /// Whether it warns that the first hints of the Service's own opt-in could fill a pod.
     #[serde(skip)]
     pub is_warning: bool,
+    /// Whether the action only follows from the annotation that helps other Services.
+    #[serde(skip)]
+    pub is_incidental: bool,
 }
 
 impl Recommended {

@@ -110,7 +110,7 @@ fn inherited(survey: &Survey<'_>, planned: &Cluster, now: &Choice) -> Option<Act
     };
     let change = ServiceChange::overlap(&opt_in.values(state.service.as_deref()?));
     let message = format!(
-        "The annotation of its Namespace gives it Overlap. {}",
+        "It inherits Overlap once its Namespace has the annotation. Until then: {}",
         now.verdict.message
     );
     let mut verdict = ActionVerdict::act(Action::Overlap, change, "it inherits Overlap", message);

@@ -165,7 +165,8 @@ fn advice(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
     if let Some(recommended) = service.row.recommended.as_deref() {
         let text = format!("zonewise {}. {}", recommended.brief(), recommended.message);
         paragraph(out, BOLD, Indent::BLOCK, &text)?;
-        is_answered = recommended.has_action() || recommended.is_warning;
+        let is_remedy = recommended.has_action() && !recommended.is_incidental;
+        is_answered = is_remedy || recommended.is_warning;
     }
     if !is_answered {
         changes(out, service)?;

@@ -223,7 +223,7 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     .await;
 }
 
-pub async fn strip_removes_the_hints_that_a_default_mode_has_left() {
+pub async fn the_leader_withdraws_the_hints_of_a_default_mode_that_has_ended() {
     let mut env = InstallEnv::start().await;
     install(
         &env,
@@ -244,12 +244,13 @@ pub async fn strip_removes_the_hints_that_a_default_mode_has_left() {
         "helm -n zonewise upgrade zonewise charts/zonewise --reuse-values --set defaultMode=None";
     run(&env, &[undo]).await;
     roll_out(&mut env).await;
-    let left = slices::serving(&env.slices("web").await);
-    assert_eq!(left, [6; 3], "the new leader leaves the hints");
+    eventually("the hints and the start are gone", async || {
+        let web = env.slices("web").await;
+        slices::unhinted(&web).and_then(|()| slices::lack_stored_values(&web))
+    })
+    .await;
 
     let [strip] = commands("operations.md", "Strip");
     run(&env, &[format!("{} --yes", strip[0])]).await;
-    slices::unhinted(&env.slices("web").await).expect("the hints are gone");
-    slices::lack_stored_values(&env.slices("web").await).expect("the start is gone");
     slices::starting(&env.slices("own").await).expect("an opted-in Service keeps its hints");
 }

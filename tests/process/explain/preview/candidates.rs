@@ -152,7 +152,10 @@ fn the_value_suits_the_version_and_the_data_plane() {
         ("v1.30.9", &cilium, None),
     ] {
         let node = node("extra", "zone-a", 1).with("/status/nodeInfo/kubeletVersion", version);
-        let folder = dump(&[vec![node], data_plane.clone(), unhinted("web", QUIET)]);
+        // Without a safe start, a candidate gets the field in place of Overlap.
+        let shop = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}});
+        let shop = shop.annotated("zonewise.dev/zone-weights", "zone-a=1,zone-b=1,zone-c=1");
+        let folder = dump(&[vec![node, shop], data_plane.clone(), unhinted("web", QUIET)]);
         let output = folder.run("explain --safety-net -o json -f a");
         assert_eq!(
             names(&output).is_empty(),
