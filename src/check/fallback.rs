@@ -21,8 +21,8 @@ pub(super) fn check(fallbacks: &[ServiceFallback]) -> Finding {
     overloads(&others).and(returns)
 }
 
-/// The owners of these Services chose their `trafficDistribution`, so an uneven load alone is no reason to warn. The finding
-/// has no `services`, because scripts remove the field from those.
+/// The owners of these Services chose their `trafficDistribution`, so an uneven load alone is no
+/// reason to warn. The finding has no `services`, because scripts remove the field from those.
 fn own_choices(fallbacks: &[&ServiceFallback]) -> Finding {
     let mut busy = Vec::new();
     let mut unmeasured = Vec::new();

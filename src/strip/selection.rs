@@ -83,7 +83,8 @@ pub(crate) struct StripPlan {
     /// Those of them with weights, or with other hints than Kubernetes' own. No other has help,
     /// stored or decided.
     pub may_have_help: BTreeSet<String>,
-    /// The Services with `topology-mode: Auto`, by `namespace/name`, and the command that removes it.
+    /// The Services with `topology-mode: Auto`, by `namespace/name`, and the command that removes
+    /// it.
     pub handed_over: BTreeMap<String, String>,
     /// The Services that have a slice here, by `namespace/name`.
     pub services: BTreeSet<String>,

@@ -1,5 +1,5 @@
-//! What a look at the cluster has found, and how to fix it. `check` prints findings, and reports warn
-//! with those about the data plane.
+//! What a look at the cluster has found, and how to fix it. `check` prints findings, and reports
+//! warn with those about the data plane.
 
 use std::fmt::Display;
 

@@ -14,7 +14,7 @@
 //! | part | files | meaning |
 //! |---|---|---|
 //! | demand | `demand.rs` | the zones' shares by the pods' load, by the clients' bytes, and without cordoned zones. With at most one sample, also by other nodes |
-//! | suggestion | `suggestion.rs`, `propose.rs` | added or moved pods, and their planned result in a *trial*, which is a copy of the Service (`trials/trial.rs`) |
+//! | suggestion | `suggestion.rs`, `propose.rs` | added or moved pods, and their planned result in a *trial*, which is a copy of the Service (`trials.rs` in `zonewise-hints`) |
 //! | search | `remedy.rs`, `placement.rs` | the pods and placements to try. A *placement* is the number of pods in each zone |
 //! | verdict | `judge.rs` | a table has the results of a change under each demand. It makes the change a gain, merely safe, or rejected |
 //! | overload | `overload.rs` | *planned* if the weights predict it, and otherwise *unexplained* |

@@ -132,7 +132,7 @@ pub struct ServiceAction {
     /// Whether its bytes may be far above their estimate.
     #[serde(skip)]
     pub has_upper_estimate: bool,
-    /// Whether it gets Overlap only because its Namespace does.
+    /// Whether it has the action only because its Namespace gets the annotation.
     #[serde(skip)]
     is_incidental: bool,
     /// The load that the safety of the action rests on, if there is one.
@@ -183,6 +183,14 @@ impl Recommendation {
     pub fn names(&self, test: fn(&ServiceAction) -> bool) -> Vec<String> {
         let services = self.services.iter().filter(|it| test(it));
         services.map(ServiceAction::key).collect()
+    }
+
+    /// Withdraws the actions that the annotation applies.
+    pub fn keep_own_settings(&mut self) {
+        for service in self.services.iter_mut().filter(|it| it.by_annotation) {
+            service.action = Action::None;
+            service.change = ServiceChange::default();
+        }
     }
 
     /// Whether any Service has an action.

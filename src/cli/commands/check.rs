@@ -49,7 +49,8 @@ Exit status:
 The checks: ", doc_link!("troubleshooting.md#checks")))]
 pub(in crate::cli) struct CheckArgs {
     /// Check whether zonewise can be installed on this cluster, and what it would change. As
-    /// in the chart, the safety net is on unless --safety-net or --traffic-distribution says otherwise
+    /// in the chart, the safety net is on unless --safety-net or --traffic-distribution says
+    /// otherwise
     #[arg(long, conflicts_with_all = ["webhook_configuration", "lease_name"])]
     pre: bool,
     /// Retry until no check fails and the rollout of zonewise is complete, for at most this long; 5m without a value

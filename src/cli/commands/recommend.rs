@@ -85,6 +85,9 @@ pub(in crate::cli) struct RecommendArgs {
     /// Output format
     #[arg(short, long, value_enum, default_value_t)]
     output: RecommendOutput,
+    /// With -o kubectl, kustomize or values, omit the changes that the Namespaces' annotation makes
+    #[arg(long)]
+    own_settings: bool,
     #[command(flatten)]
     prometheus: PrometheusArgs,
     #[command(flatten)]
@@ -158,7 +161,15 @@ pub(super) fn run(mut args: RecommendArgs, matches: &clap::ArgMatches) -> Result
     args.selection.add_names(names);
     args.selection.check_no_file()?;
     args.selection.default_to_all_namespaces();
-    let answer = crate::cli::support::block_on(answer(&args, invocation))?;
+    if args.own_settings && !args.output.is_for_applying() {
+        return Err(Failure::usage(
+            "--own-settings needs -o kubectl, kustomize or values",
+        ));
+    }
+    let mut answer = crate::cli::support::block_on(answer(&args, invocation))?;
+    if args.own_settings {
+        answer.recommendation.keep_own_settings();
+    }
 
     if args.output.is_for_applying() {
         // Standard output is the file, so the caveats go to standard error.

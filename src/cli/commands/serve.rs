@@ -324,7 +324,9 @@ impl ServeArgs {
         let mut options = self.decisions.cluster_options();
         let has_query = prometheus.is_some_and(|sources| sources.load_query.is_some());
         options.lacks_cpu_samples = has_query || !self.controller.is_enabled();
+        // The chart always passes this flag, and grants the permission for any of three settings.
         let reads_cpu = self.controller.measures_load()
+            || !is_given("measure_load")
             || options.safety_net
             || self.decisions.settings().weights_from == WeightsFrom::Load;
         options.lacks_metrics_role = self.has_leader() && !reads_cpu;

@@ -38,14 +38,15 @@ use crate::strip::selection::{Selection, StripPlan};
 /// implementation, opt out, or never opted in. A Service under the safety net counts as opted in by its trafficDistribution.
 /// That holds while its slices store the net's measurement, even after an uninstall.
 ///
-/// It also keeps hints that Kubernetes would write again: the Service has PreferSameZone but not Auto, the
-/// EndpointSlice controller manages the slice, and each ready endpoint is hinted for its own zone.
-/// It keeps those of Kubernetes' own Auto too, if it may list the nodes and finds no weights.
+/// It also keeps hints that Kubernetes would write again: the Service has PreferSameZone but not
+/// Auto, the EndpointSlice controller manages the slice, and each ready endpoint is hinted for its
+/// own zone. It keeps those of Kubernetes' own Auto too, if it may list the nodes and finds no
+/// weights.
 ///
 /// Kubernetes then writes its own hints for Services with topology-mode: Auto or a trafficDistribution. Before it writes,
-/// strip names these Services, their predicted load, and the commands that prevent this. A command removes a
-/// trafficDistribution only if the Service borrows pods, and a pod would be busy or its load is unknown.
-/// strip also removes zonewise.dev/weights from the slices.
+/// strip names these Services, their predicted load, and the commands that prevent this. A command
+/// removes a trafficDistribution only if the Service borrows pods, and a pod would be busy or its
+/// load is unknown. strip also removes zonewise.dev/weights from the slices.
 ///
 /// The installation's settings and selectors apply, even in mode Off. A flag or a variable wins. At the end, strip names
 /// the slices that still have hints which Kubernetes did not ask for.

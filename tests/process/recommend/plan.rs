@@ -85,6 +85,39 @@ fn only_a_grpc_service_that_has_traffic_counts_as_quiet() {
 }
 
 #[test]
+fn the_printed_script_has_only_what_the_annotation_does_not_change() {
+    let folder = cluster(&[], &[loaded("shop/web"), grpc_at("shop/quiet", 100)]);
+    let report = in_one_line(&output(&folder, "").replace("\\\n", ""));
+    assert!(
+        report.contains("recommend -f a --own-settings -o kubectl"),
+        "{report}"
+    );
+    for format in ["kubectl", "kustomize"] {
+        let file = output(&folder, &format!("--own-settings -o {format}"));
+        assert!(
+            file.contains("shop/quiet") && !file.contains("shop/web"),
+            "{file}"
+        );
+    }
+}
+
+#[test]
+fn a_service_that_the_annotation_puts_under_the_net_has_that_action() {
+    let even = quiet("shop/even").in_same_zone().annotated(SPREAD, "100%");
+    let report = recommend(&cluster(&[], &[loaded("shop/web"), even]), "");
+    assert_eq!(outcomes(&report), "web=Overlap, even=SafetyNet");
+}
+
+#[test]
+fn a_namespace_gets_the_places_of_one_that_the_annotation_would_harm() {
+    let mut workloads: Vec<_> = (0..200).map(|it| loaded(&format!("ads/s{it}"))).collect();
+    workloads.push(Workload::new("ads/excluded", TWO_EACH, 500).annotated(SAFETY_NET, "false"));
+    workloads.push(quiet("shop/web"));
+    let report = recommend(&cluster(&[], &workloads), "");
+    assert_eq!(report["namespaceOptIn"]["namespaces"], json!(["shop"]));
+}
+
+#[test]
 fn services_with_prefer_same_zone_take_no_places() {
     let same_zone = |it| Workload::new(&format!("shop/s{it}"), [2, 2, 1], 300).in_same_zone();
     let mut workloads: Vec<Workload> = (0..260).map(same_zone).collect();

@@ -1,10 +1,10 @@
 //! Moves a Service with `PreferSameZone` between its Namespace's Overlap and the safety net, which
-//! needs the pods' CPU capacity. `decide/policy/own_distribution.rs` says how the slices store that.
+//! needs the pods' CPU capacity. `decide/policy/own_distribution.rs` says how slices store that.
 //!
 //! Either side continues from the stored weights and spread, as after a change of the annotation.
 
+use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
-use zonewise_hints::decide::pipeline::safe_start::first_value;
 
 use super::Reading;
 use super::change::{Change, WeightsUpdate};
@@ -43,7 +43,7 @@ impl Handover {
             *self = Self::default();
             return None;
         }
-        if service.net.is_some() && !lacks_mark(service) {
+        if !lacks_mark(service) {
             self.marked_in = Some(window);
         }
 
@@ -57,15 +57,18 @@ impl Handover {
         if !is_free || window - since < PATIENCE {
             return None;
         }
+        if wanted == Move::ToNet && self.marked_in.is_some_and(|it| window - it < RETRY) {
+            return None;
+        }
+        self.wanted = None;
         match wanted {
-            Move::ToNet if self.marked_in.is_some_and(|it| window - it < RETRY) => None,
             Move::ToNet => {
                 self.marked_in = Some(window);
                 to_net(service)
             }
             Move::ToOverlap => {
                 self.marked_in = None;
-                to_overlap(service)
+                Some(update(service, renewed(service)?, ChangeCause::ToOverlap))
             }
         }
     }
@@ -86,31 +89,28 @@ fn wanted_move(reading: Reading<'_>) -> Option<Move> {
     None
 }
 
+/// Whether the slices select Overlap, or would if the Namespace had it.
 fn lacks_mark(service: &CachedService<'_>) -> bool {
-    let stored = service.stored.as_ref();
-    stored.is_some_and(|it| it.has_zones() && !it.is_by_net())
+    service.net.is_none() || service.stored.as_ref().is_some_and(|it| !it.is_by_net())
 }
 
 fn to_net(service: &CachedService<'_>) -> Option<WeightsUpdate> {
-    let cause = match service.net {
-        Some(_) => ChangeCause::Measured,
-        None => ChangeCause::ToNet,
-    };
-    Some(update(service, renewed(service)?.by_net(), cause))
+    let mut stored = renewed(service)?;
+    if service.net.is_some() {
+        return Some(update(service, stored.by_net(), ChangeCause::Measured));
+    }
+    // Without weights, the net would return to Kubernetes' hints before it has a sample.
+    if !stored.has_zones() && !service.keeps_to_own_zones() {
+        stored = service.to_store(Some(&service.present), Tuning::default())?;
+    }
+    Some(update(service, stored.by_net(), ChangeCause::ToNet))
 }
 
-fn to_overlap(service: &CachedService<'_>) -> Option<WeightsUpdate> {
-    let snapshot = &service.snapshot;
-    let stored =
-        renewed(service).or_else(|| first_value(snapshot, &snapshot.capacity().weights))?;
-    Some(update(service, stored, ChangeCause::ToOverlap))
-}
-
-/// The stored value with a new time, and without a mark. `None` if it has no weights.
+/// What is stored, with a new time and without a mark.
 fn renewed(service: &CachedService<'_>) -> Option<StoredWeights> {
-    let stored = service.stored.as_ref().filter(|it| it.has_zones())?;
-    let renewed = StoredWeights::after(Some(stored), service.now, &stored.zones().collect())?;
-    Some(renewed.with_tuning(stored.tuning()))
+    let stored = service.stored.as_ref();
+    let weights = stored.into_iter().flat_map(StoredWeights::zones).collect();
+    Some(StoredWeights::after(stored, service.now, &weights)?.with_tuning(service.tuning()))
 }
 
 fn update(service: &CachedService<'_>, stored: StoredWeights, cause: ChangeCause) -> WeightsUpdate {
@@ -121,7 +121,7 @@ fn update(service: &CachedService<'_>, stored: StoredWeights, cause: ChangeCause
             before: present,
             overload: 0.0,
         },
-        is_learned: !stored.is_confirmed(),
+        is_learned: stored.has_zones() && !stored.is_confirmed(),
         stored,
         cause,
     }

@@ -1,8 +1,8 @@
 //! Every kind of finding: a fact about a Service that its owner should know. A finding can withhold suggestions, and never
 //! changes a decision. To add a kind, add its entry to [`RULES`].
 //!
-//! `cluster/facts/suitability.rs` decides whether hints suit a Service. The findings about that only
-//! word its objections.
+//! `cluster/facts/suitability.rs` decides whether hints suit a Service. The findings about that
+//! only word its objections.
 //!
 //! Users see a finding as a *caveat*, unless it is a `Note`:
 //!

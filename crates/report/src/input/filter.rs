@@ -39,7 +39,7 @@ impl Filter {
         !self.names.is_empty() || self.selector.is_some() || self.text.is_some()
     }
 
-    /// The filter for the whole Namespace of the selected Services, or for all if they have several.
+    /// Selects the whole Namespace of the selected Services, or all if they have several.
     pub(crate) fn widened(&self, cluster: &Cluster) -> Self {
         let services = self.services(cluster);
         let mut namespaces: Vec<&str> = services.iter().map(|it| split(it).0).collect();

@@ -9,10 +9,10 @@
 //! 5. A candidate gets `PreferSameZone` if rule 4 gives it nothing, or if the data plane needs a
 //!    setting on the Service anyway.
 //!
-//! Whatever these rules say, a Service to which the plan's annotation gives Overlap has that action.
+//! Whatever these rules say, a Service that the plan's annotation changes has that as its action.
 //! No rule gives an action if the data plane is known to reset the Service's connections.
-//! With over eight zones to plan as one, only rule 5 gives an action. No action takes a Service back,
-//! so whoever follows the actions twice has nothing left to do.
+//! With over eight zones to plan as one, only rule 5 gives an action. No action takes a Service
+//! back, so whoever follows the actions twice has nothing left to do.
 
 mod opt_in;
 mod reached;
@@ -82,6 +82,10 @@ pub(super) fn choose(
         return Some(choice);
     }
 
+    if effect == Effect::Net && choice.verdict.action == Action::None {
+        choice.verdict = inherited_net(survey, planned, &choice).unwrap_or(choice.verdict);
+    }
+
     let guesses = guesses(&choice.row, &state);
     if choice.verdict.action == Action::None && !guesses.is_empty() {
         let overruled = survey.assuming(name, ServiceState::following_hints, judge);
@@ -139,6 +143,27 @@ fn inherited(survey: &Survey<'_>, planned: &Cluster, now: &Choice) -> Option<Act
         verdict.end = None;
     }
     Some(verdict)
+}
+
+/// The action of a Service that the plan's annotation puts under the safety net, although the rules
+/// would not. `None` if the net could do nothing for it.
+fn inherited_net(survey: &Survey<'_>, planned: &Cluster, now: &Choice) -> Option<ActionVerdict> {
+    let annotated = Survey {
+        cluster: planned,
+        ..*survey
+    };
+    if outlook(&annotated, &now.service).protection != Protection::Possible {
+        return None;
+    }
+    let message = format!(
+        "It gets the safety net once its Namespace has the annotation. Until then: {}",
+        now.verdict.message
+    );
+    let change = ServiceChange::same_zone(None, true);
+    Some(ActionVerdict {
+        is_incidental: true,
+        ..ActionVerdict::act(Action::SafetyNet, change, "it inherits the net", message)
+    })
 }
 
 fn judge(

@@ -18,7 +18,7 @@ pub(super) enum Effect {
     TakenOver,
     /// It would keep `PreferSameZone`, and get the safety net.
     Net,
-    /// It inherits Overlap, now or by the plan, and gets no hints.
+    /// It gets no place, now or by the plan.
     Skipped(Skip),
 }
 

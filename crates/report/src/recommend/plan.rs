@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use zonewise_hints::cluster::facts::rewrite_limit::fits_rewrite_limit;
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
@@ -134,7 +135,7 @@ impl Plan {
         }
     }
 
-    /// Keeps the Services of the `filter`. A part of a Namespace gets their actions as own settings.
+    /// Keeps the Services of the `filter`. A part of a Namespace gets only own settings.
     pub(super) fn select(mut self, survey: &Survey<'_>, filter: &Filter) -> Self {
         if !filter.is_partial() {
             return self;
@@ -228,6 +229,7 @@ fn declined(
 
     let all: Vec<&Choice> = choices.values().collect();
     let mut declined = Vec::new();
+    let mut futile = Vec::new();
     for own in all.chunk_by(|one, other| split(&one.service).0 == split(&other.service).0) {
         let (namespace, _) = split(&own[0].service);
         if !annotated.contains(namespace) {
@@ -243,18 +245,27 @@ fn declined(
             let reason = WhyNoAnnotation::RewriteLimit;
             declined.push(WithoutAnnotation::new(namespace, reason, None));
         } else if let Some(reason) = why_futile(own) {
-            declined.push(WithoutAnnotation::new(namespace, reason, None));
+            futile.push(WithoutAnnotation::new(namespace, reason, None));
         }
     }
-    declined
+    // The places of the declined Namespaces may be of use to the others.
+    if declined.is_empty() {
+        futile
+    } else {
+        declined
+    }
 }
 
 /// How the annotation would leave the Service of the `choice` worse off.
 fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNoAnnotation> {
+    let name = &choice.service;
+    let resets = |it: &Objection| matches!(it, Objection::Resets(_));
+    if choice.effect == Effect::Net && survey.objections(name).iter().any(resets) {
+        return Some(WhyNoAnnotation::UnsuitedService);
+    }
     if !choice.effect.gives_overlap() {
         return None;
     }
-    let name = &choice.service;
     let snapshot = Snapshot::take(planned, Some(name));
     if NetSwitch::of(&snapshot) == NetSwitch::Excluded {
         return Some(WhyNoAnnotation::ExcludedService);
@@ -302,7 +313,7 @@ fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
     }
 }
 
-/// Withdraws the first own opt-in that would exceed the limit, and all later ones that add rewrites.
+/// Withdraws the first own opt-in beyond the limit, and all later ones that add rewrites.
 fn limit_rewrites(survey: &Survey<'_>, planned: &Cluster, choices: &mut [Choice]) {
     let adds_own = |it: &Choice| it.verdict.added_rewrites > 0 && !it.is_by_annotation();
     if !choices.iter().any(adds_own) {

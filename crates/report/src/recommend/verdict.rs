@@ -56,7 +56,7 @@ pub(super) struct ActionVerdict {
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
     pub lacks_forecast: bool,
-    /// Whether the Service gets Overlap only because its Namespace does.
+    /// Whether the Service has the action only because its Namespace gets the annotation.
     pub is_incidental: bool,
     /// Whether the first hints of an inherited Overlap would be unsafe.
     pub could_fill_a_pod: bool,

@@ -38,7 +38,7 @@ fn cause(reason: WhyNoAnnotation, services: &str) -> String {
             format!("it would give Overlap to {services}, which zonewise.dev/safety-net excludes")
         }
         Why::UnsuitedService => {
-            format!("it would give Overlap to {services}, which hints don't suit")
+            format!("zonewise would write the hints of {services}, and those don't suit it")
         }
         Why::NoSafeStart => format!("it would give Overlap to {services} without a safe start"),
         Why::LessInZone => format!("{services} would keep less traffic in zone"),

@@ -192,6 +192,9 @@ impl Answer {
     /// This command with `-o kubectl`, for the Services `names`, or else for the same selection.
     fn script_for(&self, names: &[String]) -> String {
         let mut arguments: Vec<&str> = names.iter().map(String::as_str).collect();
+        if self.recommendation.namespace_opt_in.is_some() {
+            arguments.push("--own-settings");
+        }
         arguments.extend(["-o", "kubectl"]);
         self.invocation.command("recommend", &[], &arguments)
     }

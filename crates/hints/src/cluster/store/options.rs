@@ -14,7 +14,7 @@ pub struct ClusterOptions {
     pub cpu_target: CpuTarget,
     /// Whether the load loop reads a query instead of CPU, or does not run. The safety net then protects nothing.
     pub lacks_cpu_samples: bool,
-    /// Whether no flag of a leader asks for the pods' CPU, so that it may lack the permission.
+    /// Whether the flags turn off all that needs the pods' CPU, so that the leader may not read it.
     pub lacks_metrics_role: bool,
     /// Whether the safety net covers the Services with `PreferSameZone`. The annotation
     /// `zonewise.dev/safety-net` overrides it.

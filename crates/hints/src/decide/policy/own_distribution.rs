@@ -2,9 +2,9 @@
 //! safety net, and keeps Overlap only where the net would not protect it.
 //!
 //! The cache shows most of those cases. Only the leader finds out whether the pods' CPU capacity is
-//! known, so the slices store its choice: a value with the net's mark selects the net. Without that
-//! mark, a Service that has weights or lends a pod keeps Overlap. `learning/handover.rs` in
-//! `zonewise-load` sets and removes the mark.
+//! known, so the slices store its choice: a value with the net's mark selects the net, and any
+//! other selects Overlap. A Service that stores nothing has the net, unless it lends a pod already.
+//! `learning/handover.rs` in `zonewise-load` sets and removes the mark.
 //!
 //! A replica of 0.2.0 plans Overlap, and removes the mark in the same write. All replicas then plan
 //! Overlap, so their answers do not alternate.
@@ -13,7 +13,6 @@ use super::net::CoverGap;
 use super::net_switch::NetSwitch;
 use super::opt_in::OptInSource;
 use super::params::PlanParams;
-use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::records::service::{ServiceRecord, TrafficDistribution};
 use crate::decide::input::same_zone::lends;
 use crate::decide::input::snapshot::Snapshot;
@@ -48,8 +47,9 @@ pub(super) fn has_net(snapshot: &Snapshot<'_>) -> bool {
     // A trial without the stored weights asks for other weights, and not for another policy.
     let cached = || snapshot.service()?.stored_weights();
     let stored = snapshot.weights.clone().or_else(cached);
-    if stored.as_ref().is_some_and(StoredWeights::is_by_net) {
-        return true;
+    // A skip dates from before the Service had the field.
+    match stored.filter(|it| it.skip().is_none()) {
+        Some(stored) => stored.is_by_net(),
+        None => !snapshot.slices().any(|it| lends(it)),
     }
-    !stored.is_some_and(|it| it.has_zones()) && !snapshot.slices().any(|it| lends(it))
 }

@@ -3,7 +3,7 @@
 //! Only a Service that has no hints without zonewise can be skipped, so a skip exposes no pod. The
 //! first of these that applies decides:
 //!
-//! 1. A rule that needs only the cache (`cluster/facts/skip.rs`) skips the Service.
+//! 1. A rule that needs only the cache (`cluster/facts/suitability.rs`) skips the Service.
 //! 2. The leader has stored its pick on the slices: weights, with or without a skip.
 //! 3. A Service that has hints keeps them, as after an upgrade.
 //! 4. Any other waits for the leader, if there is one.

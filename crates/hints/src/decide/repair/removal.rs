@@ -62,7 +62,7 @@ pub fn strip_stale(
             slice.has_zone_hints()
         }
         // The safety net covers a Service whose `topology-mode` is empty, so it can leave hints there.
-        Reason::OtherHeuristic { value } if !value.trim().is_empty() => false,
+        Reason::OtherHeuristic { value } if !value.trim().is_empty() && !left_behind => false,
         Reason::LeftToKubernetes | Reason::OptedOut | Reason::OtherHeuristic { .. } => {
             distribution == Some(TrafficDistribution::SameZone)
                 && slice.manager == Manager::EndpointSliceController

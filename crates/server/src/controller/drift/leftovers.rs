@@ -73,7 +73,7 @@ impl DriftController {
         // implementation's heuristic, the hints may be its own.
         let own = evaluation.service.as_ref().and_then(|it| it.annotations());
         let is_replaced = own.is_some_and(|it| it.topology_mode.is_some());
-        if !was_opted_in || (state == OptInState::Replaced && (is_replaced || !has_weights)) {
+        if !was_opted_in || (state == OptInState::Replaced && is_replaced) {
             return false;
         }
 

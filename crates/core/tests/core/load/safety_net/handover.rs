@@ -1,5 +1,7 @@
 //! A Service with `PreferSameZone` under its Namespace's Overlap.
 
+use zonewise_hints::settings::WeightsFrom;
+
 use super::super::world::float;
 use super::*;
 
@@ -126,6 +128,40 @@ fn it_has_overlap_while_the_capacity_of_its_pods_is_unknown() {
     world.refuses_pods = false;
     world.send(60, EVEN_CLIENTS);
     assert!(world.is_marked() && world.has_kubernetes_hints());
+}
+
+#[test]
+fn with_even_pods_and_an_unknown_capacity_it_moves_once() {
+    for weights_from in [WeightsFrom::Load, WeightsFrom::Capacity] {
+        let mut world = annotated(SIX);
+        world.use_weights_from(weights_from);
+        world.refuses_pods = true;
+        assert_eq!(world.send(20, EVEN_CLIENTS), 0);
+        let writes = world.writes;
+        assert_eq!(world.send(200, EVEN_CLIENTS), 0);
+        assert_eq!(world.writes, writes);
+
+        world.set_first_pod_ready(false);
+        assert!(!world.has_kubernetes_hints() && !world.is_marked());
+    }
+}
+
+#[test]
+fn hints_without_stored_weights_move_to_the_net_and_fill_no_pod() {
+    for (clients, ends_in_zone) in [([0.001; 3], true), ([0.6; 3], false)] {
+        let mut world = annotated(UNEVEN_PODS);
+        for (pod, hint) in world.pods.iter_mut().zip("aabcbc".chars()) {
+            pod.hints = vec![hint];
+        }
+        world.write_endpoints();
+        world.use_no_safe_start();
+        for _ in 0..60 {
+            world.send(1, clients);
+            assert!(world.fullest(clients) < 1.0);
+        }
+        assert!(world.is_marked());
+        assert_eq!(world.has_kubernetes_hints(), ends_in_zone);
+    }
 }
 
 #[test]

@@ -52,6 +52,16 @@ impl World {
         self.cache = Writer::with_options(options);
     }
 
+    pub fn use_weights_from(&mut self, weights_from: WeightsFrom) {
+        self.settings.weights_from = weights_from;
+    }
+
+    pub fn use_no_safe_start(&mut self) {
+        let mut options = self.cache.cluster().options().clone();
+        options.safe_start = false;
+        self.cache = Writer::with_options(options);
+    }
+
     /// Each region has its own ceiling, as with `--region-overload=1`.
     pub fn use_own_ceilings(&mut self) {
         self.settings.region_overload = crate::regions::TWICE;

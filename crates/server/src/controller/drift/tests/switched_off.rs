@@ -83,15 +83,18 @@ async fn a_new_leader_withdraws_the_hints_of_a_default_mode_that_has_ended() {
 
 #[tokio::test(start_paused = true)]
 async fn hints_are_withdrawn_once_the_namespace_names_another_implementation() {
-    let slice = weighted(hinted(Manager::CONTROLLER, OWN_ZONES));
-    let server = ApiServer::new();
-    server.stored().slices = vec![slice.clone()];
-    let mut writer = cluster(vec![web(None)], vec![slice]);
-    let shop = json!({"metadata": {"name": "shop"}}).annotated(TOPOLOGY_MODE, "example.com/Other");
-    writer.apply_namespace(&serde_json::from_value(shop).unwrap());
-    let mut replica =
-        DriftReplica::start_with(writer, &server, Settings::default(), Duration::ZERO);
-    assert_eq!(hints_of(&play(&mut replica).await.0), NONE);
+    for service in [web(None), web(None).distribution("PreferSameZone")] {
+        let slice = weighted(hinted(Manager::CONTROLLER, LENT));
+        let server = ApiServer::new();
+        server.stored().slices = vec![slice.clone()];
+        let mut writer = cluster(vec![service], vec![slice]);
+        let shop =
+            json!({"metadata": {"name": "shop"}}).annotated(TOPOLOGY_MODE, "example.com/Other");
+        writer.apply_namespace(&serde_json::from_value(shop).unwrap());
+        let mut replica =
+            DriftReplica::start_with(writer, &server, Settings::default(), Duration::ZERO);
+        assert_eq!(hints_of(&play(&mut replica).await.0), NONE);
+    }
 }
 
 #[tokio::test(start_paused = true)]
