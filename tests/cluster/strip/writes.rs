@@ -183,14 +183,16 @@ pub async fn strip_removes_weights_and_its_commands_end_the_hints_of_kubernetes(
     ns.auto_by_hand("web").await;
     ns.write("web-1", "web", &uneven()).await;
     ns.write("web-2", "web", &[]).await;
-    // Kubernetes falls back from each of these settings to the next.
+    // Kubernetes falls back from one annotation to the other, and then to the field.
     let annotations = json!({TOPOLOGY_AWARE_HINTS: "Auto", TOPOLOGY_MODE: "Auto"});
     let annotated = json!({"metadata": {"annotations": annotations}});
-    ns.service(&service("near", &[annotated, traffic("PreferSameZone")]))
-        .await;
-    ns.pods("near", &[("node-a", 2), ("node-b", 2), ("node-c", 2)])
-        .await;
-    ns.slices_with_ready("near", 6).await;
+    for (name, field) in [("near", json!({})), ("own", traffic("PreferSameZone"))] {
+        ns.service(&service(name, &[annotated.clone(), field]))
+            .await;
+        ns.pods(name, &[("node-a", 2), ("node-b", 2), ("node-c", 2)])
+            .await;
+        ns.slices_with_ready(name, 6).await;
+    }
     without_webhook(&ns, "web").await;
     let weights = json!({"metadata": {"annotations": {WEIGHTS: "2026-01-01T00:00:00Z zone-a=1"}}});
     for name in ["web-1", "web-2"] {
@@ -243,6 +245,11 @@ pub async fn strip_removes_weights_and_its_commands_end_the_hints_of_kubernetes(
         slices::unhinted(&ns.slices("near").await)
     })
     .await;
+    // Nothing shows that the owner's field overloads a pod, so it stays.
+    let own = ns.api::<Service>().get("own").await.expect("it exists");
+    assert_eq!(own.annotations().get(TOPOLOGY_MODE), None);
+    let field = own.spec.and_then(|spec| spec.traffic_distribution);
+    assert_eq!(field.as_deref(), Some("PreferSameZone"));
     ns.delete_pods().await;
 }
 

@@ -236,7 +236,9 @@ fn settled(namespaces: &[Value], workloads: &[Workload]) -> Vec<Workload> {
     let decided = cluster(namespaces, workloads).run("explain -o slices --weights-from load -f a");
     let slices: Vec<Value> = serde_saphyr::from_multiple(stdout(&decided)).unwrap();
     let mut workloads = workloads.to_vec();
-    workloads.iter_mut().for_each(|it| it.take_hints(&slices));
+    for workload in &mut workloads {
+        workload.take_hints(&slices);
+    }
     workloads
 }
 

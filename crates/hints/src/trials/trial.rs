@@ -115,6 +115,7 @@ impl<'a> Trial<'a> {
     }
 
     /// The same trial in another state of the cluster.
+    #[must_use]
     pub fn in_snapshot(&self, snapshot: &'a Snapshot<'a>) -> Self {
         Self {
             snapshot,
@@ -175,6 +176,7 @@ impl<'a> Trial<'a> {
         changed
     }
 
+    #[must_use]
     pub fn with_annotations(&self, change: impl FnOnce(&mut Annotations)) -> Self {
         let mut changed = self.clone();
         change(&mut changed.service.annotations);
@@ -196,6 +198,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Moves the ready endpoints of a [joined](Self::joined) trial, so that each zone has `pods[zone]`.
+    #[must_use]
     pub fn with_pods_in(&self, pods: &[u32]) -> Self {
         let mut changed = self.clone();
         for slice in &mut changed.slices {

@@ -120,7 +120,7 @@ fn inherited(survey: &Survey<'_>, planned: &Cluster, now: &Choice) -> Option<Act
     let mut verdict = ActionVerdict::act(Action::Overlap, change, "it inherits Overlap", message);
 
     if now.verdict.action == Action::Overlap {
-        verdict.reason = now.verdict.reason.clone();
+        verdict.reason.clone_from(&now.verdict.reason);
         verdict.message.clone_from(&now.verdict.message);
     } else {
         verdict.is_incidental = true;

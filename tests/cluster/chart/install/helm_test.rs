@@ -19,7 +19,8 @@ const CHECK_POD: &str = "zonewise-check";
 
 /// Requests that the chart does not permit. `check` tries them and prints warnings. docs/security.md lists the optional
 /// permissions.
-pub const FORBIDDEN: [&str; 3] = [
+pub const FORBIDDEN: [&str; 4] = [
+    "metrics.k8s.io/pods/: list",
     "/pods/: list",
     "/namespaces/zonewise: get",
     "/services/proxy/https:zonewise:443: get",

@@ -223,8 +223,8 @@ fn services_inherit_and_can_override_namespace_annotations() {
     );
     let distributed = json!({"spec": {"trafficDistribution": SAME_ZONE}});
     assert_eq!(in_namespace(distributed.clone(), auto()), stripped);
-    assert_eq!(in_namespace(distributed.clone(), overlap()), "Hints");
     let left = "Untouched LeftToKubernetes";
+    assert_eq!(in_namespace(distributed.clone(), overlap()), left);
     assert_eq!(in_namespace(distributed.clone(), json!({})), left);
     let disabled = json!({"service.kubernetes.io/topology-mode": "Disabled"});
     assert_eq!(in_namespace(distributed, disabled), left);

@@ -98,13 +98,12 @@ pub fn print(seeds: Range<u64>, chosen: Option<WayIn>, scrapes: Scrapes) {
 }
 
 #[test]
-fn a_service_gets_the_mode_that_suits_its_peak() {
+fn a_service_gets_overlap_wherever_hints_can_gain() {
     let way_in = |pods: &[usize], load| {
         let service = scene("a day", pods, load);
         way_in_of(&ask_at_peak(service, Scrapes::METRICS_SERVER, 1))
     };
-    assert_eq!(way_in(&[2, 2, 2], 0.15), Some(WayIn::SafetyNet));
-    // One zone could carry this traffic at its mean, but not at its peak.
+    assert_eq!(way_in(&[2, 2, 2], 0.15), Some(WayIn::OptIn));
     assert_eq!(way_in(&[2, 2, 2], 0.25), Some(WayIn::OptIn));
     assert_eq!(way_in(&[1, 0, 0], 0.15), None);
 }
