@@ -215,7 +215,7 @@ fn the_need_is_stored_beside_a_threshold_that_the_last_release_reads() {
     world.send(1, [0.2; 3]);
     assert_eq!(
         world.stored_annotation(TUNING).unwrap(),
-        "threshold=200,need=1.66"
+        "threshold=200,need=1.66,by=net"
     );
 }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
+use super::need::Need;
 use super::tuning::{self, BY_NET, SKIP, TUNING, Tuning, UNLENT, parse_skip};
 use crate::cluster::parse::loose::WireText;
 use crate::cluster::parse::name_hash::NameHash;
@@ -41,21 +42,41 @@ const MAX_SECOND: i64 = 1 << 37;
 ///
 /// A value also gives a Service its place under an inherited Overlap, unless it has a [`Skip`].
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct StoredWeights(Arc<str>, Terms, Author);
-
-/// A replica that does not know [`BY_NET`] removes it from each slice that it answers for. That
-/// version of the value is then the newer one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Author {
-    Net,
-    Other,
-}
+pub struct StoredWeights(Arc<str>, Terms);
 
 /// What [`TUNING`] stores. A skipped Service has no plan to tune.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Terms {
-    Tuned(Tuning),
+    /// A [`Tuning`] and the net's mark. Each slice's record has one, so the flags share a byte.
+    Tuned {
+        spread: u8,
+        threshold: u8,
+        unlent: Option<NameHash>,
+        need: Option<Need>,
+        flags: u8,
+    },
     Skipped(Skip),
+}
+
+const IS_START: u8 = 4;
+const IS_TEST: u8 = 2;
+/// A replica that does not know [`BY_NET`] removes it from each slice that it answers for. That
+/// version of the value is the newer one, so it must be the greater.
+const LACKS_MARK: u8 = 1;
+
+impl Terms {
+    fn tuned(tuning: Tuning, is_by_net: bool) -> Self {
+        let flag = |is_set, flag| if is_set { flag } else { 0 };
+        Self::Tuned {
+            spread: tuning.spread,
+            threshold: tuning.threshold,
+            unlent: tuning.unlent,
+            need: tuning.need,
+            flags: flag(tuning.is_start, IS_START)
+                | flag(tuning.is_test, IS_TEST)
+                | flag(!is_by_net, LACKS_MARK),
+        }
+    }
 }
 
 impl StoredWeights {
@@ -64,7 +85,7 @@ impl StoredWeights {
         if text.len() > MAX_BYTES {
             return None;
         }
-        let value = Self(text.into(), Terms::Tuned(Tuning::default()), Author::Other);
+        let value = Self(text.into(), Terms::tuned(Tuning::default(), false));
 
         let second = value.second()?;
         if !(0..MAX_SECOND).contains(&second) {
@@ -93,7 +114,7 @@ impl StoredWeights {
         let mut weights = Self::parse(metadata.annotation(WEIGHTS)?)?;
         let text = metadata.annotation(TUNING).unwrap_or_default();
         if let Some(skip) = parse_skip(text, weights.time()) {
-            return Some(Self(weights.0, Terms::Skipped(skip), Author::Other));
+            return Some(Self(weights.0, Terms::Skipped(skip)));
         }
         if tuning::items(text, weights.time()).is_some_and(|mut all| all.any(|it| it == BY_NET)) {
             weights = weights.by_net();
@@ -125,7 +146,20 @@ impl StoredWeights {
     /// What the load loop asks of the plan besides the weights.
     pub fn tuning(&self) -> Tuning {
         match self.1 {
-            Terms::Tuned(tuning) => tuning,
+            Terms::Tuned {
+                spread,
+                threshold,
+                unlent,
+                need,
+                flags,
+            } => Tuning {
+                spread,
+                threshold,
+                unlent,
+                need,
+                is_start: flags & IS_START != 0,
+                is_test: flags & IS_TEST != 0,
+            },
             Terms::Skipped(_) => Tuning::default(),
         }
     }
@@ -133,7 +167,7 @@ impl StoredWeights {
     /// Why the leader has taken the Service's place away.
     pub fn skip(&self) -> Option<Skip> {
         match self.1 {
-            Terms::Tuned(_) => None,
+            Terms::Tuned { .. } => None,
             Terms::Skipped(skip) => Some(skip),
         }
     }
@@ -141,18 +175,19 @@ impl StoredWeights {
     /// A value without weights that replaces `previous`, and takes the Service's place away.
     pub fn skipping(previous: Option<&Self>, now: Timestamp, skip: Skip) -> Option<Self> {
         let Self(text, ..) = Self::after(previous, now, &ZoneWeights::default())?;
-        Some(Self(text, Terms::Skipped(skip), Author::Other))
+        Some(Self(text, Terms::Skipped(skip)))
     }
 
     /// Whether the safety net has stored the value, or has taken it over.
     pub fn is_by_net(&self) -> bool {
-        self.2 == Author::Net
+        matches!(self.1, Terms::Tuned { flags, .. } if flags & LACKS_MARK == 0)
     }
 
     /// The same value, marked as one of the safety net.
     #[must_use]
     pub fn by_net(self) -> Self {
-        Self(self.0, self.1, Author::Net)
+        let terms = Terms::tuned(self.tuning(), true);
+        Self(self.0, terms)
     }
 
     /// Whether the value has weights, and not only a time.
@@ -177,7 +212,8 @@ impl StoredWeights {
             tuning = tuning.without_spread();
         }
         tuning.unlent = tuning.unlent.filter(|it| self.zone_named(*it).is_some());
-        Self(self.0, Terms::Tuned(tuning), self.2)
+        let terms = Terms::tuned(tuning, self.is_by_net());
+        Self(self.0, terms)
     }
 
     /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays,
