@@ -42,7 +42,6 @@ use zonewise_hints::picks::Sizes;
 use zonewise_hints::words::Keyword;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
-use self::effect::Effect;
 pub use self::namespaces::{InheritedOverlap, NamespaceOptIn, SkippedService};
 use self::plan::Plan;
 pub use self::plan::{WhyNoAnnotation, WithoutAnnotation};
@@ -190,6 +189,7 @@ impl Recommendation {
         for service in self.services.iter_mut().filter(|it| it.by_annotation) {
             service.action = Action::None;
             service.change = ServiceChange::default();
+            service.message = "The annotation on its Namespace is all that it needs.".into();
         }
     }
 
@@ -202,20 +202,6 @@ impl Recommendation {
     /// is the one that it has in the plan for its Namespace.
     pub fn scope(cluster: &Cluster, filter: &Filter) -> Filter {
         filter.widened(cluster)
-    }
-
-    /// The same for [`Self::for_reports`], which should be quick. It covers the Namespace only if
-    /// the annotation would replace the hints of a selected Service.
-    pub fn scope_for_reports(survey: &Survey<'_>, filter: &Filter) -> Filter {
-        let names = filter.services(survey.cluster);
-        let planned = plan::annotated(survey.cluster, names.iter().map(|it| split(it).0));
-        if names
-            .iter()
-            .any(|it| Effect::of(survey, &planned, it) == Effect::TakenOver)
-        {
-            return filter.widened(survey.cluster);
-        }
-        filter.clone()
     }
 
     /// The actions for other reports.

@@ -42,7 +42,8 @@ use crate::survey::metrics::Purpose;
 /// --prometheus-url, that load is the week's peak. With that flag or with --bytes-from kubelets,
 /// the rows have dollars.
 ///
-/// A name only selects a Service, and the report then gives its reason in full.
+/// A name selects a Service from the plan for its Namespace, and gives its reason in full. With
+/// names or a selector, each change is a setting on the Service.
 ///
 /// Reads all namespaces of a cluster, or files, and changes nothing. It needs no installation.
 #[derive(Debug, clap::Args)]

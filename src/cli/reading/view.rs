@@ -371,7 +371,7 @@ impl View {
         }
         // Only files have the pods of the Services that are not selected.
         let filter = &match self.files() {
-            Some(_) => Recommendation::scope_for_reports(&advisor.survey(None), filter),
+            Some(_) => Recommendation::scope(&advisor.cluster, filter),
             None => filter.clone(),
         };
         advisor.measure(filter);

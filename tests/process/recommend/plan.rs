@@ -99,6 +99,9 @@ fn the_printed_script_has_only_what_the_annotation_does_not_change() {
             "{file}"
         );
     }
+    let values = cluster(&[], &[loaded("shop/web")]).run("recommend -f a --own-settings -o values");
+    let error = in_one_line(&String::from_utf8_lossy(&values.stderr));
+    assert!(error.contains("The annotation on its Namespace"), "{error}");
 }
 
 #[test]
@@ -163,6 +166,29 @@ fn a_named_service_has_the_action_of_the_whole_plan() {
     );
     let named = recommend(&folder, "shop/auto");
     assert_eq!(own_settings(&named), [("auto", "Overlap")].into());
+}
+
+#[test]
+fn no_annotation_evens_the_load_of_a_service_with_auto_whose_pods_have_room() {
+    let mut auto = quiet("shop/auto").annotated(TOPOLOGY_MODE, "Auto");
+    auto.hint_own_zones();
+    for (zone, millicores) in &mut auto.pods {
+        *millicores = if *zone == ZONES[0] { 400 } else { 50 };
+    }
+    let report = recommend(&cluster(&[], &[loaded("shop/web"), auto]), "");
+    let reason = json!([{"namespace": "shop", "reason": "LessInZone", "service": "shop/auto"}]);
+    assert_eq!(report["withoutAnnotation"], reason);
+    assert_eq!(own_settings(&report), [("web", "Overlap")].into());
+}
+
+#[test]
+fn no_annotation_ends_the_even_hints_of_a_busy_service_without_a_start() {
+    let left_over = Workload::new("shop/busy", TWO_EACH, 880)
+        .with_even_hints()
+        .storing("", "spread=0");
+    let report = recommend(&cluster(&[], &[loaded("shop/web"), left_over]), "");
+    let reason = json!([{"namespace": "shop", "reason": "NoSafeStart", "service": "shop/busy"}]);
+    assert_eq!(report["withoutAnnotation"], reason);
 }
 
 #[test]

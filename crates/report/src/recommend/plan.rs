@@ -192,21 +192,14 @@ fn obstacle_in_settings(
     }
 }
 
-/// The `cluster` with the annotation on these `namespaces`.
-pub(super) fn annotated<'a>(
-    cluster: &Cluster,
-    namespaces: impl Iterator<Item = &'a str>,
-) -> Cluster {
-    cluster.assuming_namespaces(namespaces.map(|namespace| {
-        let mut record = cluster.namespace(namespace).unwrap_or_default();
-        Arc::make_mut(&mut record).annotations.heuristic = Some(Ok(Heuristic::Overlap));
-        (namespace.into(), record)
-    }))
-}
-
 /// The cluster once the `namespaces` have the annotation, and the leader has picked.
 fn with_annotations(survey: &Survey<'_>, namespaces: &BTreeSet<String>) -> Cluster {
-    let cluster = annotated(survey.cluster, namespaces.iter().map(String::as_str));
+    let annotated = namespaces.iter().map(|namespace| {
+        let mut record = survey.cluster.namespace(namespace).unwrap_or_default();
+        Arc::make_mut(&mut record).annotations.heuristic = Some(Ok(Heuristic::Overlap));
+        (namespace.as_str().into(), record)
+    });
+    let cluster = survey.cluster.assuming_namespaces(annotated);
     if namespaces.is_empty() {
         return cluster;
     }
@@ -270,8 +263,10 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     if NetSwitch::of(&snapshot) == NetSwitch::Excluded {
         return Some(WhyNoAnnotation::ExcludedService);
     }
+    // Hints that are left over can be even, so only the rules can say that the next ones are safe.
+    let is_unchecked = choice.effect == Effect::Placed && choice.verdict.is_incidental;
     let has_hints = snapshot.slices().any(|it| it.has_zone_hints());
-    let is_safe = has_hints
+    let is_safe = (has_hints && !is_unchecked)
         || choice.row.ready_endpoints == 0
         || would_start(&snapshot, name, survey.settings);
     if !is_safe || choice.verdict.could_fill_a_pod {
@@ -286,7 +281,9 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     }
     let decided = choice.row.after.in_zone_share?;
     let is_at_risk = choice.row.pressure.is_some() || choice.row.lends_a_pod();
-    if decided - choice.in_zone()?.end >= MIN_CHANGE && !is_at_risk {
+    // The forecast has even clients. Under uneven ones, Overlap lends pods although all have room.
+    let loses = choice.row.uneven || decided - choice.in_zone()?.end >= MIN_CHANGE;
+    if loses && !is_at_risk {
         return Some(WhyNoAnnotation::LessInZone);
     }
     None
