@@ -189,7 +189,8 @@ impl Recommendation {
         for service in self.services.iter_mut().filter(|it| it.by_annotation) {
             service.action = Action::None;
             service.change = ServiceChange::default();
-            service.message = "The annotation on its Namespace is all that it needs.".into();
+            service.message =
+                "Annotate its Namespace as the plan says, or omit --own-settings.".into();
         }
     }
 

@@ -101,7 +101,7 @@ fn the_printed_script_has_only_what_the_annotation_does_not_change() {
     }
     let values = cluster(&[], &[loaded("shop/web")]).run("recommend -f a --own-settings -o values");
     let error = in_one_line(&String::from_utf8_lossy(&values.stderr));
-    assert!(error.contains("The annotation on its Namespace"), "{error}");
+    assert!(error.contains("omit --own-settings"), "{error}");
 }
 
 #[test]

@@ -263,10 +263,11 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     if NetSwitch::of(&snapshot) == NetSwitch::Excluded {
         return Some(WhyNoAnnotation::ExcludedService);
     }
-    // Hints that are left over can be even, so only the rules can say that the next ones are safe.
-    let is_unchecked = choice.effect == Effect::Placed && choice.verdict.is_incidental;
+    // Left-over hints can be even. Without a start, Overlap may follow them only where the
+    // Service's own action would be Overlap too.
+    let has_only_leftovers = choice.effect == Effect::Placed && choice.verdict.is_incidental;
     let has_hints = snapshot.slices().any(|it| it.has_zone_hints());
-    let is_safe = (has_hints && !is_unchecked)
+    let is_safe = (has_hints && !has_only_leftovers)
         || choice.row.ready_endpoints == 0
         || would_start(&snapshot, name, survey.settings);
     if !is_safe || choice.verdict.could_fill_a_pod {
@@ -282,7 +283,8 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     let decided = choice.row.after.in_zone_share?;
     let is_at_risk = choice.row.pressure.is_some() || choice.row.lends_a_pod();
     // The forecast has even clients. Under uneven ones, Overlap lends pods although all have room.
-    let loses = choice.row.uneven || decided - choice.in_zone()?.end >= MIN_CHANGE;
+    let would_be_evened = has_hints && choice.row.uneven;
+    let loses = would_be_evened || decided - choice.in_zone()?.end >= MIN_CHANGE;
     if loses && !is_at_risk {
         return Some(WhyNoAnnotation::LessInZone);
     }

@@ -48,6 +48,7 @@ pub struct StoredWeights(Arc<str>, Terms);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Terms {
     /// A [`Tuning`] and the net's mark. Each slice's record has one, so the flags share a byte.
+    /// Replicas of all releases must agree on the greater value, so fields and bits keep this order.
     Tuned {
         spread: u8,
         threshold: u8,
