@@ -50,6 +50,9 @@ pub async fn hints_do_not_outlive_the_opt_in() {
     metric_is(&new, "zonewise_services", &left, 3.0).await;
     metric_is(&new, "zonewise_slices_drifted", &[], 0.0).await;
 
+    // The safety net would come before the Namespace's Overlap.
+    let without_net = json!({"metadata": {"annotations": {"zonewise.dev/safety-net": "false"}}});
+    env.patch_namespace(&without_net).await;
     env.patch_namespace(&mode("zonewise.dev/Overlap")).await;
     are_hinted(&env, [3, 3, 3]).await;
     let nothing = json!({"metadata": {"annotations": {TOPOLOGY_MODE: null}}});
