@@ -58,10 +58,10 @@ trafficDistribution: None
 # @section -- Behavior
 defaultMode: None
 
-# -- How far an endpoint's load may exceed the average: `0.2` or `20%`. A higher threshold allows hints with fewer
-# endpoints. From `200%` on, write a percentage.
+# -- How far an endpoint's load may exceed the average: `0.2` or `20%`. From `200%` on, write a percentage. Empty means 20 %,
+# which Overlap raises up to 100 % while the pods have spare CPU.
 # @section -- Behavior
-overloadThreshold: 0.2
+overloadThreshold: ""
 
 # -- The Node label that holds the region. With two or more regions, hints keep traffic in its region while the ceiling
 # allows. `""` treats the cluster as one region; `null` keeps the default.

@@ -126,6 +126,7 @@ var otherForms = map[string]struct{ weights, tuning, hints string }{
 	"confirmed": {"zone-a=0.01,zone-b=0.01,zone-c=0.01", "", inZone},
 	"needed":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "threshold=100,need=3", inZone},
 	"marked":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=0,need=3,by=net", inZone},
+	"roomy":     {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=0,need=3,spare=100", inZone},
 	"spared":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=100,except=zone-c", "a:ab,ab b:ab,ab c:c,c"},
 	"uneven":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=83,cause=start,hints=test", "a:ab,abc b:abc,bc c:abc,ac"},
 }

@@ -87,7 +87,7 @@ networkPolicy:
 nodeGrace: 60s
 nodeInfoTolerance: 0
 nodeSelector: {}
-overloadThreshold: 0.2
+overloadThreshold: ""
 podAnnotations: {}
 podDisruptionBudget:
   enabled: false

@@ -1,6 +1,6 @@
 # Formats of values, for templates/_validate.tpl. A pattern in values.schema.json would give no useful error message.
 # `pattern` applies to a value, or to each item of a list. `remedy` ends the error message. With `numbers: true`, only
-# strings are checked here, and the schema checks numbers.
+# strings are checked here, and the schema checks numbers. The values in `empty` may also be empty.
 - values: [fullnameOverride]
   pattern: '^([a-z]([-a-z0-9]*[a-z0-9])?)?$'
   remedy: set it to a name of lower-case letters, digits and dashes that begins with a letter, as names of Services do.
@@ -25,6 +25,7 @@
   pattern: '^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$'
   remedy: set it to an object's name, of lower-case letters, digits, dashes and dots.
 - values: [overloadThreshold, regionOverload]
+  empty: [overloadThreshold]
   pattern: '^(10(\.0{1,6})?|[0-9]|[0-9]?\.[0-9]{1,6}|(1000|[0-9]{1,3}(\.[0-9]{1,4})?)%)$'
   remedy: set it to a decimal from 0 to 10 with at most six decimal places, such as 0.2, or to a percentage such as 20%.
 - values: [targetCpuUtilization]

@@ -262,7 +262,9 @@ Flags that affect decisions. --excluded-node-labels is passed even if empty, bec
 {{- end }}
 - --traffic-distribution={{ .Values.trafficDistribution }}
 - --default-mode={{ .Values.defaultMode }}
-- --overload-threshold={{ include "zonewise.decimal" .Values.overloadThreshold }}
+{{- with include "zonewise.decimal" .Values.overloadThreshold }}
+- --overload-threshold={{ . }}
+{{- end }}
 - --region-label={{ .Values.regionLabel }}
 - --region-overload={{ include "zonewise.decimal" .Values.regionOverload }}
 - --node-grace={{ .Values.nodeGrace }}

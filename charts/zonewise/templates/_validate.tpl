@@ -39,7 +39,8 @@ Fails if there are errors. Takes a heading and the errors, one per line.
 {{- range $isList | ternary $found (list $found) -}}
 {{- $skip := and $format.numbers (not (kindIs "string" .)) -}}
 {{- $text := include "zonewise.decimal" . -}}
-{{- if not (or $skip (regexMatch $format.pattern $text)) }}
+{{- $isUnset := and (eq $text "") (has $name ($format.empty | default list)) -}}
+{{- if not (or $skip $isUnset (regexMatch $format.pattern $text)) }}
 {{ $name }} {{ $isList | ternary "has" "is" }} {{ $text | trunc 60 | printf "%q" }}: {{ $format.remedy }}
 {{- end }}
 {{- end -}}

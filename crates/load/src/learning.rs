@@ -27,6 +27,7 @@ use self::handover::Handover;
 pub use self::needs::FALL_WINDOWS;
 use self::net::NetMemory;
 use self::opt_in::OptInMemory;
+pub use self::opt_in::spare_percent;
 use self::shared::Shared;
 use super::judge::reading::Reading;
 use super::sample::namespace::CachedService;
@@ -44,7 +45,7 @@ pub(super) struct Learner {
     pub stance: Stance,
     /// Whether the Service has learned weights, once the last change is stored.
     pub is_learned: bool,
-    /// The same for a raised threshold.
+    /// The same for a threshold that a target or the safety net has raised.
     pub has_raised_threshold: bool,
     /// The same for a spread. Few Services have one, so it is boxed.
     pub spread: Option<Box<SpreadState>>,
@@ -133,7 +134,7 @@ impl Learner {
         }
         self.follow_mode(reading);
         self.is_learned = service.is_learned();
-        self.has_raised_threshold = service.is_raised_by(service.tuning());
+        self.has_raised_threshold = service.is_raised_to_target(service.tuning());
 
         // 1. What depends only on time, and so must happen whatever the window brings.
         let shared = &mut self.shared;
@@ -221,7 +222,7 @@ impl Learner {
         let service = reading.service;
         let tuning = update.stored.tuning();
         self.is_learned = update.is_learned;
-        self.has_raised_threshold = service.is_raised_by(tuning);
+        self.has_raised_threshold = service.is_raised_to_target(tuning);
         self.shared.last_cause = Some(update.cause);
         let oldest = match &self.proposed {
             Some(proposed) => proposed.start(),

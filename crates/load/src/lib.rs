@@ -60,6 +60,7 @@ pub use self::judge::size::{PodCpu, PodSize};
 pub use self::judge::slow_samples::SlowSamples;
 pub use self::learning::FALL_WINDOWS;
 pub use self::learning::change::{Change, TOLERANCE};
+pub use self::learning::spare_percent;
 pub use self::learning::spread::{STEPS, TEST_RESERVE, TESTS};
 pub use self::published::{ServiceCpu, ServiceLoad, Utilizations};
 pub use self::rescues::borrowing::Borrowing;

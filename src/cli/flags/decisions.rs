@@ -104,9 +104,10 @@ pub(in crate::cli) struct OptInArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
 pub(in crate::cli) struct PlanArgs {
-    /// Maximum load of an endpoint above the average: 0.2 is 20%
-    #[arg(long, default_value = "0.2", value_parser = values::overload_threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
-    overload_threshold: Threshold,
+    /// Maximum load of an endpoint above the average: 0.2 is 20% [default: 0.2, which Overlap raises
+    /// up to 1 while the pods have spare CPU]
+    #[arg(long, value_parser = values::overload_threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
+    overload_threshold: Option<Threshold>,
     /// Keep traffic in its region until that region's load is this far above the average: 1 is 100%; with 0, the overload threshold holds across regions
     #[arg(long, default_value = "0", value_parser = values::threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
     region_overload: Threshold,
@@ -124,7 +125,7 @@ pub(in crate::cli) struct PlanArgs {
 impl PlanArgs {
     pub(in crate::cli) fn settings(&self) -> Settings {
         Settings {
-            threshold: self.overload_threshold,
+            threshold: self.overload_threshold.unwrap_or_default(),
             region_overload: RegionLimit(self.region_overload),
             keep: KeepRules {
                 overload: self.keep_overload,
@@ -137,6 +138,7 @@ impl PlanArgs {
     pub(in crate::cli) fn cluster_options(&self) -> ClusterOptions {
         let mut options = ClusterOptions::default();
         options.store.freeze_not_ready = self.freeze_not_ready;
+        options.is_threshold_set = self.overload_threshold.is_some();
         options
     }
 }

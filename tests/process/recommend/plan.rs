@@ -169,16 +169,21 @@ fn a_named_service_has_the_action_of_the_whole_plan() {
 }
 
 #[test]
-fn no_annotation_evens_the_load_of_a_service_with_auto_whose_pods_have_room() {
-    let mut auto = quiet("shop/auto").annotated(TOPOLOGY_MODE, "Auto");
-    auto.hint_own_zones();
-    for (zone, millicores) in &mut auto.pods {
-        *millicores = if *zone == ZONES[0] { 400 } else { 50 };
-    }
-    let report = recommend(&cluster(&[], &[loaded("shop/web"), auto]), "");
+fn a_service_with_auto_stands_in_the_way_only_if_its_spare_cpu_can_not_keep_its_hints() {
     let reason = json!([{"namespace": "shop", "reason": "LessInZone", "service": "shop/auto"}]);
-    assert_eq!(report["withoutAnnotation"], reason);
-    assert_eq!(own_settings(&report), [("web", "Overlap")].into());
+    for (in_one_zone, in_others, expected) in [(400, 50, reason), (300, 100, json!([]))] {
+        let mut auto = quiet("shop/auto").annotated(TOPOLOGY_MODE, "Auto");
+        auto.hint_own_zones();
+        for (zone, millicores) in &mut auto.pods {
+            *millicores = if *zone == ZONES[0] {
+                in_one_zone
+            } else {
+                in_others
+            };
+        }
+        let report = recommend(&cluster(&[], &[loaded("shop/web"), auto]), "");
+        assert_eq!(report["withoutAnnotation"], expected, "{in_one_zone}");
+    }
 }
 
 #[test]

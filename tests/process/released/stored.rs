@@ -101,6 +101,7 @@ fn each_form_of_the_annotations_opens_whole() {
             "confirmed": weights.is_confirmed(),
             "spread": tuning.spread,
             "threshold": tuning.threshold,
+            "spare": tuning.spare,
             "need": tuning.need.map(Need::pods),
             "except": weights.spared_zone(),
             "start": tuning.is_start,
@@ -110,7 +111,7 @@ fn each_form_of_the_annotations_opens_whole() {
         });
         let unset = json!({
             "confirmed": false, "spread": 0, "threshold": 0, "need": null, "except": null,
-            "start": false, "test": false, "skip": null, "net": false,
+            "start": false, "test": false, "skip": null, "net": false, "spare": 0,
         });
         let mut expected = unset.as_object().unwrap().clone();
         expected.extend(form["opens"].as_object().unwrap().clone());

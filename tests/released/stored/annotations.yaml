@@ -99,3 +99,10 @@
     zonewise.dev/tuning: 2026-01-01T00:00:00Z spread=0,need=3,by=net
   opens: {millionths: [33330000, 33330000, 33330000], need: 3.0, net: true}
   hints: a a b b c c
+
+# 0.3.0: the threshold that spare CPU allows. The Service of the test has a CPU target, which ignores that.
+- stored:
+    zonewise.dev/weights: 2026-01-01T00:00:00Z zone-a=60.00,zone-b=20.00,zone-c=20.00
+    zonewise.dev/tuning: 2026-01-01T00:00:00Z spread=0,need=1.5,spare=100
+  opens: {millionths: [60000000, 20000000, 20000000], need: 1.5, spare: 100}
+  hints: a a b b c c

@@ -15,6 +15,7 @@ mod readiness;
 mod response;
 mod safety_net;
 mod scoreboard;
+mod spare_cpu;
 mod stalls;
 mod start;
 mod threads;

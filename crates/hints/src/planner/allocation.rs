@@ -68,6 +68,11 @@ impl Threshold {
         }
     }
 
+    /// Takes whole percent of the average load.
+    pub const fn from_percent(percent: u8) -> Self {
+        Self::from_millionths(percent as u32 * 10_000)
+    }
+
     /// In millionths of the average load, rounded down.
     pub fn millionths(self) -> u32 {
         let millionths =

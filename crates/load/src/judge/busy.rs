@@ -18,6 +18,7 @@ use super::full_pods::FullPods;
 use super::fullness::{Assessment, ContainerId, PodUsage, SATURATED, assess};
 use super::lasting::WINDOWS;
 use super::need::{MeasuredNeed, SizedPods, ready_pods, settled};
+use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
 use super::size::PodSize;
 use crate::sample::namespace::CachedService;
@@ -46,7 +47,7 @@ const OWN_WORK_EXPIRY: usize = 180;
 pub(crate) struct BusyWatch {
     /// That of the last reading.
     pub utilization: Option<Utilization>,
-    /// That of the last reading, if the Service has a target.
+    /// That of the last reading.
     pub measured_need: Option<MeasuredNeed>,
     /// The average pod's share of its capacity, or of one core if it may have one thread.
     pub fullness: Option<f64>,
@@ -136,7 +137,11 @@ impl BusyWatch {
             self.zone_to_help = pod.zone;
         }
 
-        let fullness = self.utilization.and_then(|it| it.mean_fullness());
+        let mut fullness = self.utilization.and_then(|it| it.mean_fullness());
+        // Under the threshold for spare CPU, the mean says little about the pod that a surge fills.
+        if service.tuning().spare > 0 {
+            fullness = self.utilization.and_then(fullest);
+        }
         if !busy.is_empty() || fullness.is_some_and(|fullness| fullness > WATCHED) {
             self.loaded_in = Some(window);
         }

@@ -1,5 +1,5 @@
 //! Measures how many pods the traffic of a Service needs at its *target*, which is its CPU target or
-//! that of the safety net. `size.rs` says what the target is a share of.
+//! else 80 %. `size.rs` says what the target is a share of.
 //!
 //! Example: six pods use 40 % of their size on average, and the target is 80 %. Each does half of
 //! what it may, so the traffic needs three.
@@ -29,6 +29,8 @@ const HEADROOM_UNKNOWN: f64 = 0.9;
 pub(crate) struct MeasuredNeed {
     /// It may be less than one.
     pub pods: f64,
+    /// The average pod's share of the CPU that it is sure of.
+    pub sure_share: f64,
     /// Whether the true need may be far higher, because pods are full or are starting.
     pub may_be_higher: bool,
     /// Whether the pods or their hints have changed since a sample began.
@@ -60,7 +62,7 @@ pub(crate) fn ready_pods<'a>(
     service: &'a CachedService<'_>,
     history: &PodHistory,
 ) -> Vec<ReadyPod<'a>> {
-    let is_sized = service.target_share().is_some() || service.learns();
+    let is_sized = service.has_cpu_target() || service.learns();
     if !is_sized || !service.samples().is_cpu() {
         return Vec::new();
     }
@@ -134,13 +136,13 @@ impl SizedPods<'_> {
         by_pod
     }
 
-    /// `None` without a target, or if the CPU of most settled pods is unknown.
+    /// `None` if the CPU of most settled pods is unknown.
     pub(crate) fn need(
         &self,
         service: &CachedService<'_>,
         history: &PodHistory,
     ) -> Option<MeasuredNeed> {
-        let target = service.target_share()?;
+        let target = service.target_share();
         if !self.are_known() {
             return None;
         }
@@ -148,20 +150,21 @@ impl SizedPods<'_> {
         let pods = self.pods;
         let of_target;
         let hot_zones;
-        if service.is_sized_by_capacity() {
-            of_target = self.mean_of_net_target(target);
-            hot_zones = self.zones_with(|cpu| self.fullness(cpu) > target);
-        } else {
+        if service.has_cpu_target() {
             of_target = self.mean_of_cpu_target(target);
             hot_zones = self.zones_with(|cpu| {
                 self.size.share_for_target(cpu) > target || self.fullness(cpu) > NEARLY_BUSY
             });
+        } else {
+            of_target = self.mean_of_net_target(target);
+            hot_zones = self.zones_with(|cpu| self.fullness(cpu) > target);
         }
 
         let has_full_thread = settled(pods).any(|cpu| self.share_of_thread(cpu) > BUSY);
         let has_pressure = self.assessment.is_some_and(Assessment::is_short_of_cpu);
         Some(MeasuredNeed {
             pods: of_target * float(service.ready_pods()),
+            sure_share: self.mean_share(|cpu| self.size.sure_share(cpu)),
             may_be_higher: has_full_thread || has_pressure || self.has_young_pods(),
             is_outdated: settled(pods).any(|cpu| Some(cpu.sample.from) < history.steady_since),
             has_full_thread,

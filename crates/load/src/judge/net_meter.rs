@@ -133,7 +133,7 @@ fn measure(input: Reading<'_>, shares: &BTreeMap<PodId, PodShares>) -> Option<Cp
             by_zone: Box::default(),
             empty_zones: Box::default(),
             scale: Scale::Capacity,
-            target: service.target_share()?,
+            target: service.target_share(),
             is_lower_bound: false,
         });
     }
@@ -154,7 +154,7 @@ fn measure(input: Reading<'_>, shares: &BTreeMap<PodId, PodShares>) -> Option<Cp
     };
 
     // 2. Find the size whose target they reach first.
-    let targets = PodShares::targets(service)?;
+    let targets = PodShares::targets(service);
     let (mut scale, mut target) = targets[0];
     for (other, other_target) in targets {
         if highest(other) / other_target > highest(scale) / target + ROUNDING {

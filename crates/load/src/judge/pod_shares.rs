@@ -21,17 +21,16 @@ impl PodShares {
     /// Those of the settled `pods`. Empty unless the Service is under the safety net.
     pub(crate) fn all(service: &CachedService<'_>, pods: &SizedPods<'_>) -> BTreeMap<PodId, Self> {
         let mut all = BTreeMap::new();
-        let Some(target) = service.net.and(service.target_share()) else {
+        if service.net.is_none() {
             return all;
-        };
-        let has_target = !service.is_sized_by_capacity();
+        }
         for cpu in settled(pods.pods) {
             let mut shares = Self {
                 capacity: pods.telling(cpu).map(Usage::fullness).fold(0.0, f64::max),
                 one_core: pods.share_of_thread(cpu),
                 target: 0.0,
             };
-            if has_target {
+            if let Some(target) = service.snapshot.cpu_target() {
                 shares.target = pods.size.share_for_target(cpu) / target;
             }
             all.insert(PodId::of(&cpu.sample.pod), shares);
@@ -40,17 +39,17 @@ impl PodShares {
     }
 
     /// The share of each scale beyond which a pod of the Service needs help.
-    pub(crate) fn targets(service: &CachedService<'_>) -> Option<[(Scale, f64); 3]> {
-        let target = if service.is_sized_by_capacity() {
-            service.target_share()?
-        } else {
+    pub(crate) fn targets(service: &CachedService<'_>) -> [(Scale, f64); 3] {
+        let target = if service.has_cpu_target() {
             NEARLY_BUSY
+        } else {
+            service.target_share()
         };
-        Some([
+        [
             (Scale::Capacity, target),
             (Scale::OneCore, target),
             (Scale::Target, 1.0),
-        ])
+        ]
     }
 
     pub(crate) fn of(&self, scale: Scale) -> f64 {

@@ -14,11 +14,10 @@
 //! The loop remembers such a request for an hour, so that a load near it does not move the hints
 //! back and forth.
 //!
-//! Under the safety net or without a target, no capacity exceeds the allocatable CPU of the pod's
-//! node. For the need and for Overlap's steps, a container that may have one thread (`threads.rs`)
-//! has at most one core. For *busy*, it has so only while it is pinned there. The statement
-//! `cpu.zonewise.dev/threads=several` lifts this guess, except under the safety net, or if it looks
-//! false (`statement_check.rs`).
+//! No capacity exceeds the allocatable CPU of the pod's node. For the need and for Overlap's steps,
+//! a container that may have one thread (`threads.rs`) has at most one core. For *busy*, it has so
+//! only while it is pinned there. The statement `cpu.zonewise.dev/threads=several` lifts this guess,
+//! except under the safety net, or if it looks false (`statement_check.rs`).
 
 use zonewise_hints::cluster::records::slice::EndpointRecord;
 use zonewise_hints::cluster::usage::pod_resources::{LEAST_REQUEST, Usage};
@@ -41,6 +40,9 @@ pub struct PodCpu<'a> {
     size: Size,
     /// What its busiest container uses.
     pub largest: f64,
+    /// Its share of the CPU that it is sure of. It is infinite if the app has neither a request
+    /// nor a limit.
+    sure_share: f64,
 }
 
 #[derive(Clone, Copy)]
@@ -70,27 +72,30 @@ impl<'a> PodCpu<'a> {
                 usages: vec![Usage::of_pod(sample.load, cores, Basis::Annotation)],
                 size: Size::Annotated(cores),
                 largest,
+                sure_share: sample.load / cores,
             });
         }
 
         let resources = service.samples().resources(sample)?;
-        let has_target = service.has_cpu_target();
-        let mut usages = if has_target {
-            resources.usages(sample.load, containers())
-        } else {
-            resources.usages_or_guesses(sample.load, containers())
-        };
-        if (service.net.is_some() || !has_target)
-            && let Some(cores) = service.snapshot.cores_of_node(endpoint)
-        {
+        let mut usages = resources.usages(sample.load, containers());
+        let mut sure_share = f64::INFINITY;
+        if usages.iter().any(|it| it.cores >= largest) {
+            sure_share = usages.iter().map(Usage::share).fold(0.0, f64::max);
+        }
+        if !service.has_cpu_target() {
+            usages = resources.usages_or_guesses(sample.load, containers());
+        }
+        if let Some(cores) = service.snapshot.cores_of_node(endpoint) {
             for usage in &mut usages {
                 usage.cap_at_node(cores);
             }
+            sure_share = sure_share.max(largest / cores);
         }
         let size = Size::Read {
             request: resources.request_beside_sidecars(app.map(|(name, _)| name)),
             limit: resources.limit(),
-            asks_for_several_cores: service.is_sized_by_capacity()
+            asks_for_several_cores: service.net.is_some()
+                && !service.has_cpu_target()
                 && resources.asks_for_several_cores,
             has_stated_threads: service.net.is_none() && service.states_threads,
         };
@@ -99,6 +104,7 @@ impl<'a> PodCpu<'a> {
             usages,
             size,
             largest,
+            sure_share,
         })
     }
 }
@@ -127,13 +133,12 @@ impl PodSize {
             return;
         };
         self.mean_cores = mean(pods.clone().map(|cpu| cpu.largest));
-        // Without a target, a request is no size, and each reading judges it anew.
-        if service.target_share().is_none() {
+        if service.net.is_some() {
+            self.threads.observe(cores, service.is_helped(), window);
+        } else {
             self.threads
                 .trust(cores, service.tuning().spread > 0, window);
-            return;
         }
-        self.threads.observe(cores, service.is_helped(), window);
 
         let mut excess = 0.0;
         for cpu in pods {
@@ -168,11 +173,16 @@ impl PodSize {
         (cpu.sample.load / cores).max(self.share_of_thread(cpu))
     }
 
+    /// The pod's share of its limits, or else of its requests. A guess can only raise it.
+    pub fn sure_share(&self, cpu: &PodCpu<'_>) -> f64 {
+        cpu.sure_share.max(self.share_of_thread(cpu))
+    }
+
     /// A container that is pinned at one core while its peers have headroom counts as full,
-    /// whatever its limit. Under a target, the need sees to such a container.
+    /// whatever its limit. Under the safety net, the need sees to such a container.
     pub(crate) fn cap_pinned(&self, service: &CachedService<'_>, cpu: &mut PodCpu<'_>) {
         let cores = self.share_of_thread(cpu);
-        if service.target_share().is_some() || !PINNED.contains(&cores) || self.mean_cores > BUSY {
+        if service.net.is_some() || !PINNED.contains(&cores) || self.mean_cores > BUSY {
             return;
         }
         for usage in cpu.usages.iter_mut().filter(|it| it.cores >= cores) {

@@ -7,7 +7,7 @@
 //! | else about one core, at any time since; or only help that an earlier leader began | one core |
 //! | neither | its capacity if it [asks for several cores](Threads::may_be_one), else one core |
 //!
-//! For Overlap without a CPU target, one sample with more than one core is enough. A spread evens
+//! For Overlap, one sample with more than one core is enough. A spread evens
 //! the load out before a second could come.
 
 use std::ops::RangeInclusive;

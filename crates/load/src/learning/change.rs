@@ -97,6 +97,14 @@ impl<'a> Comparison<'a> {
         self
     }
 
+    /// With the highest threshold that the spare CPU allows. It counts only beside a need.
+    pub(crate) fn with_spare(mut self, percent: u8) -> Self {
+        if self.tuning.need.is_some() {
+            self.tuning.spare = percent;
+        }
+        self
+    }
+
     pub(crate) fn has_same_hints(&self, prediction: &Prediction<'_>) -> bool {
         self.present.hints().eq(prediction.hints())
     }

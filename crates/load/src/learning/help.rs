@@ -21,7 +21,7 @@ impl Shared {
         reading: Reading<'_>,
         estimate: &[f64],
         need: Option<Need>,
-        raise: fn(&Self, Reading<'_>, &[f64]) -> Option<WeightsUpdate>,
+        raise: impl Fn(&Self, Reading<'_>, &[f64]) -> Option<WeightsUpdate>,
     ) -> Option<WeightsUpdate> {
         let service = reading.service;
         let demand = match self.holds.hold(service) {

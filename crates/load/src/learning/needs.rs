@@ -3,13 +3,11 @@
 //! depend on it.
 
 use zonewise_hints::cluster::metadata::need::{Need, RESERVE};
-use zonewise_hints::decide::policy::headroom::NET_TARGET;
 
 use super::Reading;
 use super::change::Comparison;
 use crate::sample::measurement::is_overload;
 use crate::sample::namespace::CachedService;
-use crate::sample::routing::float;
 
 /// The need falls to the highest of so many windows in a row.
 pub const FALL_WINDOWS: usize = 3;
@@ -47,12 +45,6 @@ impl RecentNeeds {
             if !measured.may_be_higher && !reading.busy.is_busy() && !is_spread {
                 pods = measured.pods;
             }
-        } else if let Some(measured) = measured_pods(reading) {
-            self.sampled_in = reading.window;
-            // Full pods understate the need, and young ones may lack their share.
-            if !reading.busy.is_busy() && !reading.pods.has_young_pods() {
-                pods = measured;
-            }
         }
         self.pods.rotate_right(1);
         self.pods[0] = pods;
@@ -71,11 +63,6 @@ impl RecentNeeds {
         }
         Some(highest)
     }
-}
-
-/// The pods that the traffic of a Service without a target needs at that of the safety net.
-pub(super) fn measured_pods(reading: Reading<'_>) -> Option<f64> {
-    Some(reading.busy.fullness? / NET_TARGET * float(reading.service.ready_pods()))
 }
 
 /// Whether a higher need is worth a write although it changes no hint. A small need gets the

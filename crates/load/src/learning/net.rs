@@ -220,7 +220,7 @@ impl NetMemory {
         let Some(fullest) = fullest_without_help(shared, reading) else {
             return false;
         };
-        let target = reading.service.target_share().unwrap_or(NET_TARGET);
+        let target = reading.service.target_share();
         fullest < BUSY / target.max(NET_TARGET)
     }
 

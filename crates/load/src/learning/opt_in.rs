@@ -9,12 +9,16 @@ mod confirm;
 mod idle;
 mod need;
 mod outage;
+mod room;
+mod spare;
 mod start;
 mod tuning;
 mod weights;
 
 use self::idle::IdleWatch;
 use self::outage::OutageWatch;
+use self::spare::SpareWatch;
+pub use self::spare::spare_percent;
 use self::start::StartWatch;
 use self::weights::Streak;
 use super::Reading;
@@ -40,6 +44,7 @@ pub(super) struct OptInMemory {
     pub effect: EffectWatch,
     idle: IdleWatch,
     outage: OutageWatch,
+    spare: SpareWatch,
     pub start: StartWatch,
 }
 
@@ -53,6 +58,7 @@ impl OptInMemory {
             effect: EffectWatch::default(),
             idle: IdleWatch::new(service, window),
             outage: OutageWatch::default(),
+            spare: SpareWatch::new(window),
             start: StartWatch::new(window),
         }
     }
@@ -97,7 +103,7 @@ impl OptInMemory {
             self.forget(shared);
             return (Ok(Some(update)), None);
         }
-        shared.needs.add(reading, service.tuning().spread > 0);
+        shared.needs.add(reading, false);
         let review = match shared.take_evidence(reading) {
             Ok(evidence) => self.observe_load(shared, evidence, reading),
             Err(hold) => self.observe_hold(shared, service, hold),
@@ -121,7 +127,7 @@ impl OptInMemory {
                     }
                     review = Ok(Some(step));
                 }
-                Ok(None) => review = Ok(need::lower(shared, reading)),
+                Ok(None) => review = Ok(need::lower(shared, &self.spare, reading)),
                 Err(reason) => wait = Some(reason),
             }
         }
@@ -136,8 +142,12 @@ impl OptInMemory {
         estimate: &[f64],
     ) -> Option<WeightsUpdate> {
         reading.weakest = self.weakness.weakest;
+        self.spare.observe(reading, self.effect.follows_late);
+        let raise = |shared: &Shared, reading: Reading<'_>, demand: &[f64]| {
+            need::raise(shared, &self.spare, reading, demand)
+        };
         // Full pods understate the need, so a spread ends it, and the configured threshold applies.
-        let update = shared.react(reading, estimate, None, need::raise)?;
+        let update = shared.react(reading, estimate, None, raise)?;
         if update.cause.is_help() || update.stored.tuning().spread > reading.service.tuning().spread
         {
             self.is_dropping = false;

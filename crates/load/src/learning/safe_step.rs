@@ -13,7 +13,6 @@
 use zonewise_hints::cluster::metadata::need::RESERVE;
 use zonewise_hints::cluster::usage::utilization::BUSY;
 use zonewise_hints::decide::Snapshot;
-use zonewise_hints::decide::policy::headroom::NET_TARGET;
 
 use super::Reading;
 use super::change::{Comparison, WeightsUpdate};
@@ -127,9 +126,6 @@ pub(super) fn makes_pods_nearly_busy(
 
 /// The average pod's share of its capacity, by the need that `opt_in/need.rs` has stored.
 fn stored_fullness(service: &CachedService<'_>) -> Option<f64> {
-    if service.target_share().is_some() {
-        return None;
-    }
     let pods = service.tuning().need?.pods() / RESERVE;
-    Some(NET_TARGET * pods / float(service.ready_pods().max(1)))
+    Some(service.target_share() * pods / float(service.ready_pods().max(1)))
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use zonewise_hints::cluster::metadata::need::Need;
-use zonewise_hints::cluster::metadata::tuning::{MAX_RAISED, Tuning};
+use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
@@ -18,7 +18,9 @@ use zonewise_hints::cluster::usage::samples::{Sample, Samples};
 use zonewise_hints::decide::input::same_zone::is_hinted_elsewhere;
 use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::effective::params_for;
-use zonewise_hints::decide::policy::headroom::{Headroom, NET_TARGET, cached_ready_pods};
+use zonewise_hints::decide::policy::headroom::{
+    Headroom, MAX_RAISED, NET_TARGET, cached_ready_pods,
+};
 use zonewise_hints::decide::policy::{
     Net, PlanParams, Policy, configured_threshold, uses_confirmed,
 };
@@ -355,12 +357,14 @@ impl<'a> CachedService<'a> {
 
     /// The threshold that the present pods would have with this need.
     pub(crate) fn threshold_for(&self, need: Need) -> Threshold {
-        let headroom = Headroom {
-            configured: self.configured_threshold(),
-            is_net: self.net.is_some(),
-            target: self.target_share().unwrap_or(NET_TARGET),
-        };
-        headroom.threshold(need, self.ready_pods())
+        self.threshold_with(Some(need), self.tuning().spare)
+    }
+
+    /// The same with another `spare` percentage.
+    pub(crate) fn threshold_with(&self, need: Option<Need>, spare: u8) -> Threshold {
+        let configured = self.configured_threshold();
+        let headroom = Headroom::new(&self.snapshot, configured, self.net.is_some(), spare);
+        need.map_or(configured, |it| headroom.threshold(it, self.ready_pods()))
     }
 
     /// The stored tuning with another need, and with the threshold to which a target raises.
@@ -370,11 +374,11 @@ impl<'a> CachedService<'a> {
             threshold: 0,
             ..self.tuning()
         };
-        if let Some(need) = need
-            && self.target_share().is_some()
-            && let raised = self.threshold_for(need).min(MAX_RAISED)
-            && raised > self.configured_threshold()
-        {
+        if need.is_none() || self.net.is_some() {
+            tuning.spare = 0;
+        }
+        let raised = self.threshold_with(need, 0).min(MAX_RAISED);
+        if raised > self.configured_threshold() {
             tuning.threshold = (raised.millionths() / 10_000)
                 .try_into()
                 .expect("it is at most 200");
@@ -382,25 +386,24 @@ impl<'a> CachedService<'a> {
         tuning
     }
 
-    /// Whether this `tuning` may raise the threshold. Without a target, a need only lowers it.
+    /// Whether this `tuning` raises the threshold, or may after a change of the pods.
     pub(crate) fn is_raised_by(&self, tuning: Tuning) -> bool {
-        tuning.threshold > 0 || (tuning.need.is_some() && self.target_share().is_some())
+        tuning.spare > 0 || self.is_raised_to_target(tuning)
     }
 
-    /// The Service's CPU target, or else that of the safety net if that covers it.
-    pub(crate) fn target_share(&self) -> Option<f64> {
-        let target = self.snapshot.cpu_target();
-        if target.is_none() && self.net.is_some() {
-            return Some(NET_TARGET);
-        }
-        target
+    /// The same, if a CPU target or the safety net is the cause.
+    pub(crate) fn is_raised_to_target(&self, tuning: Tuning) -> bool {
+        tuning.threshold > 0
+            || (tuning.need.is_some() && self.net.is_some())
+            || self.threshold_with(tuning.need, 0) > self.configured_threshold()
     }
 
-    /// Whether the target is a share of the pods' capacity, and not of their request.
-    pub(crate) fn is_sized_by_capacity(&self) -> bool {
-        self.net.is_some() && !self.has_cpu_target()
+    /// The Service's CPU target, or else the share of the capacity that the need counts with.
+    pub(crate) fn target_share(&self) -> f64 {
+        self.snapshot.cpu_target().unwrap_or(NET_TARGET)
     }
 
+    /// A CPU target is a share of the pods' request, and not of their capacity.
     pub(crate) fn has_cpu_target(&self) -> bool {
         self.snapshot.cpu_target().is_some()
     }

@@ -94,7 +94,7 @@ impl ChangeCause {
             | Self::IdlePods
             | Self::LendAgain => true,
             Self::SpareCpu => false,
-            _ => after.threshold < before.threshold,
+            _ => after.raised() < before.raised(),
         }
     }
 }

@@ -267,6 +267,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Note, "Utilization", "", cpu::utilization),
     rule(Note, "SlowSamples", "", cpu::slow_samples),
     rule(Note, "CpuTarget", "", cpu::target),
+    rule(Note, "SpareCpu", "", cpu::spare_cpu),
     rule(Note, "LoweredThreshold", "", cpu::lowered_threshold),
     rule(Note, "InvalidCpuAnnotation", "", cpu::invalid_annotation),
     rule(Note, "InvalidThreads", "", cpu::invalid_threads),

@@ -406,8 +406,10 @@ impl Subject<'_> {
     /// one. `None` if no step is known to be safe.
     fn in_zone_once_narrowed(&self, present: u8, fixed: u8) -> Option<f64> {
         let plan = self.trial.plan(present)?;
+        let load = self.measure().ok();
+        let raised = load.and_then(|it| it.raised_threshold(self.snapshot));
         self.trial
-            .in_zone_after(&plan, fixed, self.mean_for_loop()?)
+            .in_zone_after(&plan, fixed, self.mean_for_loop()?, raised)
     }
 
     /// Whether the pods' load is known, and a lower one would allow a step from the `present` spread.
@@ -415,7 +417,9 @@ impl Subject<'_> {
         let Some(plan) = self.trial.plan(present) else {
             return false;
         };
-        let if_idle = self.trial.in_zone_after(&plan, self.own_spread(), 0.0);
+        let if_idle = self
+            .trial
+            .in_zone_after(&plan, self.own_spread(), 0.0, None);
         if_idle.is_some() && self.mean_for_loop().is_some()
     }
 
@@ -438,7 +442,10 @@ impl Subject<'_> {
     ) -> bool {
         // For pods without a limit, the loop guesses a smaller capacity than the safety net does.
         let weakest = load.counted.max(self.mean_for_loop().unwrap_or(0.0));
-        let in_zone = self.trial.in_zone_after(even, self.own_spread(), weakest);
+        let raised = load.raised_threshold(self.snapshot);
+        let in_zone = self
+            .trial
+            .in_zone_after(even, self.own_spread(), weakest, raised);
         // The loop needs no further action, so the first step leads all the way.
         verdict.first_step = in_zone.or(Some(even.quality.in_zone));
         verdict.end = verdict.first_step;

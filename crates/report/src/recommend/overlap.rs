@@ -20,6 +20,7 @@ use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::input::traffic::{PortTraffic, by_port};
 use zonewise_hints::decide::pipeline::safe_start::{first_value, would_start};
+use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
@@ -80,6 +81,15 @@ impl OverlapPlan {
     /// `None` if the address type gets no hints.
     fn of(run: &DryRun<'_>, spread: u8) -> Option<Self> {
         Self::in_snapshot(run, &with_fixed_spread(run, spread)?, spread)
+    }
+
+    /// Like [`Self::of`], once the load loop has `raised` the threshold.
+    fn with_spare_cpu(run: &DryRun<'_>, spread: u8, raised: Threshold) -> Option<Self> {
+        let mut service = run.record()?.clone();
+        service.annotations.spread = Some(Ok(spread));
+        service.annotations.threshold = Some(Ok(raised));
+        let snapshot = with_fixed_spread(run, spread)?.with_service(service);
+        Self::in_snapshot(run, &snapshot, spread)
     }
 
     /// Like [`Self::of`], for a `spread` of the load loop above the `fixed` one. The two differ only
@@ -164,7 +174,13 @@ impl OverlapTrial<'_> {
 
     /// The plan once the load loop has narrowed its `spread` so far toward the `fixed` one.
     fn step(&self, spread: u8, fixed: u8) -> Option<OverlapPlan> {
-        let plan = |run: &DryRun<'_>| OverlapPlan::of_step(run, spread, fixed);
+        self.of_all_types(|run: &DryRun<'_>| OverlapPlan::of_step(run, spread, fixed))
+    }
+
+    fn of_all_types(
+        &self,
+        plan: impl Fn(&DryRun<'_>) -> Option<OverlapPlan>,
+    ) -> Option<OverlapPlan> {
         let plans = self.survey.by_address_type(self.service, plan);
         let plans = plans.into_iter().flatten();
         plans.reduce(|all, next| all.with_other_type(&next))
@@ -183,8 +199,15 @@ impl OverlapTrial<'_> {
 
     /// The traffic in zone once the load loop has narrowed the plan `from` toward the `fixed`
     /// spread, as far as its steps are safe for the `weakest` pod, which uses that share of its
-    /// capacity with the average traffic. `None` if it takes no step.
-    pub(super) fn in_zone_after(&self, from: &OverlapPlan, fixed: u8, weakest: f64) -> Option<f64> {
+    /// capacity with the average traffic. Spare CPU may have `raised` the threshold by then. `None`
+    /// if it takes no step.
+    pub(super) fn in_zone_after(
+        &self,
+        from: &OverlapPlan,
+        fixed: u8,
+        weakest: f64,
+        raised: Option<Threshold>,
+    ) -> Option<f64> {
         if !from.learns {
             return None;
         }
@@ -202,6 +225,13 @@ impl OverlapTrial<'_> {
             {
                 present = step;
             }
+        }
+        if let Some(raised) = raised
+            && let Some(step) = self
+                .of_all_types(|run: &DryRun<'_>| OverlapPlan::with_spare_cpu(run, fixed, raised))
+            && step.is_safe_step_from(&present, weakest)
+        {
+            present = step;
         }
         if present.spread == from.spread {
             return None;

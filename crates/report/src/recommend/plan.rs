@@ -16,6 +16,7 @@ use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::{NetSwitch, Policy};
 use zonewise_hints::picks::{Picks, Sizes};
+use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::Mode;
@@ -27,6 +28,7 @@ use super::rank;
 use super::verdict::Choice;
 use crate::input::filter::Filter;
 use crate::input::survey::Survey;
+use crate::preview::PeakLoad;
 
 /// A Namespace for which the plan has no annotation.
 #[derive(Debug, Serialize)]
@@ -282,13 +284,22 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     }
     let decided = choice.row.after.in_zone_share?;
     let is_at_risk = choice.row.pressure.is_some() || choice.row.lends_a_pod();
-    // The forecast has even clients. Under uneven ones, Overlap lends pods although all have room.
-    let would_be_evened = has_hints && choice.row.uneven;
+    let would_be_evened = has_hints && is_too_uneven(survey, &snapshot, choice);
     let loses = would_be_evened || decided - choice.in_zone()?.end >= MIN_CHANGE;
     if loses && !is_at_risk {
         return Some(WhyNoAnnotation::LessInZone);
     }
     None
+}
+
+/// The forecast has even clients. Uneven ones can exceed even the threshold for spare CPU.
+fn is_too_uneven(survey: &Survey<'_>, planned: &Snapshot<'_>, choice: &Choice) -> bool {
+    if !choice.row.uneven {
+        return false;
+    }
+    let load = PeakLoad::measure(survey, &choice.service).ok();
+    let raised = load.and_then(|it| it.raised_threshold(planned));
+    choice.row.measured_overload() > raised.map(Threshold::as_fraction)
 }
 
 /// Why the annotation would help none of the Services of a Namespace.

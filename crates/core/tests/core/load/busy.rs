@@ -434,13 +434,21 @@ fn a_zone_that_fails_in_all_services_is_soon_not_lent_although_the_others_are_bu
 
 #[test]
 fn a_threshold_that_falls_does_not_go_on_sending_traffic_to_a_zone_that_fails() {
-    let with_target = |world: &mut World| {
-        annotations(&mut world.scene.services[0])["zonewise.dev/target-cpu-utilization"] =
-            "80%".into();
-        world.request = Some(2.0);
-        world.limit = Some(2.0);
-    };
-    assert_failed_zone_is_not_lent("a a b b c c c c", with_target, 35..50, 1.6);
+    for (target, demand) in [
+        (Some("80%"), 2.5),
+        (Some("80%"), 3.0),
+        (None, 2.5),
+        (None, 3.0),
+    ] {
+        let raise = |world: &mut World| {
+            let annotations = annotations(&mut world.scene.services[0]);
+            annotations["zonewise.dev/target-cpu-utilization"] = target.into();
+            annotations["zonewise.dev/cpu-capacity"] = "4.5".into();
+            world.play(190, EVEN);
+            assert!(world.has_kubernetes_hints());
+        };
+        assert_failed_zone_is_not_lent("a a b b c c c c", raise, 10..25, demand);
+    }
 }
 
 #[test]

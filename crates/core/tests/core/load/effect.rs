@@ -84,6 +84,7 @@ fn each_rollout_of_the_clients_allows_a_step_and_fills_no_pod() {
 #[test]
 fn a_later_step_waits_for_its_own_effect() {
     let mut world = waiting(SIX, HALF_IN_A);
+    world.set_default_threshold();
     restart_clients(&mut world);
     // The step to 65 % changes no hint here, so it has no effect to wait for.
     assert_eq!(world.play(60, HALF_IN_A), 2);
@@ -201,6 +202,7 @@ fn an_idle_service_keeps_its_hints_and_its_weights() {
 #[test]
 fn no_pause_replaces_tested_weights_while_the_pods_work() {
     let mut world = starting(SIX);
+    world.set_default_threshold();
     world.play(20, HALF_IN_A);
     // The pods that zone a borrows from zone b use much less CPU than its own.
     world.bias = vec![1.0, 1.0, 0.6, 0.6];

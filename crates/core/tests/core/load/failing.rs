@@ -178,6 +178,7 @@ fn with_room() -> World {
 #[test]
 fn an_idle_zone_of_one_service_is_not_lent_for_three_hours_while_the_others_have_room() {
     let mut world = with_room();
+    world.set_default_threshold();
     assert_eq!(world.play(180, LEFT), 0);
     let hold = &world.last().hold;
     assert!(matches!(hold, Some(Hold::ZoneCollapsed { zone, .. }) if &**zone == "c"));

@@ -20,6 +20,7 @@ fn two_pods() -> World {
 #[test]
 fn the_traffic_is_spread_and_stays_so_for_five_hours_under_any_leader() {
     let mut world = two_pods();
+    world.set_default_threshold();
     assert_eq!(world.play(9, UNEVEN), 1);
     assert!(world.overload() < 0.001);
     assert_eq!(world.play(20, UNEVEN), 0);

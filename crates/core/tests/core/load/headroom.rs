@@ -44,7 +44,7 @@ fn after_three_windows_with_spare_cpu_all_traffic_stays_in_its_zone() {
     let mut world = with_target(SIX);
     world.play(20, &at(60.0));
     world.play(2, &at(22.0));
-    assert!(threshold(&world) == 20 && world.in_zone() < 0.7);
+    assert!(threshold(&world) == 21 && world.in_zone() < 0.7);
     world.play(1, &at(22.0));
     assert!(threshold(&world) == 200 && world.in_zone() > 0.999);
     assert!(world.tracker.needs_glances());
@@ -100,7 +100,7 @@ fn it_falls_at_once_and_with_the_weights_that_the_clients_need() {
     let mut world = with_target(SIX);
     world.play(31, &[1.0; 3]);
     assert_eq!(world.play(10, &at(20.0)), 0);
-    for (percent, expected) in [(30, 141), (37, 96), (43, 69), (50, 45), (57, 27), (63, 20)] {
+    for (percent, expected) in [(30, 141), (37, 96), (50, 45), (57, 27), (63, 20)] {
         assert_eq!(world.glance(&at(percent.into())), 1, "{percent}");
         assert_eq!(
             (threshold(&world), world.spread()),

@@ -68,6 +68,7 @@ fn slow_pods_do_not_keep_a_new_leader_at_the_first_step() {
 /// Its clients keep their connections, and have followed only the first step.
 fn at_later_step() -> World {
     let mut world = waiting(SIX, HALF_IN_A);
+    world.set_default_threshold();
     restart_clients(&mut world);
     world.play(60, HALF_IN_A);
     assert_eq!((world.spread(), wait(&world)), (50, SpreadWait::NoEffect));
@@ -91,6 +92,7 @@ fn a_new_leader_does_not_build_on_a_step_that_the_load_has_not_followed() {
 #[test]
 fn a_new_leader_finishes_the_steps_of_short_connections_by_measuring_again() {
     let mut world = starting(SIX);
+    world.set_default_threshold();
     play_to_later_step(&mut world, HALF_IN_A);
     world.change_leader();
     assert!((0..10).any(|_| world.play(1, HALF_IN_A) > 0));
@@ -144,6 +146,7 @@ fn a_new_leader_follows_the_clients_of_a_quiet_service() {
     let mut changes = 0;
     for moved in [mostly_in_b, mostly_in_c] {
         let mut world = starting(SIX);
+        world.set_default_threshold();
         world.idle = 0.002;
         world.play(20, &mostly_in_a);
         assert!(world.has_learned());

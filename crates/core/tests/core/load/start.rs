@@ -174,6 +174,7 @@ fn the_leader_stores_nothing_that_would_replace_a_start_which_is_due() {
 #[test]
 fn with_short_connections_a_start_ends_two_samples_after_its_first_step() {
     let mut world = starting(SIX);
+    world.set_default_threshold();
     // The sample of the fourth window is the first to begin after the pods' warm-up.
     assert_eq!(world.play(3, HALF_EVEN), 0);
     assert_eq!(wait(&world), SpreadWait::Samples(1));
@@ -274,6 +275,7 @@ fn weights_from_the_capacity_end_a_start_without_samples() {
 fn a_new_leader_without_samples_takes_no_step_of_a_start() {
     for windows in 1..10 {
         let mut world = starting(SIX);
+        world.set_default_threshold();
         world.play(windows, HALF_IN_A);
         world.is_sampled = false;
         world.change_leader();
@@ -313,6 +315,7 @@ fn busy_pods_soon_after_the_start_are_no_relapse() {
 #[test]
 fn a_start_ends_at_a_fixed_spread() {
     let mut world = unhinted(SIX);
+    world.set_default_threshold();
     annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "66%".into();
     world.publish();
     world.play(10, HALF_EVEN);
@@ -364,6 +367,7 @@ fn a_rollout_begins_no_start_once_the_load_has_confirmed_the_weights() {
 #[test]
 fn learned_weights_end_with_the_last_endpoint_but_not_with_the_last_ready_one() {
     let mut world = starting(SIX);
+    world.set_default_threshold();
     world.play(20, HALF_IN_A);
     let weights = world.stored();
     for pod in &mut world.pods {
@@ -462,6 +466,7 @@ fn kubernetes_hints_pass_for_a_start_only_under_traffic() {
 fn a_lowered_fixed_spread_leads_through_the_first_step() {
     for (before, after) in [("100%", "30%"), ("66%", "30%"), ("66%", "0%")] {
         let mut world = unhinted(SIX);
+        world.set_default_threshold();
         annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = before.into();
         world.publish();
         world.play(15, HALF_IN_A);

@@ -136,6 +136,7 @@ const NEAR_ONE_CORE: &[f64] = &[1.8, 0.4, 0.4];
 /// A start whose first step has kept pods at one core.
 fn with_lifted_statement() -> World {
     let mut world = starting(SIX);
+    world.set_default_threshold();
     world.limit = Some(4.0);
     state(&mut world, "several");
     let mut windows_full = 0;

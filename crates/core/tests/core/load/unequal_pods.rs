@@ -129,6 +129,7 @@ fn the_connections_of_earlier_hints_do_not_pass_for_slow_pods() {
 fn a_slow_pod_that_the_hints_burden_gets_equal_hints_before_it_is_full() {
     // The pods of zone c have a third more traffic than the others.
     let mut world = starting("a a a a b b b b c c c");
+    world.set_default_threshold();
     world.play(20, &[0.3; 3]);
     assert!(world.overload() > 0.1);
     world.bias = vec![1.0; 11];
@@ -161,6 +162,7 @@ fn a_busy_leader_with_the_average_traffic_causes_no_spread() {
 #[test]
 fn a_busy_leader_that_equal_hints_would_burden_causes_no_spread() {
     let mut world = starting(SIX);
+    world.set_default_threshold();
     world.play(30, MOST_IN_A);
     let traffic = |pod: usize| world.pods[pod].all_traffic();
     let quietest = (0..6)

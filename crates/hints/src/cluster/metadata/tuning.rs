@@ -8,7 +8,6 @@ use std::str::Split;
 
 use super::need::Need;
 use crate::cluster::parse::name_hash::NameHash;
-use crate::planner::allocation::Threshold;
 use crate::planner::floor::EVEN;
 use crate::planner::reason::Skip;
 
@@ -24,9 +23,6 @@ pub(in crate::cluster) const SKIP: &str = "skip";
 /// The item that marks a value of the safety net, as in `spread=0,need=3,by=net`.
 pub(in crate::cluster) const BY_NET: &str = "by=net";
 
-/// A CPU target raises the threshold no further, except under the safety net.
-pub const MAX_RAISED: Threshold = Threshold::from_millionths(2_000_000);
-
 /// The loop's demands on the plan of one Service. The default demands nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tuning {
@@ -35,6 +31,9 @@ pub struct Tuning {
     /// The threshold in percent that the CPU target allowed when this was stored, or 0 for the configured one. Plans use it only
     /// without a need. Beside one, it shows the loop what to undo once the target is removed.
     pub threshold: u8,
+    /// Without a CPU target, the highest threshold in percent that the pods' spare CPU allows, or 0.
+    /// A replica that does not know this item removes it, so the two can't undo each other's hints.
+    pub spare: u8,
     /// The zone whose endpoints the spread does not lend to other zones.
     pub unlent: Option<NameHash>,
     pub need: Option<Need>,
@@ -50,6 +49,7 @@ impl Tuning {
     pub const START: Self = Self {
         spread: EVEN,
         threshold: 0,
+        spare: 0,
         unlent: None,
         need: None,
         is_start: true,
@@ -63,6 +63,7 @@ impl Tuning {
             match item.split_once('=')? {
                 ("spread", value) => tuning.spread = value.parse().ok()?,
                 ("threshold", value) => tuning.threshold = value.parse().ok()?,
+                ("spare", value) => tuning.spare = value.parse().ok()?,
                 ("need", value) => tuning.need = Some(Need::parse(value)?),
                 (UNLENT, zone) => tuning.unlent = Some(NameHash::of(zone)),
                 ("cause", value) => tuning.is_start = value == "start",
@@ -88,9 +89,9 @@ impl Tuning {
         }
     }
 
-    /// [`Self::threshold`] in the planner's form.
-    pub fn raised_threshold(self) -> Threshold {
-        Threshold::from_millionths(u32::from(self.threshold) * 10_000)
+    /// The percentage to which the loop has raised the threshold, or 0.
+    pub fn raised(self) -> u8 {
+        self.threshold.max(self.spare)
     }
 }
 
@@ -123,10 +124,13 @@ impl fmt::Display for Tuning {
         if self.is_test {
             f.write_str(",hints=test")?;
         }
-        match self.need {
-            Some(need) => write!(f, ",need={need}"),
-            None => Ok(()),
+        if let Some(need) = self.need {
+            write!(f, ",need={need}")?;
         }
+        if self.spare > 0 {
+            write!(f, ",spare={}", self.spare)?;
+        }
+        Ok(())
     }
 }
 
@@ -147,6 +151,7 @@ mod tests {
             let tuning = Tuning {
                 spread,
                 threshold,
+                spare: spread,
                 is_start,
                 is_test,
                 ..Tuning::default()

@@ -4,6 +4,7 @@
 //! callers, which keep their own settling. Weights by capacity that the load has confirmed add up to less than 1. A release
 //! that does not know these takes them for learned weights, and so plans with them too.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -55,6 +56,8 @@ enum Terms {
         unlent: Option<NameHash>,
         need: Option<Need>,
         flags: u8,
+        /// A value that has lost it is the newer one, as with the mark.
+        spare: Reverse<u8>,
     },
     Skipped(Skip),
 }
@@ -76,6 +79,7 @@ impl Terms {
             flags: flag(tuning.is_start, IS_START)
                 | flag(tuning.is_test, IS_TEST)
                 | flag(!is_by_net, LACKS_MARK),
+            spare: Reverse(tuning.spare),
         }
     }
 }
@@ -153,9 +157,11 @@ impl StoredWeights {
                 unlent,
                 need,
                 flags,
+                spare: Reverse(spare),
             } => Tuning {
                 spread,
                 threshold,
+                spare,
                 unlent,
                 need,
                 is_start: flags & IS_START != 0,

@@ -12,6 +12,8 @@ pub struct ClusterOptions {
     pub store: StoreRules,
     /// The default of `zonewise.dev/target-cpu-utilization`.
     pub cpu_target: CpuTarget,
+    /// Whether somebody has set the default threshold, so that only a CPU target raises it.
+    pub is_threshold_set: bool,
     /// Whether the load loop reads a query instead of CPU, or does not run. The safety net then protects nothing.
     pub lacks_cpu_samples: bool,
     /// Whether the flags turn off all that needs the pods' CPU, so that the leader may not read it.

@@ -4,6 +4,7 @@ use super::safety_net::zones_without_pods;
 use crate::cluster::records::slice::SliceRecord;
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::zones::Zones;
+use crate::decide::policy::headroom::spends_spare_cpu;
 use crate::decide::policy::{Terms, configured_threshold, uses_confirmed};
 use crate::settings::Settings;
 
@@ -18,13 +19,16 @@ pub(super) fn with_floor<'a>(
 ) -> Zones<'a> {
     let params = &*terms.params;
     let spread = terms.spread;
-    // Learned weights describe the past, so a floor limits the overload when clients move. A raised threshold must not
-    // lower it.
+    // Learned weights describe the past, so a floor limits the overload when clients move. Only
+    // the threshold for spare CPU lowers it, because those of a target and of the net go far higher.
     if let Some(stored) = &snapshot.weights
         && params.has_learned(stored)
     {
-        let threshold = configured_threshold(snapshot, settings);
         let tuning = stored.tuning();
+        let mut threshold = configured_threshold(snapshot, settings);
+        if !terms.rules.is_help && spends_spare_cpu(snapshot) {
+            threshold = params.threshold;
+        }
         let mut zones = zones.with_floor(threshold, spread.max(tuning.spread));
         if terms.rules.is_help {
             for zone in zones_without_pods(snapshot, slices) {

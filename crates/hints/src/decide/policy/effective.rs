@@ -1,7 +1,7 @@
 //! The effective policy of a Service: applies the rules of this folder in their order.
 
 use super::eligibility::{check_eligible, plan_params};
-use super::headroom::{Headroom, NET_TARGET, cached_ready_pods};
+use super::headroom::{Headroom, cached_ready_pods};
 use super::invalid;
 use super::net::{self, Cover, CoverGap, Net};
 use super::net_switch::NetSwitch;
@@ -36,7 +36,7 @@ pub struct Policy {
     pub(in crate::decide) params: Result<PlanParams, NoPlan>,
     /// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
     pub spread: u8,
-    /// Set if the Service is under the safety net, or has a CPU target and weights from its load.
+    /// Set if the weights follow the load.
     pub(crate) headroom: Option<Headroom>,
     /// Set if the safety net protects the Service.
     pub net: Option<Net>,
@@ -261,22 +261,13 @@ impl Policy {
         if !params.learns() {
             return self;
         }
-        let target = snapshot.cpu_target();
-        if target.is_none() && self.net.is_none() {
-            return self;
-        }
-        let headroom = Headroom {
-            configured: params.threshold,
-            is_net: self.net.is_some(),
-            target: target.unwrap_or(NET_TARGET),
-        };
-        self.headroom = Some(headroom);
-
         let tuning = snapshot.tuning();
+        let headroom = Headroom::new(snapshot, params.threshold, self.net.is_some(), tuning.spare);
+        self.headroom = Some(headroom);
         params.threshold = match tuning.need {
             Some(need) => headroom.threshold(need, cached_ready_pods(snapshot, settings)),
             None if self.net == Some(Net::Unmeasured) => Threshold::MAX,
-            None => tuning.raised_threshold().max(params.threshold),
+            None => headroom.without_need(tuning.threshold),
         };
         self
     }

@@ -1,11 +1,17 @@
-//! The threshold of a Service whose pods' headroom is known. A CPU target or the safety net can
-//! raise it. Under the net, and for Overlap without a target, a lack of headroom lowers it.
+//! The threshold of a Service whose pods' headroom is known: as high as that headroom allows, up to
+//! a limit, and lower than the configured one if they lack it.
+//!
+//! | the Service has | the limit |
+//! |---|---|
+//! | the safety net | none |
+//! | Overlap with a CPU target | 200 % |
+//! | Overlap with a threshold that somebody has set | that threshold |
+//! | any other Overlap | what the load loop has stored for the [spare CPU](crate::cluster::metadata::tuning::Tuning::spare), up to 100 % |
 //!
 //! The load loop stores the [`Need`], and each plan counts the ready pods. So the
 //! write that removes a pod also lowers the threshold.
 
 use crate::cluster::metadata::need::{Need, RESERVE};
-use crate::cluster::metadata::tuning::MAX_RAISED;
 use crate::cluster::records::slice::SliceRecord;
 use crate::cluster::usage::utilization::BUSY;
 use crate::decide::input::dead_pods::DeadPods;
@@ -14,8 +20,14 @@ use crate::decide::input::snapshot::Snapshot;
 use crate::planner::allocation::Threshold;
 use crate::settings::Settings;
 
-/// The share of its CPU capacity under which the safety net keeps the fullest container, unless the
-/// Service has a CPU target.
+/// A CPU target raises Overlap's threshold no further.
+pub const MAX_RAISED: Threshold = Threshold::from_percent(200);
+
+/// Without a target, no pod is planned above twice the average, because CPU may not be what limits it.
+pub const MAX_SPARE: u8 = 100;
+
+/// The need keeps the fullest container under this share of its CPU capacity, unless the Service has
+/// a CPU target.
 pub const NET_TARGET: f64 = 0.8;
 
 /// Help plans no pod above this share of its capacity, if an even load allows that. At 90 %, the
@@ -32,31 +44,55 @@ const TIGHTEST: Threshold = Threshold::from_millionths(50_000);
 #[derive(Debug, Clone, Copy)]
 pub struct Headroom {
     pub configured: Threshold,
+    /// The threshold rises no further. It is at least the configured one.
+    limit: Threshold,
     /// Whether the Service is under [the safety net](crate::decide::pipeline::safety_net), which promises no ceiling.
-    pub is_net: bool,
-    /// The share of its CPU that a pod may use: the Service's CPU target, or else the net's target.
+    is_net: bool,
+    /// The share of its CPU that a pod may use: the Service's CPU target, or else [`NET_TARGET`].
     pub target: f64,
 }
 
 impl Headroom {
-    /// Under the safety net, help begins above this threshold. A pod is then beyond both the target
-    /// and the configured threshold, or it is busy.
+    /// For the Service in the `snapshot`, if this `spare` percentage is stored.
+    pub fn new(snapshot: &Snapshot<'_>, configured: Threshold, is_net: bool, spare: u8) -> Self {
+        let target = snapshot.cpu_target();
+        let limit = if is_net {
+            Threshold::MAX
+        } else if target.is_some() {
+            MAX_RAISED
+        } else if spends_spare_cpu(snapshot) {
+            Threshold::from_percent(spare.min(MAX_SPARE))
+        } else {
+            configured
+        };
+        Self {
+            configured,
+            limit: limit.max(configured),
+            is_net,
+            target: target.unwrap_or(NET_TARGET),
+        }
+    }
+
+    /// The threshold that a load is judged by. Under the safety net, help begins above it. A pod is
+    /// then beyond both the target and the configured threshold, or it is busy.
     pub fn threshold(self, need: Need, ready: usize) -> Threshold {
         if !self.is_net {
-            return need.threshold(ready).min(MAX_RAISED).max(self.configured);
+            return self.threshold_of_plan(need, ready).max(self.configured);
         }
         let bearable = self.keeping_under(BUSY, need, ready, EARLIEST);
         let at_target = Need::of(need.pods() / RESERVE).threshold(ready);
-        at_target.clamp(bearable, Threshold::MAX)
+        at_target.clamp(bearable, self.limit)
     }
 
-    /// Once it helps, the safety net also keeps the reserve free.
+    /// A plan also keeps the need's reserve free.
     pub fn threshold_of_plan(self, need: Need, ready: usize) -> Threshold {
-        if !self.is_net {
-            return self.threshold(need, ready);
-        }
         let bearable = self.keeping_under(FULLEST_PLANNED, need, ready, TIGHTEST);
-        need.threshold(ready).clamp(bearable, Threshold::MAX)
+        need.threshold(ready).clamp(bearable, self.limit)
+    }
+
+    /// The threshold if the first format has stored this `percent` without a need.
+    pub(super) fn without_need(self, percent: u8) -> Threshold {
+        Threshold::from_percent(percent).clamp(self.configured, self.limit)
     }
 
     /// The configured threshold. If that would take a pod beyond this `share` of its capacity, it
@@ -71,15 +107,12 @@ impl Headroom {
     }
 }
 
-/// The threshold of a plan without a CPU target: the `configured` one, unless so many `ready` pods
-/// lack the headroom for it.
-pub fn bearable_threshold(configured: Threshold, need: Need, ready: usize) -> Threshold {
-    let headroom = Headroom {
-        configured,
-        is_net: false,
-        target: NET_TARGET,
-    };
-    headroom.keeping_under(FULLEST_PLANNED, need, ready, TIGHTEST)
+/// Whether spare CPU may raise Overlap's threshold by default: nobody has set a threshold or a target.
+pub fn spends_spare_cpu(snapshot: &Snapshot<'_>) -> bool {
+    let has_threshold = snapshot.cluster.options().is_threshold_set
+        || snapshot.annotations().threshold.is_some()
+        || snapshot.inherited().threshold.is_some();
+    !has_threshold && snapshot.cpu_target().is_none()
 }
 
 /// The pods that can take traffic, in `slices` of one address type.

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::effective::Policy;
-use super::headroom::{bearable_threshold, ready_pods};
+use super::headroom::ready_pods;
 use super::params::PlanParams;
 use crate::cluster::records::slice::SliceRecord;
 use crate::decide::heuristics::plan_rules::PlanRules;
@@ -36,16 +36,15 @@ impl Policy {
         let mut rules = self.rules(params, settings);
         let mut params = Cow::Borrowed(params);
         if let Some(need) = snapshot.tuning().need
-            && params.learns()
+            && let Some(headroom) = self.headroom
         {
             let ready = ready_pods(snapshot, slices);
-            if let Some(headroom) = self.headroom {
-                params.to_mut().threshold = headroom.threshold(need, ready);
-                rules.threshold = headroom.threshold_of_plan(need, ready);
-            } else {
-                rules.threshold = bearable_threshold(params.threshold, need, ready);
-                rules.is_lowered = rules.threshold < params.threshold;
+            let threshold = headroom.threshold(need, ready);
+            if threshold != params.threshold {
+                params.to_mut().threshold = threshold;
             }
+            rules.threshold = headroom.threshold_of_plan(need, ready);
+            rules.is_lowered = rules.threshold < headroom.configured;
         }
         // The spread bounds the load under a test. Pods that lack headroom keep their ceiling.
         rules.is_test = self.is_in_test(snapshot);

@@ -295,7 +295,7 @@ fn highest_need_for_hints(service: &CachedService<'_>, comparison: &Comparison<'
     }
     // Within the configured threshold, only a pod that would be busy gets help.
     if overload >= EARLIEST.as_fraction() {
-        return Some(within_target * (BUSY / service.target_share()?).max(1.0));
+        return Some(within_target * (BUSY / service.target_share()).max(1.0));
     }
     Some(f64::INFINITY)
 }

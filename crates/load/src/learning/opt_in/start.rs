@@ -96,7 +96,7 @@ pub(super) fn cause_of_step(reading: Reading<'_>) -> Result<ChangeCause, SpreadW
 }
 
 /// Such a Service has hints even if the webhook has missed its first write.
-fn gets_hints_from_kubernetes(service: &CachedService<'_>) -> bool {
+pub(super) fn gets_hints_from_kubernetes(service: &CachedService<'_>) -> bool {
     let record = service
         .snapshot
         .service()

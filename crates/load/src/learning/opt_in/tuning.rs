@@ -1,10 +1,9 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
-use zonewise_hints::cluster::metadata::need::Need;
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::planner::counts::ROUNDING;
 
-use super::need::{measured_need, need_for_step};
+use super::room::Room;
 use super::weights::has_too_few_pods;
 use super::{OptInMemory, start};
 use crate::judge::fullness::{ABOVE_AVERAGE, would_be_busy};
@@ -60,7 +59,7 @@ impl OptInMemory {
             reading,
             demand: &demand,
             cause,
-            need: need_for_step(shared, reading),
+            room: Room::grown(shared, &self.spare, reading),
         };
         let step = steps.next(shared)?;
         // The load may still show the hints before an inherited step, so the steps begin anew. That
@@ -91,7 +90,7 @@ struct Steps<'a> {
     /// The estimate of each zone's share.
     demand: &'a [f64],
     cause: ChangeCause,
-    need: Option<Need>,
+    room: Room,
 }
 
 impl Steps<'_> {
@@ -117,6 +116,12 @@ impl Steps<'_> {
                 test => return test,
             }
         }
+        let is_revealed = reading.revealing_loads().is_some();
+        if self.room.raises(service)
+            && let Some(update) = self.to_last_step()
+        {
+            return Ok(update);
+        }
         // A test of few pods can't tell all zones apart. The even plan of its spread may.
         if service.is_in_test
             && has_twin_zones(&service.snapshot)
@@ -125,7 +130,6 @@ impl Steps<'_> {
             return Ok(update);
         }
 
-        let is_revealed = reading.revealing_loads().is_some();
         if is_revealed && let Some(update) = self.to_starting_weights() {
             return Ok(update);
         }
@@ -146,7 +150,7 @@ impl Steps<'_> {
     }
 
     fn comparison(&self) -> Comparison<'_> {
-        Comparison::new(self.reading.service, self.demand).with_need(self.need)
+        self.room.compare(self.reading.service, self.demand)
     }
 
     /// The first step from equal hints.
@@ -162,10 +166,7 @@ impl Steps<'_> {
             review.map_err(SpreadWait::Hold)
         };
         // The stored need may be that of an earlier peak, and then allow only equal hints.
-        let mut need = service.tuning().need;
-        if service.target_share().is_none() && self.reading.busy.fullness.is_some() {
-            need = measured_need(self.reading);
-        }
+        let need = Room::measured(self.reading).map_or(service.tuning().need, |it| it.need);
 
         let gain = |update: &WeightsUpdate| self.comparison().gain_of(update);
         let even = self.comparison().with_spread(spread::WIDEST);
@@ -198,6 +199,21 @@ impl Steps<'_> {
         Err(self.obstacle(least_overload))
     }
 
+    /// Pods with spare CPU need no steps in between, if they can bear the usual plan.
+    fn to_last_step(&self) -> Option<WeightsUpdate> {
+        if self.reading.revealing_loads().is_some()
+            && let Some(update) = self.to_starting_weights()
+        {
+            return Some(update);
+        }
+        let comparison = self.comparison().narrowed_to(0);
+        let update = comparison.change_to(Some(self.demand), self.cause).ok()??;
+        if comparison.gain_of(&update) < ROUNDING || !is_safe(self.demand, &update, self.reading) {
+            return None;
+        }
+        Some(update)
+    }
+
     /// The same spread without the uneven hints of a test.
     fn to_end_of_test(&self) -> Option<WeightsUpdate> {
         let service = self.reading.service;
@@ -226,7 +242,7 @@ impl Steps<'_> {
         let comparison = self.comparison();
         let update = comparison.change_to(None, self.cause).ok()??;
         let planned = comparison.predict(update.stored.clone()).quality()?;
-        if is_overload(planned.worst_overload, service.threshold())
+        if planned.worst_overload > self.room.threshold(service) + MARGIN
             || !is_safe(self.demand, &update, self.reading)
         {
             return None;
@@ -256,7 +272,7 @@ impl Steps<'_> {
         }
         let mut smaller: Vec<u8> = spread::smaller_steps(present).collect();
         // A lower need can gain under the present spread too.
-        if self.need < service.tuning().need && !service.is_in_test {
+        if self.room.need < service.tuning().need && !service.is_in_test {
             smaller.push(present);
         }
 

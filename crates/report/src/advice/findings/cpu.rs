@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::metadata::annotations::{
-    CPU_CAPACITY, InvalidValue, SPREAD, TARGET_CPU, THREADS,
+    CPU_CAPACITY, InvalidValue, OVERLOAD_THRESHOLD, SPREAD, TARGET_CPU, THREADS,
 };
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
-use zonewise_hints::decide::policy::headroom::bearable_threshold;
+use zonewise_hints::decide::policy::headroom::Headroom;
 use zonewise_hints::decide::policy::{Cover, OptInSource, configured_threshold};
 use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::planner::floor::EVEN;
@@ -254,7 +254,7 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     if let Some(need) = tuning(advice).and_then(|it| it.need) {
         return Some(format!(
             "At the CPU target of {target}, the traffic needs {:.1} pods. So the threshold is {threshold} with the present \
-             pods, and never below {configured}.",
+             pods.",
             need.pods()
         ));
     }
@@ -281,14 +281,31 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
-/// Gives the reason why a Service without a CPU target is planned more evenly than it asks for.
-pub(super) fn lowered_threshold(advice: &Advice<'_>) -> Option<String> {
+/// Gives the reason why a Service without a CPU target is planned less evenly than by default.
+pub(super) fn spare_cpu(advice: &Advice<'_>) -> Option<String> {
     let run = advice.run;
-    if run.net().is_some() || run.snapshot.cpu_target().is_some() {
+    if run.net().is_some() || run.snapshot.cpu_target().is_some() || !run.has_raised_threshold() {
         return None;
     }
-    let lowered = bearable_threshold(run.threshold(), tuning(advice)?.need?, advice.ready);
-    if lowered == run.threshold() {
+    let configured = configured_threshold(run.snapshot, run.settings);
+    Some(format!(
+        "The pods have had CPU to spare, so the threshold is raised from {} to {}. To keep it \
+         lower, set {OVERLOAD_THRESHOLD}.",
+        share(Some(configured.as_fraction())),
+        share(Some(run.threshold().as_fraction()))
+    ))
+}
+
+/// Gives the reason why a Service is planned more evenly than it asks for.
+pub(super) fn lowered_threshold(advice: &Advice<'_>) -> Option<String> {
+    let run = advice.run;
+    if run.net().is_some() {
+        return None;
+    }
+    let configured = configured_threshold(run.snapshot, run.settings);
+    let headroom = Headroom::new(run.snapshot, configured, false, 0);
+    let lowered = headroom.threshold_of_plan(tuning(advice)?.need?, advice.ready);
+    if lowered >= configured {
         return None;
     }
     Some(format!(

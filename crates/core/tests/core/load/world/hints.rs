@@ -62,6 +62,13 @@ impl World {
         self.cache = Writer::with_options(options);
     }
 
+    /// As with `--overload-threshold=0.2`.
+    pub fn set_default_threshold(&mut self) {
+        let mut options = self.cache.cluster().options().clone();
+        options.is_threshold_set = true;
+        self.cache = Writer::with_options(options);
+    }
+
     /// Each region has its own ceiling, as with `--region-overload=1`.
     pub fn use_own_ceilings(&mut self) {
         self.settings.region_overload = crate::regions::TWICE;

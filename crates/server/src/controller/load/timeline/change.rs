@@ -49,7 +49,7 @@ impl LoopChange {
             cause,
             weights: Weights::Same,
             spreads: tunings.map(|it| it.spread),
-            thresholds: tunings.map(|it| it.threshold),
+            thresholds: tunings.map(Tuning::raised),
             pod: None,
             cpu: Percent::UNKNOWN,
             basis: Basis::Annotation,
