@@ -200,6 +200,11 @@ func scenes(plain, far, skewed demand) []scene {
 			steps:   []step{{0, steadyLoad, evenClients}, {300, steadyLoad, burst}, {360, steadyLoad, evenClients}},
 			actions: []action{{600, "rollout", (*harmRun).rollOut}}, until: outage, hasNoLimit: true,
 		},
+		// The safe start of this Service has ended when its traffic doubles.
+		{
+			service: optedIn("surge", "a quiet Service, whose traffic doubles at once"), millicores: quietMillicores, isNew: true,
+			steps: []step{{0, quietLoad, plain}, {secondMove, 2 * quietLoad, plain}}, from: secondRound, until: outage,
+		},
 		{service: optedIn("down", "zonewise is down, and a pod is replaced"), steps: beforeOutage, actions: replacement, from: outage, until: runSeconds},
 		{service: withAuto, steps: beforeOutage, actions: replacement, from: outage, until: runSeconds},
 	}...)

@@ -171,7 +171,7 @@ fn a_named_service_has_the_action_of_the_whole_plan() {
 #[test]
 fn a_service_with_auto_stands_in_the_way_only_if_its_spare_cpu_can_not_keep_its_hints() {
     let reason = json!([{"namespace": "shop", "reason": "LessInZone", "service": "shop/auto"}]);
-    for (in_one_zone, in_others, expected) in [(400, 50, reason), (300, 100, json!([]))] {
+    for (in_one_zone, in_others, expected) in [(400, 50, reason), (150, 50, json!([]))] {
         let mut auto = quiet("shop/auto").annotated(TOPOLOGY_MODE, "Auto");
         auto.hint_own_zones();
         for (zone, millicores) in &mut auto.pods {

@@ -28,13 +28,14 @@ impl OverloadLimit {
         snapshot: &Snapshot<'_>,
         name: &str,
         settings: &Settings,
-        mut planned: Threshold,
+        planned: Threshold,
         utilization: Option<Utilization>,
     ) -> Self {
         let policy = Policy::of(snapshot, name, settings);
         let configured = configured_threshold(snapshot, settings);
         let net = policy.net;
         let covered_pods = policy.cover.and(utilization);
+        let mut planned = unless_busy(planned, configured, utilization);
         if policy.is_in_test(snapshot) {
             planned = allowing_first_step(planned, snapshot.tuning().spread);
         }
@@ -44,7 +45,7 @@ impl OverloadLimit {
     /// For a Service that the load loop follows.
     pub(crate) fn in_loop(service: &CachedService<'_>, utilization: Option<Utilization>) -> Self {
         let configured = service.configured_threshold();
-        let mut planned = service.threshold();
+        let mut planned = unless_busy(service.threshold(), configured, utilization);
         if service.is_in_test {
             planned = allowing_first_step(planned, service.tuning().spread);
         }
@@ -80,6 +81,14 @@ impl OverloadLimit {
             None => fit.exceeds(self.threshold),
         }
     }
+}
+
+/// A threshold that was raised for the pods' headroom does not excuse a load that makes one busy.
+fn unless_busy(planned: Threshold, configured: Threshold, pods: Option<Utilization>) -> Threshold {
+    if pods.and_then(fullest).is_some_and(|share| share > BUSY) {
+        return planned.min(configured);
+    }
+    planned
 }
 
 /// The first step is uneven on purpose, so the `threshold` counts from the most that its spread

@@ -127,7 +127,7 @@ impl OptInMemory {
                     }
                     review = Ok(Some(step));
                 }
-                Ok(None) => review = Ok(need::lower(shared, &self.spare, reading)),
+                Ok(None) => review = Ok(need::grow(shared, &self.spare, reading)),
                 Err(reason) => wait = Some(reason),
             }
         }
@@ -143,11 +143,11 @@ impl OptInMemory {
     ) -> Option<WeightsUpdate> {
         reading.weakest = self.weakness.weakest;
         self.spare.observe(reading, self.effect.follows_late);
-        let raise = |shared: &Shared, reading: Reading<'_>, demand: &[f64]| {
-            need::raise(shared, &self.spare, reading, demand)
+        let shrink = |shared: &Shared, reading: Reading<'_>, demand: &[f64]| {
+            need::shrink(shared, &self.spare, reading, demand)
         };
         // Full pods understate the need, so a spread ends it, and the configured threshold applies.
-        let update = shared.react(reading, estimate, None, raise)?;
+        let update = shared.react(reading, estimate, None, shrink)?;
         if update.cause.is_help() || update.stored.tuning().spread > reading.service.tuning().spread
         {
             self.is_dropping = false;

@@ -88,6 +88,12 @@ impl PeakLoad {
             && caveats::hiding_load(&service).is_none()
     }
 
+    /// The same load if the weakest pod needs this multiple of the CPU.
+    pub(crate) fn if_slower(mut self, factor: f64) -> Self {
+        self.sure *= factor;
+        self
+    }
+
     /// The threshold to which the load loop would raise that of the Service in the `snapshot`.
     pub(crate) fn raised_threshold(&self, snapshot: &Snapshot<'_>) -> Option<Threshold> {
         let percent = spare_percent(self.sure);

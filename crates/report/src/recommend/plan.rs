@@ -294,12 +294,13 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
 
 /// The forecast has even clients. Uneven ones can exceed even the threshold for spare CPU.
 fn is_too_uneven(survey: &Survey<'_>, planned: &Snapshot<'_>, choice: &Choice) -> bool {
-    if !choice.row.uneven {
+    let Some(overload) = choice.row.measured_overload().filter(|_| choice.row.uneven) else {
         return false;
-    }
+    };
+    // Without a safe start, the load loop suspects the busiest pods of being slow.
     let load = PeakLoad::measure(survey, &choice.service).ok();
-    let raised = load.and_then(|it| it.raised_threshold(planned));
-    choice.row.measured_overload() > raised.map(Threshold::as_fraction)
+    let raised = load.and_then(|it| it.if_slower(1.0 + overload).raised_threshold(planned));
+    raised.is_none_or(|it| overload > it.as_fraction())
 }
 
 /// Why the annotation would help none of the Services of a Namespace.

@@ -444,7 +444,7 @@ fn a_threshold_that_falls_does_not_go_on_sending_traffic_to_a_zone_that_fails() 
             let annotations = annotations(&mut world.scene.services[0]);
             annotations["zonewise.dev/target-cpu-utilization"] = target.into();
             annotations["zonewise.dev/cpu-capacity"] = "4.5".into();
-            world.play(190, EVEN);
+            world.play(if target.is_some() { 10 } else { 25 * 60 }, EVEN);
             assert!(world.has_kubernetes_hints());
         };
         assert_failed_zone_is_not_lent("a a b b c c c c", raise, 10..25, demand);

@@ -174,7 +174,7 @@ fn the_configured_threshold_applies_unless_the_loop_reads_cpu() {
 }
 
 #[test]
-fn learned_weights_keep_the_floor_of_the_configured_threshold() {
+fn learned_weights_keep_the_floor_of_twice_the_average() {
     let mut world = with_target("a a a a a b b b c");
     // The weights are learned before the Service has a target.
     let target = annotations(&mut world.scene.services[0])[TARGET].take();
@@ -184,7 +184,7 @@ fn learned_weights_keep_the_floor_of_the_configured_threshold() {
     assert!(threshold(&world) == 200 && world.has_learned());
     world.is_sampled = false;
     world.glance(&[0.0, 0.0, 3.0]);
-    assert!(world.overload() <= 2.6, "{}", world.overload());
+    assert!(world.overload() <= 5.0, "{}", world.overload());
 }
 
 #[test]

@@ -93,7 +93,7 @@ fn a_limit_above_one_core_counts_only_for_several_threads() {
         let mut world = starting(FOUR);
         world.limit = Some(4.0);
         annotations(&mut world.scene.services[0])["cpu.zonewise.dev/threads"] = threads.into();
-        world.play(15, &[0.68; 3]);
+        world.play(15, &[0.5; 3]);
         assert_eq!(spare(&world) > 0, is_raised, "{threads:?}");
     }
 }
@@ -127,15 +127,39 @@ fn traffic_that_grows_evens_the_load_before_a_pod_is_busy() {
 }
 
 #[test]
+fn traffic_that_doubles_at_once_fills_no_pod_that_the_default_threshold_would_spare() {
+    for percent in (10..=40).step_by(2) {
+        let cores = f64::from(percent) / 100.0;
+        let mut world = settled(SIX, &uneven(cores));
+        world.is_sampled = false;
+        world.glance(&uneven(2.0 * cores));
+        assert!(world.pods.iter().all(|pod| !pod.is_full()), "{percent}");
+    }
+}
+
+#[test]
+fn a_target_does_not_keep_equal_hints_once_the_load_has_fallen() {
+    let mut world = starting("a a b b c");
+    world.request = Some(1.0);
+    annotations(&mut world.scene.services[0])["zonewise.dev/target-cpu-utilization"] = "80%".into();
+    world.play(15, &[0.3; 3]);
+    for percent in (30..=86).step_by(2) {
+        world.play(1, &[f64::from(percent) / 100.0; 3]);
+    }
+    world.play(60, &[0.4; 3]);
+    assert!(world.has_kubernetes_hints());
+}
+
+#[test]
 fn the_write_that_removes_pods_fills_no_other() {
     for lost in 1..=2 {
-        let mut world = settled("a a a b b b c c", &[0.4; 3]);
+        let mut world = settled("a a a b b b c c", &[0.33; 3]);
         assert!(world.has_kubernetes_hints());
         for _ in 0..lost {
             world.remove_pod(3);
         }
         world.publish();
-        let mean = 0.4 * 8.0 / f64::from(8 - lost);
+        let mean = 0.33 * 8.0 / f64::from(8 - lost);
         assert!(mean * (1.0 + world.overload()) < 0.9, "{lost}");
     }
 }
@@ -174,14 +198,14 @@ fn it_ends_after_two_windows_without_samples() {
 }
 
 #[test]
-fn a_new_leader_keeps_the_threshold_and_raises_it_only_after_three_hours() {
+fn a_new_leader_keeps_the_threshold_and_raises_it_only_after_a_day() {
     let mut world = settled(FOUR, QUIET);
     world.change_leader();
     assert_eq!(world.play(200, QUIET), 0);
 
     let mut world = settled(FOUR, &[0.6; 3]);
     world.change_leader();
-    world.play(179, QUIET);
+    world.play(24 * 60 - 1, QUIET);
     assert_eq!(spare(&world), 0);
     world.play(5, QUIET);
     assert!(world.has_kubernetes_hints());
@@ -210,7 +234,26 @@ fn a_quiet_service_with_auto_and_uneven_clients_keeps_its_hints() {
     own["service.kubernetes.io/topology-mode"] = "Auto".into();
     own["zonewise.dev/heuristic"] = "Overlap".into();
     for window in 0..30 {
-        world.play(1, &uneven(0.2));
+        world.play(1, &uneven(0.15));
         assert!(world.has_kubernetes_hints(), "{window}");
+    }
+}
+
+#[test]
+fn a_raised_threshold_excuses_an_uneven_load_only_while_no_pod_is_busy() {
+    for (cores, is_overloaded) in [(0.2, false), (0.55, true)] {
+        let mut world = settled(SIX, &uneven(0.2));
+        // The leader's writes fail, so the threshold stays.
+        let slices = world.scene.slices.clone();
+        for _ in 0..8 {
+            world.play(1, &uneven(cores));
+            world.scene.slices.clone_from(&slices);
+        }
+        assert_eq!(spare(&world), 100);
+        assert_eq!(
+            world.tracker.lasting_overload().is_some(),
+            is_overloaded,
+            "{cores}"
+        );
     }
 }

@@ -4,8 +4,9 @@ use super::safety_net::zones_without_pods;
 use crate::cluster::records::slice::SliceRecord;
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::zones::Zones;
-use crate::decide::policy::headroom::spends_spare_cpu;
+use crate::decide::policy::headroom::MAX_SPARE;
 use crate::decide::policy::{Terms, configured_threshold, uses_confirmed};
+use crate::planner::allocation::Threshold;
 use crate::settings::Settings;
 
 /// The `zones` with the floor that the Service's weights and spreads call for.
@@ -19,15 +20,16 @@ pub(super) fn with_floor<'a>(
 ) -> Zones<'a> {
     let params = &*terms.params;
     let spread = terms.spread;
-    // Learned weights describe the past, so a floor limits the overload when clients move. Only
-    // the threshold for spare CPU lowers it, because those of a target and of the net go far higher.
+    // Learned weights describe the past, so a floor limits the overload when clients move. Under
+    // Overlap, it follows a raised threshold up to twice the average.
     if let Some(stored) = &snapshot.weights
         && params.has_learned(stored)
     {
         let tuning = stored.tuning();
         let mut threshold = configured_threshold(snapshot, settings);
-        if !terms.rules.is_help && spends_spare_cpu(snapshot) {
-            threshold = params.threshold;
+        if !terms.rules.is_help {
+            let raised = params.threshold.min(Threshold::from_percent(MAX_SPARE));
+            threshold = threshold.max(raised);
         }
         let mut zones = zones.with_floor(threshold, spread.max(tuning.spread));
         if terms.rules.is_help {

@@ -18,7 +18,7 @@ use crate::learning::spread::{HOUR, WIDEST};
 use crate::state::cause::ChangeCause;
 
 /// The update to less room, which can't wait. `demand` has each zone's share.
-pub(super) fn raise(
+pub(super) fn shrink(
     shared: &Shared,
     spare: &SpareWatch,
     reading: Reading<'_>,
@@ -120,7 +120,7 @@ fn lower_threshold(
 }
 
 /// The update to more room, or to none without samples of the CPU, once it is due.
-pub(super) fn lower(
+pub(super) fn grow(
     shared: &Shared,
     spare: &SpareWatch,
     reading: Reading<'_>,
@@ -162,7 +162,7 @@ pub(super) fn lower(
     }
     // Equal hints would hide the demand for ever. The steps of a spread can reveal it.
     if room.need < stored.need
-        && !room.raises(service)
+        && !stored.raises(service)
         && reading.is_new
         && reading.revealing_loads().is_none()
     {

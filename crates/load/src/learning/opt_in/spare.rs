@@ -3,7 +3,7 @@
 //!
 //! The *peak* is the highest share of its [sure CPU](crate::judge::size::PodSize::sure_share) that
 //! the weakest pod has lately needed for the average traffic. The threshold may take that pod to
-//! the [`MARK`], less a reserve. Example: with a peak of 45 %, a pod may get 1.61 times the average.
+//! the [`MARK`], less a reserve. Example: with a peak of 30 %, a pod may get 1.51 times the average.
 //!
 //! The peak is a share, and no number of pods, because an autoscaler's pods are as full at night as
 //! by day.
@@ -15,23 +15,24 @@ use super::start::gets_hints_from_kubernetes;
 use crate::learning::Reading;
 use crate::learning::spread::HOUR;
 
-/// Under the peak, the busiest pod may use this share of its sure CPU.
-const MARK: f64 = 0.8;
+/// Under the peak, the busiest pod may use this share of its sure CPU. So the traffic can double
+/// before any sample shows that.
+const MARK: f64 = 0.5;
 
 /// A lower threshold is within the pods' own differences of the default one.
 const LEAST_PERCENT: f64 = 25.0;
 
-/// A peak counts for one to two periods of so many windows.
-const PERIOD: usize = 3 * HOUR;
-
-/// Connections that stay can't be moved back, so their peak must be that of a whole day.
-const PERIOD_IF_KEPT: usize = 24 * HOUR;
+/// A peak counts for one to two periods. Connections that stay can't be moved back, so the peak
+/// must be that of a whole day, unless the load has followed a test at once.
+const DAY: usize = 24 * HOUR;
+const PERIOD_IF_PROMPT: usize = 3 * HOUR;
 
 /// Follows the peak of one Service.
 #[derive(Debug)]
 pub(super) struct SpareWatch {
     /// The peak of the present period, and that of the one before.
     peaks: [f64; 2],
+    period: usize,
     period_began_in: usize,
     first_window: usize,
     /// The threshold rises no earlier than in this window.
@@ -59,9 +60,10 @@ impl SpareWatch {
     pub(super) fn new(window: usize) -> Self {
         Self {
             peaks: [0.0; 2],
+            period: DAY,
             period_began_in: window,
             first_window: window,
-            rises_in: window + PERIOD,
+            rises_in: window + DAY,
             stored: 0,
         }
     }
@@ -72,9 +74,8 @@ impl SpareWatch {
             service, window, ..
         } = reading;
         let tuning = service.tuning();
-        let period = if follows_late { PERIOD_IF_KEPT } else { PERIOD };
         if let Some(measured) = &reading.busy.measured_need {
-            if window - self.period_began_in >= period {
+            if window - self.period_began_in >= self.period {
                 self.peaks = [0.0, self.peaks[0]];
                 self.period_began_in = window;
             }
@@ -82,17 +83,18 @@ impl SpareWatch {
             self.peaks[0] = self.peaks[0].max(factor * measured.sure_share);
         }
 
-        // A start shows whether a change can be undone at once, and Kubernetes' hints have carried
-        // the traffic so far. A threshold that has fallen waits, so that neither gaps in the samples
-        // nor a replica of 0.2.0 make the hints flap.
-        let is_taken_over = service.stored.is_none() && gets_hints_from_kubernetes(service);
-        if tuning.is_start || is_taken_over {
+        if service.is_in_test && follows_late {
+            self.period = DAY;
+            self.rises_in = self.first_window + DAY;
+        } else if service.is_in_test {
+            self.period = PERIOD_IF_PROMPT;
+            self.rises_in = window;
+        } else if service.stored.is_none() && gets_hints_from_kubernetes(service) {
+            // Kubernetes' hints have carried the traffic so far, and a wait would even them.
             self.rises_in = window;
         } else if tuning.spare < self.stored {
+            // Neither gaps in the samples nor a replica of 0.2.0 may make the hints flap.
             self.rises_in = self.rises_in.max(window + HOUR);
-        }
-        if follows_late {
-            self.rises_in = self.rises_in.max(self.first_window + period);
         }
         self.stored = tuning.spare;
     }

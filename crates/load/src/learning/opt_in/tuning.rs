@@ -117,8 +117,12 @@ impl Steps<'_> {
             }
         }
         let is_revealed = reading.revealing_loads().is_some();
+        let mut to_start = None;
+        if is_revealed {
+            to_start = self.to_starting_weights();
+        }
         if self.room.raises(service)
-            && let Some(update) = self.to_last_step()
+            && let Some(update) = to_start.take().or_else(|| self.to_last_step())
         {
             return Ok(update);
         }
@@ -130,7 +134,7 @@ impl Steps<'_> {
             return Ok(update);
         }
 
-        if is_revealed && let Some(update) = self.to_starting_weights() {
+        if let Some(update) = to_start {
             return Ok(update);
         }
 
@@ -201,11 +205,6 @@ impl Steps<'_> {
 
     /// Pods with spare CPU need no steps in between, if they can bear the usual plan.
     fn to_last_step(&self) -> Option<WeightsUpdate> {
-        if self.reading.revealing_loads().is_some()
-            && let Some(update) = self.to_starting_weights()
-        {
-            return Some(update);
-        }
         let comparison = self.comparison().narrowed_to(0);
         let update = comparison.change_to(Some(self.demand), self.cause).ok()??;
         if comparison.gain_of(&update) < ROUNDING || !is_safe(self.demand, &update, self.reading) {

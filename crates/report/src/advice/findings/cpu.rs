@@ -252,11 +252,14 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
     let configured = share(Some(configured.as_fraction()));
     let threshold = share(Some(run.threshold().as_fraction()));
     if let Some(need) = tuning(advice).and_then(|it| it.need) {
-        return Some(format!(
-            "At the CPU target of {target}, the traffic needs {:.1} pods. So the threshold is {threshold} with the present \
-             pods.",
+        let mut note = format!(
+            "At the CPU target of {target}, the traffic needs {:.1} pods.",
             need.pods()
-        ));
+        );
+        if lowered_threshold(advice).is_none() {
+            note = format!("{note} So the threshold is {threshold} with the present pods.");
+        }
+        return Some(note);
     }
     if run.has_raised_threshold() {
         return Some(format!(

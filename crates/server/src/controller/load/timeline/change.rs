@@ -175,7 +175,7 @@ impl LoopChange {
         }
         let [old, new] = self.thresholds;
         if new > 0 && new != old {
-            changes.push(format!("the threshold is now {new}%"));
+            changes.push(format!("the threshold is now up to {new}%"));
         } else if new != old {
             changes.push("the threshold is back at its configured value".to_owned());
         }
