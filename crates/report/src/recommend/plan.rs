@@ -16,7 +16,6 @@ use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::{NetSwitch, Policy};
 use zonewise_hints::picks::{Picks, Sizes};
-use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::Mode;

@@ -378,9 +378,10 @@ fn quiet() -> Vec<Scene> {
         sized("quiet/clients-relax", TWELVE, 30).clients(&[80, 10, 10]).wait(30).clients(&[48, 26, 26]).watch(60).at_most(OverloadEnd, 35.),
         sized("quiet/clients-return", NINE, 30).clients(TO_A).wait(30).even_clients().watch(60).at_least(InZoneEnd, 90.),
     ];
-    for (pods, percent) in [(SIX, 20), (NINE, 28), (TWELVE, 35)] {
+    // Only the first has the spare CPU for all traffic in zone.
+    for (pods, percent, overload) in [(SIX, 20, 100.), (NINE, 28, 35.), (TWELVE, 35, 35.)] {
         let uneven = |name| sized(name, pods, percent).clients(TO_A);
-        scenes.push(uneven("quiet/uneven").watch(40).at_most(Harm, 0.).at_most(OverloadEnd, 35.));
+        scenes.push(uneven("quiet/uneven").watch(40).at_most(Harm, 0.).at_most(OverloadEnd, overload));
         scenes.push(uneven("quiet/uneven-with-target").cpu_target().watch(40).at_most(Harm, 0.).at_least(InZone, 90.));
     }
     // The mean is where the target just allows a step of the threshold, so chance puts it on both sides.

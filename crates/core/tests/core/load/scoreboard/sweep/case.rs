@@ -95,7 +95,7 @@ pub struct Case {
     pub way_in: WayIn,
     pub event: Event,
     zones: Vec<Zone>,
-    load: usize,
+    pub load: usize,
     scrapes: Scrapes,
     /// Overlap keeps a Service spread that is hot from its start. Only growth brings it to a high
     /// load with its traffic in zone.
