@@ -212,6 +212,19 @@ fn a_new_leader_keeps_the_threshold_and_raises_it_only_after_a_day() {
 }
 
 #[test]
+fn hours_without_samples_do_not_count_toward_the_day_of_a_new_leader() {
+    let mut world = settled(FOUR, &[0.6; 3]);
+    world.change_leader();
+    for _ in 0..12 {
+        world.is_sampled = false;
+        world.play(120, QUIET);
+        world.is_sampled = true;
+        world.play(10, QUIET);
+    }
+    assert_eq!((spare(&world), world.spread()), (0, 0));
+}
+
+#[test]
 fn hints_that_a_replica_of_the_last_release_has_evened_stay_so_for_an_hour() {
     let mut world = settled(FOUR, QUIET);
     // That release writes the tuning anew, without the items that it does not know.

@@ -35,6 +35,8 @@ pub(super) struct SpareWatch {
     period: usize,
     period_began_in: usize,
     first_window: usize,
+    /// The last window with samples.
+    sampled_in: usize,
     /// The threshold rises no earlier than in this window.
     rises_in: usize,
     /// What was stored at the last reading.
@@ -63,6 +65,7 @@ impl SpareWatch {
             period: DAY,
             period_began_in: window,
             first_window: window,
+            sampled_in: window,
             rises_in: window + DAY,
             stored: 0,
         }
@@ -75,6 +78,7 @@ impl SpareWatch {
         } = reading;
         let tuning = service.tuning();
         if let Some(measured) = &reading.busy.measured_need {
+            self.skip_gap(window);
             if window - self.period_began_in >= self.period {
                 self.peaks = [0.0, self.peaks[0]];
                 self.period_began_in = window;
@@ -97,6 +101,17 @@ impl SpareWatch {
             self.rises_in = self.rises_in.max(window + HOUR);
         }
         self.stored = tuning.spare;
+    }
+
+    /// Windows without samples show no peak, so they count toward no period and no wait.
+    fn skip_gap(&mut self, window: usize) {
+        let gap = (window - self.sampled_in).saturating_sub(1);
+        self.period_began_in += gap;
+        self.first_window += gap;
+        if self.rises_in > self.sampled_in {
+            self.rises_in += gap;
+        }
+        self.sampled_in = window;
     }
 
     /// The percentage to store if there is a write anyway.

@@ -312,8 +312,8 @@ pub(super) fn lowered_threshold(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     Some(format!(
-        "The pods lack headroom for the threshold of {}, so the hints are planned for {}. More pods \
-         or less load raise it again.",
+        "At their recent load, the pods lack headroom for the threshold of {}, so the hints are \
+         planned for {}. More pods or less load raise it again.",
         share(Some(run.threshold().as_fraction())),
         share(Some(lowered.as_fraction()))
     ))
