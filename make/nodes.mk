@@ -23,7 +23,7 @@ test-nodes: need-go $(if $(NODES_KUBECONFIG),,node-tools $(CONTROLPLANE)) node-i
 	@$(if $(NODES_KUBECONFIG)$(TESTS),,$(NODES_ENV) tests/nodes/test-cleanup $(NODES_FOLDER))
 
 .PHONY: bench-nodes
-bench-nodes: need-go node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; 115 minutes, or PARTS=harm)
+bench-nodes: need-go node-tools bench-nodes-flags nodes-binary $(CONTROLPLANE) $(HELM) ## Compare routers with real clients on three real nodes (Linux, as root; 130 minutes, or PARTS=harm)
 	$(call step,the benchmark on real nodes)
 	@$(PREPARE_NODES)
 	@$(NODES_ENV) $(WITH_NODES) bench -output $(NODES_FOLDER) $(BENCH_NODES_FLAGS)

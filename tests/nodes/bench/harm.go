@@ -15,7 +15,7 @@ import (
 	"zonewise.dev/nodes/workload/control"
 )
 
-// harmRun is the part harm, calm, kept or loss. It measures latency and timeouts of Deployments that have a real CPU limit.
+// harmRun is the part harm, calm, surge, kept or loss. It measures latency and timeouts of Deployments that have a real CPU limit.
 type harmRun struct {
 	harmOptions
 	chart string

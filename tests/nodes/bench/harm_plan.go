@@ -200,17 +200,12 @@ func scenes(plain, far, skewed demand) []scene {
 			steps:   []step{{0, steadyLoad, evenClients}, {300, steadyLoad, burst}, {360, steadyLoad, evenClients}},
 			actions: []action{{600, "rollout", (*harmRun).rollOut}}, until: outage, hasNoLimit: true,
 		},
-		// The safe start of this Service has ended when its traffic doubles.
-		{
-			service: optedIn("surge", "a quiet Service, whose traffic doubles at once"), millicores: quietMillicores, isNew: true,
-			steps: []step{{0, quietLoad, plain}, {secondMove, 2 * quietLoad, plain}}, from: secondRound, until: outage,
-		},
 		{service: optedIn("down", "zonewise is down, and a pod is replaced"), steps: beforeOutage, actions: replacement, from: outage, until: runSeconds},
 		{service: withAuto, steps: beforeOutage, actions: replacement, from: outage, until: runSeconds},
 	}...)
 }
 
-// scenePart has what differs between the parts harm, calm, kept and loss, apart from their scenes.
+// scenePart has what differs between the parts harm, calm, surge, kept and loss, apart from their scenes.
 type scenePart struct {
 	name string
 	// manifests has the objects that the scenes share.
@@ -258,7 +253,7 @@ type harmOptions struct {
 func harmFlags(flags *flag.FlagSet) func() (harmOptions, error) {
 	o := harmOptions{part: harmPart}
 	shares := flags.String("harm-demands", "60:20:20 10:10:80 60:30:10", "harm: the zones' shares after a plain, a far and a skewed move")
-	flags.Float64Var(&o.scale, "scale", 1, "harm, calm, kept and loss: a factor for the length of the scenes; zonewise's window stays")
+	flags.Float64Var(&o.scale, "scale", 1, "harm, calm, surge, kept and loss: a factor for the length of the scenes; zonewise's window stays")
 	flags.StringVar(&o.spread, "spread", "", "harm: the spread of far-spread, such as 70% (default: what explain gives)")
 	return func() (harmOptions, error) {
 		demands, err := parseDemands(words(*shares))

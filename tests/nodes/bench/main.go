@@ -1,7 +1,7 @@
-// Command bench lets real clients call real servers behind each router, side by side. It has five parts: harm
+// Command bench lets real clients call real servers behind each router, side by side. It has six parts: harm
 // measures latency and timeouts under a CPU limit, balance counts each pod's requests, calm watches the
-// safety net long after a loss, kept rolls out servers whose clients keep their connections, and
-// loss takes away a pod and a zone.
+// safety net long after a loss, surge doubles the traffic of a quiet Service, kept rolls out servers
+// whose clients keep their connections, and loss takes away a pod and a zone.
 // `make bench-nodes` runs it. README.md lists the files that it writes.
 package main
 
@@ -43,6 +43,9 @@ func run(o options) error {
 	}
 	if len(o.calm.services) > 0 {
 		parts = append(parts, func() error { return runScenes(o, o.calm) })
+	}
+	if len(o.surge.services) > 0 {
+		parts = append(parts, func() error { return runScenes(o, o.surge) })
 	}
 	if len(o.kept.services) > 0 {
 		parts = append(parts, func() error { return runScenes(o, o.kept) })

@@ -13,7 +13,7 @@ import (
 
 var zones = []string{"zone-a", "zone-b", "zone-c"}
 
-const allParts = "harm balance calm kept loss"
+const allParts = "harm balance calm surge kept loss"
 
 // runMinutes is what all phases share by default. With the start of the cluster, a run then stays under 40 minutes.
 const runMinutes = 36
@@ -43,6 +43,7 @@ type options struct {
 	onlyCheck bool
 	harm      harmOptions
 	calm      harmOptions
+	surge     harmOptions
 	kept      harmOptions
 	loss      harmOptions
 
@@ -86,6 +87,7 @@ func parseOptions(arguments []string, usage io.Writer) (options, error) {
 		return o, err
 	}
 	o.calm = harmOptions{part: calmPart, services: calmScenes(), scale: o.harm.scale}
+	o.surge = harmOptions{part: surgePart, services: surgeScenes(), scale: o.harm.scale}
 	o.kept = harmOptions{part: keptPart, services: keptScenes(), scale: o.harm.scale}
 	o.loss = harmOptions{part: lossPart, services: lossScenes(), scale: o.harm.scale}
 	if err := checkWindow(o.window); err != nil {
@@ -135,7 +137,7 @@ func (o *options) selectServices(parts, names []string) error {
 		}
 		return len(names) == 0 || slices.Contains(names, name)
 	}
-	for _, it := range []*harmOptions{&o.harm, &o.calm, &o.kept, &o.loss} {
+	for _, it := range []*harmOptions{&o.harm, &o.calm, &o.surge, &o.kept, &o.loss} {
 		it.services = slices.DeleteFunc(it.services, func(s scene) bool {
 			return !slices.Contains(parts, it.part.name) || !isSelected(s.name)
 		})
