@@ -5,6 +5,7 @@
 //! that does not know these takes them for learned weights, and so plans with them too.
 
 use std::cmp::Reverse;
+use std::num::NonZeroU8;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -55,18 +56,20 @@ enum Terms {
         threshold: u8,
         unlent: Option<NameHash>,
         need: Option<Need>,
-        flags: u8,
+        /// The lowest bit is always set. The compiler then uses 0 as the tag of a skip, which saves
+        /// eight bytes.
+        flags: NonZeroU8,
         /// A value that has lost it is the newer one, as with the mark.
         spare: Reverse<u8>,
     },
     Skipped(Skip),
 }
 
-const IS_START: u8 = 4;
-const IS_TEST: u8 = 2;
+const IS_START: u8 = 8;
+const IS_TEST: u8 = 4;
 /// A replica that does not know [`BY_NET`] removes it from each slice that it answers for. That
 /// version of the value is the newer one, so it must be the greater.
-const LACKS_MARK: u8 = 1;
+const LACKS_MARK: u8 = 2;
 
 impl Terms {
     fn tuned(tuning: Tuning, is_by_net: bool) -> Self {
@@ -76,7 +79,8 @@ impl Terms {
             threshold: tuning.threshold,
             unlent: tuning.unlent,
             need: tuning.need,
-            flags: flag(tuning.is_start, IS_START)
+            flags: NonZeroU8::MIN
+                | flag(tuning.is_start, IS_START)
                 | flag(tuning.is_test, IS_TEST)
                 | flag(!is_by_net, LACKS_MARK),
             spare: Reverse(tuning.spare),
@@ -164,8 +168,8 @@ impl StoredWeights {
                 spare,
                 unlent,
                 need,
-                is_start: flags & IS_START != 0,
-                is_test: flags & IS_TEST != 0,
+                is_start: flags.get() & IS_START != 0,
+                is_test: flags.get() & IS_TEST != 0,
             },
             Terms::Skipped(_) => Tuning::default(),
         }
@@ -187,7 +191,7 @@ impl StoredWeights {
 
     /// Whether the safety net has stored the value, or has taken it over.
     pub fn is_by_net(&self) -> bool {
-        matches!(self.1, Terms::Tuned { flags, .. } if flags & LACKS_MARK == 0)
+        matches!(self.1, Terms::Tuned { flags, .. } if flags.get() & LACKS_MARK == 0)
     }
 
     /// The same value, marked as one of the safety net.
