@@ -43,11 +43,11 @@ metadata:
 addressType: IPv4
 ports: [{port: 8080}]
 endpoints:
-- {addresses: [10.0.1.1], zone: eu-1a}
-- {addresses: [10.0.1.2], zone: eu-1a}
-- {addresses: [10.0.1.3], zone: eu-1a}
-- {addresses: [10.0.1.4], zone: eu-1b}
-- {addresses: [10.0.1.5], zone: dc-1}
+- {addresses: [10.0.1.1], zone: eu-1a, nodeName: worker-eu-1a}
+- {addresses: [10.0.1.2], zone: eu-1a, nodeName: worker-eu-1a}
+- {addresses: [10.0.1.3], zone: eu-1a, nodeName: worker-eu-1a}
+- {addresses: [10.0.1.4], zone: eu-1b, nodeName: worker-eu-1b}
+- {addresses: [10.0.1.5], zone: dc-1, nodeName: worker-dc-1}
 ---
 apiVersion: v1
 kind: Service

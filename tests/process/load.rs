@@ -4,6 +4,7 @@
 pub mod busy;
 pub mod net_state;
 mod net_switch;
+mod picks;
 mod start;
 mod timeline;
 mod verdict;

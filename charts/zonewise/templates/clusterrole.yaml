@@ -31,7 +31,7 @@ rules:
     resources: [ingresses]
     verbs: [list]
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes]
+    resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants]
     verbs: [list]
   - apiGroups: [elbv2.k8s.aws, eks.amazonaws.com]
     resources: [targetgroupbindings]

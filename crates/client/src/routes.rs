@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::APIGroup;
 use kube::Client;
 use kube::api::{ApiResource, GroupVersionKind};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
-use zonewise_hints::cluster::facts::signs::routes::ROUTES;
+use zonewise_hints::cluster::facts::signs::routes::{GRANT, ROUTES};
 
 use crate::api::loader::{Listed, list_kind};
 use crate::api::{ApiError, call};
@@ -15,6 +15,8 @@ pub struct Routes {
     pub proxied: ProxiedServices,
     /// The kinds, as `plural.group`, that may not be listed in all namespaces.
     pub refused: Vec<String>,
+    /// The same by their kinds, and [`GRANT`] if that is refused. A lack of grants hides no backend.
+    pub refused_kinds: Vec<&'static str>,
     /// Whether one of those may not be listed in the fallback namespace either.
     pub lacks_fallback: bool,
     /// What could not be listed for another cause.
@@ -34,17 +36,24 @@ impl Routes {
         };
         for (kind, group, plural) in ROUTES {
             for version in versions(groups.as_deref(), group) {
-                let mut add = |route: &Listed| routes.proxied.add_route(kind, &route.read());
+                let mut found = ProxiedServices::default();
+                let mut add = |route: &Listed| found.add_route(kind, &route.read());
                 let version = GroupVersionKind::gvk(group, version, kind);
                 let resource = ApiResource::from_gvk_with_plural(&version, plural);
                 let mut listed = list_kind(client, &resource, None, &mut add).await;
-                if listed.as_ref().is_err_and(ApiError::is_refusal) {
+                let is_refused = listed.as_ref().is_err_and(ApiError::is_refusal);
+                if is_refused {
+                    routes.refused_kinds.push(kind);
+                }
+                if is_refused && kind != GRANT {
                     if fallback.is_some() {
                         listed = list_kind(client, &resource, fallback, &mut add).await;
                     }
                     routes.refused.push(format!("{plural}.{group}"));
                     routes.lacks_fallback |= listed.as_ref().is_err_and(ApiError::is_refusal);
                 }
+                found.knows_grants = kind == GRANT && listed.is_ok();
+                routes.proxied.extend(found);
                 match listed {
                     // Each kind of the Gateway API has its own versions, and need not be installed.
                     Err(ApiError::NotFound(_)) => continue,

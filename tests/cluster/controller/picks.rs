@@ -82,9 +82,11 @@ pub async fn an_inherited_overlap_follows_the_routes_under_each_leader() {
 
     forbid(&env, "networking.k8s.io").await;
     check_says(&env, "warning", "ingresses.networking.k8s.io").await;
-    has_hints(&env, &["blog", "later", "web"]).await;
     forbid(&env, "metrics.k8s.io").await;
     check_says(&env, "warning", "pods.metrics.k8s.io").await;
+    // The last list of the Ingresses still counts.
+    add(&env, "last", &[]).await;
+    has_hints(&env, &["blog", "last", "web"]).await;
     assert_eq!(env.write_faults(), Vec::<String>::new());
 }
 

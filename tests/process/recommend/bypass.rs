@@ -92,6 +92,7 @@ fn guessed(web: &Workload) -> Vec<(&'static str, Vec<Value>)> {
             "metrics",
             patched(web, "EndpointSlice", &port("http-metrics")),
         ),
+        ("admin", patched(web, "EndpointSlice", &port("admin"))),
     ]
 }
 

@@ -64,6 +64,16 @@ fn a_first_step_with_traffic_is_reported_after_fifteen_minutes() {
 }
 
 #[test]
+fn a_first_step_counts_as_no_saving() {
+    for (tuning, in_zone) in [(OF_START, "33"), ("spread=65,cause=start", "50")] {
+        let web = stored(Workload::new("shop/web", TWO_EACH, 450), tuning, 20);
+        let report = recommend(&cluster(&[], std::slice::from_ref(&web)), "");
+        assert_eq!(steps(&report["totals"]["inZone"])[0], in_zone);
+        assert_eq!(explain(web).contains("All is well"), tuning != OF_START);
+    }
+}
+
+#[test]
 fn only_a_load_beyond_the_first_step_is_an_overload() {
     // Two pods have the most uneven first step.
     for (tuning, millicores, is_overloaded) in [

@@ -53,14 +53,21 @@ fn all_traffic_must_leave_headroom_in_one_core_of_the_smallest_pod() {
 }
 
 #[test]
-fn the_rule_and_its_sentence_use_the_sum_even_if_one_pod_has_all_connections() {
-    for (first, expected, figure) in [(600, "PreferSameZone", "65%"), (780, OPEN, "83%")] {
-        let mut web = grpc(10);
+fn the_rule_and_its_sentence_use_the_sum_even_if_one_pod_has_most_connections() {
+    for (first, expected, figure) in [(350, "PreferSameZone", "65%"), (530, OPEN, "83%")] {
+        let mut web = grpc(60);
         web.pods[0].1 = first;
         let advice = advice_for(web);
         assert_eq!(outcome(&advice), expected);
         assert!(advice["message"].to_string().contains(figure), "{advice}");
     }
+}
+
+#[test]
+fn a_quiet_service_of_which_only_one_pod_works_gets_no_action() {
+    let mut web = grpc(10);
+    web.pods[0].1 = 600;
+    assert_eq!(advice_for(web)["action"], "None");
 }
 
 #[test]

@@ -94,6 +94,41 @@ fn once_the_namespace_has_it_nothing_is_left_to_do_and_explain_gives_each_reason
     );
 }
 
+#[test]
+fn the_signs_of_a_service_decide_whether_the_annotation_skips_it() {
+    let port = |name: &str| json!({"spec": {"ports": [{"name": name, "port": 9901}]}});
+    let owner = |version: &str| {
+        let owner = json!({"apiVersion": version, "kind": "Service", "name": "dev"});
+        json!({"metadata": {"ownerReferences": [owner]}})
+    };
+    let with_load = |first, others| {
+        let mut workload = Workload::new("shop/it", TWO_EACH, others);
+        workload.pods[0].1 = first;
+        workload
+    };
+    let it = || loaded("shop/it");
+    for (workload, reason) in [
+        (it().merged(&port("forwarder")), Some("OpenConnections")),
+        (
+            it().annotated("service.cloud.tencent.com/direct-access", "true"),
+            Some("Bypass"),
+        ),
+        (
+            it().annotated("service.beta.kubernetes.io/backend-type", "eni"),
+            Some("Bypass"),
+        ),
+        (it().merged(&owner("serving.knative.dev/v1")), Some("Owned")),
+        (it().merged(&owner("v1")), None),
+        (with_load(60, 2), Some("IdlePods")),
+        (with_load(220, 150), None),
+    ] {
+        let report = recommend(&cluster(&[], &[loaded("shop/web"), workload]), "");
+        let opt_in = &report["namespaceOptIn"];
+        assert_eq!(opt_in["namespaces"], json!(["shop"]), "{report}");
+        assert_eq!(opt_in["skipped"][0]["reason"].as_str(), reason, "{report}");
+    }
+}
+
 #[tokio::test]
 async fn before_an_upgrade_the_report_names_a_service_that_will_lose_its_hints() {
     let (routes, _) = one_for_each_rule();

@@ -74,6 +74,8 @@ fn the_own_key_selects_the_heuristic_unless_the_object_is_disabled() {
     ] {
         let mut objects = cluster(Heuristic::Auto, &[("a1", 2), ("a2", 2)]);
         objects.services = vec![configured(builders::service("web"), on_service)];
+        // An inherited Overlap skips a Service without pods.
+        objects.slices[0]["endpoints"][0]["targetRef"] = json!({"name": "web-0"});
         let namespace = json!({"kind": "Namespace", "metadata": {"name": "shop"}});
         let namespace = configured(namespace, on_namespace).to_string();
         objects

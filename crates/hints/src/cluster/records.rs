@@ -1,5 +1,6 @@
 //! The compact record of each kind of object, and what follows from the records alone.
 
+pub(crate) mod detours;
 pub mod namespace;
 pub mod node;
 pub(crate) mod open_connections;

@@ -23,8 +23,8 @@ pub(super) struct Claim {
 pub enum Displacement {
     /// The rewrites are over the limit, and it saves the least.
     Excess,
-    /// A Service without a place would save far more.
-    Outranked,
+    /// The Service with this index has no place, and would save far more.
+    Outranked(usize),
 }
 
 /// The indices of the Services for which something should change.
@@ -78,7 +78,8 @@ pub(super) fn share(mut holders: Vec<Claim>, mut challengers: Vec<Claim>, room: 
             is_full = true;
             free = freed - challenger.cost;
             let outranked = holders.drain(staying..).map(|it| it.index);
-            let displaced = outranked.map(|index| (index, Displacement::Outranked));
+            let cause = Displacement::Outranked(challenger.index);
+            let displaced = outranked.map(|index| (index, cause));
             outcome.displaced.extend(displaced);
         }
     }
@@ -115,7 +116,7 @@ mod tests {
         let holders = [(9.0, 1), (4.0, 1), (1.0, 1)];
         let clear = outcome(&holders, &[(3.0, 1), (2.0, 1)], 3);
         assert!(clear.admitted.is_empty());
-        assert_eq!(clear.displaced, [(2, Outranked)]);
+        assert_eq!(clear.displaced, [(2, Outranked(10))]);
         assert_eq!(outcome(&holders, &[(2.0, 1)], 3), Outcome::default());
     }
 
@@ -124,14 +125,14 @@ mod tests {
         let holders = [(2.0, 1), (1.0, 1)];
         assert_eq!(outcome(&holders, &[(5.0, 2)], 2), Outcome::default());
         let displaced = outcome(&holders, &[(7.0, 2)], 2).displaced;
-        assert_eq!(displaced, [(0, Outranked), (1, Outranked)]);
+        assert_eq!(displaced, [(0, Outranked(10)), (1, Outranked(10))]);
     }
 
     #[test]
     fn a_freed_place_waits_for_the_service_that_it_was_freed_for() {
         let outcome = outcome(&[(1.0, 1)], &[(7.0, 2), (0.5, 1)], 2);
         assert!(outcome.admitted.is_empty());
-        assert_eq!(outcome.displaced, [(0, Outranked)]);
+        assert_eq!(outcome.displaced, [(0, Outranked(10))]);
     }
 
     #[test]

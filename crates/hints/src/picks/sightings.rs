@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use crate::cluster::facts::signs::{ProxiedServices, ServiceSigns};
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
-use crate::cluster::records::slice::SliceRecord;
+use crate::cluster::records::slice::{EndpointRecord, SliceRecord};
 use crate::cluster::split;
 use crate::cluster::store::routed::routed_endpoints;
 use crate::cluster::store::{Bypass, Cluster, ServiceState};
@@ -33,10 +33,10 @@ pub struct SeenPods {
 
 impl SeenPods {
     pub fn of(state: &ServiceState, samples: &Samples) -> Self {
-        let pods = all_pods(state.slices.iter());
+        let endpoints = all_endpoints(state.slices.iter());
         Self {
             cores: ready_cores(state, samples),
-            signs: pod_signs(&pods, Some(samples), |_| None),
+            signs: pod_signs(&endpoints, Some(samples), |_| None),
         }
     }
 }
@@ -62,44 +62,62 @@ impl Sightings {
             bypassed_pods: self.bypassed_pods.clone(),
         };
         let in_pods = self.pods.get(service).map(|it| it.signs.clone());
-        let pods = all_pods(slices);
-        sources.with_routes(cluster, service, &pods, in_pods.unwrap_or_default())
+        let endpoints = all_endpoints(slices);
+        sources.with_routes(cluster, service, &endpoints, in_pods.unwrap_or_default())
     }
 }
 
-/// The CPU that the ready pods of a Service use. `None` if none has a sample.
+/// The CPU that the ready pods of a Service use. Idle pods count as 0, however many they are.
+/// `None` if none has a sample.
 pub fn ready_cores(state: &ServiceState, samples: &Samples) -> Option<f64> {
-    if !samples.is_cpu() {
+    let loads = ready_loads(routed_endpoints(state), samples);
+    if !samples.is_cpu() || loads.is_empty() {
         return None;
     }
-    let ready = routed_endpoints(state).filter(|it| it.is_ready());
+    if loads.iter().all(|load| *load < samples.idle_below) {
+        return Some(0.0);
+    }
+    Some(loads.iter().sum())
+}
+
+fn ready_loads<'e>(
+    endpoints: impl Iterator<Item = &'e EndpointRecord>,
+    samples: &Samples,
+) -> Vec<f64> {
+    let ready = endpoints.filter(|it| it.is_ready());
     let pods: BTreeSet<PodId> = ready.filter_map(|it| it.pod).collect();
     let found = pods.into_iter().filter_map(|pod| samples.possible(pod));
-    found.map(|it| it.load).reduce(|sum, load| sum + load)
+    found.map(|it| it.load).collect()
 }
 
-fn all_pods<'s>(slices: impl Iterator<Item = &'s Arc<SliceRecord>>) -> Vec<PodId> {
-    let endpoints = slices.flat_map(|slice| &slice.endpoints);
-    endpoints.filter_map(|it| it.pod).collect()
+fn all_endpoints<'s>(
+    slices: impl Iterator<Item = &'s Arc<SliceRecord>>,
+) -> Vec<&'s EndpointRecord> {
+    slices.flat_map(|slice| &slice.endpoints).collect()
 }
 
-/// The signs of the `pods` in their `samples`, and those that `in_files` finds.
+/// The signs of the pods in their `samples`, and those that `in_files` finds.
 fn pod_signs<'s>(
-    pods: &[PodId],
+    endpoints: &[&EndpointRecord],
     samples: Option<&Samples>,
     in_files: impl Fn(PodId) -> Option<&'s [PodSign]>,
 ) -> Vec<PodSign> {
     let mut all = Vec::new();
     let mut have_all_left_ambient = true;
-    for pod in pods {
-        let mut signs = in_files(*pod).unwrap_or_default().to_vec();
+    for pod in endpoints.iter().filter_map(|it| it.pod) {
+        let mut signs = in_files(pod).unwrap_or_default().to_vec();
         if let Some(samples) = samples
-            && samples.of(*pod).is_some()
+            && samples.of(pod).is_some()
         {
-            signs.extend(samples.signs(*pod));
+            signs.extend(samples.signs(pod));
             have_all_left_ambient &= signs.contains(&PodSign::NotAmbient);
         }
         all.extend(signs);
+    }
+    if let Some(samples) = samples
+        && samples.has_idle_beside_workers(&ready_loads(endpoints.iter().copied(), samples))
+    {
+        all.push(PodSign::IdleBesideWorkers);
     }
     all.retain(|it| *it != PodSign::NotAmbient || have_all_left_ambient);
     all.sort_unstable();
@@ -146,8 +164,9 @@ impl<'a> SignSources<'a> {
             let signs = self.proxied?.pod_signs.get(&(NameHash::of(namespace), pod));
             signs.map(Box::as_ref)
         };
-        let pods = all_pods(slices);
-        self.with_routes(cluster, service, &pods, pod_signs(&pods, samples, in_files))
+        let endpoints = all_endpoints(slices);
+        let in_pods = pod_signs(&endpoints, samples, in_files);
+        self.with_routes(cluster, service, &endpoints, in_pods)
     }
 
     /// Adds what the routes show to the signs `in_pods`.
@@ -155,36 +174,44 @@ impl<'a> SignSources<'a> {
         &self,
         cluster: &Cluster,
         service: &str,
-        pods: &[PodId],
+        endpoints: &[&EndpointRecord],
         in_pods: Vec<PodSign>,
     ) -> ServiceSigns {
         let mut signs = ServiceSigns {
-            bypass: self.route(service),
+            bypass: self.route(cluster, service),
             pods: in_pods,
         };
         if signs.bypass.is_some() {
             return signs;
         }
-        let twins = self.twins(cluster, service, pods);
+        let twins = self.twins(cluster, service, endpoints);
         if let Some(twin) = twins.iter().find(|it| !it.is_overruled) {
             signs.bypass = Some(Bypass::Twin(twin.service.clone()));
         } else if twins.is_empty() && signs.pods.contains(&PodSign::TargetGate) {
             // A gate does not name its Service, so it counts only if no route explains it.
-            signs.bypass = Some(Bypass::Route("TargetGroupBinding"));
+            signs.bypass = Some(Bypass::Route("a TargetGroupBinding".into()));
         }
         signs
     }
 
-    fn route(&self, service: &str) -> Option<Bypass> {
+    fn route(&self, cluster: &Cluster, service: &str) -> Option<Bypass> {
         let (namespace, name) = split(service);
-        self.proxied?.bypass(namespace, name)
+        let state = cluster.service(service).unwrap_or_default();
+        self.proxied?.bypass(namespace, name, &state.facts)
     }
 
-    /// The other Services through which traffic may reach some of the `pods` without hints.
-    fn twins(&self, cluster: &Cluster, service: &str, pods: &[PodId]) -> Vec<&Entrance> {
+    /// The other Services through which traffic may reach some of the same pods without hints.
+    fn twins(
+        &self,
+        cluster: &Cluster,
+        service: &str,
+        endpoints: &[&EndpointRecord],
+    ) -> Vec<&Entrance> {
         let all = self.bypassed_pods.get_or_init(|| self.index(cluster));
         let namespace = NameHash::of(split(service).0);
-        let services = pods.iter().filter_map(|pod| all.get(&(namespace, *pod)));
+        let services = endpoints
+            .iter()
+            .filter_map(|it| all.get(&(namespace, it.pod?)));
         let others = services.flatten().filter(|it| *it.service != *service);
         others.collect()
     }
@@ -195,7 +222,7 @@ impl<'a> SignSources<'a> {
             let state = cluster.service(&name).unwrap_or_default();
             // Scrapes are little traffic, and each Service finds a headless twin by itself.
             let has_fact = cluster.bypass(&name).is_some_and(|it| !it.is_guess());
-            if !has_fact && self.route(&name).is_none() {
+            if !has_fact && self.route(cluster, &name).is_none() {
                 continue;
             }
             let entrance = Entrance {

@@ -7,6 +7,7 @@
 
 mod confirm;
 mod idle;
+mod idle_peers;
 mod need;
 mod outage;
 mod room;
@@ -16,6 +17,7 @@ mod tuning;
 mod weights;
 
 use self::idle::IdleWatch;
+use self::idle_peers::IdlePeerWatch;
 use self::outage::OutageWatch;
 use self::spare::SpareWatch;
 pub use self::spare::spare_percent;
@@ -43,6 +45,7 @@ pub(super) struct OptInMemory {
     weakness: WeaknessWatch,
     pub effect: EffectWatch,
     idle: IdleWatch,
+    idle_peers: IdlePeerWatch,
     outage: OutageWatch,
     spare: SpareWatch,
     pub start: StartWatch,
@@ -57,6 +60,7 @@ impl OptInMemory {
             weakness: WeaknessWatch::default(),
             effect: EffectWatch::default(),
             idle: IdleWatch::new(service, window),
+            idle_peers: IdlePeerWatch::default(),
             outage: OutageWatch::default(),
             spare: SpareWatch::new(window),
             start: StartWatch::new(window),
@@ -74,6 +78,7 @@ impl OptInMemory {
             self.streak.forget_overload();
         }
         self.idle.observe(reading);
+        self.idle_peers.observe(reading);
         self.outage.observe(reading);
         self.effect.follow_steps(service);
         if self.idle.wait().is_none() {

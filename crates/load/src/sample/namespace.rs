@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use zonewise_hints::cluster::metadata::need::Need;
+use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
@@ -115,11 +116,15 @@ impl<'a> NamespaceLoad<'a> {
         let mut snapshot = Snapshot::take(self.cluster, Some(name));
         let stored = snapshot.service().and_then(|state| state.stored_weights());
         let params = params_for(&snapshot, name, self.settings);
+        let policy = Policy::of(&snapshot, name, self.settings);
         let starting_params = match stored {
+            // The stored value is also the Service's place, which does not end with its weights.
+            Some(_) if policy.pick == Some(Pick::Placed) => {
+                params_for(&snapshot.placed().with_stored(None), name, self.settings)
+            }
             Some(_) => params_for(&snapshot.with_stored(None), name, self.settings),
             None => params.clone(),
         };
-        let policy = Policy::of(&snapshot, name, self.settings);
         if policy.has_one_ceiling(self.settings) {
             snapshot = snapshot.across_regions();
         }

@@ -35,6 +35,8 @@ pub enum SpreadWait {
     NoRoom,
     /// The pods of a zone do no work.
     IdlePods,
+    /// Some pods work, and others with the same hints are idle.
+    IdlePeer,
     /// The cluster holds the weights.
     Hold(Hold),
     /// `zonewise.dev/spread` asks for it.
@@ -128,6 +130,9 @@ impl fmt::Display for SpreadWait {
             ),
             Self::IdlePods => f.write_str(
                 "the pods of one zone do no work, and serve only that zone; it narrows once they work again",
+            ),
+            Self::IdlePeer => f.write_str(
+                "some pods work while others with the same hints are idle, probably because only an elected pod listens or clients keep their connections; it narrows once all pods work",
             ),
             Self::Hold(hold) => write!(f, "{hold}; it narrows once that ends"),
             Self::Fixed => f.write_str("zonewise.dev/spread asks for it; it narrows once you lower that"),

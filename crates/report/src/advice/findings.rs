@@ -33,7 +33,7 @@
 //! | `LoopOff` | a pod is overloaded, and the installation's load loop is off | none |
 //! | `StickyClients`, `PodsOnUnselectedNodes` | new hints move clients with `sessionAffinity`; clients may run on nodes that do not count | none |
 //!
-//! `PodTargets` comes from the Service's annotations for AWS and GKE load balancers, or from the load balancer class of EKS
+//! `PodTargets` comes from the Service's annotations for cloud load balancers, or from the load balancer class of EKS
 //! Auto Mode. `RouteBackend` comes from the routes that the user may list; `cluster/facts/signs/routes.rs` has their kinds.
 //! `cluster/usage/pod_signs.rs` has the signs in the pods, and `IstioMesh` also comes from the
 //! Namespace's labels. Pods whose names end in an ordinal count as a StatefulSet's.
@@ -253,7 +253,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Bypass, KNATIVE, "Knative picks pods itself", |it| bypass::if_sign(it, &Sign::Knative)),
     rule(Bypass, EXTERNAL_LOCAL, "external traffic stays on its node", |it| bypass::if_sign(it, &Sign::ExternalLocal)),
     rule(Bypass, INTERNAL_LOCAL, "internal traffic stays on its node", |it| bypass::if_sign(it, &Sign::InternalLocal)),
-    rule(Bypass, METRICS_PORTS, "only metrics ports", |it| bypass::if_sign(it, &Sign::MetricsPorts)),
+    rule(Bypass, METRICS_PORTS, "only metrics or admin ports", |it| bypass::if_sign(it, &Sign::MetricsPorts)),
     rule(Bypass, KAFKA, "may be Kafka, which ignores hints", bypass::kafka),
     rule(Bypass, HEADLESS_TWIN, "clients of a headless Service ignore hints", bypass::headless_twin),
     rule(Bypass, MOSTLY_WINDOWS, "most clients may run on Windows, which ignores hints", nodes::mostly_windows),

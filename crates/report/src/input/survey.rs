@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::facts::signs::ServiceSigns;
 use zonewise_hints::cluster::facts::suitability::{Objection, Suitability};
@@ -147,6 +148,8 @@ impl Survey<'_> {
             is_seen: &|_| true,
             cores: &|name, state| ready_cores(state, self.sampling?.samples.get(split(name).0)?),
             bytes: &|name| self.served(name),
+            // A forecast moves no place from one Service to another.
+            stalled_before: Timestamp::MIN,
         })
     }
 

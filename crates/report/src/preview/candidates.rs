@@ -99,6 +99,8 @@ impl NetPreview {
         // The pods of an isolated zone are idle, and zonewise gives no advice meanwhile.
         if cluster.capacity().isolation.is_empty()
             && may_be_candidate(cluster, name, survey.settings)
+            // Only a Service without hints has this objection, so the field would hide it.
+            && !survey.objections(name).contains(&Objection::IdlePods)
         {
             survey.assuming(name, with_field, |survey| {
                 if let Err(reason) = self.judge_with_field(survey, name) {

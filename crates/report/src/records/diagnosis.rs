@@ -91,6 +91,11 @@ impl Diagnosis {
         {
             let message = "No problem is known, but the pods have no CPU limit, and may be full.";
             (Condition::NotMeasured, message)
+        } else if run.is_in_test() {
+            let message = "No pod is overloaded, but the Service is at its first step, which \
+                           counts as no saving. If it stays there, clients probably keep their \
+                           connections or pick pods themselves.";
+            (Condition::Healthy, message)
         } else if row.uneven {
             let message = "All is well. The load is uneven, but every pod has headroom.";
             (Condition::Healthy, message)

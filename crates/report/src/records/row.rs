@@ -174,10 +174,18 @@ impl ServiceRow {
         let lacks_hints = matches!(category, Category::NotOptedIn | Category::Stripped);
         let recommended = recommended.filter(|it| lacks_hints || it.has_action() || it.is_warning);
 
-        let (now_effect, after_effect) = match advice.takeover() {
+        let (mut now_effect, mut after_effect) = match advice.takeover() {
             Some((own, planned)) => (now.report(Some(own)), after.report(Some(planned))),
             None => (now.effect(run), after.effect(run)),
         };
+        let without_hints = now.report_without_hints();
+        // Until the load has followed the first step, nothing shows that hints move any traffic.
+        if run.is_in_test() {
+            after_effect.in_zone_share = without_hints.in_zone_share;
+            if !run.needs_write {
+                now_effect.in_zone_share = without_hints.in_zone_share;
+            }
+        }
         let details = RowDetails {
             address_type: run.address_type.as_str().into(),
             opt_in: run.opt_in_source().map(|source| source.as_str().into()),
@@ -188,7 +196,7 @@ impl ServiceRow {
             reason: reason.as_ref().map(|reason| reason.as_str().into()),
             category,
             ready_endpoints: after.ready,
-            without_hints: now.report_without_hints(),
+            without_hints,
             now: now_effect,
             after: after_effect,
             changes: run.before != run.after,

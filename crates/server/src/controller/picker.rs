@@ -4,9 +4,10 @@
 //! they need, and hands the result to the drift controller. It writes only to give or take a place,
 //! so a Service that never gets one costs no write.
 
+mod clocks;
 mod reading;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,12 +22,14 @@ use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Policy, stored_pick};
-use zonewise_hints::picks::{Displacement, Picks, ServicePick};
+use zonewise_hints::picks::{Picks, ServicePick};
 use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::settings::{Mode, Settings};
+use zonewise_load::LONG_WAIT_WINDOWS;
 use zonewise_report::TrafficTable;
 
-use self::reading::PodReads;
+use self::clocks::Clocks;
+use self::reading::Reads;
 use super::lease::Leadership;
 use super::load::proposals::{Proposal, Proposals};
 use super::state::{ControllerState, Picking};
@@ -39,11 +42,8 @@ const TICK: Duration = Duration::from_secs(3);
 /// get the places, and an Ingress of the same batch is known.
 const BATCH_TICKS: u32 = 10;
 
-/// The windows for which the rewrites may be over the limit. A borrowing adds some for a while.
-const EXCESS_WINDOWS: u32 = 10;
-
-/// The windows for which another Service must save far more. A new start can take as long.
-const OUTRANKED_WINDOWS: u32 = 30;
+/// Each pick lists all routes, so a window has at most so many.
+const PICKS_IN_WINDOW: u32 = 2;
 
 pub(crate) struct Picker {
     pub cluster: Arc<Cluster>,
@@ -61,9 +61,8 @@ pub(crate) struct Picker {
 /// What a leader remembers.
 #[derive(Default)]
 struct Term {
-    pods: PodReads,
-    /// Since when each Service should lose its place, and why.
-    displaced: HashMap<Arc<str>, (Displacement, Instant)>,
+    reads: Reads,
+    clocks: Clocks,
     log: ChangeLog,
 }
 
@@ -108,7 +107,11 @@ impl Picker {
                     continue;
                 }
             }
-            if batch_ticks.is_some() || picked_at.is_none_or(|at| at.elapsed() >= self.window) {
+            let pause = match batch_ticks {
+                Some(_) => self.window / PICKS_IN_WINDOW,
+                None => self.window,
+            };
+            if picked_at.is_none_or(|at| at.elapsed() >= pause) {
                 batch_ticks = None;
                 picked_at = Some(Instant::now());
                 let names = present.into_iter().map(|(name, _)| name).collect();
@@ -159,9 +162,9 @@ impl Picker {
     async fn pick(&self, term: &mut Term, names: Vec<Arc<str>>, waiting: &BTreeSet<Arc<str>>) {
         const SUBJECT: &str = "picking the Services of an inherited Overlap";
         let mut summary = PickingSummary::default();
-        let read = self.read(&mut term.pods, &names, waiting, &mut summary);
+        let read = self.read(&mut term.reads, &names, waiting, &mut summary);
         let mut picking = match read.await {
-            Some(picking) => self.apply(picking, summary.problem.is_none(), term),
+            Some(picking) => self.apply(picking, term),
             None => Picking::clone(&self.state.picking.load()),
         };
 
@@ -171,45 +174,34 @@ impl Picker {
         self.publish(picking);
     }
 
-    /// Proposes the changes that the `picking` calls for, and adds its reasons. Unless it
-    /// `is_complete`, the Services can't be compared, so only a refusal takes effect.
-    fn apply(&self, mut picking: Picking, is_complete: bool, term: &mut Term) -> Picking {
+    /// Proposes the changes that the `picking` calls for, and adds its reasons. Until each
+    /// namespace has had its turn, the Services can't be compared, so only a refusal takes effect.
+    fn apply(&self, mut picking: Picking, term: &mut Term) -> Picking {
         let Ok(Picks(all)) = catch_unwind(AssertUnwindSafe(|| self.picks(&picking))) else {
             tracing::warn!("picking Services panicked, which is a bug; all picks stay");
             return picking;
         };
-        let mut displaced = HashMap::new();
+        let is_complete = term.reads.is_complete;
+        let mut displaced = BTreeSet::new();
+        if is_complete {
+            displaced = term.clocks.observe(&all, self.window, Instant::now());
+        }
         for pick in all.iter().filter(|it| it.is_writable) {
             let mut wanted = pick.wanted;
             if !is_complete && wanted == Pick::Placed {
                 continue;
             }
-            if let Some(cause) = pick.displacement {
-                let earlier = term.displaced.get(&pick.name).filter(|it| it.0 == cause);
-                let since = earlier.map_or_else(Instant::now, |it| it.1);
-                displaced.insert(pick.name.clone(), (cause, since));
-                if since.elapsed() >= self.patience(cause) {
-                    wanted = Pick::Skipped(Skip::RewriteLimit);
-                }
+            if displaced.contains(&pick.name) {
+                wanted = pick.beyond_limit();
             }
             if (wanted == Pick::Placed) != (pick.present == Pick::Placed) {
                 self.propose(&pick.name, wanted);
             }
         }
-        if is_complete {
-            term.displaced = displaced;
-        }
 
         let with_reason = |it: &ServicePick| Some((it.name.clone(), it.wanted.skip()?));
         picking.reasons = all.iter().filter_map(with_reason).collect();
         picking
-    }
-
-    fn patience(&self, cause: Displacement) -> Duration {
-        match cause {
-            Displacement::Excess => self.window * EXCESS_WINDOWS,
-            Displacement::Outranked => self.window * OUTRANKED_WINDOWS,
-        }
     }
 
     fn picks(&self, picking: &Picking) -> Picks {
@@ -228,6 +220,7 @@ impl Picker {
             (picking.data_plane, picking.platform),
             &|service, slice| scope::is_excluded(&scopes, cluster, service, slice),
             &|service| traffic.as_ref()?.served(service),
+            Timestamp::now() - self.window * u32::from(LONG_WAIT_WINDOWS),
         )
     }
 

@@ -81,6 +81,7 @@ impl Fixture {
             platform,
             &|_, _| false,
             &|_| None,
+            "2026-01-01T00:10:00Z".parse().unwrap(),
         )
     }
 
@@ -363,7 +364,7 @@ fn a_service_without_pods_gives_way_under_a_new_leader() {
     }
     let Picks(all) = env.leaders_picks(Vec::new());
     let displaced: Vec<_> = all.iter().filter_map(|it| it.displacement).collect();
-    assert_eq!(displaced, [Displacement::Outranked]);
+    assert_eq!(displaced, [Displacement::Outranked(200)]);
 }
 
 #[test]
@@ -371,4 +372,65 @@ fn an_incident_costs_no_service_its_place() {
     let mut env = with_leader(json!({}).annotated(SPREAD, "100%"));
     env.add(six_pods());
     assert_eq!(env.leaders_picks(Vec::new()).0[0].wanted, Pick::Placed);
+}
+
+#[test]
+fn machines_are_skipped_unless_the_service_has_pods_too() {
+    let machine = |(zone, host)| endpoint(format!("192.0.2.{host}")).in_zone(zone);
+    let machines = builders::slice("web-2", "web", "abc".chars().zip(1..).map(machine));
+    let mut env = inheriting(json!({}));
+    env.add(machines);
+    assert_eq!(env.pick(), Some(Pick::Skipped(Skip::Machines)));
+    env.add(six_pods());
+    assert_eq!(env.pick(), Some(Pick::Placed));
+}
+
+#[test]
+fn idle_pods_keep_a_service_from_a_place_but_take_none_away() {
+    for (slice, wanted) in [
+        (six_pods(), Pick::Skipped(Skip::IdlePods)),
+        (hinted(six_pods(), LOCAL), Pick::Placed),
+        (six_pods().annotated(WEIGHTS, TIME), Pick::Placed),
+    ] {
+        let mut env = with_leader(json!({}));
+        env.add(slice);
+        let Picks(all) = env.leaders_picks(vec![PodSign::IdleBesideWorkers]);
+        assert_eq!(all[0].wanted, wanted);
+    }
+}
+
+#[test]
+fn a_service_that_has_stalled_wins_no_place_from_another() {
+    let mut env = with_leader(json!({}));
+    env.add(skipped_slice().annotated(TUNING, format!("{TIME} spread=0,skip=NoEffect")));
+    assert_eq!(env.leaders_picks(Vec::new()).0[0].wanted, Pick::Placed);
+
+    for name in (0..200).map(|it| format!("asleep-{it}")) {
+        let empty = builders::slice(&name, &name, []).by_controller();
+        env.add(service(&name)).add(empty.annotated(WEIGHTS, TIME));
+    }
+    let Picks(all) = env.leaders_picks(Vec::new());
+    assert!(all.iter().all(|it| it.displacement.is_none()));
+    assert_eq!(all[200].wanted, Pick::Skipped(Skip::NoEffect));
+}
+
+#[test]
+fn only_a_first_step_that_has_lasted_counts_as_stalled() {
+    for (time, tuning, is_stalled) in [
+        (TIME, "spread=83,cause=start,hints=test", true),
+        (
+            "2026-01-01T00:20:00Z",
+            "spread=83,cause=start,hints=test",
+            false,
+        ),
+        (TIME, "spread=65,cause=start", false),
+    ] {
+        let slice = hinted(six_pods(), EVEN)
+            .annotated(WEIGHTS, format!("{time} a=33.3,b=33.3,c=33.3"))
+            .annotated(TUNING, format!("{time} {tuning}"));
+        let mut env = with_leader(json!({}));
+        env.add(slice);
+        let Picks(all) = env.leaders_picks(Vec::new());
+        assert_eq!(all[0].is_stalled, is_stalled, "{time} {tuning}");
+    }
 }

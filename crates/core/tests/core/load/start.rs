@@ -160,6 +160,43 @@ fn a_scale_from_zero_starts_although_the_load_once_confirmed_the_weights() {
 }
 
 #[test]
+fn a_service_that_inherits_overlap_starts_anew_after_a_time_without_pods() {
+    let mut world = unhinted(SIX);
+    world.inherit_overlap();
+    world.publish();
+    world.play(15, HALF_EVEN);
+    assert_eq!(world.spread(), 0);
+    world.scale_to(0);
+    world.play(8, IDLE);
+
+    world.set_pods(SIX);
+    world.write_kubernetes_hints();
+    world.publish();
+    assert!(is_starting(&world));
+    assert!(fullest(&mut world, 12, HALF_IN_A) < 0.9);
+}
+
+#[test]
+fn a_start_takes_no_step_while_only_an_elected_pod_works() {
+    for (pods, millicores) in [
+        ("a b", vec![50.0, 0.0]),
+        ("a c", vec![13.0, 6.0]),
+        ("a b c", vec![150.0, 10.0, 10.0]),
+    ] {
+        let mut world = starting(pods);
+        for minute in 1..=30 {
+            let now = crate::now() + minute * super::MINUTE;
+            let observation = world.observe_without_write(&super::samples(&millicores, now), now);
+            assert!(
+                observation.writes.is_empty(),
+                "{millicores:?}: {observation:?}"
+            );
+        }
+        assert_eq!(wait(&world), SpreadWait::IdlePeer, "{millicores:?}");
+    }
+}
+
+#[test]
 fn the_leader_stores_nothing_that_would_replace_a_start_which_is_due() {
     let mut world = with_same_zone("a a a a b c");
     annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "50%".into();

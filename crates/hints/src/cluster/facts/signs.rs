@@ -1,16 +1,22 @@
 //! Signs that hints can't reach a Service's traffic, from objects that are not in the cache.
 
+mod proxies;
 pub mod routes;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::Value;
 
+use self::proxies::Proxy;
+use self::routes::GRANT;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
-use crate::cluster::parse::value::text;
+use crate::cluster::parse::value::{items, text};
+use crate::cluster::records::detours::ALB;
+use crate::cluster::records::service_facts::ServiceFacts;
 use crate::cluster::store::Bypass;
 use crate::cluster::usage::pod_signs::PodSign;
+use crate::words::printable;
 
 /// What routes and pods show about a Service. The default is all that the webhook knows.
 #[derive(Debug, Clone, Default)]
@@ -23,163 +29,165 @@ pub struct ServiceSigns {
 /// The Services whose pods get traffic straight from a proxy or a load balancer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProxiedServices {
-    bypasses: HashMap<(String, String), Bypass>,
+    /// By the namespace and the name of the Service.
+    references: BTreeMap<(String, String), BTreeSet<Reference>>,
+    /// By their own namespace.
+    grants: BTreeMap<String, BTreeSet<Grant>>,
+    /// Without the grants, a reference from another namespace counts.
+    pub knows_grants: bool,
     /// Those of the Pods in files, which may have no metrics. The key has the namespace.
     pub pod_signs: HashMap<(NameHash, PodId), Box<[PodSign]>>,
 }
 
+/// A route that names a Service.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Reference {
+    kind: &'static str,
+    namespace: String,
+    name: String,
+    proxy: Proxy,
+    /// Whether it is a TargetGroupBinding whose targets are node ports.
+    has_node_targets: bool,
+}
+
+/// Lets the routes of one kind and one namespace name a Service.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Grant {
+    kind: String,
+    namespace: String,
+    /// `None` stands for every Service.
+    service: Option<String>,
+}
+
 impl ProxiedServices {
-    /// Adds the backends of a route of this `kind`.
+    /// Adds an object of one of the [`routes::ROUTES`].
     pub fn add_route(&mut self, kind: &'static str, route: &Value) {
-        let own_namespace = text(&route["metadata"]["namespace"]);
+        if kind == GRANT {
+            return self.add_grant(route);
+        }
+        let reference = Reference {
+            kind,
+            namespace: text(&route["metadata"]["namespace"]).to_owned(),
+            name: text(&route["metadata"]["name"]).to_owned(),
+            proxy: Proxy::of(kind, route),
+            has_node_targets: route["spec"]["targetType"] == "instance",
+        };
+        if reference.proxy.takes_detour(route) || routes::is_only_in_mesh(route) {
+            return;
+        }
         for (namespace, name) in routes::backends(route) {
-            let namespace = namespace.unwrap_or(own_namespace);
-            let key = (namespace.to_owned(), name.to_owned());
-            self.bypasses.entry(key).or_insert(Bypass::Route(kind));
+            let namespace = namespace.unwrap_or(&reference.namespace);
+            self.add((namespace.to_owned(), name.to_owned()), reference.clone());
+        }
+    }
+
+    fn add(&mut self, service: (String, String), reference: Reference) {
+        self.references
+            .entry(service)
+            .or_default()
+            .insert(reference);
+    }
+
+    fn add_grant(&mut self, grant: &Value) {
+        self.knows_grants = true;
+        let namespace = text(&grant["metadata"]["namespace"]);
+        let own = self.grants.entry(namespace.to_owned()).or_default();
+        for to in items(&grant["spec"]["to"]).filter(|it| it["kind"] == "Service") {
+            own.extend(items(&grant["spec"]["from"]).map(|from| Grant {
+                kind: text(&from["kind"]).to_owned(),
+                namespace: text(&from["namespace"]).to_owned(),
+                service: to["name"].as_str().map(String::from),
+            }));
         }
     }
 
     /// Whether no route names a Service.
     pub fn is_empty(&self) -> bool {
-        self.bypasses.is_empty()
+        self.references.is_empty()
     }
 
     pub fn extend(&mut self, other: Self) {
-        self.bypasses.extend(other.bypasses);
+        for (service, references) in other.references {
+            self.references
+                .entry(service)
+                .or_default()
+                .extend(references);
+        }
+        for (namespace, grants) in other.grants {
+            self.grants.entry(namespace).or_default().extend(grants);
+        }
+        self.knows_grants |= other.knows_grants;
     }
 
-    /// Puts the backends of routes without a namespace into `default`.
+    /// Takes the objects of these `kinds` from an `earlier` read.
+    pub fn keep(&mut self, earlier: &Self, kinds: &[&str]) {
+        for (service, references) in &earlier.references {
+            for reference in references.iter().filter(|it| kinds.contains(&it.kind)) {
+                self.add(service.clone(), reference.clone());
+            }
+        }
+        if kinds.contains(&GRANT) {
+            self.grants.clone_from(&earlier.grants);
+            self.knows_grants = earlier.knows_grants;
+        }
+    }
+
+    /// Puts the objects without a namespace into `default`.
     #[must_use]
     pub fn in_namespace(mut self, default: &str) -> Self {
-        let mut all = HashMap::new();
-        for ((mut namespace, name), bypass) in std::mem::take(&mut self.bypasses) {
+        let fill = |namespace: &mut String| {
             if namespace.is_empty() {
-                default.clone_into(&mut namespace);
+                default.clone_into(namespace);
             }
-            all.insert((namespace, name), bypass);
+        };
+        for (mut service, references) in std::mem::take(&mut self.references) {
+            fill(&mut service.0);
+            for mut reference in references {
+                fill(&mut reference.namespace);
+                self.add(service.clone(), reference);
+            }
         }
-        Self {
-            bypasses: all,
-            ..self
+        if let Some(grants) = self.grants.remove("") {
+            let own = self.grants.entry(default.to_owned()).or_default();
+            own.extend(grants);
         }
+        self
     }
 
-    pub fn bypass(&self, namespace: &str, name: &str) -> Option<Bypass> {
-        let key = (namespace.to_owned(), name.to_owned());
-        self.bypasses.get(&key).cloned()
+    /// The first route whose proxy may pick the pods of the Service with these `facts`.
+    pub fn bypass(&self, namespace: &str, name: &str, facts: &ServiceFacts) -> Option<Bypass> {
+        let all = self
+            .references
+            .get(&(namespace.to_owned(), name.to_owned()))?;
+        // An ALB's Ingress need not say what its targets are, but its binding does.
+        let has_node_targets = all.iter().any(|it| it.has_node_targets);
+        let takes_detour = |route: &Reference| {
+            route.has_node_targets
+                || (has_node_targets && route.proxy == Proxy::Named(ALB))
+                || facts.detours.iter().any(|it| route.proxy.may_be(it))
+        };
+        let mut direct = all.iter().filter(|it| !takes_detour(it));
+        let route = direct.find(|it| self.may_name(it, namespace, name))?;
+        let phrase = format!("the {} {}/{}", route.kind, route.namespace, route.name);
+        Some(Bypass::Route(printable(&phrase).into()))
+    }
+
+    /// A gateway sends nothing to a Service in another namespace without a grant there.
+    fn may_name(&self, route: &Reference, namespace: &str, name: &str) -> bool {
+        if route.namespace == namespace
+            || !self.knows_grants
+            || !routes::is_of_gateway_api(route.kind)
+        {
+            return true;
+        }
+        let mut grants = self.grants.get(namespace).into_iter().flatten();
+        grants.any(|grant| {
+            grant.kind == route.kind
+                && grant.namespace == route.namespace
+                && grant.service.as_ref().is_none_or(|it| it == name)
+        })
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    fn backends(route: &Value) -> Vec<String> {
-        let mut all = ProxiedServices::default();
-        all.add_route("Ingress", route);
-        let keys = all.in_namespace("shop").bypasses.into_keys();
-        let names = keys.map(|(namespace, name)| namespace + "/" + &name);
-        let mut names: Vec<String> = names.collect();
-        names.sort();
-        names
-    }
-
-    #[test]
-    fn nginx_picks_the_pods_of_each_upstream_without_the_cluster_ip() {
-        let server = json!({"spec": {"upstreams": [
-            {"name": "one", "service": "web"},
-            {"name": "two", "service": "direct", "use-cluster-ip": true},
-            {"name": "three", "service": "blog/site"},
-            7,
-        ]}});
-        assert_eq!(backends(&server), ["blog/site", "shop/web"]);
-    }
-
-    #[test]
-    fn a_route_names_only_its_services() {
-        let mut ingress = json!({"metadata": {"namespace": "blog"}, "spec": {
-            "defaultBackend": {"service": {"name": "a"}},
-            "rules": [{"http": {"paths": [{"backend": {"service": {"name": "b"}}}, {"backend": {"resource": {"name": "c"}}}]}}],
-        }});
-        assert_eq!(backends(&ingress), ["blog/a", "blog/b"]);
-        ingress["metadata"]["annotations"] =
-            json!({"nginx.ingress.kubernetes.io/service-upstream": "true"});
-        assert!(backends(&ingress).is_empty());
-        let route = json!({"spec": {"rules": [7, {"backendRefs": [
-            {"name": "a", "kind": "Service", "group": ""},
-            {"name": "b", "namespace": "blog"},
-            {"name": "c", "kind": "ServiceImport", "group": "multicluster.x-k8s.io"},
-        ]}]}});
-        assert_eq!(backends(&route), ["blog/b", "shop/a"]);
-    }
-
-    #[test]
-    fn a_backend_behind_the_data_plane_is_left_out() {
-        let traefik = json!({"spec": {"routes": [{"kind": "Rule", "services": [
-            {"name": "a"},
-            {"name": "b", "namespace": "blog", "kind": "Service", "nativeLB": false},
-            {"name": "c", "kind": "TraefikService"},
-            {"name": "d", "nativeLB": true},
-            {"name": "e", "nodePortLB": true},
-        ]}]}});
-        assert_eq!(backends(&traefik), ["blog/b", "shop/a"]);
-        let contour = json!({"spec": {"tcpproxy": {"services": [{"name": "a"}]}}});
-        assert_eq!(backends(&contour), ["shop/a"]);
-        for (target_type, count) in [(Some("ip"), 1), (None, 1), (Some("instance"), 0)] {
-            let binding = json!({"spec": {"targetType": target_type, "serviceRef": {"name": "a"}}});
-            assert_eq!(backends(&binding).len(), count, "{target_type:?}");
-        }
-    }
-
-    #[test]
-    fn a_traefik_service_names_the_services_that_it_splits_or_mirrors() {
-        let services = json!({"services": [
-            {"name": "a", "weight": 0},
-            {"name": "b", "namespace": "blog"},
-            {"name": "c", "kind": "TraefikService"},
-            {"name": "d", "nativeLB": true},
-        ]});
-        let mirrors = json!([{"name": "b", "namespace": "blog"}]);
-        for spec in [
-            json!({"weighted": services}),
-            json!({"highestRandomWeight": services}),
-            json!({"mirroring": {"name": "a", "mirrors": mirrors}}),
-            json!({"failover": {"service": {"name": "a"}, "fallback": mirrors[0]}}),
-        ] {
-            assert_eq!(backends(&json!({"spec": spec})), ["blog/b", "shop/a"]);
-        }
-    }
-
-    #[test]
-    fn a_load_balancer_with_node_ports_as_targets_is_no_route() {
-        for (target_type, count) in [("ip", 1), ("instance", 0)] {
-            let annotations = json!({"alb.ingress.kubernetes.io/target-type": target_type});
-            let spec = json!({"defaultBackend": {"service": {"name": "a"}}});
-            let ingress = json!({"metadata": {"annotations": annotations}, "spec": spec});
-            assert_eq!(backends(&ingress).len(), count, "{target_type}");
-        }
-    }
-
-    #[test]
-    fn a_virtual_service_counts_if_a_gateway_uses_it() {
-        let to = |host: &str| json!([{"route": [{"destination": {"host": host}}]}]);
-        let mut route = json!({"spec": {
-            "hosts": ["example.com"],
-            "http": to("a"),
-            "tcp": to("b.blog.svc.cluster.local"),
-            "tls": to("c.example.com"),
-        }});
-        assert!(backends(&route).is_empty());
-        route["spec"]["gateways"] = json!(["mesh"]);
-        assert!(backends(&route).is_empty());
-        route["spec"]["http"][0]["match"] = json!([{"gateways": ["edge"]}]);
-        assert_eq!(backends(&route), ["shop/a"]);
-        route["spec"]["gateways"] = json!(["mesh", "edge/public"]);
-        assert_eq!(backends(&route), ["blog/b", "shop/a"]);
-
-        let delegate = json!({"spec": {"http": to("a.blog.svc")}});
-        assert_eq!(backends(&delegate), ["blog/a"]);
-    }
-}
+mod tests;

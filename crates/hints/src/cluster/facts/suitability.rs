@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use super::data_plane::{DataPlane, IgnoringNodes, Platform};
 use super::signs::ServiceSigns;
+use crate::cluster::records::slice::{Manager, SliceRecord};
 use crate::cluster::split;
 use crate::cluster::store::routed::routed_endpoints;
 use crate::cluster::store::{Bypass, Cluster, ServiceState};
@@ -33,6 +34,10 @@ pub enum Objection {
     Accelerator,
     Bypass(Bypass),
     SessionAffinity,
+    /// No endpoint is a pod, so neither a safe start nor the load loop protects them.
+    Machines,
+    /// Without hints, some pods work while others are idle.
+    IdlePods,
     OpenConnections,
     ResourceClaim,
     /// Whatever manages the Service would revert a change.
@@ -69,6 +74,8 @@ impl Objection {
             Self::Bypass(Bypass::MetricsPorts | Bypass::HeadlessTwin(_)) => Skip::DirectClients,
             Self::Bypass(_) => Skip::Bypass,
             Self::SessionAffinity => Skip::SessionAffinity,
+            Self::Machines => Skip::Machines,
+            Self::IdlePods => Skip::IdlePods,
             Self::OpenConnections => Skip::OpenConnections,
             Self::ResourceClaim => Skip::ResourceClaim,
             Self::Owner(skip) => *skip,
@@ -120,6 +127,9 @@ impl Suitability<'_> {
         {
             all.push(Objection::SessionAffinity);
         }
+        if self.has_only_machines() {
+            all.push(Objection::Machines);
+        }
 
         if !facts.follows_hints {
             if self.state.stays_open() {
@@ -129,6 +139,9 @@ impl Suitability<'_> {
             if self.has(PodSign::ResourceClaim) {
                 all.push(Objection::ResourceClaim);
             }
+        }
+        if self.has(PodSign::IdleBesideWorkers) && self.was_never_hinted() {
+            all.push(Objection::IdlePods);
         }
         all.extend(other_owner(self.name, self.state).map(Objection::Owner));
 
@@ -176,6 +189,26 @@ impl Suitability<'_> {
         has_value(INJECTION, "enabled")
             || (has_value(DATA_PLANE_MODE, "ambient") && !self.has(PodSign::NotAmbient))
             || (labels.has("istio.io/rev", None) && !labels.has(INJECTION, None))
+    }
+
+    /// Kubernetes' controller lists only pods. A shortened slice in a file may name just their nodes.
+    fn has_only_machines(&self) -> bool {
+        let lists_machines = |slice: &SliceRecord| {
+            let is_foreign = slice.manager.is_foreign();
+            let mut endpoints = slice.endpoints.iter();
+            slice.manager != Manager::EndpointSliceController
+                && endpoints.all(|it| it.pod.is_none() && (is_foreign || it.node.is_none()))
+        };
+        let slices = self.state.slices.iter();
+        let mut slices = slices.filter(|it| !it.endpoints.is_empty()).peekable();
+        slices.peek().is_some() && slices.all(|it| lists_machines(it))
+    }
+
+    /// Hints can explain an idle pod, also for a while after a write has missed the webhook.
+    fn was_never_hinted(&self) -> bool {
+        let stored = self.state.stored_weights();
+        stored.is_none_or(|it| it.skip().is_some())
+            && !self.state.slices.iter().any(|it| it.has_zone_hints())
     }
 
     /// Whether Windows nodes, which ignore hints, have as much capacity as all others.

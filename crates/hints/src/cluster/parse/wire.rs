@@ -41,11 +41,14 @@ wire! {
         deletion_timestamp: T,
         uid: T,
         resource_version: T,
-        owner_references: Vec<Loose<OwnerReference>>,
+        owner_references: Vec<Loose<OwnerReference<T>>>,
     }
 
-    /// An owner of an object. Only its presence matters.
-    OwnerReference {}
+    /// An owner of an object.
+    OwnerReference<T> {
+        api_version: T,
+        kind: T,
+    }
 
     /// A `v1` Node.
     Node<T> {

@@ -24,6 +24,9 @@ const PROTOCOLS: [&str; 30] = [
     "amqps", "mqtt", "mqtts", "nats", "zookeeper", "etcd",
 ];
 
+/// The inputs of Logstash and Fluentd. Only a whole name counts, because `forward-auth` is HTTP.
+const LOG_SHIPPERS: [&str; 3] = ["beats", "forward", "forwarder"];
+
 const HTTP: [&str; 2] = ["http", "https"];
 
 const GRPC: [&str; 2] = ["grpc", "grpcs"];
@@ -38,7 +41,7 @@ const ISTIOD_WITH_TLS: i64 = 15012;
 
 const KAFKA_PORT: i64 = 9092;
 
-const NUMBERS: [i64; 20] = [
+const NUMBERS: [i64; 22] = [
     1433,  // SQL Server
     1521,  // Oracle
     1883,  // MQTT
@@ -47,6 +50,7 @@ const NUMBERS: [i64; 20] = [
     3306,  // MySQL
     4222,  // NATS
     4317,  // OTLP over gRPC
+    5044,  // Logstash
     5432,  // PostgreSQL
     5671,  // AMQP with TLS
     5672,  // AMQP
@@ -56,6 +60,7 @@ const NUMBERS: [i64; 20] = [
     9042,  // Cassandra
     11211, // memcached
     15010, // istiod
+    24224, // Fluentd
     26257, // CockroachDB
     27017, // MongoDB
     50051, // gRPC
@@ -82,7 +87,8 @@ impl Port<'_> {
             if has_word(text, &SIDE_JOBS) {
                 return false;
             }
-            if has_word(text, &PROTOCOLS) || names_kafka(text) {
+            let is_for_logs = LOG_SHIPPERS.contains(&text.trim_start_matches("tcp-"));
+            if has_word(text, &PROTOCOLS) || names_kafka(text) || is_for_logs {
                 return true;
             }
             if has_word(text, &HTTP) {

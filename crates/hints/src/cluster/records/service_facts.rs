@@ -1,5 +1,6 @@
 //! The facts about a Service that say whether hints suit it. No plan depends on them.
 
+use super::detours::{DETOURS, Owner};
 use super::open_connections::Port;
 use super::service::has_node_port;
 use super::slice::SliceRecord;
@@ -7,7 +8,7 @@ use crate::cluster::metadata::annotations::{
     FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
 };
 use crate::cluster::parse::loose::Loose;
-use crate::cluster::parse::wire::{Metadata, Service, ServicePort, Wire as _};
+use crate::cluster::parse::wire::{Metadata, OwnerReference, Service, ServicePort, Wire as _};
 
 /// The annotations that an action of `recommend` can set or remove.
 const CHANGEABLE: [&str; 5] = [
@@ -33,8 +34,11 @@ pub struct ServiceFacts {
     /// Unlike zonewise, some data planes know only this older name of `PreferSameZone`.
     pub says_prefer_close: bool,
     /// Whether it has an `ownerReference`. Operators such as Strimzi revert a change although their
-    /// reference says `controller: false`.
+    /// reference says `controller: false`. An owner that is a Service, as under vcluster, is no
+    /// operator, and does not count.
     pub has_owner: bool,
+    /// The Ingress controllers that it asks to send to its cluster IP.
+    pub detours: Vec<&'static str>,
     /// Whether [`FOLLOWS_HINTS`] is `true`.
     pub follows_hints: bool,
     /// The [`CHANGEABLE`] annotations that the Service has, as they are spelled.
@@ -74,7 +78,8 @@ impl ServiceFacts {
         let distribution = spec.and_then(|it| it.traffic_distribution.text());
         let follows_hints = wire.metadata().and_then(|it| it.annotation(FOLLOWS_HINTS));
         let mut facts = Self {
-            has_owner: owners.is_some_and(|it| !it.is_empty()),
+            has_owner: owners.is_some_and(|all| !all.iter().all(is_service)),
+            detours: wire.metadata().map(detours).unwrap_or_default(),
             follows_hints: follows_hints.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
             has_node_port: spec.is_some_and(has_node_port),
@@ -160,17 +165,43 @@ fn changeable(metadata: &Metadata<Box<str>>) -> Vec<(&'static str, Box<str>)> {
     annotations
 }
 
-/// Whether a load balancer of AWS or GKE targets the pods. That of EKS Auto Mode, which has its own `class`, does by default.
+fn is_service(owner: &Loose<OwnerReference<Box<str>>>) -> bool {
+    let owner = owner.get();
+    owner.is_some_and(|it| (it.api_version.text(), it.kind.text()) == (Some("v1"), Some("Service")))
+}
+
+fn detours(metadata: &Metadata<Box<str>>) -> Vec<&'static str> {
+    let mut controllers = Vec::new();
+    for (owner, controller, key, value) in DETOURS {
+        if owner == Owner::Service && metadata.annotation(key) == Some(value) {
+            controllers.push(controller);
+        }
+    }
+    controllers
+}
+
+const NLB_TARGET_TYPE: &str = "service.beta.kubernetes.io/aws-load-balancer-nlb-target-type";
+
+/// With these annotations, a load balancer of AWS, Tencent or Alibaba targets the pods.
+const POD_TARGETS: [(&str, &str); 5] = [
+    (NLB_TARGET_TYPE, "ip"),
+    (
+        "service.beta.kubernetes.io/aws-load-balancer-type",
+        "nlb-ip",
+    ),
+    ("alb.ingress.kubernetes.io/target-type", "ip"),
+    ("service.cloud.tencent.com/direct-access", "true"),
+    ("service.beta.kubernetes.io/backend-type", "eni"),
+];
+
+/// Whether a load balancer targets the pods. That of EKS Auto Mode, which has its own `class`, does by default.
 ///
 /// GKE sets `cloud.google.com/neg: {"ingress": true}` by default, so that alone shows nothing. `neg-status` lists the groups
 /// that exist. The one for port 0 belongs to a passthrough load balancer, and has nodes.
 fn has_pod_targets(metadata: &Metadata<Box<str>>, class: Option<&str>) -> bool {
-    let value = |key| metadata.annotation(key).map(str::trim);
-    let target_type = value("service.beta.kubernetes.io/aws-load-balancer-nlb-target-type");
-    target_type == Some("ip")
-        || (class == Some("eks.amazonaws.com/nlb") && target_type != Some("instance"))
-        || value("service.beta.kubernetes.io/aws-load-balancer-type") == Some("nlb-ip")
-        || value("alb.ingress.kubernetes.io/target-type") == Some("ip")
+    let value = |key: &str| metadata.annotation(key).map(str::trim);
+    POD_TARGETS.iter().any(|(key, it)| value(key) == Some(it))
+        || (class == Some("eks.amazonaws.com/nlb") && value(NLB_TARGET_TYPE) != Some("instance"))
         || value("cloud.google.com/neg").is_some_and(|json| json.contains("exposed_ports"))
         || value("cloud.google.com/neg-status").is_some_and(|json| !json.contains(r#"{"0":"#))
 }
@@ -212,6 +243,9 @@ mod tests {
                 json!({"port": 15012, "appProtocol": "https"}),
                 Some("15012"),
             ),
+            (json!({"name": "beats", "port": 1}), Some("beats")),
+            (json!({"port": 24224}), Some("24224")),
+            (json!({"name": "forward-auth", "port": 1}), None),
             (json!(7), None),
         ] {
             let service = json!({"spec": {"ports": [http, port]}});

@@ -14,15 +14,15 @@ use crate::cluster::split;
 pub enum Bypass {
     /// A load balancer sends to the pods' addresses.
     PodTargets,
-    /// The proxy of a route of this kind may send to the pods' addresses.
-    Route(&'static str),
+    /// The proxy of this route, such as "the Ingress shop/site", may send to the pods' addresses.
+    Route(Arc<str>),
     /// It is the private Service of a Knative revision.
     Knative,
     /// `externalTrafficPolicy: Local`.
     ExternalLocal,
     /// `internalTrafficPolicy: Local`.
     InternalLocal,
-    /// Every port is for metrics, which Prometheus scrapes pod by pod.
+    /// Every port is for metrics or administration, whose clients usually pick their pods.
     MetricsPorts,
     /// This headless Service, a `namespace/name`, has some of the same pods.
     HeadlessTwin(Arc<str>),
@@ -157,11 +157,21 @@ impl ServiceState {
         self.pods().any(|pod| sorted.binary_search(&pod).is_ok())
     }
 
-    /// Whether the Service has ports, and the name of each suggests metrics, as `http-metrics` does.
+    /// Whether the Service has ports, and the name of each suggests metrics or administration, as
+    /// `http-metrics` does.
     fn has_only_metrics(&self) -> bool {
+        const WORDS: [&str; 7] = [
+            "prometheus",
+            "exporter",
+            "monitoring",
+            "admin",
+            "debug",
+            "health",
+            "healthz",
+        ];
         let is_for_metrics = |port: &PortKey| {
             let mut words = port.name.split('-');
-            words.any(|word| word.ends_with("metrics") || matches!(word, "prometheus" | "exporter"))
+            words.any(|word| word.ends_with("metrics") || WORDS.contains(&word))
         };
         let ports = self.slices.iter().flat_map(|slice| slice.ports.iter());
         let mut ports = ports.peekable();

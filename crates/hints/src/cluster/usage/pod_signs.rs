@@ -26,6 +26,8 @@ pub enum PodSign {
     Accelerator,
     /// It claims a device of any kind.
     ResourceClaim,
+    /// It is ready and idle, while another pod of its Service works.
+    IdleBesideWorkers,
 }
 
 const SIDECARS: [(&str, PodSign); 3] = [

@@ -190,6 +190,17 @@ impl Samples {
         samples
     }
 
+    /// Whether one of these `loads` is idle and another works, although the pods should get the same
+    /// traffic. The idle pod may be a spare replica that does not listen.
+    ///
+    /// Example: 6 millicores are idle beside 13, and so are 40 beside 500. 150 beside 400 are work.
+    pub fn has_idle_beside_workers(&self, loads: &[f64]) -> bool {
+        let most = loads.iter().copied().fold(0.0, f64::max);
+        // Even a pod that gets no request can use several times the idle level.
+        let idle = (4.0 * self.idle_below).clamp(most / 10.0, most / 2.0);
+        most > self.idle_below && loads.iter().any(|load| *load < idle)
+    }
+
     /// Whether the load is CPU. Only CPU has an idle level, and only CPU can be compared with a pod's capacity.
     pub fn is_cpu(&self) -> bool {
         self.idle_below > 0.0

@@ -3,6 +3,7 @@
 use std::sync::{Arc, LazyLock};
 
 use crate::cluster::metadata::annotations::{Annotations, CpuTarget, ParseResult};
+use crate::cluster::metadata::pick::Pick;
 use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::parse::name_hash::NameHash;
@@ -55,6 +56,16 @@ impl<'a> Snapshot<'a> {
     pub fn with_stored(&self, weights: Option<StoredWeights>) -> Self {
         Self {
             weights,
+            ..self.clone()
+        }
+    }
+
+    /// Returns a snapshot in which the Service has a place, whatever its slices store.
+    #[must_use]
+    pub fn placed(&self) -> Self {
+        let state = self.service.as_ref();
+        Self {
+            service: state.map(|state| Arc::new(state.with_pick(Pick::Placed))),
             ..self.clone()
         }
     }

@@ -123,7 +123,8 @@ fn starts(
     }
 
     // 3. Only pods have samples, and the safety net begins with Kubernetes' hints.
-    let has_pods = sent.endpoints.iter().any(|it| it.pod.is_some());
+    let mut endpoints = cached(snapshot).chain([sent]).flat_map(|it| &it.endpoints);
+    let has_pods = endpoints.any(|it| it.pod.is_some());
     if !has_pods || Policy::of(snapshot, name, settings).net.is_some() {
         return false;
     }

@@ -13,7 +13,8 @@ const ASK: &str = "zonewise recommend says what would help";
 
 /// Why a Service gets no hints, although its Namespace or the default mode selects Overlap.
 ///
-/// The slices store these names, in `zonewise.dev/tuning`.
+/// The slices store these names, in `zonewise.dev/tuning`. A replica that does not know a name
+/// stores `Waiting` in its place, so that variant must stay the greatest.
 #[derive(
     Debug,
     Clone,
@@ -38,7 +39,7 @@ pub enum Skip {
     SessionAffinity,
     /// Its own settings send traffic past the hints, as `externalTrafficPolicy: Local` does.
     Bypass,
-    /// It has only metrics ports, or a headless Service has its pods.
+    /// It has only ports for metrics or administration, or a headless Service has its pods.
     DirectClients,
     /// An Ingress or another route names it.
     RouteBackend,
@@ -52,8 +53,14 @@ pub enum Skip {
     DataPlane,
     /// Hints would keep no more of its traffic in zone.
     NoGain,
-    /// Services that save more have used up the limit on rewrites.
+    /// Other Services have used up the limit on rewrites.
     RewriteLimit,
+    /// Its endpoints are no pods.
+    Machines,
+    /// Some of its pods work while others are idle.
+    IdlePods,
+    /// Its load has not followed its first step, and another Service has taken its place.
+    NoEffect,
     /// The leader has not given it a place.
     Waiting,
 }
@@ -80,6 +87,9 @@ impl Skip {
             Self::DataPlane => "hints don't suit the data plane",
             Self::NoGain => "no gain",
             Self::RewriteLimit => "limit on rewrites",
+            Self::Machines => "its endpoints are no pods",
+            Self::IdlePods => "some pods are idle",
+            Self::NoEffect => "its load did not follow hints",
             Self::Waiting => "not picked yet",
         }
     }
@@ -101,8 +111,8 @@ impl Skip {
                 IF_SAFE,
             ),
             Self::DirectClients => (
-                "it has only metrics ports or the pods of a headless Service, so clients may pick \
-                 pods themselves",
+                "it has only ports for metrics or administration, or the pods of a headless \
+                 Service, so clients may pick pods themselves",
                 IF_FOLLOWED,
             ),
             Self::RouteBackend => (
@@ -127,8 +137,24 @@ impl Skip {
             ),
             Self::NoGain => ("hints would keep no more of its traffic in zone", ASK),
             Self::RewriteLimit => (
-                "Services that save more have used up the limit on rewritten slices",
-                "it gets a place once one is free, or once it would save twice as much as another",
+                "other Services have used up the limit on rewritten slices",
+                "it gets a place once one is free, or once it would have saved twice as much as \
+                 another for 30 windows",
+            ),
+            Self::Machines => (
+                "its endpoints are no pods, so their load can't be measured",
+                IF_SAFE,
+            ),
+            Self::IdlePods => (
+                "some of its pods work while others are idle, so hints could leave a zone with \
+                 only pods that do not listen",
+                "if only an elected pod listens, leave it without hints; if clients keep their \
+                 connections, limit the age of those",
+            ),
+            Self::NoEffect => (
+                "its load did not follow its first step, and other Services waited for its place",
+                "it tries again once a place is free; if clients keep their connections, limit the \
+                 age of those",
             ),
             Self::Waiting => (
                 "the leader has not picked it",

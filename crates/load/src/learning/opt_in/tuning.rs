@@ -44,6 +44,9 @@ impl OptInMemory {
         if !service.has_own_spread() {
             return Ok(None);
         }
+        if let Some(wait) = self.idle_peers.wait(reading.window) {
+            return Err(wait);
+        }
         let tuning = service.tuning();
         let cause = if tuning.is_start {
             shared.count_calm_window(reading)?;

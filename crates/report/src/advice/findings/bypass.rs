@@ -40,11 +40,11 @@ fn has_both_local(advice: &Advice<'_>) -> bool {
 }
 
 pub(super) fn route_backend(advice: &Advice<'_>) -> Option<String> {
-    let Some(Bypass::Route(kind)) = advice.bypass() else {
+    let Some(Bypass::Route(route)) = advice.bypass() else {
         return None;
     };
     Some(format!(
-        "This Service is a backend of at least one {kind}, and most proxies pick its pods themselves. The figures hold only \
+        "This Service is a backend of {route}, and most proxies pick its pods themselves. The figures hold only \
          for clients of the cluster IP."
     ))
 }
@@ -106,8 +106,8 @@ pub(super) fn if_sign(advice: &Advice<'_>, sign: &Bypass) -> Option<String> {
              gains nothing from hints. The figures hold only for external traffic."
         }
         Bypass::MetricsPorts => {
-            "Every port is for metrics. Prometheus scrapes them pod by pod, and ignores hints. The \
-             figures hold only for clients of the cluster IP."
+            "Every port is for metrics or administration. Clients such as Prometheus call those pod \
+             by pod, and ignore hints. The figures hold only for clients of the cluster IP."
         }
         Bypass::Route(_) | Bypass::HeadlessTwin(_) | Bypass::Twin(_) => return None,
     };

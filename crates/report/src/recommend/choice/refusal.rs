@@ -2,6 +2,7 @@
 
 use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::decide::policy::headroom::NET_TARGET;
+use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::words::{sentence, share};
 
 use super::{IGNORED, Subject};
@@ -65,6 +66,16 @@ impl Subject<'_> {
             Objection::SessionAffinity => Some(ActionVerdict::none(
                 "session affinity",
                 "New hints would move clients that rely on keeping their pod.",
+            )),
+            Objection::Machines => Some(ActionVerdict::none(
+                Skip::Machines.brief(),
+                "Its endpoints are no pods, so zonewise can't measure whether hints overload them.",
+            )),
+            Objection::IdlePods => Some(ActionVerdict::none(
+                Skip::IdlePods.brief(),
+                "Some of its pods work while others are idle. If only an elected pod listens, \
+                 hints would cut zones off from it. If clients keep their connections, first limit \
+                 their age, as in docs/connections.md.",
             )),
             Objection::RefusedZone => Some(ActionVerdict::none(
                 "a zone has no pod",

@@ -1,9 +1,11 @@
 //! Reads what the picks need beside the cache: the routes, the data plane and the pods.
 //!
-//! A kind that is not installed counts as empty, and so does one that zonewise may not read. After
-//! any other error, no Service gets a place, and only a read that succeeded can take one away.
+//! An API server can refuse a read for a while after its restart. So the last successful read stands
+//! in for a refused one, and for a missing metrics API. Without any, the objects count as absent.
+//!
+//! Any other error changes no pick. If it concerns the pods of a namespace, it affects no other.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use tokio::time::Instant;
@@ -13,6 +15,7 @@ use zonewise_client::samples::metrics_api::not_installed;
 use zonewise_client::samples::source::{Cause, SampleSource as _, SourceError};
 use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_client::status_api::summary::PickingSummary;
+use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::cluster::usage::samples::Samples;
@@ -24,17 +27,21 @@ use crate::controller::state::Picking;
 /// The pods of a namespace are read again after so many windows.
 const REFRESH_WINDOWS: u32 = 5;
 
-/// What the pods have shown so far.
+/// What the reads of this term have shown.
 #[derive(Default)]
-pub(super) struct PodReads {
+pub(super) struct Reads {
+    /// Whether the pods of every namespace have been asked for.
+    pub is_complete: bool,
+    data_plane: Option<(DataPlane, Platform)>,
     by_service: HashMap<Arc<str>, SeenPods>,
-    by_namespace: HashMap<Box<str>, NamespaceRead>,
+    by_namespace: BTreeMap<Box<str>, NamespaceRead>,
 }
 
 struct NamespaceRead {
     at: Instant,
     /// The resource that zonewise may not read there.
     refused: Option<&'static str>,
+    failure: Option<SourceError>,
 }
 
 /// What the pods of one namespace show.
@@ -47,17 +54,18 @@ impl Picker {
     /// Reads all that the picks among the sorted `names` need. `None` if no pick may change.
     pub(super) async fn read(
         &self,
-        pods: &mut PodReads,
+        reads: &mut Reads,
         names: &[Arc<str>],
         waiting: &BTreeSet<Arc<str>>,
         summary: &mut PickingSummary,
     ) -> Option<Picking> {
         // The pods can take long, so the routes come last, and are fresh.
-        self.read_pods(pods, names, waiting, summary).await;
+        self.read_pods(reads, names, waiting, summary).await;
 
         // kube-proxy counts as current unless its image says otherwise, because a list of the nodes
         // in each window would cost too much.
         let detection = Detection::of_cluster(&self.client, async || None).await;
+        let detected = (detection.data_plane(), detection.platform(None, false));
         match detection.unread() {
             Some(error) if error.is_refusal() => {
                 summary.refused.push("the data plane's settings".to_owned());
@@ -66,60 +74,90 @@ impl Picker {
                 summary.problem = Some(format!("reading the data plane failed: {error}"));
                 return None;
             }
-            None => {}
+            None => reads.data_plane = Some(detected),
         }
+        let (data_plane, platform) = reads.data_plane.unwrap_or(detected);
 
-        let routes = Routes::read(&self.client, None).await;
+        let mut routes = Routes::read(&self.client, None).await;
         summary.refused.extend(routes.refused);
         if let Some((kind, error)) = routes.failed.first() {
             summary.problem = Some(format!("listing {kind} failed: {error}"));
             return None;
         }
+        let earlier = self.state.picking.load_full();
+        let kinds = &routes.refused_kinds;
+        routes.proxied.keep(&earlier.sightings.proxied, kinds);
         Some(Picking {
-            sightings: Arc::new(Sightings::new(routes.proxied, pods.by_service.clone())),
-            data_plane: detection.data_plane(),
-            platform: detection.platform(None, false),
+            sightings: Arc::new(Sightings::new(routes.proxied, reads.by_service.clone())),
+            data_plane,
+            platform,
             ..Picking::default()
         })
     }
 
     async fn read_pods(
         &self,
-        pods: &mut PodReads,
+        reads: &mut Reads,
         names: &[Arc<str>],
         waiting: &BTreeSet<Arc<str>>,
         summary: &mut PickingSummary,
     ) {
-        let refresh = self.window * REFRESH_WINDOWS;
-        pods.by_namespace.retain(|_, it| it.at.elapsed() < refresh);
-        pods.by_service
+        reads
+            .by_service
             .retain(|name, _| names.binary_search(name).is_ok());
-
-        for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
+        let mut earlier = std::mem::take(&mut reads.by_namespace);
+        let namespaces = names.chunk_by(|one, other| split(one).0 == split(other).0);
+        let mut due = Vec::new();
+        for services in namespaces {
             let (namespace, _) = split(&services[0]);
-            let is_new = |it: &Arc<str>| waiting.contains(it) && !pods.by_service.contains_key(it);
-            if pods.by_namespace.contains_key(namespace) && !services.iter().any(is_new) {
-                continue;
+            let read = earlier.remove(namespace);
+            let is_new = |it: &Arc<str>| waiting.contains(it) && !reads.by_service.contains_key(it);
+            let is_fresh = read.as_ref().is_some_and(|it| {
+                it.failure.is_none() && it.at.elapsed() < self.window * REFRESH_WINDOWS
+            });
+            if !is_fresh || services.iter().any(is_new) {
+                due.push((read.as_ref().map(|it| it.at), namespace, services));
             }
-            match self.read_namespace(namespace, services).await {
+            reads
+                .by_namespace
+                .extend(read.map(|it| (namespace.into(), it)));
+        }
+
+        // A slow namespace ends the pass, because each further one could take the whole timeout.
+        // The oldest read comes first, so that the others get their turn in the next pass.
+        due.sort_by_key(|(read_at, ..)| *read_at);
+        for (_, namespace, services) in &due {
+            let seen = self.read_namespace(namespace, services, &reads.by_service);
+            let mut read = NamespaceRead {
+                at: Instant::now(),
+                refused: None,
+                failure: None,
+            };
+            match seen.await {
                 Ok(seen) => {
-                    pods.by_service.extend(seen.by_service);
-                    let read = NamespaceRead {
-                        at: Instant::now(),
-                        refused: seen.refused,
-                    };
-                    pods.by_namespace.insert(namespace.into(), read);
+                    reads.by_service.extend(seen.by_service);
+                    read.refused = seen.refused;
                 }
-                Err(error) => {
-                    summary.problem = Some(error.to_string());
-                    // Each further namespace could take the whole timeout.
-                    if error.cause == Cause::Slow {
-                        break;
-                    }
-                }
+                Err(error) => read.failure = Some(error),
+            }
+            let is_slow = read
+                .failure
+                .as_ref()
+                .is_some_and(|it| it.cause == Cause::Slow);
+            reads.by_namespace.insert((*namespace).into(), read);
+            if is_slow {
+                break;
             }
         }
-        let refused = pods.by_namespace.values().filter_map(|it| it.refused);
+
+        reads.is_complete = due.iter().all(|it| reads.by_namespace.contains_key(it.1));
+        summary.problem = reads.by_namespace.iter().find_map(|(namespace, read)| {
+            Some(format!(
+                "in the namespace {namespace}, {}",
+                read.failure.as_ref()?
+            ))
+        });
+        let refused = reads.by_namespace.values().filter_map(|it| it.refused);
         let refused: BTreeSet<&str> = refused.collect();
         summary
             .refused
@@ -131,13 +169,14 @@ impl Picker {
         &self,
         namespace: &str,
         services: &[Arc<str>],
+        earlier: &HashMap<Arc<str>, SeenPods>,
     ) -> Result<Seen, SourceError> {
         let mut samples = match self.metrics.read(Some(namespace)).await {
             Ok(mut all) => all.remove(namespace).unwrap_or_default(),
             Err(error) if error.cause == Cause::Forbidden || error == not_installed() => {
-                let unseen = |name: &Arc<str>| (name.clone(), SeenPods::default());
+                let new = services.iter().filter(|it| !earlier.contains_key(*it));
                 return Ok(Seen {
-                    by_service: services.iter().map(unseen).collect(),
+                    by_service: new.map(|it| (it.clone(), SeenPods::default())).collect(),
                     refused: (error.cause == Cause::Forbidden).then_some("pods.metrics.k8s.io"),
                 });
             }
@@ -150,11 +189,22 @@ impl Picker {
         for (_, state) in &states {
             wanted.add_pods(state, &samples, false);
         }
-        let added = self.metrics.add_resources(namespace, &wanted, &mut samples);
-        let may_read_pods = match added.await {
-            Ok(()) => true,
-            Err(error) if error.cause == Cause::Forbidden => false,
-            Err(error) => return Err(error),
+        // One call reads pods for only a short time. The Services that it has not reached must not
+        // lose their places to the others.
+        let mut shown = 0;
+        let may_read_pods = loop {
+            let added = self.metrics.add_resources(namespace, &wanted, &mut samples);
+            match added.await {
+                Ok(()) => {}
+                Err(error) if error.cause == Cause::Forbidden => break false,
+                Err(error) => return Err(error),
+            }
+            let now_shown = states.iter().filter(|it| shows_pods(&it.1, &samples, true));
+            let now_shown = now_shown.count();
+            if now_shown == shown || now_shown == states.len() {
+                break true;
+            }
+            shown = now_shown;
         };
 
         let mut seen = Vec::new();

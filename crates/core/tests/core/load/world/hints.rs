@@ -52,6 +52,14 @@ impl World {
         self.cache = Writer::with_options(options);
     }
 
+    /// The Service has no setting of its own, and the leader has given it a place.
+    pub fn inherit_overlap(&mut self) {
+        self.inherit_overlap_beside_same_zone();
+        self.scene.services[0] = service("web");
+        annotations(&mut self.scene.slices[0])["zonewise.dev/weights"] =
+            "1970-01-01T00:00:00Z".into();
+    }
+
     pub fn use_weights_from(&mut self, weights_from: WeightsFrom) {
         self.settings.weights_from = weights_from;
     }

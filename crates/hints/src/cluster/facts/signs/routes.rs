@@ -4,14 +4,20 @@ use serde_json::Value;
 
 use crate::cluster::parse::value::{items, text};
 
-/// Every kind of route, with its API group and its plural.
-pub const ROUTES: [(&str, &str, &str); 21] = [
+const GATEWAY_API: &str = "gateway.networking.k8s.io";
+
+/// The kind that lets a route of the Gateway API name a Service in another namespace.
+pub const GRANT: &str = "ReferenceGrant";
+
+/// Every kind of route, and [`GRANT`], with its API group and its plural.
+pub const ROUTES: [(&str, &str, &str); 22] = [
     ("Ingress", "networking.k8s.io", "ingresses"),
-    ("HTTPRoute", "gateway.networking.k8s.io", "httproutes"),
-    ("GRPCRoute", "gateway.networking.k8s.io", "grpcroutes"),
-    ("TLSRoute", "gateway.networking.k8s.io", "tlsroutes"),
-    ("TCPRoute", "gateway.networking.k8s.io", "tcproutes"),
-    ("UDPRoute", "gateway.networking.k8s.io", "udproutes"),
+    ("HTTPRoute", GATEWAY_API, "httproutes"),
+    ("GRPCRoute", GATEWAY_API, "grpcroutes"),
+    ("TLSRoute", GATEWAY_API, "tlsroutes"),
+    ("TCPRoute", GATEWAY_API, "tcproutes"),
+    ("UDPRoute", GATEWAY_API, "udproutes"),
+    (GRANT, GATEWAY_API, "referencegrants"),
     ("TargetGroupBinding", "elbv2.k8s.aws", "targetgroupbindings"),
     (
         "TargetGroupBinding",
@@ -34,25 +40,23 @@ pub const ROUTES: [(&str, &str, &str); 21] = [
     ("TraefikService", "traefik.containo.us", "traefikservices"),
 ];
 
-/// With these annotations, ingress-nginx and F5's NGINX send to the cluster IP, and an ALB to a
-/// node port.
-const THROUGH_DATA_PLANE: [(&str, &str); 3] = [
-    ("nginx.org/use-cluster-ip", "true"),
-    ("nginx.ingress.kubernetes.io/service-upstream", "true"),
-    ("alb.ingress.kubernetes.io/target-type", "instance"),
-];
-
 /// A Service's namespace, unless it is that of the route, and its name.
 type Backend<'a> = (Option<&'a str>, &'a str);
 
-/// The Services whose pods get the traffic of `route` directly.
-pub(super) fn backends(route: &Value) -> Vec<Backend<'_>> {
-    for (key, value) in THROUGH_DATA_PLANE {
-        if route["metadata"]["annotations"][key] == value {
-            return Vec::new();
-        }
-    }
+pub(super) fn is_of_gateway_api(kind: &str) -> bool {
+    let mut all = ROUTES.iter();
+    all.any(|(known, group, _)| *known == kind && *group == GATEWAY_API)
+}
 
+/// Whether the parents of the `route` are all Services. Only a mesh uses such a route, and the
+/// pods show whether that mesh ignores hints.
+pub(super) fn is_only_in_mesh(route: &Value) -> bool {
+    let mut parents = items(&route["spec"]["parentRefs"]);
+    parents.len() > 0 && parents.all(|it| it["kind"] == "Service")
+}
+
+/// The Services that the `route` sends to, except those that it reaches through a cluster IP.
+pub(super) fn backends(route: &Value) -> Vec<Backend<'_>> {
     // No two kinds use a field for different things. A field that the route lacks is null, and so names nothing.
     let spec = &route["spec"];
     // An Ingress, and the routes of a Gateway.
@@ -61,6 +65,10 @@ pub(super) fn backends(route: &Value) -> Vec<Backend<'_>> {
         let paths = items(&rule["http"]["paths"]);
         backends.extend(paths.map(|path| &path["backend"]["service"]));
         backends.extend(items(&rule["backendRefs"]));
+        for owner in items(&rule["backendRefs"]).chain([rule]) {
+            let filters = items(&owner["filters"]);
+            backends.extend(filters.map(|it| &it["requestMirror"]["backendRef"]));
+        }
     }
     // Traefik and Contour.
     for rule in items(&spec["routes"]).chain([&spec["tcpproxy"]]) {
@@ -72,10 +80,8 @@ pub(super) fn backends(route: &Value) -> Vec<Backend<'_>> {
     backends.push(&spec["mirroring"]);
     backends.extend(items(&spec["mirroring"]["mirrors"]));
     backends.extend([&spec["failover"]["service"], &spec["failover"]["fallback"]]);
-    // A TargetGroupBinding. Targets of the type `instance` are node ports.
-    if spec["targetType"] != "instance" {
-        backends.push(&spec["serviceRef"]);
-    }
+    // A TargetGroupBinding.
+    backends.push(&spec["serviceRef"]);
 
     let mut services = behind_istio_gateway(spec);
     services.extend(behind_nginx(spec));
@@ -103,10 +109,11 @@ fn behind_istio_gateway(spec: &Value) -> Vec<Backend<'_>> {
         if !is_delegate && !has_gateway(spec) && !items(&rule["match"]).any(has_gateway) {
             continue;
         }
-        for route in items(&rule["route"]) {
-            let labels: Vec<&str> = text(&route["destination"]["host"]).split('.').collect();
+        let routes = items(&rule["route"]).chain(items(&rule["mirrors"]));
+        for destination in routes.map(|it| &it["destination"]).chain([&rule["mirror"]]) {
+            let labels: Vec<&str> = text(&destination["host"]).split('.').collect();
             match labels[..] {
-                [name] => services.push((None, name)),
+                [name] if !name.is_empty() => services.push((None, name)),
                 [name, namespace] | [name, namespace, "svc", ..] => {
                     services.push((Some(namespace), name));
                 }
