@@ -81,14 +81,19 @@ impl Shared {
                 doubtful = doubtful_zone(reading);
             }
         }
+        // Idle pods don't show where the clients are, so a start goes on after them.
+        let lending = |unlent| Tuning {
+            is_start: service.is_before_first_step(),
+            ..widest(unlent)
+        };
         if idle.is_some() && present.spread > 0 {
-            return Some((widest(idle), ChangeCause::IdlePods));
+            return Some((lending(idle), ChangeCause::IdlePods));
         }
         if let Some(cause) = reading.busy.cause_of_help {
             return Some((widest(idle.or(doubtful)), cause));
         }
         if present.unlent.is_some() && doubtful.is_none() && reading.is_new {
-            return Some((widest(None), ChangeCause::LendAgain));
+            return Some((lending(None), ChangeCause::LendAgain));
         }
 
         if service.is_in_test

@@ -14,6 +14,7 @@ mod room;
 mod spare;
 mod start;
 mod tuning;
+mod unused;
 mod weights;
 
 use self::idle::IdleWatch;
@@ -22,6 +23,7 @@ use self::outage::OutageWatch;
 use self::spare::SpareWatch;
 pub use self::spare::spare_percent;
 use self::start::StartWatch;
+use self::unused::UnusedPods;
 use self::weights::Streak;
 use super::Reading;
 use super::change::{Review, WeightsUpdate};
@@ -46,6 +48,7 @@ pub(super) struct OptInMemory {
     pub effect: EffectWatch,
     idle: IdleWatch,
     idle_peers: IdlePeerWatch,
+    unused: UnusedPods,
     outage: OutageWatch,
     spare: SpareWatch,
     pub start: StartWatch,
@@ -61,6 +64,7 @@ impl OptInMemory {
             effect: EffectWatch::default(),
             idle: IdleWatch::new(service, window),
             idle_peers: IdlePeerWatch::default(),
+            unused: UnusedPods::default(),
             outage: OutageWatch::default(),
             spare: SpareWatch::new(window),
             start: StartWatch::new(window),
@@ -79,6 +83,7 @@ impl OptInMemory {
         }
         self.idle.observe(reading);
         self.idle_peers.observe(reading);
+        self.unused.observe(reading);
         self.outage.observe(reading);
         self.effect.follow_steps(service);
         if self.idle.wait().is_none() {

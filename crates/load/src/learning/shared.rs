@@ -5,7 +5,7 @@ use super::change::{Comparison, Review};
 use super::demand::DemandEstimate;
 use super::needs::RecentNeeds;
 use super::safe_step::{is_safe, makes_pods_nearly_busy};
-use super::spread::{Patience, WIDEST};
+use super::spread::Patience;
 use crate::judge::baseline::Baseline;
 use crate::judge::hold_clock::HoldClock;
 use crate::judge::lasting::WINDOWS;
@@ -167,15 +167,14 @@ impl Shared {
         let is_tested =
             service.net.is_none() && service.is_learned() && effect.before_weights.is_none();
         let keeps_weights = is_tested && !service.has_given_weights() && !may_be_broken;
-        // The first hints of a start route as no hints do. Idle pods may not listen, or may wait for
-        // connections, so any narrower hints could be worse.
-        let is_like_no_hints = service.tuning().is_start && service.tuning().spread == WIDEST;
         let now = Circumstances {
             window: reading.window,
-            has_spread: service.tuning().spread > 0
-                && service.fixed_spread() == 0
-                && !is_like_no_hints,
-            forbids_pause: reading.busy.is_busy() || keeps_weights || is_like_no_hints,
+            has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
+            // A pause would end a start with hints that nothing has tested. If idle pods do not
+            // listen, those would cut their zone off.
+            forbids_pause: reading.busy.is_busy()
+                || keeps_weights
+                || service.is_before_first_step(),
             load: load.unwrap_or_default(),
             has_fallen_to_idle,
         };

@@ -197,6 +197,20 @@ fn a_start_takes_no_step_while_only_an_elected_pod_works() {
 }
 
 #[test]
+fn a_new_pod_that_gets_no_connections_teaches_no_weights() {
+    let mut world = World::new("a b c");
+    world.play(10, HALF_EVEN);
+    world.pods[0].name = "p3".into();
+    world.publish();
+    for minute in 1..=30 {
+        let now = world.now + minute * super::MINUTE;
+        let idle = super::samples(&[0.0, 750.0, 750.0, 20.0], now);
+        world.observe_without_write(&idle, now);
+        assert!(!world.tracker.has_learned(), "{minute}");
+    }
+}
+
+#[test]
 fn the_leader_stores_nothing_that_would_replace_a_start_which_is_due() {
     let mut world = with_same_zone("a a a a b c");
     annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = "50%".into();

@@ -8,7 +8,7 @@
 //! A window in which the load comes closer does not count, because that is how pools recycle their connections. Nor does one
 //! with busy pods count toward a pause: open connections look like that, and the next reconnect ends the overload. If a pause
 //! has ended a spread, the next help leaves the zone that lagged unlent. No pause begins if it
-//! would fill pods again. Before the first step of a start, there is neither a pause nor an unlent zone.
+//! would fill pods again. Nor does one begin before the first step of a start.
 
 use std::sync::Arc;
 

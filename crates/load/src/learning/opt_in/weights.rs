@@ -5,7 +5,8 @@
 //! 1. With new samples, the estimate of the demand fades toward the starting weights. Without any,
 //!    the weights stay (`outage.rs`), unless callers or `zone-weights` change.
 //! 2. If the load does not follow the hints, the window teaches nothing. `lag.rs` says what happens if that lasts.
-//!    Nor does the estimate move while the pods are idle, or a step has shown no effect.
+//!    Nor does the estimate move while the pods are idle, a step has shown no effect, or a new pod
+//!    has had no traffic yet.
 //! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
 
@@ -121,13 +122,17 @@ impl OptInMemory {
 
         // 1. Fade. A spread can hide the demand, and needs the last estimate for its next step.
         let has_spread = service.tuning().spread > 0;
-        let lacks_evidence = self.wait_for_evidence().is_some();
+        let has_unused_pods = self.unused.distort(reading);
+        let lacks_evidence = self.wait_for_evidence().is_some() || has_unused_pods;
         if !has_spread && !lacks_evidence && reading.is_new {
             shared.demand.fade();
         }
 
-        // 2. Check that the load follows the hints.
-        if let Evidence::Measured(pod_loads) = evidence {
+        // 2. Check that the load follows the hints. The first hints of a start route as no hints
+        // do, so a pod that has never had traffic is no reason to change them.
+        if let Evidence::Measured(pod_loads) = evidence
+            && !(has_unused_pods && service.is_before_first_step())
+        {
             shared.check_response(pod_loads, reading, &self.effect);
         }
         match shared.response {

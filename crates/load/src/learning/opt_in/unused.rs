@@ -1,0 +1,56 @@
+//! A pod that has never carried traffic is no evidence for weights. If clients keep their
+//! connections, a new pod stays idle until they reconnect.
+//!
+//! Example: the only pod of a zone is replaced, and its clients reconnect to the other pods in the
+//! meantime. The samples then fit a zone without clients. Weights for that would send all of those
+//! clients to too few pods at their next rollout.
+
+use std::collections::BTreeSet;
+
+use zonewise_hints::cluster::parse::pod_id::PodId;
+
+use crate::learning::Reading;
+use crate::sample::measurement::planned_overloads;
+use crate::sample::pods::pods;
+
+/// A pod has carried traffic once it has had this fraction of its planned load.
+const LEAST_OF_PLAN: f64 = 1.0 / 3.0;
+
+/// The pods that this leader has seen arrive, and that have had no traffic since.
+#[derive(Debug, Default)]
+pub(super) struct UnusedPods(BTreeSet<PodId>);
+
+impl UnusedPods {
+    /// Ends a window.
+    pub(super) fn observe(&mut self, reading: Reading<'_>) {
+        if self.0.is_empty() && !reading.pods.has_young_pods() {
+            return;
+        }
+        let listed = pods(&reading.service.snapshot).into_iter().map(|it| it.0);
+        let is_unused = |pod: &PodId| reading.pods.is_young(*pod) || self.0.contains(pod);
+        self.0 = listed.filter(is_unused).collect();
+
+        let Some(pod_loads) = reading.pod_loads else {
+            return;
+        };
+        let routing = pod_loads.routing;
+        let planned = planned_overloads(routing, &reading.service.present);
+        for ((pod, measured), planned) in routing.pods.iter().zip(&pod_loads.overloads).zip(planned)
+        {
+            if let (Some(pod), Some(measured), Some(planned)) = (pod.id, measured, planned)
+                && 1.0 + measured >= LEAST_OF_PLAN * (1.0 + planned)
+            {
+                self.0.remove(&pod);
+            }
+        }
+    }
+
+    /// Whether the samples of this window include one of those pods.
+    pub(super) fn distort(&self, reading: Reading<'_>) -> bool {
+        let Some(pod_loads) = reading.pod_loads else {
+            return false;
+        };
+        let mut all = pod_loads.routing.pods.iter().zip(&pod_loads.by_pod);
+        all.any(|(pod, load)| load.is_some() && pod.id.is_some_and(|it| self.0.contains(&it)))
+    }
+}
