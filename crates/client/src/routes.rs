@@ -15,7 +15,7 @@ pub struct Routes {
     pub proxied: ProxiedServices,
     /// The kinds, as `plural.group`, that may not be listed in all namespaces.
     pub refused: Vec<String>,
-    /// The same by their kinds, and [`GRANT`] if that is refused. A lack of grants hides no backend.
+    /// The kinds that no group lets zonewise list. Unlike `refused`, it can have [`GRANT`].
     pub refused_kinds: Vec<&'static str>,
     /// Whether one of those may not be listed in the fallback namespace either.
     pub lacks_fallback: bool,
@@ -34,6 +34,7 @@ impl Routes {
                 None
             }
         };
+        let mut listed_kinds = Vec::new();
         for (kind, group, plural) in ROUTES {
             for version in versions(groups.as_deref(), group) {
                 let mut found = ProxiedServices::default();
@@ -58,11 +59,13 @@ impl Routes {
                     // Each kind of the Gateway API has its own versions, and need not be installed.
                     Err(ApiError::NotFound(_)) => continue,
                     Err(error) => routes.note_failure(plural, error),
-                    Ok(()) => {}
+                    Ok(()) => listed_kinds.push(kind),
                 }
                 break;
             }
         }
+        // Two groups can share a kind, whose deleted routes must not return with an earlier read.
+        routes.refused_kinds.retain(|it| !listed_kinds.contains(it));
         routes
     }
 

@@ -75,7 +75,7 @@ pub struct ServicePick {
     pub wanted: Pick,
     /// Set if the Service should lose its place, provided that the cause lasts.
     pub displacement: Option<Displacement>,
-    /// Whether its load has not followed its first step, so that it saves nothing.
+    /// Whether it has stayed at its first step, which counts as no saving.
     pub is_stalled: bool,
     /// Whether the leader may write its slices.
     pub is_writable: bool,

@@ -28,6 +28,7 @@ use self::weights::Streak;
 use super::Reading;
 use super::change::{Review, WeightsUpdate};
 use super::shared::Shared;
+use super::spread::WIDEST;
 use crate::judge::baseline::Baseline;
 use crate::judge::pod_means::PodMeans;
 use crate::judge::response::effect::{EffectWatch, complete_test};
@@ -49,6 +50,8 @@ pub(super) struct OptInMemory {
     idle: IdleWatch,
     idle_peers: IdlePeerWatch,
     unused: UnusedPods,
+    /// Whether each zone has used all pods ever since a start began. Help can end the start itself.
+    was_never_narrowed: bool,
     outage: OutageWatch,
     spare: SpareWatch,
     pub start: StartWatch,
@@ -65,6 +68,7 @@ impl OptInMemory {
             idle: IdleWatch::new(service, window),
             idle_peers: IdlePeerWatch::default(),
             unused: UnusedPods::default(),
+            was_never_narrowed: service.is_before_first_step(),
             outage: OutageWatch::default(),
             spare: SpareWatch::new(window),
             start: StartWatch::new(window),
@@ -84,6 +88,8 @@ impl OptInMemory {
         self.idle.observe(reading);
         self.idle_peers.observe(reading);
         self.unused.observe(reading);
+        self.was_never_narrowed |= service.is_before_first_step();
+        self.was_never_narrowed &= service.tuning().spread == WIDEST;
         self.outage.observe(reading);
         self.effect.follow_steps(service);
         if self.idle.wait().is_none() {

@@ -160,18 +160,13 @@ impl ServiceState {
     /// Whether the Service has ports, and the name of each suggests metrics or administration, as
     /// `http-metrics` does.
     fn has_only_metrics(&self) -> bool {
-        const WORDS: [&str; 7] = [
-            "prometheus",
-            "exporter",
-            "monitoring",
-            "admin",
-            "debug",
-            "health",
-            "healthz",
-        ];
+        const WORDS: [&str; 3] = ["prometheus", "exporter", "monitoring"];
+        // Only a whole name counts, because `admin-api` can be the main port of a program.
+        const NAMES: [&str; 4] = ["admin", "debug", "health", "healthz"];
         let is_for_metrics = |port: &PortKey| {
             let mut words = port.name.split('-');
             words.any(|word| word.ends_with("metrics") || WORDS.contains(&word))
+                || NAMES.contains(&port.name.trim_start_matches("http-"))
         };
         let ports = self.slices.iter().flat_map(|slice| slice.ports.iter());
         let mut ports = ports.peekable();

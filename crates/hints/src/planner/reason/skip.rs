@@ -55,11 +55,11 @@ pub enum Skip {
     NoGain,
     /// Other Services have used up the limit on rewrites.
     RewriteLimit,
-    /// Its endpoints are no pods.
+    /// Its endpoints are not pods.
     Machines,
     /// Some of its pods work while others are idle.
     IdlePods,
-    /// Its load has not followed its first step, and another Service has taken its place.
+    /// It has stayed at its first step, and another Service has taken its place.
     NoEffect,
     /// The leader has not given it a place.
     Waiting,
@@ -87,9 +87,9 @@ impl Skip {
             Self::DataPlane => "hints don't suit the data plane",
             Self::NoGain => "no gain",
             Self::RewriteLimit => "limit on rewrites",
-            Self::Machines => "its endpoints are no pods",
+            Self::Machines => "its endpoints are not pods",
             Self::IdlePods => "some pods are idle",
-            Self::NoEffect => "its load did not follow hints",
+            Self::NoEffect => "it stayed at its first step",
             Self::Waiting => "not picked yet",
         }
     }
@@ -142,7 +142,7 @@ impl Skip {
                  another for 30 windows",
             ),
             Self::Machines => (
-                "its endpoints are no pods, so their load can't be measured",
+                "its endpoints are not pods, so their load can't be measured",
                 IF_SAFE,
             ),
             Self::IdlePods => (
@@ -152,7 +152,7 @@ impl Skip {
                  connections, limit the age of those",
             ),
             Self::NoEffect => (
-                "its load did not follow its first step, and other Services waited for its place",
+                "it stayed at its first step, and other Services waited for its place",
                 "it tries again once a place is free; if clients keep their connections, limit the \
                  age of those",
             ),

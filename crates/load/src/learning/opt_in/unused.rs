@@ -13,8 +13,8 @@ use crate::learning::Reading;
 use crate::sample::measurement::planned_overloads;
 use crate::sample::pods::pods;
 
-/// A pod has carried traffic once it has had this fraction of its planned load.
-const LEAST_OF_PLAN: f64 = 1.0 / 3.0;
+/// A pod has carried traffic once it has had this fraction of the load that is expected of it.
+const LEAST_OF_EXPECTED: f64 = 1.0 / 3.0;
 
 /// The pods that this leader has seen arrive, and that have had no traffic since.
 #[derive(Debug, Default)]
@@ -35,12 +35,23 @@ impl UnusedPods {
         };
         let routing = pod_loads.routing;
         let planned = planned_overloads(routing, &reading.service.present);
-        for ((pod, measured), planned) in routing.pods.iter().zip(&pod_loads.overloads).zip(planned)
+        let figures = routing.by_peers(&pod_loads.overloads);
+        for ((peers, measured), planned) in
+            routing.peers().zip(figures).zip(routing.by_peers(&planned))
         {
-            if let (Some(pod), Some(measured), Some(planned)) = (pod.id, measured, planned)
-                && 1.0 + measured >= LEAST_OF_PLAN * (1.0 + planned)
-            {
-                self.0.remove(&pod);
+            let sampled = peers.iter().zip(measured);
+            let loads: Vec<(PodId, f64)> = sampled
+                .filter_map(|(pod, overload)| Some((pod.id?, 1.0 + (*overload)?)))
+                .collect();
+            // Older pods with the same hints show what the clients really send.
+            let older = loads.iter().filter(|(pod, _)| !self.0.contains(pod));
+            let of_older = older.map(|(_, load)| *load).reduce(f64::max);
+            let of_plan = 1.0 + planned[0].unwrap_or(0.0);
+            let expected = of_older.map_or(of_plan, |it| it.min(of_plan));
+            for (pod, load) in loads {
+                if load >= LEAST_OF_EXPECTED * expected {
+                    self.0.remove(&pod);
+                }
             }
         }
     }

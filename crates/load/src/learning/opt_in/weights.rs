@@ -1,4 +1,4 @@
-//! The rules that change the weights of an opted-in Service. Nothing here needs a human: every state ends by itself.
+//! The rules that change the weights of an opted-in Service. Nothing here needs a human.
 //!
 //! In each window:
 //!
@@ -131,7 +131,7 @@ impl OptInMemory {
         // 2. Check that the load follows the hints. The first hints of a start route as no hints
         // do, so a pod that has never had traffic is no reason to change them.
         if let Evidence::Measured(pod_loads) = evidence
-            && !(has_unused_pods && service.is_before_first_step())
+            && !(has_unused_pods && self.was_never_narrowed)
         {
             shared.check_response(pod_loads, reading, &self.effect);
         }

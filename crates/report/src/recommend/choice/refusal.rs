@@ -69,7 +69,7 @@ impl Subject<'_> {
             )),
             Objection::Machines => Some(ActionVerdict::none(
                 Skip::Machines.brief(),
-                "Its endpoints are no pods, so zonewise can't measure whether hints overload them.",
+                "Its endpoints are not pods, so zonewise can't measure whether hints overload them.",
             )),
             Objection::IdlePods => Some(ActionVerdict::none(
                 Skip::IdlePods.brief(),

@@ -1,5 +1,5 @@
 //! A Service loses its place only for a cause that has lasted. Noise changes which Service is the
-//! smallest, so each clock belongs to a cause, and not to a Service.
+//! smallest, and which is the largest of those that wait. So each has a clock, and one is enough.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -19,6 +19,8 @@ enum Cause {
     Excess,
     /// This Service would save far more.
     Challenger(Arc<str>),
+    /// Some Service would save far more than this one.
+    Outranked(Arc<str>),
 }
 
 /// Since when each cause has lasted.
@@ -36,18 +38,23 @@ impl Clocks {
         let earlier = std::mem::take(&mut self.0);
         let mut displaced = BTreeSet::new();
         for pick in picks {
-            let (cause, windows) = match pick.displacement {
+            let (causes, windows) = match pick.displacement {
                 None => continue,
-                Some(Displacement::Excess) => (Cause::Excess, EXCESS_WINDOWS),
+                Some(Displacement::Excess) => (vec![Cause::Excess], EXCESS_WINDOWS),
                 Some(Displacement::Outranked(by)) => {
-                    (Cause::Challenger(picks[by].name.clone()), OUTRANKED_WINDOWS)
+                    let challenger = Cause::Challenger(picks[by].name.clone());
+                    let own = Cause::Outranked(pick.name.clone());
+                    (vec![challenger, own], OUTRANKED_WINDOWS)
                 }
             };
-            let since = earlier.get(&cause).copied().unwrap_or(now);
-            // A clock that has run out begins anew, so that a slow write costs no second place.
-            if now - since >= window * windows {
+            let since = |cause: &Cause| earlier.get(cause).copied().unwrap_or(now);
+            // Clocks that have run out begin anew, so that a slow write costs no second place.
+            if causes.iter().any(|it| now - since(it) >= window * windows) {
                 displaced.insert(pick.name.clone());
-            } else {
+                continue;
+            }
+            for cause in causes {
+                let since = since(&cause);
                 self.0.insert(cause, since);
             }
         }
@@ -63,8 +70,9 @@ mod tests {
 
     const WINDOW: Duration = Duration::from_mins(1);
 
-    /// The windows in which a Service loses its place, if two take turns at being the smallest.
-    fn losses(cause_in: impl Fn(u32) -> Displacement) -> Vec<u32> {
+    /// The windows in which a Service loses its place, if so many `victims` take turns at being
+    /// the smallest.
+    fn losses(victims: u32, cause_in: impl Fn(u32) -> Displacement) -> Vec<u32> {
         let start = Instant::now();
         let mut clocks = Clocks::default();
         let loses = |window: &u32| {
@@ -72,7 +80,7 @@ mod tests {
                 name: format!("shop/s{number}").into(),
                 present: Pick::Placed,
                 wanted: Pick::Placed,
-                displacement: (number == window % 2).then(|| cause_in(*window)),
+                displacement: (number == window % victims).then(|| cause_in(*window)),
                 is_stalled: false,
                 is_writable: true,
             });
@@ -84,13 +92,19 @@ mod tests {
 
     #[test]
     fn a_lasting_cause_takes_a_place_although_the_smallest_service_changes() {
-        assert_eq!(losses(|_| Displacement::Excess), [10, 21, 32]);
-        assert_eq!(losses(|_| Displacement::Outranked(2)), [30]);
+        assert_eq!(losses(2, |_| Displacement::Excess), [10, 21, 32]);
+        assert_eq!(losses(2, |_| Displacement::Outranked(2)), [30]);
     }
 
     #[test]
     fn each_challenger_waits_for_its_own_time() {
         let by = |window| Displacement::Outranked(if window < 5 { 2 } else { 3 });
-        assert_eq!(losses(by), [35]);
+        assert_eq!(losses(2, by), [35]);
+    }
+
+    #[test]
+    fn the_smallest_service_loses_its_place_although_the_challenger_changes() {
+        let by = |window| Displacement::Outranked(if window % 2 == 0 { 2 } else { 3 });
+        assert_eq!(losses(1, by), [30]);
     }
 }

@@ -9,7 +9,7 @@ use crate::cluster::records::detours::{ALB, DETOURS, KONG, Owner};
 /// An Ingress class can have any name, but most contain one of these words.
 #[rustfmt::skip]
 const CONTROLLERS: [&str; 20] = [
-    "nginx", ALB, KONG, "traefik", "haproxy", "contour", "istio", "cilium", "gce", "azure", "apisix",
+    "nginx", ALB, KONG, "traefik", "haproxy", "contour", "istio", "cilium", "gce", "application", "apisix",
     "higress", "openshift", "pomerium", "skipper", "tyk", "citrix", "ambassador", "gloo", "qcloud",
 ];
 

@@ -138,6 +138,8 @@ fn an_annotation_counts_unless_the_class_names_another_controller() {
     for (class, count) in [
         ("nginx", 0),
         ("internal", 0),
+        ("webapprouting.kubernetes.azure.com", 0),
+        ("azure-application-gateway", 1),
         ("alb", 1),
         ("public-haproxy", 1),
     ] {
