@@ -42,7 +42,7 @@ fn sample() -> Vec<Value> {
         service("shop/borrows", Some("Auto"), "aa bb ca cb cc cc"),
         service("shop/even", Some("Auto"), "aa bb cc"),
         service("shop/inside", Some("Auto"), "ca cb cc"),
-        service("shop/plain", None, "a b c c").map(|it| it.by_controller()),
+        service("shop/plain", None, "a b c c").map(Value::by_controller),
         service("watched/web", Some("Auto"), "a b c"),
     ];
     let others =

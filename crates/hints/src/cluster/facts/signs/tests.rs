@@ -236,8 +236,8 @@ fn a_route_from_another_namespace_needs_a_grant_if_grants_are_known() {
         (grant("shop", "HTTPRoute", "third", None), 0),
         (grant("other", "HTTPRoute", "other", None), 0),
     ] {
-        let names = bypassed(&[("HTTPRoute", &route), (GRANT, &grant)]);
-        assert_eq!(names.len(), count, "{grant}");
+        let found = bypassed(&[("HTTPRoute", &route), (GRANT, &grant)]);
+        assert_eq!(found.len(), count, "{grant}");
     }
 }
 
