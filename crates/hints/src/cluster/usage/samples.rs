@@ -193,12 +193,18 @@ impl Samples {
     /// Whether one of these `loads` is idle and another works, although the pods should get the same
     /// traffic. The idle pod may be a spare replica that does not listen.
     ///
-    /// Example: 6 millicores are idle beside 13, and so are 40 beside 500. 150 beside 400 are work.
+    /// Example: 6 millicores are idle beside 13, and so are 40 beside 500. 15 are idle beside 80,
+    /// unless a third pod uses 25. 150 beside 400 are work.
     pub fn has_idle_beside_workers(&self, loads: &[f64]) -> bool {
         let most = loads.iter().copied().fold(0.0, f64::max);
-        // Even a pod that gets no request can use several times the idle level.
-        let idle = (4.0 * self.idle_below).clamp(most / 10.0, most / 2.0);
-        most > self.idle_below && loads.iter().any(|load| *load < idle)
+        let count_below = |idle_levels: f64| {
+            let limit = (idle_levels * self.idle_below).clamp(most / 10.0, most / 2.0);
+            loads.iter().filter(|load| **load < limit).count()
+        };
+        // A spare replica can use several times the idle level. But so can a quiet pod that works,
+        // so that counts only if it holds for all pods but one.
+        let has_one_worker = loads.len() > 1 && count_below(4.0) == loads.len() - 1;
+        most > self.idle_below && (count_below(2.0) > 0 || has_one_worker)
     }
 
     /// Whether the load is CPU. Only CPU has an idle level, and only CPU can be compared with a pod's capacity.
