@@ -7,7 +7,7 @@ use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 
 use crate::support::command::{CommandOutput, run};
-use crate::support::endpoint::spread;
+use crate::support::endpoint::{of_pods, spread};
 use crate::support::env::TestEnv;
 use crate::support::namespace::TestNamespace;
 use crate::support::objects::{no_selector, service};
@@ -48,7 +48,8 @@ pub async fn explain_reads_one_namespace_and_names_what_it_lacks() {
         let annotations = json!({"metadata": {"annotations": {"zonewise.dev/callers": callers}}});
         let service = service(name, &[no_selector(), annotations]);
         ns.create(&service).await;
-        ns.write(name, name, &spread("10.9.0", [2, 2, 2])).await;
+        ns.write(name, name, &of_pods(spread("10.9.0", [2, 2, 2])))
+            .await;
     }
     let tenant = env.kubeconfig_as(TENANT);
     allow_nodes(&env).await;

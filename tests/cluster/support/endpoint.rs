@@ -31,6 +31,16 @@ pub fn uneven() -> Vec<Endpoint> {
     spread("10.9.0", [4, 4, 1])
 }
 
+/// Gives each endpoint a pod, because an inherited Overlap skips machines.
+#[must_use]
+pub fn of_pods(mut endpoints: Vec<Endpoint>) -> Vec<Endpoint> {
+    for (number, endpoint) in endpoints.iter_mut().enumerate() {
+        endpoint.target_ref =
+            from_json(json!({"kind": "Pod", "name": format!("by-hand-{number}")}));
+    }
+    endpoints
+}
+
 /// The methods of [`super::builders::Build`], for typed endpoints.
 pub trait With {
     #[must_use]

@@ -15,7 +15,7 @@ use super::lifecycle::chart_with;
 use super::pods::roll_out;
 use crate::chart::helm::{output_of, text};
 use crate::chart::tools::text_of;
-use crate::support::endpoint::{With as _, ready, uneven};
+use crate::support::endpoint::{With as _, of_pods, ready, uneven};
 use crate::support::objects::{no_selector, service, slice};
 use crate::support::program::{binary, unconfigured};
 use crate::support::wait::eventually;
@@ -93,7 +93,7 @@ async fn create_unannotated(env: &InstallEnv) {
     }
     let theirs = vec![ready("10.9.0.1", "zone-a").hinted("zone-b")];
     for (namespace, name, labels, endpoints) in [
-        ("shop", "manual", json!({}), uneven()),
+        ("shop", "manual", json!({}), of_pods(uneven())),
         ("shop", "skipped", json!({"skip": "yes"}), theirs.clone()),
         ("default", "elsewhere", json!({}), theirs),
     ] {
