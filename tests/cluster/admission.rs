@@ -40,7 +40,6 @@ tests![shared_env:
     heuristics::more_zones_than_endpoints,
     heuristics::rolling_update,
     heuristics::own_zones,
-    heuristics::namespace_opts_in,
     opt_in::prefer_same_zone,
     opt_in::prefer_same_node,
     opt_in::disabled,
@@ -55,6 +54,7 @@ tests![env_in_turn:
     capacity::uneven_zones,
     capacity::node_without_zone,
     capacity::nodes_left_out,
+    heuristics::namespace_opts_in,
     placement::spread_steps,
     writes::restarts,
     writes::idle_syncs,
@@ -68,7 +68,8 @@ fn shared_env(name: &str, test: TestFn) {
     });
 }
 
-/// Runs a test that changes nodes or replicas, or that counts on the scheduler.
+/// Runs a test that changes nodes or replicas, or that counts on the scheduler. A Namespace with
+/// Overlap belongs here too, because every leader of its cluster would read its pods.
 fn env_in_turn(name: &str, test: TestFn) {
     static TURNS: Turns = Turns::new();
     crate::run(TURNS.run(async |env| {

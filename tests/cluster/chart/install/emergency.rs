@@ -91,7 +91,7 @@ async fn create_unannotated(env: &InstallEnv) {
     for (node, count) in [("node-a", 4), ("node-b", 4), ("node-c", 1)] {
         add_pods(env, "plain", node, count).await;
     }
-    let theirs = vec![ready("10.9.0.1", "zone-a").hinted("zone-b")];
+    let theirs = of_pods(vec![ready("10.9.0.1", "zone-a").hinted("zone-b")]);
     for (namespace, name, labels, endpoints) in [
         ("shop", "manual", json!({}), of_pods(uneven())),
         ("shop", "skipped", json!({"skip": "yes"}), theirs.clone()),
