@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -25,6 +26,10 @@ pub struct Calls {
     pub pod_reads: Vec<String>,
     /// The answer for every pod. Without it, no pod exists.
     pub pod: Option<Fault>,
+    /// How long the read of a pod takes.
+    pub pod_delay: Duration,
+    /// How often the Ingresses were listed. The cluster has none.
+    pub ingress_lists: usize,
     pub events: Vec<Value>,
     /// How many of the next patches fail.
     pub failing_patches: usize,
@@ -85,7 +90,13 @@ impl LeaderApi {
                 if calls.forbids_pods_in == Some(namespace) {
                     fault = Fault::status(403, "Forbidden");
                 }
-                return Some(fault.apply(|| refusal(404, "NotFound")).boxed());
+                let delay = tokio::time::sleep(calls.pod_delay);
+                let answer = delay.then(|()| fault.apply(|| refusal(404, "NotFound")));
+                return Some(answer.boxed());
+            }
+            ["networking.k8s.io", "v1", "ingresses"] => {
+                self.calls().ingress_lists += 1;
+                return None;
             }
             ["coordination.k8s.io", ..] => self.lease.answer(request.method(), request.body()),
             ["events.k8s.io", ..] => {

@@ -1,10 +1,12 @@
-//! The leader picks Services although some of its reads fail.
+//! What the leader reads before it picks Services, and what it does if a read fails or is slow.
+
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::busy::set_limit;
-use super::{add, cluster, list, more_lists, start, until};
+use super::{add, cluster, list, more_lists, more_windows, start, until};
 use crate::api_server::Fault;
 use crate::api_server::leading::LeaderApi;
 use crate::api_server::watches::Resource;
@@ -27,8 +29,19 @@ fn add_plain(api: &LeaderApi, key: &str) {
 
 /// The pods of `web`, and those of `mesh`, which have a sidecar.
 fn usage(namespace: &str) -> Fault {
+    usage_of(
+        namespace,
+        [("web", &["app"][..]), ("mesh", &["app", "istio-proxy"])],
+    )
+}
+
+/// Each of the `services` has a name, and the containers of its pods.
+fn usage_of<'a>(
+    namespace: &str,
+    services: impl IntoIterator<Item = (&'a str, &'a [&'a str])>,
+) -> Fault {
     let mut pods = Vec::new();
-    for (service, containers) in [("web", &["app"][..]), ("mesh", &["app", "istio-proxy"])] {
+    for (service, containers) in services {
         let container = |name| json!({"name": name, "usage": {"cpu": "100m"}});
         let containers: Vec<Value> = containers.iter().map(container).collect();
         pods.extend((0..12).map(|number| {
@@ -76,4 +89,49 @@ async fn a_metrics_api_that_goes_missing_lifts_no_skip() {
     api.set_metrics(|_| Fault::status(404, "NotFound"));
     more_lists(&api, 24).await;
     assert!(!has_place(&api, "shop/mesh"));
+}
+
+#[tokio::test]
+async fn no_service_gets_a_place_before_the_pods_of_its_whole_namespace_are_read() {
+    let api = cluster();
+    let names: Vec<String> = ('a'..='t').map(String::from).collect();
+    for name in &names {
+        add_plain(&api, &format!("shop/{name}"));
+    }
+    set_limit(&api, "1");
+    // One call for the pods has time for fewer than 20 such reads.
+    api.calls().pod_delay = Duration::from_millis(700);
+    let listed = names.clone();
+    api.set_metrics(move |it| usage_of(it, listed.iter().map(|name| (&**name, &["app"][..]))));
+    let _serve = start(&api, &FLAGS).await;
+
+    let has_any_place = || {
+        names
+            .iter()
+            .any(|it| has_place(&api, &format!("shop/{it}")))
+    };
+    until("a place", has_any_place, true).await;
+    let reads = api.calls().pod_reads.clone();
+    for name in names {
+        let prefix = format!("shop/{name}-");
+        assert!(reads.iter().any(|it| it.starts_with(&prefix)), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn new_services_cause_at_most_two_lists_of_the_routes_in_a_window() {
+    let api = cluster();
+    add_plain(&api, "shop/web");
+    set_limit(&api, "1");
+    api.set_metrics(usage);
+    let began = Instant::now();
+    let _serve = start(&api, &[FLAGS[0], FLAGS[1], ("--load-window", "2m")]).await;
+    until("a place", || has_place(&api, "shop/web"), true).await;
+    let lists = api.calls().ingress_lists;
+    assert!(lists > 0);
+
+    add_plain(&api, "batch/web");
+    more_windows(&api, 10).await;
+    let allowed = usize::try_from(began.elapsed().as_secs() / 60).unwrap();
+    assert!(api.calls().ingress_lists <= lists + allowed);
 }
