@@ -49,7 +49,10 @@ pub(super) struct Learner {
     pub has_raised_threshold: bool,
     /// The same for a spread. Few Services have one, so it is boxed.
     pub spread: Option<Box<SpreadState>>,
+    /// Why the last update was proposed.
+    pub last_cause: Option<ChangeCause>,
     /// The proposals that a slice may still get: from the last that was seen stored, or else the first, to the newest.
+    /// They lack the unanswered gain, which a replica of an earlier release removes.
     proposed: Option<RangeInclusive<StoredWeights>>,
     pub shared: Shared,
     mode: ModeMemory,
@@ -81,6 +84,7 @@ impl Learner {
             is_learned: false,
             has_raised_threshold: false,
             spread: None,
+            last_cause: None,
             proposed: None,
             shared: Shared::new(service, window),
             mode: ModeMemory::new(service, window),
@@ -90,7 +94,7 @@ impl Learner {
     /// Called when the stored weights have changed. If this leader has not proposed them, its estimate continues from them as
     /// that of a new leader does. They can come from a restore, or from the last write of an earlier leader.
     pub(super) fn notice_weights(&mut self, service: &CachedService<'_>, window: usize) {
-        if let Some(stored) = &service.stored
+        if let Some(stored) = &service.stored.clone().map(|it| it.with_unanswered(0))
             && let Some(proposed) = &mut self.proposed
             && proposed.contains(stored)
         {
@@ -223,12 +227,18 @@ impl Learner {
         let tuning = update.stored.tuning();
         self.is_learned = update.is_learned;
         self.has_raised_threshold = service.is_raised_to_target(tuning);
-        self.shared.last_cause = Some(update.cause);
+        self.last_cause = Some(update.cause);
+        let newest = update.stored.clone().with_unanswered(0);
         let oldest = match &self.proposed {
             Some(proposed) => proposed.start(),
-            None => &update.stored,
+            None => &newest,
         };
-        self.proposed = Some(oldest.clone()..=update.stored.clone());
+        self.proposed = Some(oldest.clone()..=newest);
+        // Such a write is only for reports, and must change none of the loop's waits.
+        if update.cause == ChangeCause::Answer {
+            return;
+        }
+        self.shared.last_cause = Some(update.cause);
 
         let is_setback = match update.cause {
             ChangeCause::Overload => {

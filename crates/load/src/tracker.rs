@@ -290,7 +290,7 @@ impl Tracker {
 
     /// The reason for the last change that this tracker returned.
     pub fn last_cause(&self) -> Option<ChangeCause> {
-        self.learner.as_ref()?.shared.last_cause
+        self.learner.as_ref()?.last_cause
     }
 
     /// The overload that each of the last [`WINDOWS`](super::WINDOWS) measured windows has reached; `None` unless that is

@@ -101,3 +101,29 @@ async fn pods_that_all_stay_full_count_as_needing_help() {
     let total = status(&serve, "services?neededHelp=true", "/total");
     assert_eq!(total, 1);
 }
+
+#[tokio::test]
+async fn a_timeline_counts_a_first_step_as_no_saving() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    let stored = json!({
+        "zonewise.dev/weights": "2026-01-01T00:00:00Z a=33.33,b=33.33,c=33.33",
+        "zonewise.dev/tuning": "2026-01-01T00:00:00Z spread=83,cause=start,hints=test",
+    });
+    let slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    let slice = slice.with("/metadata/annotations", stored);
+    api.objects.put(Resource::EndpointSlices, slice);
+    set_limit(&api, "1");
+    report(&api, EVEN);
+    let serve = start(&api, &[]).await;
+
+    let share = || {
+        let share = status(
+            &serve,
+            "services/shop/web",
+            "/timeline/points/0/inZoneShare",
+        );
+        share.as_f64().map(|it| format!("{it:.2}"))
+    };
+    until("a third in zone", share, Some("0.33".into())).await;
+}

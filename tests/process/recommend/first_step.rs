@@ -74,6 +74,25 @@ fn a_first_step_counts_as_no_saving() {
 }
 
 #[test]
+fn a_later_step_counts_only_as_far_as_the_load_has_followed() {
+    for (tuning, in_zone) in [
+        ("spread=0", "100"),
+        ("spread=0,unanswered=35", "65"),
+        ("spread=0,unanswered=75", "33"),
+        ("spread=65,cause=start,unanswered=10", "40"),
+    ] {
+        let web = stored(Workload::new("shop/web", TWO_EACH, 450), tuning, 20);
+        let report = recommend(&cluster(&[], std::slice::from_ref(&web)), "");
+        let [now, _, end] = steps(&report["totals"]["inZone"]);
+        assert_eq!([now, end], [in_zone; 2]);
+        let is_answered = tuning == "spread=0";
+        let advice = advice_for(web.clone());
+        assert_eq!(outcome(&advice) == "fine as it is", is_answered, "{advice}");
+        assert_eq!(explain(web).contains("All is well"), is_answered);
+    }
+}
+
+#[test]
 fn only_a_load_beyond_the_first_step_is_an_overload() {
     // Two pods have the most uneven first step.
     for (tuning, millicores, is_overloaded) in [

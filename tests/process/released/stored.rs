@@ -108,10 +108,11 @@ fn each_form_of_the_annotations_opens_whole() {
             "test": tuning.is_test,
             "skip": weights.skip(),
             "net": weights.is_by_net(),
+            "unanswered": weights.unanswered(),
         });
         let unset = json!({
             "confirmed": false, "spread": 0, "threshold": 0, "need": null, "except": null,
-            "start": false, "test": false, "skip": null, "net": false, "spare": 0,
+            "start": false, "test": false, "skip": null, "net": false, "spare": 0, "unanswered": 0,
         });
         let mut expected = unset.as_object().unwrap().clone();
         expected.extend(form["opens"].as_object().unwrap().clone());

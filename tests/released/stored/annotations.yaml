@@ -106,3 +106,10 @@
     zonewise.dev/tuning: 2026-01-01T00:00:00Z spread=0,need=1.5,spare=100
   opens: {millionths: [60000000, 20000000, 20000000], need: 1.5, spare: 100}
   hints: a a b b c c
+
+# 0.3.0: the gain of a step that the load has yet to follow. No plan uses it.
+- stored:
+    zonewise.dev/weights: 2026-01-01T00:00:00Z zone-a=33.33,zone-b=33.33,zone-c=33.33
+    zonewise.dev/tuning: 2026-01-01T00:00:00Z spread=0,unanswered=35
+  opens: {millionths: [33330000, 33330000, 33330000], unanswered: 35}
+  hints: a a b b c c

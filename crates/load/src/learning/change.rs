@@ -346,6 +346,32 @@ impl<'a> Comparison<'a> {
     }
 }
 
+/// What is stored, with a new time, and without a mark or an unanswered gain.
+pub(super) fn renewed(service: &CachedService<'_>) -> Option<StoredWeights> {
+    let stored = service.stored.as_ref();
+    let weights = stored.into_iter().flat_map(StoredWeights::zones).collect();
+    Some(StoredWeights::after(stored, service.now, &weights)?.with_tuning(service.tuning()))
+}
+
+/// The update to a `stored` value that has the present weights.
+pub(super) fn same_weights(
+    service: &CachedService<'_>,
+    stored: StoredWeights,
+    cause: ChangeCause,
+) -> WeightsUpdate {
+    let present = in_percent(&service.present, service.snapshot.capacity());
+    WeightsUpdate {
+        change: Change {
+            weights: present.clone(),
+            before: present,
+            overload: 0.0,
+        },
+        is_learned: stored.has_zones() && !stored.is_confirmed(),
+        stored,
+        cause,
+    }
+}
+
 /// Whether an overload by the estimate is so small that the guess of the idle CPU alone can cause it.
 pub(super) fn is_slight(service: &CachedService<'_>, overload: f64) -> bool {
     overload <= service.threshold().as_fraction() + TOLERANCE

@@ -4,12 +4,10 @@
 //! Either side continues from the stored weights and spread, as after a change of the annotation.
 
 use zonewise_hints::cluster::metadata::tuning::Tuning;
-use zonewise_hints::cluster::metadata::weights::StoredWeights;
 
 use super::Reading;
-use super::change::{Change, WeightsUpdate};
+use super::change::{WeightsUpdate, renewed, same_weights};
 use crate::sample::namespace::CachedService;
-use crate::sample::shares::in_percent;
 use crate::state::cause::ChangeCause;
 
 /// A move is due after so many windows. That outlasts a failed read, and a rolling upgrade.
@@ -68,7 +66,11 @@ impl Handover {
             }
             Move::ToOverlap => {
                 self.marked_in = None;
-                Some(update(service, renewed(service)?, ChangeCause::ToOverlap))
+                Some(same_weights(
+                    service,
+                    renewed(service)?,
+                    ChangeCause::ToOverlap,
+                ))
             }
         }
     }
@@ -97,32 +99,15 @@ fn lacks_mark(service: &CachedService<'_>) -> bool {
 fn to_net(service: &CachedService<'_>) -> Option<WeightsUpdate> {
     let mut stored = renewed(service)?;
     if service.net.is_some() {
-        return Some(update(service, stored.by_net(), ChangeCause::Measured));
+        return Some(same_weights(
+            service,
+            stored.by_net(),
+            ChangeCause::Measured,
+        ));
     }
     // Without weights, the net would return to Kubernetes' hints before it has a sample.
     if !stored.has_zones() && !service.keeps_to_own_zones() {
         stored = service.to_store(Some(&service.present), Tuning::default())?;
     }
-    Some(update(service, stored.by_net(), ChangeCause::ToNet))
-}
-
-/// What is stored, with a new time and without a mark.
-fn renewed(service: &CachedService<'_>) -> Option<StoredWeights> {
-    let stored = service.stored.as_ref();
-    let weights = stored.into_iter().flat_map(StoredWeights::zones).collect();
-    Some(StoredWeights::after(stored, service.now, &weights)?.with_tuning(service.tuning()))
-}
-
-fn update(service: &CachedService<'_>, stored: StoredWeights, cause: ChangeCause) -> WeightsUpdate {
-    let present = in_percent(&service.present, service.snapshot.capacity());
-    WeightsUpdate {
-        change: Change {
-            weights: present.clone(),
-            before: present,
-            overload: 0.0,
-        },
-        is_learned: stored.has_zones() && !stored.is_confirmed(),
-        stored,
-        cause,
-    }
+    Some(same_weights(service, stored.by_net(), ChangeCause::ToNet))
 }

@@ -9,6 +9,7 @@ use super::change::{Comparison, WeightsUpdate};
 use super::safe_step::cause_to_undo_test;
 use super::shared::Shared;
 use super::{Reading, spread};
+use crate::judge::fullness::would_be_busy;
 use crate::judge::response::lag::Response;
 use crate::sample::namespace::CachedService;
 use crate::state::cause::ChangeCause;
@@ -32,7 +33,7 @@ impl Shared {
             self.patience.restart(reading.window);
             self.response.end_pause(reading.window);
         }
-        if let Some((tuning, cause)) = self.wider_tuning(reading, need)
+        if let Some((tuning, cause)) = self.wider_tuning(reading, demand, need)
             && tuning != service.tuning()
             && let Some(update) = Comparison::new(service, demand).lend(tuning, cause)
         {
@@ -55,6 +56,7 @@ impl Shared {
     fn wider_tuning(
         &self,
         reading: Reading<'_>,
+        demand: &[f64],
         need: Option<Need>,
     ) -> Option<(Tuning, ChangeCause)> {
         let service = reading.service;
@@ -76,14 +78,20 @@ impl Shared {
         let mut idle = None;
         let mut doubtful = None;
         if fixed == 0 {
-            idle = self.idle_zone(service);
+            idle = self.idle_zone(service).filter(|zone| {
+                let tuning = widest(Some(zone));
+                // A zone that is idle in other Services too has no sound pods.
+                tuning.unlent == present.unlent
+                    || service.failing(zone).is_some()
+                    || may_unlend(tuning, demand, reading)
+            });
             if present != widest(None) {
                 doubtful = doubtful_zone(reading);
             }
         }
         // Idle pods don't show where the clients are, so a start goes on after them.
         let lending = |unlent| Tuning {
-            is_start: service.is_before_first_step(),
+            is_start: service.tuning().is_before_first_step(),
             ..widest(unlent)
         };
         if idle.is_some() && present.spread > 0 {
@@ -128,6 +136,20 @@ impl Shared {
         }
         Some(&self.failing_zone(service)?.zone)
     }
+}
+
+/// Whether the `tuning` with an unlent zone is safe if that zone's idle pods are sound. Its clients
+/// then have only those pods, and the other clients only the rest.
+///
+/// Example: zone a sends 80 % of the traffic, and its only pod of three is new. Kept connections
+/// leave that pod idle, but the clients' next rollout would give it 2.4 times the average load.
+fn may_unlend(tuning: Tuning, demand: &[f64], reading: Reading<'_>) -> bool {
+    let comparison = || Comparison::new(reading.service, demand);
+    let update = comparison().lend(tuning, ChangeCause::IdlePods);
+    let overload = update.and_then(|it| comparison().worst_overload(it.stored, None));
+    // Idle pods make the others look slow, so the average pod counts, and not the weakest.
+    let mean = reading.busy.utilization.and_then(|it| it.mean_fullness());
+    !would_be_busy(mean.unwrap_or(0.0), overload.unwrap_or(0.0))
 }
 
 /// A zone that must get no more traffic, because it fails in other Services or its samples have just ended. A zone that needs

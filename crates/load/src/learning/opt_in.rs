@@ -14,6 +14,7 @@ mod room;
 mod spare;
 mod start;
 mod tuning;
+mod unanswered;
 mod unused;
 mod weights;
 
@@ -23,6 +24,7 @@ use self::outage::OutageWatch;
 use self::spare::SpareWatch;
 pub use self::spare::spare_percent;
 use self::start::StartWatch;
+use self::unanswered::UnansweredGain;
 use self::unused::UnusedPods;
 use self::weights::Streak;
 use super::Reading;
@@ -47,6 +49,7 @@ pub(super) struct OptInMemory {
     means: PodMeans,
     weakness: WeaknessWatch,
     pub effect: EffectWatch,
+    unanswered: UnansweredGain,
     idle: IdleWatch,
     idle_peers: IdlePeerWatch,
     unused: UnusedPods,
@@ -65,10 +68,11 @@ impl OptInMemory {
             means: PodMeans::default(),
             weakness: WeaknessWatch::default(),
             effect: EffectWatch::default(),
+            unanswered: UnansweredGain::default(),
             idle: IdleWatch::new(service, window),
             idle_peers: IdlePeerWatch::default(),
             unused: UnusedPods::default(),
-            was_never_narrowed: service.is_before_first_step(),
+            was_never_narrowed: service.tuning().is_before_first_step(),
             outage: OutageWatch::default(),
             spare: SpareWatch::new(window),
             start: StartWatch::new(window),
@@ -88,7 +92,7 @@ impl OptInMemory {
         self.idle.observe(reading);
         self.idle_peers.observe(reading);
         self.unused.observe(reading);
-        self.was_never_narrowed |= service.is_before_first_step();
+        self.was_never_narrowed |= service.tuning().is_before_first_step();
         self.was_never_narrowed &= service.tuning().spread == WIDEST;
         self.outage.observe(reading);
         self.effect.follow_steps(service);
@@ -147,6 +151,8 @@ impl OptInMemory {
                 Err(reason) => wait = Some(reason),
             }
         }
+        let demand = shared.demand.shares();
+        let review = review.map(|it| self.unanswered.store(it, &self.effect, service, &demand));
         (review, wait)
     }
 

@@ -35,6 +35,7 @@ pub(super) enum Evidence<'a> {
 /// The state that outlasts a change of the mode.
 #[derive(Debug)]
 pub(crate) struct Shared {
+    /// That of the last update, other than one for reports alone.
     pub last_cause: Option<ChangeCause>,
     pub demand: DemandEstimate,
     /// The last window with usable samples and without a hold.
@@ -174,7 +175,7 @@ impl Shared {
             // listen, those would cut their zone off.
             forbids_pause: reading.busy.is_busy()
                 || keeps_weights
-                || service.is_before_first_step(),
+                || service.tuning().is_before_first_step(),
             load: load.unwrap_or_default(),
             has_fallen_to_idle,
         };

@@ -29,7 +29,6 @@ use zonewise_hints::decide::{Snapshot, Verdict, decide_all};
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::capacity::Zone;
 use zonewise_hints::planner::counts::ratio;
-use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::settings::Settings;
 
 use super::measurement::{self, Counted, MARGIN, Measurement, PodLoads, planned_overloads};
@@ -417,11 +416,6 @@ impl<'a> CachedService<'a> {
     /// Whether the loop has stored a wider spread than the user asks for.
     pub(crate) fn has_own_spread(&self) -> bool {
         self.tuning().spread > self.fixed_spread()
-    }
-
-    /// Whether the Service is starting, and each zone still uses all pods.
-    pub(crate) fn is_before_first_step(&self) -> bool {
-        self.tuning().is_start && self.tuning().spread == EVEN
     }
 
     /// `zonewise.dev/spread` in percent, or 0.

@@ -46,6 +46,8 @@ pub enum ChangeCause {
     TooFewPods,
     /// The need is stored, under the safety net with the demand, and no hint changes.
     Measured,
+    /// The gain of the last step begins or ceases to count as unanswered, and no hint changes.
+    Answer,
     /// The spread of a safe start narrows.
     Start,
     /// A safe start begins, because the hints may never have carried traffic.
@@ -72,7 +74,10 @@ impl ChangeCause {
 
     /// Whether the change only records what the load shows.
     pub fn is_bookkeeping(self) -> bool {
-        matches!(self, Self::Confirmed | Self::Measured | Self::NoPods)
+        matches!(
+            self,
+            Self::Confirmed | Self::Measured | Self::Answer | Self::NoPods
+        )
     }
 
     /// Whether the change spreads the traffic for pods that are short of CPU.
@@ -120,6 +125,7 @@ impl fmt::Display for ChangeCause {
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",
             Self::Measured => "the traffic was measured against the pods' CPU",
+            Self::Answer => "reports count the last step only once the load has followed it",
             Self::Start => "the load of the starting Service was measured",
             Self::NoTraffic => "the pods are idle, so nothing shows where the clients are",
             Self::EvenStep => "the first step of the spread does not suit the present pods",

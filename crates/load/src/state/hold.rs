@@ -115,7 +115,7 @@ impl fmt::Display for Hold {
             ),
             Self::Unlent(zone, until) => write!(
                 f,
-                "the pods in {zone} seem to do no work; they serve no other zone until they do, or until {until:.0}"
+                "the pods in {zone} seem to do no work; unless that could fill a pod, they serve no other zone until they work, or until {until:.0}"
             ),
             Self::Suspect => f.write_str(CAUSE),
             Self::WithinTolerance => {

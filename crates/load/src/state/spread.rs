@@ -129,7 +129,7 @@ impl fmt::Display for SpreadWait {
                 "no sample has shown that the load follows the hints, probably because clients keep their connections, traffic bypasses the hints, little of the CPU use comes from traffic, or the pods are few or differ in speed; unless traffic bypasses the hints, limit the age of connections, or name the callers in zonewise.dev/callers",
             ),
             Self::IdlePods => f.write_str(
-                "the pods of one zone do no work, and serve only that zone; it narrows once they work again",
+                "the pods of one zone do no work; it narrows once they work again",
             ),
             Self::IdlePeer => f.write_str(
                 "some pods work while others with the same hints are idle, probably because only an elected pod listens or clients keep their connections; it narrows once all pods work",

@@ -90,7 +90,8 @@ impl WeightsReport {
         // A start has learned nothing until the load has followed its first step.
         let is_guess = learns
             && stored.as_ref().is_some_and(|stored| {
-                stored.is_first_of_start() || (stored.tuning().is_start && run.is_in_test())
+                stored.tuning().is_before_first_step()
+                    || (stored.tuning().is_start && run.is_in_test())
             });
         let unchanged = unchanged_starting_params(run);
         let is_still_by_capacity = unchanged

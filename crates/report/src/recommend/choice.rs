@@ -614,6 +614,11 @@ impl Subject<'_> {
         if self.row.caveat(NO_EFFECT).is_some() {
             return ActionVerdict::none(NOT_SHOWN, no_effect_message());
         }
+        if self.snapshot.unanswered() > 0 {
+            let message = "The load has yet to follow its last step, probably because clients keep \
+                           their connections. Limit the age of connections.";
+            return ActionVerdict::none(NOT_SHOWN, message);
+        }
         let tuning = self.snapshot.tuning();
         let spread = tuning.spread;
         let mut verdict = self.as_it_is();

@@ -96,6 +96,10 @@ impl Diagnosis {
                            counts as no saving. If it stays there, clients probably keep their \
                            connections or pick pods themselves.";
             (Condition::Healthy, message)
+        } else if run.snapshot.unanswered() > 0 {
+            let message = "No pod is overloaded, but the load has yet to follow the last step, \
+                           which counts as no saving. Clients probably keep their connections.";
+            (Condition::Healthy, message)
         } else if row.uneven {
             let message = "All is well. The load is uneven, but every pod has headroom.";
             (Condition::Healthy, message)

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::usage::utilization::Pressure;
+use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::decide::{Decision, Verdict};
 use zonewise_hints::planner::reason::{Reason, ReasonName};
 use zonewise_hints::settings::Mode;
@@ -179,12 +180,22 @@ impl ServiceRow {
             None => (now.effect(run), after.effect(run)),
         };
         let without_hints = now.report_without_hints();
-        // Until the load has followed the first step, nothing shows that hints move any traffic.
-        if run.is_in_test() {
-            after_effect.in_zone_share = without_hints.in_zone_share;
-            if !run.needs_write {
-                now_effect.in_zone_share = without_hints.in_zone_share;
+        let policy = Policy::of(run.snapshot, run.service, run.settings);
+        let count_only_answered = |report: &mut QualityReport| {
+            if let Some(planned) = &mut report.in_zone_share
+                && let Some(without_hints) = without_hints.in_zone_share
+            {
+                *planned = policy.answered_share(run.snapshot, *planned, without_hints);
             }
+        };
+        count_only_answered(&mut after_effect);
+        // Hints that are not yet those of the first step may have been answered.
+        if !(run.needs_write && run.is_in_test()) {
+            count_only_answered(&mut now_effect);
+        }
+        let mut placement = advice.placement().map(Box::new);
+        if let Some(placement) = &mut placement {
+            count_only_answered(&mut placement.result);
         }
         let details = RowDetails {
             address_type: run.address_type.as_str().into(),
@@ -203,7 +214,7 @@ impl ServiceRow {
             drifted,
             problem,
             why: String::new(),
-            placement: advice.placement().map(Box::new),
+            placement,
             doubts: advice.caveats(),
         };
         let mut row = Self {

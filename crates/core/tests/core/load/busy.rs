@@ -520,6 +520,24 @@ fn pods_that_fall_to_idle_are_not_lent_while_the_others_stay_busy_and_lent_again
 }
 
 #[test]
+fn a_zone_is_not_left_with_idle_pods_that_its_clients_would_fill() {
+    let mut world = loaded(SIX);
+    world.idle = 0.05;
+    let demand = [3.6, 0.45, 0.45];
+    annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "1600m".into();
+    world.play(8, &demand);
+    assert!(world.spread() > 0 && world.shares()[0] > 0.7);
+
+    // The load looks the same if the pods are sound, and get no connections.
+    world.dead = Some('a');
+    for _ in 0..20 {
+        world.play(1, &demand);
+        assert!(world.lends_to('a'));
+    }
+    assert!(matches!(world.stance(), Some(Stance::Paused { .. })));
+}
+
+#[test]
 fn a_fixed_spread_that_is_lowered_or_removed_narrows_in_steps() {
     let mut world = loaded(SIX);
     // No sample under an even load shows that the pods can use more than one core.

@@ -91,6 +91,70 @@ fn a_later_step_waits_for_its_own_effect() {
     assert_eq!((world.spread(), wait(&world)), (50, SpreadWait::NoEffect));
 }
 
+/// The points of traffic in zone that reports leave out.
+fn unanswered(world: &World) -> u8 {
+    let tuning = world.stored_annotation(TUNING).unwrap_or_default();
+    let points = tuning
+        .split(',')
+        .find_map(|it| it.strip_prefix("unanswered="));
+    points.map_or(0, |it| it.parse().unwrap())
+}
+
+#[test]
+fn the_gain_of_a_step_is_unanswered_until_kept_connections_follow_it() {
+    let mut world = waiting(SIX, HALF_IN_A);
+    world.set_default_threshold();
+    world.play(20, HALF_IN_A);
+    for _ in 0..5 {
+        // The new connections follow the present hints, and then stay.
+        restart_clients(&mut world);
+        let reached = world.in_zone();
+        world.play(90, HALF_IN_A);
+        let reported = world.in_zone() - f64::from(unanswered(&world)) / 100.0;
+        assert!((reported - reached).abs() < 0.05, "{reported}, {reached}");
+    }
+    assert_eq!((world.spread(), unanswered(&world)), (0, 0));
+}
+
+#[test]
+fn a_step_is_unanswered_once_a_load_that_followed_at_once_stops_following() {
+    let mut world = starting(SIX);
+    world.set_default_threshold();
+    world.demand = HALF_IN_A.to_vec();
+    world.keep_connections(None, NEVER);
+    for _ in 0..30 {
+        restart_clients(&mut world);
+        world.play(1, HALF_IN_A);
+        assert_eq!(unanswered(&world), 0);
+        if world.spread() <= 50 {
+            break;
+        }
+    }
+    world.play(30, HALF_IN_A);
+    assert!(unanswered(&world) > 0);
+}
+
+#[test]
+fn help_and_a_new_leader_remove_an_unanswered_gain() {
+    for is_help in [true, false] {
+        let mut world = waiting(SIX, HALF_IN_A);
+        world.set_default_threshold();
+        world.play(20, HALF_IN_A);
+        restart_clients(&mut world);
+        world.play(90, HALF_IN_A);
+        assert!(unanswered(&world) > 0);
+        if is_help {
+            restart_clients(&mut world);
+            world.play(1, &[0.1, 0.1, 3.5]);
+            assert_eq!(world.spread(), 100);
+        } else {
+            world.change_leader();
+            world.play(2, HALF_IN_A);
+        }
+        assert_eq!(unanswered(&world), 0);
+    }
+}
+
 #[test]
 fn a_limit_on_the_age_of_connections_ends_the_wait() {
     let mut world = waiting(SIX, HALF_IN_A);

@@ -23,6 +23,9 @@ pub(in crate::cluster) const SKIP: &str = "skip";
 /// The item that marks a value of the safety net, as in `spread=0,need=3,by=net`.
 pub(in crate::cluster) const BY_NET: &str = "by=net";
 
+/// The key of the gain that the load has yet to show, as in `spread=50,unanswered=15`. No plan uses it.
+pub(in crate::cluster) const UNANSWERED: &str = "unanswered";
+
 /// The loop's demands on the plan of one Service. The default demands nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tuning {
@@ -89,6 +92,12 @@ impl Tuning {
         }
     }
 
+    /// Whether these are the equal hints with which a safe start begins. The weights beside them
+    /// are the zones' capacity, although they have the form of learned ones.
+    pub fn is_before_first_step(self) -> bool {
+        self.is_start && self.spread == EVEN
+    }
+
     /// The percentage to which the loop has raised the threshold, or 0.
     pub fn raised(self) -> u8 {
         self.threshold.max(self.spare)
@@ -103,9 +112,12 @@ pub(in crate::cluster) fn items<'a>(text: &'a str, time: &str) -> Option<Split<'
 /// Reads [`SKIP`] in the annotation beside weights of this `time`. A cause that only a later
 /// release knows is still a skip.
 pub(in crate::cluster) fn parse_skip(text: &str, time: &str) -> Option<Skip> {
-    let mut pairs = items(text, time)?.filter_map(|item| item.split_once('='));
-    let (_, name) = pairs.find(|(key, _)| *key == SKIP)?;
-    Some(name.parse().unwrap_or(Skip::Waiting))
+    Some(value(text, time, SKIP)?.parse().unwrap_or(Skip::Waiting))
+}
+
+/// The value of the item with this `key`, if the annotation belongs to weights of this `time`.
+pub(in crate::cluster) fn value<'a>(text: &'a str, time: &str, key: &str) -> Option<&'a str> {
+    items(text, time)?.find_map(|item| item.strip_prefix(key)?.strip_prefix('='))
 }
 
 impl fmt::Display for Tuning {

@@ -11,13 +11,12 @@ use std::sync::Arc;
 use jiff::Timestamp;
 
 use super::need::Need;
-use super::tuning::{self, BY_NET, SKIP, TUNING, Tuning, UNLENT, parse_skip};
+use super::tuning::{self, BY_NET, SKIP, TUNING, Tuning, UNANSWERED, UNLENT, parse_skip};
 use crate::cluster::parse::loose::WireText;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::wire::{EndpointSlice, Wire as _};
 use crate::planner::capacity::{MAX_ZONES, Zone};
 use crate::planner::decimal;
-use crate::planner::floor::EVEN;
 use crate::planner::reason::Skip;
 use crate::planner::zone_weights::ZoneWeights;
 
@@ -49,7 +48,8 @@ pub struct StoredWeights(Arc<str>, Terms);
 /// What [`TUNING`] stores. A skipped Service has no plan to tune.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Terms {
-    /// A [`Tuning`] and the net's mark. Each slice's record has one, so the flags share a byte.
+    /// A [`Tuning`], the net's mark and the unanswered gain. Each slice's record has one, so the
+    /// flags and the gain share a byte.
     /// Replicas of all releases must agree on the greater value, so fields and bits keep this order.
     Tuned {
         spread: u8,
@@ -71,9 +71,17 @@ const IS_TEST: u8 = 4;
 /// version of the value is the newer one, so it must be the greater.
 const LACKS_MARK: u8 = 2;
 
+/// The upper four bits count the unanswered gain in units of so many points. They are inverted, for
+/// the same reason as the mark.
+const UNANSWERED_UNIT: u8 = 5;
+const MAX_UNANSWERED_UNITS: u8 = 15;
+
 impl Terms {
-    fn tuned(tuning: Tuning, is_by_net: bool) -> Self {
+    fn tuned(tuning: Tuning, is_by_net: bool, unanswered: u8) -> Self {
         let flag = |is_set, flag| if is_set { flag } else { 0 };
+        let unanswered_units = unanswered
+            .div_ceil(UNANSWERED_UNIT)
+            .min(MAX_UNANSWERED_UNITS);
         Self::Tuned {
             spread: tuning.spread,
             threshold: tuning.threshold,
@@ -82,7 +90,8 @@ impl Terms {
             flags: NonZeroU8::MIN
                 | flag(tuning.is_start, IS_START)
                 | flag(tuning.is_test, IS_TEST)
-                | flag(!is_by_net, LACKS_MARK),
+                | flag(!is_by_net, LACKS_MARK)
+                | (!unanswered_units << 4),
             spare: Reverse(tuning.spare),
         }
     }
@@ -94,7 +103,7 @@ impl StoredWeights {
         if text.len() > MAX_BYTES {
             return None;
         }
-        let value = Self(text.into(), Terms::tuned(Tuning::default(), false));
+        let value = Self(text.into(), Terms::tuned(Tuning::default(), false, 0));
 
         let second = value.second()?;
         if !(0..MAX_SECOND).contains(&second) {
@@ -128,6 +137,9 @@ impl StoredWeights {
         if tuning::items(text, weights.time()).is_some_and(|mut all| all.any(|it| it == BY_NET)) {
             weights = weights.by_net();
         }
+        if let Some(Ok(points)) = tuning::value(text, weights.time(), UNANSWERED).map(str::parse) {
+            weights = weights.with_unanswered(points);
+        }
         let tuning = Tuning::parse(text, weights.time());
         Some(weights.with_tuning(tuning.unwrap_or_default()))
     }
@@ -136,15 +148,16 @@ impl StoredWeights {
     pub fn annotations(weights: Option<&Self>) -> [(&'static str, Option<String>); 2] {
         let mut tuning = None;
         if let Some(weights) = weights
-            && (weights.tuning() != Tuning::default()
-                || weights.skip().is_some()
-                || weights.is_by_net())
+            && weights.1 != Terms::tuned(Tuning::default(), false, 0)
         {
             let mut items = vec![weights.tuning().to_string()];
             items.extend(weights.spared_zone().map(|zone| format!("{UNLENT}={zone}")));
             items.extend(weights.skip().map(|it| format!("{SKIP}={}", it.as_str())));
             if weights.is_by_net() {
                 items.push(BY_NET.to_owned());
+            }
+            if weights.unanswered() > 0 {
+                items.push(format!("{UNANSWERED}={}", weights.unanswered()));
             }
             tuning = Some(format!("{} {}", weights.time(), items.join(",")));
         }
@@ -197,7 +210,26 @@ impl StoredWeights {
     /// The same value, marked as one of the safety net.
     #[must_use]
     pub fn by_net(self) -> Self {
-        let terms = Terms::tuned(self.tuning(), true);
+        let terms = Terms::tuned(self.tuning(), true, 0);
+        Self(self.0, terms)
+    }
+
+    /// The percentage points of traffic in zone that the last step plans to gain, while the load
+    /// has yet to follow it. Reports do not count them.
+    pub fn unanswered(&self) -> u8 {
+        match self.1 {
+            Terms::Tuned { flags, .. } => (!flags.get() >> 4) * UNANSWERED_UNIT,
+            Terms::Skipped(_) => 0,
+        }
+    }
+
+    /// The same value with so many [unanswered](Self::unanswered) `points`, rounded up to five.
+    #[must_use]
+    pub fn with_unanswered(self, points: u8) -> Self {
+        if self.skip().is_some() {
+            return self;
+        }
+        let terms = Terms::tuned(self.tuning(), self.is_by_net(), points);
         Self(self.0, terms)
     }
 
@@ -223,12 +255,12 @@ impl StoredWeights {
             tuning = tuning.without_spread();
         }
         tuning.unlent = tuning.unlent.filter(|it| self.zone_named(*it).is_some());
-        let terms = Terms::tuned(tuning, self.is_by_net());
+        let terms = Terms::tuned(tuning, self.is_by_net(), self.unanswered());
         Self(self.0, terms)
     }
 
     /// Adds a timestamp to `weights`: `now`, but at least one second after `previous`. A raised threshold stays,
-    /// and a skip and the mark of the safety net end.
+    /// and a skip, an unanswered gain and the mark of the safety net end.
     pub fn after(previous: Option<&Self>, now: Timestamp, weights: &ZoneWeights) -> Option<Self> {
         let earliest = match previous.and_then(Self::second) {
             // The newest value wins, so the time must advance even if the clock is behind or the second is the same.
@@ -326,16 +358,10 @@ impl StoredWeights {
     /// When the leader wrote the value. The webhook reads no clock, so the time of a safe start
     /// only orders it.
     pub fn written_at(&self) -> Option<Timestamp> {
-        if self.is_first_of_start() {
+        if self.tuning().is_before_first_step() {
             return None;
         }
         self.timestamp()
-    }
-
-    /// Whether the value has the equal hints with which a safe start begins. Its weights are
-    /// the zones' capacity, although they have the form of learned ones.
-    pub fn is_first_of_start(&self) -> bool {
-        self.tuning().is_start && self.tuning().spread == EVEN
     }
 
     pub fn timestamp(&self) -> Option<Timestamp> {
@@ -393,6 +419,17 @@ mod tests {
         let weights = names.iter().map(|name| (&**name, weight)).collect();
         let stored = StoredWeights::after(None, Timestamp::UNIX_EPOCH, &weights).unwrap();
         assert!(stored.zones().eq(weights.entries()));
+    }
+
+    #[test]
+    fn a_value_that_has_lost_its_unanswered_gain_is_the_newer_one() {
+        let plain = StoredWeights::parse("2026-01-01T00:00:00Z a=1").unwrap();
+        for (points, stored) in [(1, 5), (15, 15), (75, 75), (255, 75)] {
+            let unanswered = plain.clone().with_unanswered(points);
+            assert_eq!(unanswered.unanswered(), stored);
+            assert_eq!(unanswered.tuning(), Tuning::default());
+            assert!(unanswered < plain && !unanswered.is_by_net());
+        }
     }
 
     #[test]

@@ -186,6 +186,11 @@ impl<'a> Snapshot<'a> {
         weights.map(StoredWeights::tuning).unwrap_or_default()
     }
 
+    /// The [unanswered gain](StoredWeights::unanswered) of the load loop's last step.
+    pub fn unanswered(&self) -> u8 {
+        self.weights.as_ref().map_or(0, StoredWeights::unanswered)
+    }
+
     /// The Service's own annotations. An unknown Service has none.
     pub fn annotations(&self) -> &Annotations {
         let own = self.service().and_then(|state| state.annotations());

@@ -79,4 +79,14 @@ impl Policy {
             && self.spread < snapshot.tuning().spread
             && self.net.is_none()
     }
+
+    /// The `planned` share in zone, less what the load has yet to show. Until it has followed the
+    /// first step, nothing shows that hints move any traffic.
+    pub fn answered_share(&self, snapshot: &Snapshot<'_>, planned: f64, without_hints: f64) -> f64 {
+        if self.is_in_test(snapshot) {
+            return without_hints;
+        }
+        let answered = planned - f64::from(snapshot.unanswered()) / 100.0;
+        answered.max(without_hints).min(planned)
+    }
 }

@@ -147,6 +147,19 @@ impl EffectWatch {
         matches!(self.phase, Phase::Test(_)) && self.wait() == Some(SpreadWait::NoEffect)
     }
 
+    /// Whether the load is slow to follow a step after the test.
+    pub fn is_late(&self) -> bool {
+        let Phase::LaterStep(wait, _) = &self.phase else {
+            return false;
+        };
+        self.follows_late || wait.windows >= usize::from(LONG_WAIT_WINDOWS)
+    }
+
+    /// Whether the next stored value will count as a step.
+    pub fn has_proposed_step(&self) -> bool {
+        self.proposed.is_some()
+    }
+
     /// Takes note of the load before a step.
     pub fn note_step(&mut self, mut before: Box<Step>) {
         // The same pods can outlast a zone, and the earlier hints then name other zones.

@@ -107,7 +107,7 @@ pub(super) fn gets_hints_from_kubernetes(service: &CachedService<'_>) -> bool {
 /// The clients of the next pods may be elsewhere.
 fn end_weights(service: &CachedService<'_>) -> Option<WeightsUpdate> {
     let stored = service.stored.as_ref()?;
-    if !stored.has_zones() || stored.is_first_of_start() {
+    if !stored.has_zones() || stored.tuning().is_before_first_step() {
         return None;
     }
     confirm::end(service, ChangeCause::NoPods)

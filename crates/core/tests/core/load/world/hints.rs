@@ -162,12 +162,14 @@ impl World {
 
     pub fn store(&mut self, weights: &StoredWeights) {
         self.annotate(weights);
-        // A confirmation changes no hint, and nor does the need that prepares Overlap for a loss.
+        // A confirmation or an answer changes no hint, and nor does the need that prepares Overlap
+        // for a loss.
         let cause = self.tracker.last_cause();
         let prepares_for_loss = cause == Some(ChangeCause::Measured)
             && weights.tuning().threshold == 0
             && !self.prefers_same_zone();
-        if cause != Some(ChangeCause::Confirmed) && !prepares_for_loss {
+        let is_record = matches!(cause, Some(ChangeCause::Confirmed | ChangeCause::Answer));
+        if !is_record && !prepares_for_loss {
             self.changes += 1;
         }
         self.writes += 1;

@@ -1,5 +1,6 @@
 //! What one read of the samples adds to a timeline.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -9,8 +10,10 @@ use zonewise_hints::cluster::records::slice::{AddressType, SliceRecord};
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::input::traffic::{by_port, quality};
+use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::decide::policy::effective::params_for;
 use zonewise_hints::settings::Settings;
+use zonewise_hints::trials::without_hints;
 use zonewise_load::Tracker;
 
 use super::time;
@@ -80,22 +83,34 @@ fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<PresentSpread> {
     })
 }
 
-/// The planned share under the stored hints, on the worst port of any address type.
+/// The share under the stored hints, on the worst port of any address type. A step that the load
+/// has yet to follow does not count.
 fn in_zone_share(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<f64> {
     let capacity = snapshot.capacity();
     let params = params_for(snapshot, name, settings);
     let own_weights = params.map(|params| params.zones(capacity).weights);
     let weights = own_weights.as_deref().unwrap_or(&capacity.weights);
 
-    let mut ports = Vec::new();
-    for address_type in [AddressType::Ipv4, AddressType::Ipv6] {
-        let slices = snapshot.service()?.slices.iter().map(|slice| &**slice);
-        let slices: Vec<&SliceRecord> = slices
-            .filter(|slice| slice.address_type == address_type)
-            .collect();
-        if !slices.is_empty() {
-            ports.extend(by_port(snapshot, &slices, weights));
+    let share_of = |all: &[Arc<SliceRecord>]| {
+        let mut ports = Vec::new();
+        for address_type in [AddressType::Ipv4, AddressType::Ipv6] {
+            let slices: Vec<&SliceRecord> = all
+                .iter()
+                .map(|slice| &**slice)
+                .filter(|slice| slice.address_type == address_type)
+                .collect();
+            if !slices.is_empty() {
+                ports.extend(by_port(snapshot, &slices, weights));
+            }
         }
+        Some(quality(&ports)?.in_zone)
+    };
+    let slices: Vec<_> = snapshot.service()?.slices.iter().cloned().collect();
+    let planned = share_of(&slices)?;
+    // Few Services are in a step, so the others are spared a second evaluation.
+    if !snapshot.tuning().is_test && snapshot.unanswered() == 0 {
+        return Some(planned);
     }
-    Some(quality(&ports)?.in_zone)
+    let unhinted = share_of(&without_hints(&slices))?;
+    Some(Policy::of(snapshot, name, settings).answered_share(snapshot, planned, unhinted))
 }
