@@ -1,6 +1,6 @@
 # `make image` builds this file; .ci/image lists its variables.
 
-ARG BUILDER_IMAGE=docker.io/library/rust:1.95.0-slim-trixie
+ARG BUILDER_IMAGE=docker.io/library/rust:1.100.1-slim-trixie
 ARG BASE_IMAGE=gcr.io/distroless/static-debian13:nonroot
 
 # Cross-compile for TARGETARCH: rustc is many times slower under emulation.

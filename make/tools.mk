@@ -4,7 +4,7 @@
 CACHE := .cache
 SHA256 := $(shell command -v sha256sum || echo shasum -a 256)
 
-KUBERNETES := v1.37.2
+KUBERNETES := v1.37.3
 CONTROLPLANE_SOURCES := $(wildcard tests/controlplane/*.go) tests/controlplane/go.mod tests/controlplane/go.sum
 # Without these flags the API server reports v0.0.0, which fails the chart's kubeVersion.
 version_ldflags = -s -w $(foreach it,gitVersion=$(1) gitMajor=1 gitMinor=$(word 2,$(subst ., ,$(1))),-X k8s.io/component-base/version.$(it))
@@ -21,8 +21,8 @@ CARGO_AUDIT := $(CACHE)/cargo-audit/0.23.0/bin/cargo-audit
 CRANE := $(CACHE)/crane/v0.21.6/crane
 PAGE_MODULES := tests/page/node_modules/.package-lock.json
 
-# Rust for the other platforms of a release.
-CROSS_RUST := $(CACHE)/cross-rust/1.94.0
+# Rust for the other platforms of a release. It is the newest on conda-forge, so its commands ignore `rust-version`.
+CROSS_RUST := $(CACHE)/cross-rust/1.96.0
 ARM64 := aarch64-unknown-linux-gnu
 MACOS := aarch64-apple-darwin
 WINDOWS := x86_64-pc-windows-msvc
@@ -150,7 +150,7 @@ page-tools: need-rust $(PAGE_MODULES)
 	@cargo test --quiet --workspace --no-run --test process
 
 $(PAGE_MODULES): tests/page/package-lock.json
-	@command -v npm >/dev/null || { echo 'Install Node.js 20.11 or newer, with npm'; exit 1; }
+	@command -v npm >/dev/null || { echo 'Install Node.js 26 or newer, with npm'; exit 1; }
 	@cd tests/page && npm ci
 
 .PHONY: fault-tools

@@ -16,7 +16,7 @@ concurrency:
 
 # A new compiler brings new lints.
 env:
-  RUSTUP_TOOLCHAIN: 1.95.0
+  RUSTUP_TOOLCHAIN: 1.100.1
   CARGO_INCREMENTAL: "0"
 
 defaults:
@@ -33,7 +33,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26.8"
+          go-version: "1.27.5"
           cache-dependency-path: "**/go.sum"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@6323deb102c322ba6fcbdcafc7e3dddab59af2b6 # v2.9.2
@@ -115,8 +115,8 @@ jobs:
       matrix:
         include:
           # The runner's own glibc would keep the binary from starting on older distributions.
-          - {platform: linux-amd64, runner: ubuntu-24.04, container: "rust:1.95.0-bookworm"}
-          - {platform: linux-arm64, runner: ubuntu-24.04-arm, container: "rust:1.95.0-bookworm"}
+          - {platform: linux-amd64, runner: ubuntu-24.04, container: "rust:1.100.1-bookworm"}
+          - {platform: linux-arm64, runner: ubuntu-24.04-arm, container: "rust:1.100.1-bookworm"}
           - {platform: darwin-amd64, runner: macos-15-intel}
           - {platform: darwin-arm64, runner: macos-15}
           - {platform: windows-amd64, runner: windows-2025, suffix: .exe}

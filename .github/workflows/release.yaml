@@ -8,7 +8,7 @@ permissions:
   contents: read
 
 env:
-  RUSTUP_TOOLCHAIN: 1.95.0
+  RUSTUP_TOOLCHAIN: 1.100.1
   CARGO_INCREMENTAL: "0"
 
 defaults:
@@ -47,7 +47,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
-          go-version: "1.26.8"
+          go-version: "1.27.5"
           cache-dependency-path: "**/go.sum"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       # The builds take about as much disk as a runner guarantees, 14 GB.

@@ -14,7 +14,7 @@ spec:
       securityContext: {runAsUser: 65532}
       containers:
         - name: clients
-          image: docker.io/library/python:3.13-alpine3.22
+          image: docker.io/library/python:3.15-alpine
           command: [python3, /shop/shop.py, client]
           volumeMounts: [{name: shop, mountPath: /shop}]
           resources:

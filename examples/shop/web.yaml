@@ -21,7 +21,7 @@ spec:
       securityContext: {runAsUser: 65532}
       containers:
         - name: web
-          image: docker.io/library/python:3.13-alpine3.22
+          image: docker.io/library/python:3.15-alpine
           command: [python3, /shop/shop.py, server]
           volumeMounts: [{name: shop, mountPath: /shop}]
           # zonewise treats the limit as the pod's CPU capacity.

@@ -209,10 +209,7 @@ fn short(command: Command, path: &str) -> Command {
 fn first_examples(command: &Command) -> String {
     const MAX_EXAMPLES: usize = 3;
     const MAX_LENGTH: usize = 72;
-    let after_help = command
-        .get_after_help()
-        .map(ToString::to_string)
-        .unwrap_or_default();
+    let after_help = command.get_after_help().map_or_default(ToString::to_string);
     let Some(examples) = after_help.strip_prefix("Examples:\n") else {
         return String::new();
     };

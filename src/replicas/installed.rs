@@ -250,10 +250,7 @@ impl Installed {
         Self {
             origin: format!("{kind} {}", full_name(metadata)),
             namespace: metadata.namespace.clone().unwrap_or_default(),
-            flags: spec
-                .and_then(container_of)
-                .map(flags_of)
-                .unwrap_or_default(),
+            flags: spec.and_then(container_of).map_or_default(flags_of),
             deployment: None,
             recorded,
         }

@@ -176,7 +176,7 @@ fn disabled_features_have_no_alerts() {
     );
     let off = json!({"mode": "Off", "prometheusRule": {"enabled": true}});
     let objects = Helm::four().objects(&Release::usual(), &off);
-    assert!(objects.all("PrometheusRule").is_empty());
+    assert_eq!(objects.all("PrometheusRule"), [] as [&Value; 0]);
     assert_eq!(
         without(json!({"prometheusRule": {"disabled": ["ZonewiseFrozen"]}})),
         ["ZonewiseFrozen"]

@@ -70,7 +70,7 @@ fn every_query_about_single_services_follows_the_variables() {
     let filter = r#"service_namespace=~"$namespace",service_name=~"$service""#;
     let mut queries = queries(&dashboard());
     queries.retain(|query| query.contains("service_name"));
-    assert!(!queries.is_empty());
+    assert_ne!(queries, [] as [String; 0]);
     for query in queries {
         assert!(query.contains(filter), "{query}");
     }

@@ -68,7 +68,7 @@ fn each_value_can_be_null(helm: &Helm) {
     let probe = json!({"httpGet": {"path": "/healthz", "port": "metrics"}});
     assert_eq!(container("livenessProbe")["livenessProbe"], probe);
     let unbudgeted = render("podDisruptionBudget", Value::Null);
-    assert!(unbudgeted.all("PodDisruptionBudget").is_empty());
+    assert_eq!(unbudgeted.all("PodDisruptionBudget"), [] as [&Value; 0]);
 }
 
 /// Helm passes a null on if the key has no default. That is so in the second upgrade with `--reuse-values`.

@@ -20,10 +20,7 @@ fn granted<'a>(roles: impl IntoIterator<Item = &'a Value>) -> BTreeSet<String> {
 
 fn verbs(rule: &Value) -> Vec<String> {
     let texts = |field: &str| -> Vec<String> {
-        let values = rule[field]
-            .as_array()
-            .map(Vec::as_slice)
-            .unwrap_or_default();
+        let values = rule[field].as_array().map_or_default(Vec::as_slice);
         values
             .iter()
             .map(|value| value.as_str().expect("rules hold text").to_owned())

@@ -119,7 +119,7 @@ fn cert_manager_gets_the_injection_annotation_and_the_issuer() {
         &json!({"certificates": {"certManager": {"issuerRef": {"name": "corp", "kind": "ClusterIssuer"}}}}),
     );
     let objects = rendered(&own_issuer);
-    assert!(objects.all("Issuer").is_empty());
+    assert_eq!(objects.all("Issuer"), [] as [&Value; 0]);
     assert_eq!(
         objects.the("Certificate")["spec"]["issuerRef"],
         json!({"name": "corp", "kind": "ClusterIssuer"})
@@ -217,8 +217,11 @@ fn off_has_no_webhook_configuration_no_pod_and_no_permission() {
     // Unquoted, Off is false in YAML; --set passes a string.
     for mode in [json!(false), json!("Off")] {
         let objects = rendered(&json!({"mode": mode}));
-        assert!(objects.all("MutatingWebhookConfiguration").is_empty());
-        assert!(objects.hooks().is_empty());
+        assert_eq!(
+            objects.all("MutatingWebhookConfiguration"),
+            [] as [&Value; 0]
+        );
+        assert_eq!(objects.hooks(), [] as [&Value; 0]);
         assert_eq!(objects.flag("--mode"), Some("Off"));
         assert_eq!(objects.the("Deployment")["spec"]["replicas"], 0);
         for kind in ["ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"] {

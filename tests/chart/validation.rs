@@ -33,12 +33,12 @@ fn rule(objects: &Objects) -> Option<Value> {
 #[test]
 fn off_has_no_configuration_and_no_permission() {
     let objects = rendered("off", &json!({}));
-    assert!(objects.all(KIND).is_empty());
+    assert_eq!(objects.all(KIND), [] as [&Value; 0]);
     assert_eq!(objects.flag("--validation"), Some("off"));
     assert_eq!(objects.flag("--validating-webhook-configuration"), None);
     assert_eq!(rule(&objects), None);
     let switched_off = rendered("enforce", &json!({"mode": "Off"}));
-    assert!(switched_off.all(KIND).is_empty());
+    assert_eq!(switched_off.all(KIND), [] as [&Value; 0]);
 }
 
 #[test]

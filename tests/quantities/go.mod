@@ -1,10 +1,10 @@
 module zonewise.dev/quantities
 
-go 1.26.0
+go 1.27.0
 
 require (
 	gopkg.in/inf.v0 v0.9.1
-	k8s.io/apimachinery v0.37.2
+	k8s.io/apimachinery v0.37.3
 )
 
 require (

@@ -276,9 +276,7 @@ mod tests {
 
     fn patched(decision: &Decision, object: &str, guard: Option<&str>) -> String {
         let patch = patch(decision, &slice(object), None, guard).finish();
-        patch
-            .map(|patch| String::from_utf8(patch).unwrap())
-            .unwrap_or_default()
+        patch.map_or_default(|patch| String::from_utf8(patch).unwrap())
     }
 
     const UNHINTED: &str = r#"{"endpoints":[{"addresses":["10.0.0.1"]}]}"#;

@@ -230,7 +230,7 @@ mod tests {
                 })
             };
             last.reload(&paths, fails, &mut writer);
-            assert!(writer.cluster().service_names().is_empty());
+            assert_eq!(writer.cluster().service_names(), []);
             assert!(last.status.input_problem.load().is_some());
         }
         last.reload(&paths, LeanObjects::read, &mut writer);

@@ -72,10 +72,7 @@ pub fn init_logs(level: &str, format: LogFormat) -> Result<(), InvalidLogLevel> 
         );
     }
     std::panic::set_hook(Box::new(|panic| {
-        let location = panic
-            .location()
-            .map(ToString::to_string)
-            .unwrap_or_default();
+        let location = panic.location().map_or_default(ToString::to_string);
         let backtrace = std::backtrace::Backtrace::capture();
         tracing::error!(location, %backtrace, "panic: {}", panic.payload_as_str().unwrap_or("(no message)"));
     }));

@@ -247,7 +247,7 @@ pub(in crate::cli) fn no_match_message(
         namespaces.dedup();
         format!("found Services in {}", words::short_list(&namespaces))
     };
-    let name_suffix = name.map(|name| format!(" {name}")).unwrap_or_default();
+    let name_suffix = name.map_or_default(|name| format!(" {name}"));
     let scope = match namespace {
         Some(namespace) => format!("namespace {namespace}"),
         None => "any namespace".to_owned(),

@@ -297,7 +297,7 @@ fn parse(defaults: &Flags) -> Result<ArgMatches, clap::Error> {
     let command = crate::cli::command()
         .mut_subcommands(|command| command.mut_args(|arg| with_default(arg, defaults)));
     let subcommand = command.try_get_matches()?.remove_subcommand();
-    Ok(subcommand.map(|(_, matches)| matches).unwrap_or_default())
+    Ok(subcommand.map_or_default(|(_, matches)| matches))
 }
 
 /// Parses an empty command line into the flags of `A`, with other defaults.

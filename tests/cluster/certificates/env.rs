@@ -152,7 +152,7 @@ impl CertEnv {
         let second = validating.webhooks.into_iter().flatten().next();
         let first = first.and_then(|webhook| webhook.client_config.ca_bundle);
         let second = second.and_then(|webhook| webhook.client_config.ca_bundle);
-        Ok([first, second].map(|bundle| bundle.map(|bytes| bytes.0).unwrap_or_default()))
+        Ok([first, second].map(|bundle| bundle.map_or_default(|bytes| bytes.0)))
     }
 
     // === Replicas ===

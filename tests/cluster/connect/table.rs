@@ -278,11 +278,9 @@ pub async fn a_plugin_runs_once_for_all_lists_and_clients() {
     })
     .await;
     assert_eq!(home.take_plugin_runs().len(), 1);
-    assert!(
-        !env.plane
-            .audit
-            .entries_with("\"userAgent\":\"zonewise/")
-            .is_empty()
+    assert_ne!(
+        env.plane.audit.entries_with("\"userAgent\":\"zonewise/"),
+        [] as [Value; 0]
     );
 }
 

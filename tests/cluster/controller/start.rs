@@ -35,7 +35,10 @@ pub async fn a_service_starts_once_and_the_controller_keeps_the_start() {
     .await;
     let mut hinted = versions_since(&env, &version).await;
     hinted.retain(|it| slices::serving(it) != [0; 3]);
-    assert!(!hinted.is_empty());
+    assert_ne!(
+        hinted,
+        [] as [[k8s_openapi::api::discovery::v1::EndpointSlice; 1]; 0]
+    );
     for stored in &hinted {
         assert_eq!(slices::starting(stored), Ok(()));
     }

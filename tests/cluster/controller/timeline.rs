@@ -167,11 +167,7 @@ pub async fn report_cpu(env: &ControllerEnv, spike: Arc<AtomicBool>) -> MetricsA
         async move {
             let of_web = ListParams::default().labels("kubernetes.io/service-name=web");
             // Some tests restart the API server.
-            let stored = api
-                .list(&of_web)
-                .await
-                .map(|it| it.items)
-                .unwrap_or_default();
+            let stored = api.list(&of_web).await.map_or_default(|it| it.items);
             let item = |endpoint: &Endpoint| {
                 let mut millicores = load_of(endpoint, &stored);
                 if is_spike && endpoint.zone.as_deref() == Some(ZONES[0]) {

@@ -79,7 +79,7 @@ fn released_weights_decide_the_hints() {
 fn forms() -> Vec<(Value, Value)> {
     let text = text_of("tests/released/stored/annotations.yaml");
     let forms: Vec<Value> = serde_saphyr::from_str(&text).unwrap();
-    assert!(!forms.is_empty());
+    assert_ne!(forms, [] as [Value; 0]);
     let zones = ZONES.map(|zone| [zone; 2]).concat();
     let with_slice = |form: Value| {
         let mut slice = cluster::slice_of("web", cluster::endpoints(&zones));

@@ -18,7 +18,7 @@ use serde_saphyr::DuplicateKeyPolicy;
 pub enum FormatError {
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error("it is not valid YAML{}", .line.map(|line| format!(" at line {line}")).unwrap_or_default())]
+    #[error("it is not valid YAML{}", .line.map_or_default(|line| format!(" at line {line}")))]
     Syntax { line: Option<u64> },
     #[error("it is not a YAML or JSON object")]
     NotAnObject,

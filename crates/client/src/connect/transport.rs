@@ -230,9 +230,7 @@ async fn message(response: Response<Incoming>) -> String {
     let body = Limited::new(response.into_body(), MAX_ERROR_BYTES)
         .collect()
         .await;
-    let body = body
-        .map(http_body_util::Collected::to_bytes)
-        .unwrap_or_default();
+    let body = body.map_or_default(http_body_util::Collected::to_bytes);
     match serde_json::from_slice::<Status>(&body) {
         Ok(status) => for_log(&status.message),
         Err(_) => for_log(String::from_utf8_lossy(&body).trim()),

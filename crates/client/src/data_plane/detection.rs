@@ -106,7 +106,7 @@ impl Detection {
     }
 
     pub fn data_plane(&self) -> DataPlane {
-        let mut data_plane = self.0.as_ref().map(Guess::data_plane).unwrap_or_default();
+        let mut data_plane = self.0.as_ref().map_or_default(Guess::data_plane);
         if self.has_failed() && data_plane.ignoring == IgnoringNodes::None {
             data_plane.ignoring = IgnoringNodes::Unknown;
         }

@@ -251,7 +251,10 @@ fn a_parameter_beside_the_hints_of_kubernetes_has_no_effect_until_the_opt_in() {
                 "zonewise: {name} has no effect while Kubernetes writes the hints; set {key} to Overlap"
             );
             assert_eq!(warnings_for(&web), [expected]);
-            assert!(warnings_for(&web.clone().annotated(key, "Overlap")).is_empty());
+            assert_eq!(
+                warnings_for(&web.clone().annotated(key, "Overlap")),
+                [] as [String; 0]
+            );
 
             let opted_out = warnings_for(&web.annotated(MODE, "Disabled"));
             assert!(opted_out.concat().ends_with("remove Disabled, and opt in"));
@@ -264,7 +267,7 @@ fn a_heuristic_beside_an_opt_out_has_no_effect() {
     for name in ["topology-mode", "topology-aware-hints"] {
         let disabled = json!({format!("service.kubernetes.io/{name}"): "Disabled"});
         for object in [service("web", &disabled), namespace(&disabled)] {
-            assert!(warnings_for(&object).is_empty());
+            assert_eq!(warnings_for(&object), [] as [String; 0]);
             let both = object.annotated("zonewise.dev/heuristic", "Overlap");
             let expected = format!(
                 "zonewise: heuristic has no effect beside {name}: Disabled; to opt in, remove {name}"
@@ -281,7 +284,10 @@ fn the_opt_in_that_a_warning_names_is_whole_and_ends_it() {
     let warning = warnings_for(&web).concat();
     assert!(warning.contains("topology-mode"), "{warning}");
     assert!(warning.ends_with(" zonewise.dev/Overlap"), "{warning}");
-    assert!(warnings_for(&web.annotated(MODE, "zonewise.dev/Overlap")).is_empty());
+    assert_eq!(
+        warnings_for(&web.annotated(MODE, "zonewise.dev/Overlap")),
+        [] as [String; 0]
+    );
 
     let plain = service("web", &json!({"zonewise.dev/spread": "60%"}));
     assert!(warnings_for(&plain).concat().contains("zonewise recommend"));

@@ -115,7 +115,7 @@ mod tests {
     fn a_place_changes_hands_only_for_more_than_twice_the_saving() {
         let holders = [(9.0, 1), (4.0, 1), (1.0, 1)];
         let clear = outcome(&holders, &[(3.0, 1), (2.0, 1)], 3);
-        assert!(clear.admitted.is_empty());
+        assert_eq!(clear.admitted, [] as [usize; 0]);
         assert_eq!(clear.displaced, [(2, Outranked(10))]);
         assert_eq!(outcome(&holders, &[(2.0, 1)], 3), Outcome::default());
     }
@@ -131,7 +131,7 @@ mod tests {
     #[test]
     fn a_freed_place_waits_for_the_service_that_it_was_freed_for() {
         let outcome = outcome(&[(1.0, 1)], &[(7.0, 2), (0.5, 1)], 2);
-        assert!(outcome.admitted.is_empty());
+        assert_eq!(outcome.admitted, [] as [usize; 0]);
         assert_eq!(outcome.displaced, [(0, Outranked(10))]);
     }
 

@@ -123,7 +123,7 @@ impl BusyWatch {
         self.fullest = assessment
             .as_ref()
             .map(|it| (it.busiest.into(), it.utilization.busiest));
-        let busy = assessment.map(|it| it.busy).unwrap_or_default();
+        let busy = assessment.map_or_default(|it| it.busy);
 
         self.zone_to_help = None;
         // Full pods have equal shares, and their order differs from process to process.

@@ -148,17 +148,15 @@ impl SizedPods<'_> {
         }
 
         let pods = self.pods;
-        let of_target;
-        let hot_zones;
-        if service.has_cpu_target() {
-            of_target = self.mean_of_cpu_target(target);
-            hot_zones = self.zones_with(|cpu| {
+        let (of_target, hot_zones) = if service.has_cpu_target() {
+            let is_hot = |cpu: &PodCpu<'_>| {
                 self.size.share_for_target(cpu) > target || self.fullness(cpu) > NEARLY_BUSY
-            });
+            };
+            (self.mean_of_cpu_target(target), self.zones_with(is_hot))
         } else {
-            of_target = self.mean_of_net_target(target);
-            hot_zones = self.zones_with(|cpu| self.fullness(cpu) > target);
-        }
+            let is_hot = |cpu: &PodCpu<'_>| self.fullness(cpu) > target;
+            (self.mean_of_net_target(target), self.zones_with(is_hot))
+        };
 
         let has_full_thread = settled(pods).any(|cpu| self.share_of_thread(cpu) > BUSY);
         let has_pressure = self.assessment.is_some_and(Assessment::is_short_of_cpu);

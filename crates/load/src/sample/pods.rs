@@ -128,7 +128,7 @@ impl PodHistory {
         }
         self.known = Some(known.into());
         self.zones = Vec::from_iter(zones).as_slice().into();
-        self.seen = snapshot.service().map(Arc::downgrade).unwrap_or_default();
+        self.seen = snapshot.service().map_or_default(Arc::downgrade);
     }
 
     /// Samples arrive late, so a pod stays young for as long as its sample began while it was.

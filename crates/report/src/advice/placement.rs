@@ -174,7 +174,7 @@ mod tests {
         assert_eq!(by_weights(&[8, 1, 1], &[2, 2, 2]), [[5, 1, 0], [4, 1, 1]]);
         assert_eq!(by_weights(&[1, 0, 1], &[1, 3, 0]), [[2, 0, 2]]);
         assert_eq!(by_weights(&[1, 1, 1], &[0, 0, 5])[0], [2, 1, 2]);
-        assert!(by_weights(&[0, 0], &[1, 1]).is_empty());
+        assert_eq!(by_weights(&[0, 0], &[1, 1]), [] as [Vec<u32>; 0]);
     }
 
     #[test]

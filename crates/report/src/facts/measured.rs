@@ -123,7 +123,7 @@ impl MeasuredDetails {
 
         // A pod's load is not split by port, so the first port group with ready endpoints supplies the planned figures.
         let ports = now.ports().into_iter().find(|it| it.ready_endpoints > 0);
-        let planned = ports.map(|ports| ports.zones).unwrap_or_default();
+        let planned = ports.map_or_default(|ports| ports.zones);
         let zones = fit.zones.iter().enumerate().map(|(index, zone)| {
             // The leader's last window can be older than the capacity.
             let planned = planned.get(index).filter(|it| it.name == zone.name);

@@ -257,7 +257,7 @@ impl Picker {
         for name in self.cluster.service_names() {
             let [before, after] = [&old, &new].map(|picking| {
                 let pods = picking.sightings.pods.get(&name);
-                let signs = pods.map(|it| &*it.signs).unwrap_or_default();
+                let signs = pods.map_or_default(|it| &*it.signs);
                 (picking.reasons.get(&name), signs)
             });
             if affects_all || before != after {

@@ -104,7 +104,7 @@ fn describe(state: &StatusState, name: &str) -> JsonResult {
         pod_groups: state.inputs().pod_groups(name)?,
         capacity_assumed: cpu.is_some_and(|it| it.basis.is_guess()),
         commands: ServiceCommands::of(name),
-        failing_slices: failing.get(name).map(Vec::as_slice).unwrap_or_default(),
+        failing_slices: failing.get(name).map_or_default(Vec::as_slice),
         without_hints_since: indexed.without_hints_since.map(Time),
         history: &indexed.history,
         timeline: state.controller.loads.timeline(name),

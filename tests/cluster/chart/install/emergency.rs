@@ -347,10 +347,9 @@ pub async fn kubectl_does_not_own_the_annotations_of_an_incident() {
         ["zonewise"]
     );
     run(&env, &end).await;
-    assert!(
-        managers_of(&env, WEB, "zonewise.dev/spread")
-            .await
-            .is_empty()
+    assert_eq!(
+        managers_of(&env, WEB, "zonewise.dev/spread").await,
+        [] as [Value; 0]
     );
 
     let [isolate] = commands("cli.md", "Without the command");
@@ -358,5 +357,5 @@ pub async fn kubectl_does_not_own_the_annotations_of_an_incident() {
     run(&env, &isolate[..1]).await;
     assert_eq!(owners().await, ["zonewise"]);
     run(&env, &isolate[1..]).await;
-    assert!(owners().await.is_empty());
+    assert_eq!(owners().await, [] as [Value; 0]);
 }

@@ -170,7 +170,7 @@ impl InstallEnv {
 /// The value of a Secret's key.
 pub fn held(secret: &Secret, key: &str) -> Vec<u8> {
     let value = secret.data.as_ref().and_then(|data| data.get(key));
-    value.map(|value| value.0.clone()).unwrap_or_default()
+    value.map_or_default(|value| value.0.clone())
 }
 
 /// Converts to JSON, where nested fields are easier to read.

@@ -155,7 +155,7 @@ async fn survive(
     hints.sort();
     assert_eq!(hints, LEARNED_HINTS);
     for endpoint in &before.endpoints {
-        assert!(node_hints(endpoint).is_empty());
+        assert_eq!(node_hints(endpoint), [] as [&str; 0]);
     }
 
     let end = Instant::now() + FAULT;

@@ -35,7 +35,7 @@ type Use<'a> = (String, &'a Arg);
 
 impl Flag {
     fn of(name: &str, arg: &Arg) -> Self {
-        let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
+        let help = arg.get_help().map_or_default(ToString::to_string);
         // Some help texts describe a default that clap does not know.
         let (help, described) = help.split_once(" [default: ").unwrap_or((&help, ""));
         let defaults = arg.get_default_values().iter();
@@ -60,7 +60,7 @@ impl Flag {
         let variable = of_some(uses, |arg| {
             (arg.get_env().is_some() && !arg.is_hide_env_set()).then(|| variable.clone())
         });
-        let short = short.map(|it| format!(", {it}")).unwrap_or_default();
+        let short = short.map_or_default(|it| format!(", {it}"));
         [
             format!("`--{}{}`{short}", self.name, self.value),
             commands.join(", "),

@@ -43,7 +43,7 @@ fn an_installation_whose_loop_is_off_is_told_to_turn_it_on() {
 
     hot.settings.weights_from = WeightsFrom::Load;
     let learning = hot.record();
-    assert!(doubts(&learning).is_empty());
+    assert_eq!(doubts(&learning), [] as [&str; 0]);
     assert_eq!(load_steps(&learning), ["Learning"]);
     assert_names(&learning.load_remedies[0].message, &["explain --live"]);
 }
@@ -368,7 +368,10 @@ fn traffic_that_may_bypass_hints_is_a_caveat_unless_its_bytes_are_measured() {
         let service = scene.record();
         assert_eq!(doubts(&service), Vec::from_iter(expected));
         assert_eq!(service.row.may_bypass_hints(), expected.is_some());
-        assert!(doubts(&scene.under(&[1; 3], Seen::Bytes).record()).is_empty());
+        assert_eq!(
+            doubts(&scene.under(&[1; 3], Seen::Bytes).record()),
+            [] as [&str; 0]
+        );
     }
 }
 

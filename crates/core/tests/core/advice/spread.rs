@@ -113,7 +113,7 @@ fn a_spread_that_the_heuristic_ignores_is_reported() {
     assert_eq!(found.spread.unwrap().percent, 0);
 
     let found = record(&with(scene, KEY, "Overlap"));
-    assert!(doubts(&found).is_empty());
+    assert_eq!(doubts(&found), [] as [&str; 0]);
     assert_names(&found.notes.join(" "), &["66% of the pods", "1.52 times"]);
 }
 

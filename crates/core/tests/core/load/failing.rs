@@ -98,7 +98,7 @@ fn a_zone_that_never_had_clients_does_not_fail_and_lends_its_pods() {
     let mut cluster = Cluster::of(3, SIX);
     for _ in 0..10 {
         cluster.play(1, 3, LEFT);
-        assert!(cluster.failing().is_empty());
+        assert_eq!(cluster.failing(), [] as [&str; 0]);
     }
     assert!(cluster.services[0].overload() <= 0.3);
 }

@@ -218,7 +218,7 @@ fn the_leader_stores_nothing_that_would_replace_a_start_which_is_due() {
     for minute in 0..3 {
         let now = crate::now() + minute * super::MINUTE;
         let observation = world.observe_without_write(&super::samples(&millicores, now), now);
-        assert!(observation.writes.is_empty());
+        assert_eq!(observation.writes, []);
     }
 }
 

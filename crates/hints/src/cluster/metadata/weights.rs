@@ -269,7 +269,7 @@ impl StoredWeights {
         };
         let time = Timestamp::from_second(now.as_second().max(earliest)).ok()?;
         let value = Self::parse(format!("{time} {weights}").trim_end())?;
-        let tuning = previous.map(Self::tuning).unwrap_or_default();
+        let tuning = previous.map_or_default(Self::tuning);
         Some(value.with_tuning(tuning.without_spread()))
     }
 

@@ -381,6 +381,6 @@ mod tests {
         let json = r#"{"kind":"EndpointSlice","metadata":{"name":"x","managedFields":[{"a":1}]},"endpoints":null,"ports":null}"#;
         let slice: EndpointSlice<Box<str>> = serde_json::from_str(json).unwrap();
         assert_eq!(slice.malformed_field(), None);
-        assert!(slice.endpoints.items().is_empty());
+        assert_eq!(slice.endpoints.items(), []);
     }
 }

@@ -74,7 +74,7 @@ impl ServiceRecord {
                 _ => None,
             },
             hints_unused: read_hints_unused(wire),
-            policies: spec.map(TrafficPolicies::read).unwrap_or_default(),
+            policies: spec.map_or_default(TrafficPolicies::read),
             malformed_field: wire.malformed_field(),
         }
     }

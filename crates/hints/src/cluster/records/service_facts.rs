@@ -79,16 +79,16 @@ impl ServiceFacts {
         let follows_hints = wire.metadata().and_then(|it| it.annotation(FOLLOWS_HINTS));
         let mut facts = Self {
             has_owner: owners.is_some_and(|all| !all.iter().all(is_service)),
-            detours: wire.metadata().map(detours).unwrap_or_default(),
+            detours: wire.metadata().map_or_default(detours),
             follows_hints: follows_hints.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
             has_node_port: spec.is_some_and(has_node_port),
             has_distribution: distribution.is_some_and(|it| !it.is_empty()),
             says_prefer_close: distribution == Some("PreferClose"),
-            annotations: wire.metadata().map(changeable).unwrap_or_default(),
+            annotations: wire.metadata().map_or_default(changeable),
             ..Self::default()
         };
-        let ports = spec.map(|it| it.ports.items()).unwrap_or_default();
+        let ports = spec.map_or_default(|it| it.ports.items());
         for port in ports.iter().filter_map(Loose::get) {
             facts.add_port(port);
         }

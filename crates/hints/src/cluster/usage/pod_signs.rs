@@ -149,7 +149,7 @@ mod tests {
     #[test]
     fn a_gateway_of_istio_has_no_sidecar() {
         let proxy = json!({"name": "istio-proxy"});
-        assert!(PodSign::read(&json!({"containers": [proxy]})).is_empty());
+        assert_eq!(PodSign::read(&json!({"containers": [proxy]})), []);
         let pod = json!({"containers": [{"name": "app"}, proxy]});
         assert_eq!(PodSign::read(&pod)[0].1, PodSign::IstioSidecar);
     }

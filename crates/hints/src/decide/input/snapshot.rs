@@ -183,7 +183,7 @@ impl<'a> Snapshot<'a> {
     /// What is stored beside the weights.
     pub fn tuning(&self) -> Tuning {
         let weights = self.weights.as_ref();
-        weights.map(StoredWeights::tuning).unwrap_or_default()
+        weights.map_or_default(StoredWeights::tuning)
     }
 
     /// The [unanswered gain](StoredWeights::unanswered) of the load loop's last step.

@@ -237,10 +237,10 @@ mod tests {
         let grown = slice(
             r#"{"endpoints":[{"addresses":["10.0.0.1"],"targetRef":{"uid":"1"}},{"addresses":["10.0.0.3"]}]}"#,
         );
-        assert!(kept(&grown, Some(&stored)).is_empty());
+        assert_eq!(kept(&grown, Some(&stored)), [] as [&str; 0]);
         let another_pod = slice(r#"{"endpoints":[{"addresses":["10.0.0.1"]}]}"#);
-        assert!(kept(&another_pod, Some(&stored)).is_empty());
-        assert!(kept(&another_pod, None).is_empty());
+        assert_eq!(kept(&another_pod, Some(&stored)), [] as [&str; 0]);
+        assert_eq!(kept(&another_pod, None), [] as [&str; 0]);
     }
 
     #[test]
@@ -248,14 +248,17 @@ mod tests {
         let stored = |length| endpoints(&[(1, true, &[&"a".repeat(length)])]);
         let duplicates = endpoints(&[(1, true, &[]), (1, true, &[])]);
         assert_eq!(kept(&duplicates, Some(&stored(253))).len(), 2);
-        assert!(kept(&duplicates, Some(&stored(254))).is_empty());
+        assert_eq!(kept(&duplicates, Some(&stored(254))), [] as [&str; 0]);
     }
 
     #[test]
     fn complete_sent_hints_win_over_incomplete_stored_hints() {
         let sent = endpoints(&[(1, true, &["a"]), (2, true, &["b"])]);
-        assert!(kept(&sent, None).is_empty());
-        assert!(kept(&sent, Some(&endpoints(&[(1, true, &["b"])]))).is_empty());
+        assert_eq!(kept(&sent, None), [] as [&str; 0]);
+        assert_eq!(
+            kept(&sent, Some(&endpoints(&[(1, true, &["b"])]))),
+            [] as [&str; 0]
+        );
         let partly = endpoints(&[(1, true, &["a"]), (2, true, &[])]);
         assert_eq!(kept(&partly, None), ["-0/hints"]);
     }

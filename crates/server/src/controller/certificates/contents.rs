@@ -122,7 +122,7 @@ impl ServerCertificate {
 impl Contents {
     /// Parses the Secret's data and skips unusable entries.
     pub fn read(data: &Data) -> Self {
-        let pem = data.get(BUNDLE).map(Vec::as_slice).unwrap_or_default();
+        let pem = data.get(BUNDLE).map_or_default(Vec::as_slice);
         let mut bundle: Vec<Certificate> = Vec::new();
         for ca in read::certificates(pem).0 {
             // A certificate that can't issue others is of no use in the bundle.

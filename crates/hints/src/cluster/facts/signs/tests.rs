@@ -55,7 +55,7 @@ fn a_route_names_only_its_services() {
     assert_eq!(backends(&ingress), ["blog/a", "blog/b"]);
     ingress["metadata"]["annotations"] =
         json!({"nginx.ingress.kubernetes.io/service-upstream": "true"});
-    assert!(backends(&ingress).is_empty());
+    assert_eq!(backends(&ingress), [] as [&str; 0]);
     let route = json!({"spec": {"rules": [7, {"backendRefs": [
         {"name": "a", "kind": "Service", "group": ""},
         {"name": "b", "namespace": "blog"},
@@ -120,9 +120,9 @@ fn a_virtual_service_counts_if_a_gateway_uses_it() {
         "tcp": to("b.blog.svc.cluster.local"),
         "tls": to("c.example.com"),
     }});
-    assert!(backends(&route).is_empty());
+    assert_eq!(backends(&route), [] as [&str; 0]);
     route["spec"]["gateways"] = json!(["mesh"]);
-    assert!(backends(&route).is_empty());
+    assert_eq!(backends(&route), [] as [&str; 0]);
     route["spec"]["http"][0]["match"] = json!([{"gateways": ["edge"]}]);
     assert_eq!(backends(&route), ["shop/a"]);
     route["spec"]["gateways"] = json!(["mesh", "edge/public"]);

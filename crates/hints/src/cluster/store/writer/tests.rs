@@ -78,7 +78,7 @@ fn a_slice_that_changes_its_service_leaves_the_old_one() {
         1
     );
     writer.remove_slice("shop/x");
-    assert!(writer.cluster().service_names().is_empty());
+    assert_eq!(writer.cluster().service_names(), []);
 }
 
 #[test]
@@ -390,7 +390,7 @@ fn capacity_waits_for_the_complete_list() {
     writer.begin(Resource::Nodes);
     writer.apply_node(&node("n1", "a", "True"), now());
     writer.update_capacity(now());
-    assert!(writer.cluster().capacity().capacity.zones.is_empty());
+    assert_eq!(writer.cluster().capacity().capacity.zones, []);
     writer.finish(Resource::Nodes, now());
     assert_eq!(writer.cluster().capacity().capacity.zones.len(), 1);
 }
