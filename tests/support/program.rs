@@ -29,13 +29,7 @@ pub fn binary() -> OsString {
 
 /// The binary that cargo built for this test program.
 fn built() -> OsString {
-    if let Some(path) = std::env::var_os("CARGO_BIN_EXE_zonewise") {
-        return path;
-    }
-    // Older versions of cargo set that variable only while they compile. Test programs are in `deps`, beside the binary.
-    let mut path = std::env::current_exe().expect("the test program has a path");
-    path.pop();
-    path.with_file_name("zonewise").into()
+    std::env::var_os("CARGO_BIN_EXE_zonewise").expect("cargo runs the test program")
 }
 
 /// A shell that removes temporary folders and kills child processes, even if this test program is killed.
