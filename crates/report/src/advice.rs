@@ -438,6 +438,10 @@ impl<'a> Advice<'a> {
         findings::code_of(mesh)
     }
 
+    pub fn has_idle_peers(&self) -> bool {
+        self.signs.has_idle_peers(self.run.snapshot.tuning())
+    }
+
     fn objects(&self, objection: &Objection) -> bool {
         self.objections.contains(objection)
     }

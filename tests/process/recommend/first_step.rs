@@ -74,6 +74,25 @@ fn a_first_step_counts_as_no_saving() {
 }
 
 #[test]
+fn a_first_step_that_a_new_setting_is_about_to_end_counts_as_no_saving() {
+    let web = stored(Workload::new("shop/web", TWO_EACH, 450), OF_START, 20);
+    let report = recommend(&cluster(&[], &[web.annotated(SPREAD, "100%")]), "");
+    assert_eq!(steps(&report["totals"]["inZone"])[0], "33");
+}
+
+#[test]
+fn a_start_with_one_working_pod_says_so_and_expects_no_gain() {
+    let mut web = Workload::new("shop/web", TWO_EACH, 1);
+    web.pods[0].1 = 60;
+    let web = stored(web, "spread=100,cause=start", 5);
+    let advice = advice_for(web.clone());
+    assert_eq!(outcome(&advice), "some pods are idle");
+    assert_eq!(steps(&advice["inZone"]), ["33"; 3]);
+    let report = cluster(&[], &[web]).report("shop/web -f a").to_string();
+    assert!(report.contains("only an elected pod listens"), "{report}");
+}
+
+#[test]
 fn a_later_step_counts_only_as_far_as_the_load_has_followed() {
     for (tuning, in_zone) in [
         ("spread=0", "100"),

@@ -33,11 +33,13 @@ use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::{NetSwitch, Policy};
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::planner::reason::{ReasonName, Skip};
 use zonewise_hints::planner::zone_set::ZoneSet;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{sentence, share};
-use zonewise_load::{FullPod, ONE_THREAD, Silence, is_among_idle_pods, no_effect_message};
+use zonewise_load::{
+    FullPod, ONE_THREAD, Silence, SpreadWait, is_among_idle_pods, no_effect_message,
+};
 
 use super::change::ServiceChange;
 use super::effect::Effect;
@@ -620,6 +622,11 @@ impl Subject<'_> {
             return ActionVerdict::none(NOT_SHOWN, message);
         }
         let tuning = self.snapshot.tuning();
+        let signs = self.survey.signs(self.name, self.state.slices.iter());
+        if signs.has_idle_peers(tuning) {
+            let message = format!("Its spread stays, because {}.", SpreadWait::IdlePeer);
+            return ActionVerdict::none(Skip::IdlePods.brief(), message);
+        }
         let spread = tuning.spread;
         let mut verdict = self.as_it_is();
         if spread > self.snapshot.fixed_spread() && !self.row.changes {

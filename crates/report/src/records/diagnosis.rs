@@ -91,6 +91,11 @@ impl Diagnosis {
         {
             let message = "No problem is known, but the pods have no CPU limit, and may be full.";
             (Condition::NotMeasured, message)
+        } else if advice.has_idle_peers() {
+            let message = "No pod is overloaded, but some pods work while others are idle, so the \
+                           spread stays. Probably only an elected pod listens, or clients keep \
+                           their connections.";
+            (Condition::Healthy, message)
         } else if run.is_in_test() {
             let message = "No pod is overloaded, but the Service is at its first step, which \
                            counts as no saving. If it stays there, clients probably keep their \

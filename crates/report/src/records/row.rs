@@ -189,9 +189,10 @@ impl ServiceRow {
             }
         };
         count_only_answered(&mut after_effect);
-        // Hints that are not yet those of the first step may have been answered.
-        if !(run.needs_write && run.is_in_test()) {
-            count_only_answered(&mut now_effect);
+        count_only_answered(&mut now_effect);
+        // The stored hints are those of a first step, even if other settings are about to end it.
+        if run.needs_write && run.snapshot.tuning().is_test {
+            now_effect.in_zone_share = without_hints.in_zone_share;
         }
         let mut placement = advice.placement().map(Box::new);
         if let Some(placement) = &mut placement {

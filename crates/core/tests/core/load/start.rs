@@ -181,6 +181,7 @@ fn a_start_takes_no_step_while_only_an_elected_pod_works() {
     for (pods, millicores) in [
         ("a b", vec![50.0, 0.0]),
         ("a c", vec![13.0, 6.0]),
+        ("a c", vec![15.0, 8.0]),
         ("a b c", vec![150.0, 10.0, 10.0]),
     ] {
         let mut world = starting(pods);

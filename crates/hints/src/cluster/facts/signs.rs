@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use self::proxies::Proxy;
 use self::routes::GRANT;
+use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
 use crate::cluster::parse::value::{items, text};
@@ -16,6 +17,7 @@ use crate::cluster::records::detours::ALB;
 use crate::cluster::records::service_facts::ServiceFacts;
 use crate::cluster::store::Bypass;
 use crate::cluster::usage::pod_signs::PodSign;
+use crate::planner::floor::EVEN;
 use crate::words::printable;
 
 /// What routes and pods show about a Service. The default is all that the webhook knows.
@@ -24,6 +26,14 @@ pub struct ServiceSigns {
     pub bypass: Option<Bypass>,
     /// One pod with a sign is enough, except for [`PodSign::NotAmbient`].
     pub pods: Vec<PodSign>,
+}
+
+impl ServiceSigns {
+    /// Whether some pods work and others are idle, under hints that don't explain that. The load
+    /// loop then takes no step.
+    pub fn has_idle_peers(&self, tuning: Tuning) -> bool {
+        (tuning.spread == EVEN || tuning.is_test) && self.pods.contains(&PodSign::IdleBesideWorkers)
+    }
 }
 
 /// The Services whose pods get traffic straight from a proxy or a load balancer.

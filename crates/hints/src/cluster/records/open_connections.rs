@@ -25,7 +25,10 @@ const PROTOCOLS: [&str; 30] = [
 ];
 
 /// The inputs of Logstash and Fluentd. Only a whole name counts, because `forward-auth` is HTTP.
-const LOG_SHIPPERS: [&str; 3] = ["beats", "forward", "forwarder"];
+#[rustfmt::skip]
+const LOG_SHIPPERS: [&str; 7] = [
+    "beats", "filebeat", "lumberjack", "forward", "forwarder", "fluent-forward", "fluentforward",
+];
 
 const HTTP: [&str; 2] = ["http", "https"];
 

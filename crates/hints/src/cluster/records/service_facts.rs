@@ -244,6 +244,10 @@ mod tests {
                 Some("15012"),
             ),
             (json!({"name": "beats", "port": 1}), Some("beats")),
+            (
+                json!({"name": "fluent-forward", "port": 1}),
+                Some("fluent-forward"),
+            ),
             (json!({"port": 24224}), Some("24224")),
             (json!({"name": "forward-auth", "port": 1}), None),
             (json!(7), None),

@@ -162,7 +162,11 @@ impl ServiceState {
     fn has_only_metrics(&self) -> bool {
         const WORDS: [&str; 3] = ["prometheus", "exporter", "monitoring"];
         // Only a whole name counts, because `admin-api` can be the main port of a program.
-        const NAMES: [&str; 4] = ["admin", "debug", "health", "healthz"];
+        #[rustfmt::skip]
+        const NAMES: [&str; 12] = [
+            "admin", "debug", "health", "healthz", "management", "mgmt", "actuator", "pprof", "status", "stats",
+            "telemetry", "jmx",
+        ];
         let is_for_metrics = |port: &PortKey| {
             let mut words = port.name.split('-');
             words.any(|word| word.ends_with("metrics") || WORDS.contains(&word))

@@ -193,12 +193,12 @@ impl Samples {
     /// Whether one of these `loads` is idle and another works, although the pods should get the same
     /// traffic. The idle pod may be a spare replica that does not listen.
     ///
-    /// Example: 6 millicores are idle beside 13, and so are 40 beside 500. 15 are idle beside 80,
+    /// Example: 8 millicores are idle beside 15, and so are 40 beside 500. 15 are idle beside 80,
     /// unless a third pod uses 25. 150 beside 400 are work.
     pub fn has_idle_beside_workers(&self, loads: &[f64]) -> bool {
         let most = loads.iter().copied().fold(0.0, f64::max);
         let count_below = |idle_levels: f64| {
-            let limit = (idle_levels * self.idle_below).clamp(most / 10.0, most / 2.0);
+            let limit = (idle_levels * self.idle_below).clamp(most / 10.0, most / 1.5);
             loads.iter().filter(|load| **load < limit).count()
         };
         // A spare replica can use several times the idle level. But so can a quiet pod that works,

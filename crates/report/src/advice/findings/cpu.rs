@@ -76,6 +76,9 @@ pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
 fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     const ONE_CORE: &str =
         "It counts at most one core for a container, unless a sample shows more or you set";
+    if advice.has_idle_peers() {
+        return "The next step waits until all pods work.".into();
+    }
     if advice.run.is_in_test() {
         return "This first step gives some pods more traffic than others on purpose, and may exceed \
                 the threshold. The next step waits until samples show that the load follows."
