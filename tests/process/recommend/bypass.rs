@@ -93,6 +93,7 @@ fn guessed(web: &Workload) -> Vec<(&'static str, Vec<Value>)> {
             patched(web, "EndpointSlice", &port("http-metrics")),
         ),
         ("admin", patched(web, "EndpointSlice", &port("admin"))),
+        ("mgmt", patched(web, "EndpointSlice", &port("http-mgmt"))),
     ]
 }
 

@@ -74,10 +74,25 @@ fn a_first_step_counts_as_no_saving() {
 }
 
 #[test]
-fn a_first_step_that_a_new_setting_is_about_to_end_counts_as_no_saving() {
-    let web = stored(Workload::new("shop/web", TWO_EACH, 450), OF_START, 20);
-    let report = recommend(&cluster(&[], &[web.annotated(SPREAD, "100%")]), "");
-    assert_eq!(steps(&report["totals"]["inZone"])[0], "33");
+fn a_first_step_counts_as_no_saving_beside_a_new_or_an_invalid_setting() {
+    for (key, value) in [
+        (SPREAD, "100%"),
+        ("zonewise.dev/overload-threshold", "much"),
+    ] {
+        let web = stored(Workload::new("shop/web", TWO_EACH, 450), OF_START, 20);
+        let report = recommend(&cluster(&[], &[web.annotated(key, value)]), "");
+        assert_eq!(steps(&report["totals"]["inZone"])[0], "33", "{key}");
+    }
+}
+
+#[test]
+fn quiet_pods_that_all_work_keep_their_forecast() {
+    let mut web = Workload::new("shop/web", TWO_EACH, 0);
+    for (pod, millicores) in web.pods.iter_mut().zip([16, 9, 13, 12, 14, 11]) {
+        pod.1 = millicores;
+    }
+    let advice = advice_for(stored(web, "spread=100,cause=start", 5));
+    assert_eq!(steps(&advice["inZone"])[2], "100", "{advice}");
 }
 
 #[test]

@@ -92,9 +92,9 @@ impl Diagnosis {
             let message = "No problem is known, but the pods have no CPU limit, and may be full.";
             (Condition::NotMeasured, message)
         } else if advice.has_idle_peers() {
-            let message = "No pod is overloaded, but some pods work while others are idle, so the \
-                           spread stays. Probably only an elected pod listens, or clients keep \
-                           their connections.";
+            let message = "No pod is overloaded, but some pods work while others are idle, so \
+                           zonewise takes no further step. Probably only an elected pod listens, \
+                           or clients keep their connections.";
             (Condition::Healthy, message)
         } else if run.is_in_test() {
             let message = "No pod is overloaded, but the Service is at its first step, which \

@@ -29,7 +29,7 @@ pub struct ServiceSigns {
 }
 
 impl ServiceSigns {
-    /// Whether some pods work and others are idle, under hints that don't explain that. The load
+    /// Whether some pods are idle although the hints send them traffic, and others work. The load
     /// loop then takes no step.
     pub fn has_idle_peers(&self, tuning: Tuning) -> bool {
         (tuning.spread == EVEN || tuning.is_test) && self.pods.contains(&PodSign::IdleBesideWorkers)

@@ -163,9 +163,9 @@ impl ServiceState {
         const WORDS: [&str; 3] = ["prometheus", "exporter", "monitoring"];
         // Only a whole name counts, because `admin-api` can be the main port of a program.
         #[rustfmt::skip]
-        const NAMES: [&str; 12] = [
-            "admin", "debug", "health", "healthz", "management", "mgmt", "actuator", "pprof", "status", "stats",
-            "telemetry", "jmx",
+        const NAMES: [&str; 11] = [
+            "admin", "debug", "health", "healthz", "management", "mgmt", "actuator", "pprof",
+            "status", "stats", "jmx",
         ];
         let is_for_metrics = |port: &PortKey| {
             let mut words = port.name.split('-');

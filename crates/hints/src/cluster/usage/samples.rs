@@ -197,14 +197,14 @@ impl Samples {
     /// unless a third pod uses 25. 150 beside 400 are work.
     pub fn has_idle_beside_workers(&self, loads: &[f64]) -> bool {
         let most = loads.iter().copied().fold(0.0, f64::max);
-        let count_below = |idle_levels: f64| {
-            let limit = (idle_levels * self.idle_below).clamp(most / 10.0, most / 1.5);
+        let count_below = |idle_levels: f64, least_ratio: f64| {
+            let limit = (idle_levels * self.idle_below).clamp(most / 10.0, most / least_ratio);
             loads.iter().filter(|load| **load < limit).count()
         };
         // A spare replica can use several times the idle level. But so can a quiet pod that works,
         // so that counts only if it holds for all pods but one.
-        let has_one_worker = loads.len() > 1 && count_below(4.0) == loads.len() - 1;
-        most > self.idle_below && (count_below(2.0) > 0 || has_one_worker)
+        let has_one_worker = loads.len() > 1 && count_below(4.0, 1.5) == loads.len() - 1;
+        most > self.idle_below && (count_below(2.0, 2.0) > 0 || has_one_worker)
     }
 
     /// Whether the load is CPU. Only CPU has an idle level, and only CPU can be compared with a pod's capacity.

@@ -83,7 +83,9 @@ impl Policy {
     /// The `planned` share in zone, less what the load has yet to show. Until it has followed the
     /// first step, nothing shows that hints move any traffic.
     pub fn answered_share(&self, snapshot: &Snapshot<'_>, planned: f64, without_hints: f64) -> f64 {
-        if self.is_in_test(snapshot) {
+        // An invalid annotation keeps the stored hints.
+        let keeps_test = snapshot.tuning().is_test && self.params.is_err();
+        if self.is_in_test(snapshot) || keeps_test {
             return without_hints;
         }
         let answered = planned - f64::from(snapshot.unanswered()) / 100.0;
