@@ -21,8 +21,8 @@ CARGO_AUDIT := $(CACHE)/cargo-audit/0.23.0/bin/cargo-audit
 CRANE := $(CACHE)/crane/v0.21.6/crane
 PAGE_MODULES := tests/page/node_modules/.package-lock.json
 
-# Rust for the other platforms of a release. It is the newest on conda-forge, so its commands ignore `rust-version`.
-CROSS_RUST := $(CACHE)/cross-rust/1.96.0
+# Rust for the other platforms of a release. It is the newest that conda-forge has for all of them, so its commands ignore `rust-version`.
+CROSS_RUST := $(CACHE)/cross-rust/1.94.0
 ARM64 := aarch64-unknown-linux-gnu
 MACOS := aarch64-apple-darwin
 WINDOWS := x86_64-pc-windows-msvc
