@@ -181,12 +181,14 @@ fn judge(
     let policy = Policy::of(&snapshot, name, survey.settings);
     let is_covered = policy.cover.is_some();
     let heuristic = policy.params().map(|it| it.heuristic);
+    let signs = survey.signs(name, state.slices.iter());
     let service = Subject {
         survey,
         planned,
         effect,
         uses_overlap: heuristic == Some(Heuristic::Overlap) && !is_covered,
-        objections: survey.objections(name),
+        objections: survey.objections_by(name, &signs),
+        has_idle_peers: signs.has_idle_peers(snapshot.tuning()),
         name,
         snapshot: &snapshot,
         state,
@@ -221,6 +223,7 @@ struct Subject<'a> {
     effect: Effect,
     uses_overlap: bool,
     objections: Vec<Objection>,
+    has_idle_peers: bool,
     name: &'a Arc<str>,
     snapshot: &'a Snapshot<'a>,
     state: &'a ServiceState,
@@ -621,12 +624,11 @@ impl Subject<'_> {
                            their connections. Limit the age of connections.";
             return ActionVerdict::none(NOT_SHOWN, message);
         }
-        let tuning = self.snapshot.tuning();
-        let signs = self.survey.signs(self.name, self.state.slices.iter());
-        if signs.has_idle_peers(tuning) {
+        if self.has_idle_peers {
             let message = format!("Its spread stays, because {}.", SpreadWait::IdlePeer);
             return ActionVerdict::none(Skip::IdlePods.brief(), message);
         }
+        let tuning = self.snapshot.tuning();
         let spread = tuning.spread;
         let mut verdict = self.as_it_is();
         if spread > self.snapshot.fixed_spread() && !self.row.changes {
