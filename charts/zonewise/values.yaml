@@ -51,8 +51,8 @@ safetyNet:
 trafficDistribution: None
 
 # -- How hints are planned if neither a Service nor its Namespace opts in and the Service has no `trafficDistribution`:
-# `None`, or zonewise's `Auto`, `Overlap` or `PreferZone`. Cilium since 1.18 and kube-proxy 1.30 ignore these hints. There, annotate each
-# Service with `service.kubernetes.io/topology-mode: zonewise.dev/Overlap`.
+# `None`, or zonewise's `Auto`, `Overlap` or `PreferZone`. Cilium since 1.18 and kube-proxy 1.30 ignore these hints. There,
+# `zonewise recommend` names the setting for each Service.
 # `Overlap` skips the Services that hints would not help (docs/rollout.md#skipped-services). With another heuristic,
 # Kubernetes' rewrites can delay all endpoints: `zonewise explain -A --default-mode Auto` warns of that.
 # @section -- Behavior
@@ -101,7 +101,7 @@ capacity: cpu
 capacityNodeSelector: ""
 
 # -- Fraction of the counted nodes that may lack a zone or CPU; zonewise ignores these nodes. At 0, one such node stops
-# all hints, as in Kubernetes.
+# the hints of the Services whose weights do not follow the load, as in Kubernetes.
 # @section -- Behavior
 nodeInfoTolerance: 0
 

@@ -279,8 +279,9 @@ impl ClusterState {
             let advice = "label each node with topology.kubernetes.io/zone, and check that its kubelet reports CPU; \
                           or exclude nodes with --excluded-node-labels";
             let lacking = words::short_list(&lacking);
-            let message =
-                format!("no opted-in Service gets hints, since nodes lack zone or CPU: {lacking}");
+            let message = format!(
+                "Services that are weighted by the nodes get no hints, since nodes lack zone or CPU: {lacking}"
+            );
             let blocked = self.blocked_by_nodes();
             // This is a failure only if an installed zonewise withholds hints because of these nodes.
             if blocked.is_empty() || !is_installed {
@@ -697,7 +698,7 @@ mod tests {
         };
         assert_eq!(
             check(0),
-            "no opted-in Service gets hints, since nodes lack zone or CPU: bare (no zone)"
+            "Services that are weighted by the nodes get no hints, since nodes lack zone or CPU: bare (no zone)"
         );
         assert_eq!(
             check(500_000),

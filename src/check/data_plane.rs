@@ -11,7 +11,7 @@ use zonewise_hints::cluster::facts::data_plane::Requirement;
 use zonewise_hints::words;
 
 use super::api_groups::ApiGroups;
-use super::opt_ins::{ANNOTATE, OptIns};
+use super::opt_ins::{ASK_RECOMMEND, OptIns};
 use super::report::count_and_list;
 
 /// Reports which data plane serves ClusterIPs and whether it follows zone hints.
@@ -69,8 +69,7 @@ fn lent_pods(services: &[String]) -> Finding {
         "the data plane can drop external traffic, because Auto hints a pod only for other zones in {}",
         count_and_list(services)
     );
-    let advice = "annotate each such Service with zonewise.dev/heuristic: Overlap";
-    warning(message, advice).for_services(services.to_vec())
+    warning(message, ASK_RECOMMEND).for_services(services.to_vec())
 }
 
 /// Adds whether the data plane sees each opt-in, and whether it can lose external traffic.
@@ -88,8 +87,8 @@ async fn for_services(guess: Guess, opt_ins: &OptIns) -> Finding {
     let program = &needs.program;
     match opt_ins.matching(|it| !needs.requirement.is_met(it)).await {
         Ok(unseen) if unseen.is_empty() => finding.noting(&format!(
-            "{program} does not read zonewise.dev/heuristic, so to opt in, {}",
-            opt_in_advice(&needs)
+            "{program} does not read zonewise.dev/heuristic, but needs {}; {ASK_RECOMMEND}",
+            needed(&needs)
         )),
         Ok(unseen) => finding.and(unmet_by(&needs, unseen)),
         Err(error) => {
@@ -99,28 +98,23 @@ async fn for_services(guess: Guess, opt_ins: &OptIns) -> Finding {
     }
 }
 
-/// How to opt in, so that the program sees it.
-fn opt_in_advice(needs: &Needs) -> &'static str {
+/// What the program reads.
+fn needed(needs: &Needs) -> &'static str {
     match needs.requirement {
-        Requirement::Auto => {
-            "annotate each Service with service.kubernetes.io/topology-mode: Auto and zonewise.dev/heuristic: Overlap"
-        }
-        _ => ANNOTATE,
+        Requirement::Auto => "topology-mode: Auto on the Service itself",
+        _ => "topology-mode on the Service itself",
     }
 }
 
 /// The warning for the `services` that do not meet the requirement.
 pub(crate) fn unmet_by(needs: &Needs, services: Vec<String>) -> Finding {
     let message = format!(
-        "{} does not see the setting that opts in, and so ignores the hints, of {}",
+        "{} needs {}, and so ignores the hints of {}",
         needs.program,
+        needed(needs),
         count_and_list(&services)
     );
-    let advice = format!(
-        "{}; zonewise.dev/heuristic alone, a Namespace's annotations and defaultMode do not reach the data plane",
-        opt_in_advice(needs)
-    );
-    warning(message, advice).for_services(services)
+    warning(message, ASK_RECOMMEND).for_services(services)
 }
 
 /// The warning for slices that zonewise ignores. They get no hints, but kube-proxy still reads them.

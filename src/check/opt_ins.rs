@@ -8,10 +8,10 @@ use tokio::sync::OnceCell;
 use zonewise_client::api::{ApiError, loader};
 use zonewise_hints::cluster::store::{Cluster, Resource, ServiceState, Writer};
 
-/// The advice for Services whose opt-in a data plane does not see. Cilium and kube-proxy 1.30 accept any value but `Disabled`,
-/// and Kubernetes writes no hints for this one.
-pub(super) const ANNOTATE: &str =
-    "annotate each Service with service.kubernetes.io/topology-mode: zonewise.dev/Overlap";
+/// The advice for Services that need a setting. New hints can reset connections or fill a pod, and
+/// only `recommend` checks both.
+pub(super) const ASK_RECOMMEND: &str =
+    "run zonewise recommend, which names the change for each Service where it is safe";
 
 /// The opted-in Services. Few clusters need their settings, so they are listed on first use.
 pub(super) struct OptIns {

@@ -57,8 +57,8 @@ const PROXIES: [Proxy; 6] = [
         own_routing: Some(OwnRouting {
             applies_to: |service| service.traffic_distribution.is_some(),
             settings: "trafficDistribution",
-            advice: "remove trafficDistribution from the Services with clients in the mesh, and opt them in with \
-                     topology-mode: zonewise.dev/Overlap",
+            advice: "remove trafficDistribution from the Services with clients in the mesh, and use Istio's own \
+                     locality load balancing",
         }),
     },
     Proxy {

@@ -6,7 +6,7 @@ use std::fmt;
 use zonewise_client::finding::{Finding, failure, ok, warning};
 use zonewise_client::versions::{MATCH_CONDITIONS, PREFER_SAME, TRAFFIC_DISTRIBUTION, Version};
 
-use super::opt_ins::ANNOTATE;
+use super::opt_ins::ASK_RECOMMEND;
 
 pub(super) fn api_server(git_version: &str, server: impl fmt::Display) -> Finding {
     let message = format!("{git_version} at {server}");
@@ -28,7 +28,7 @@ pub(super) fn skew(server: Option<Version>, kubelets: &BTreeSet<Version>) -> Fin
     };
     if server < TRAFFIC_DISTRIBUTION {
         let message = "drops spec.trafficDistribution unless a feature gate is on";
-        return warning(format!("API server {server} {message}"), ANNOTATE);
+        return warning(format!("API server {server} {message}"), ASK_RECOMMEND);
     }
     let server = if server < PREFER_SAME {
         format!(

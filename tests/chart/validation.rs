@@ -130,8 +130,10 @@ fn conditions_send_annotated_objects_and_hinted_slices_that_people_write() {
     let annotated = condition(
         "has-a-topology-annotation",
         "[object, oldObject].exists(it, it != null && \
-         it.metadata.?annotations.orValue({}).exists(key, key.startsWith('zonewise.dev/') || \
-         key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints', 'cpu.zonewise.dev/threads']))",
+         (it.metadata.?annotations.orValue({}).exists(key, key.contains('zonewise') || \
+         key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints']) || \
+         it.metadata.?labels.orValue({}).exists(key, key.contains('zonewise.dev/') || \
+         key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints'])))",
     );
     let annotated = [&common[..], &[annotated]].concat();
     assert_eq!(of(SERVICES), annotated);

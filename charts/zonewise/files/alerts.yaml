@@ -113,7 +113,7 @@
   for: 10m
   labels: {severity: warning}
   annotations:
-    summary: "{{ $value }} nodes lack a zone or CPU, so no opted-in Service gets hints."
+    summary: "{{ $value }} nodes lack a zone or CPU, so Services that are weighted by the nodes get no hints."
     description: >-
       zonewise can't know the zones' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All
       hints of opted-in Services are removed as slices are written.

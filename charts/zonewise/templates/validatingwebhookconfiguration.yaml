@@ -57,9 +57,9 @@ webhooks:
   expression: "!has(object.metadata.deletionTimestamp)"
 {{- end }}
 {{- define "zonewise.annotatedConditions" -}}
-# A write that removes the last annotation counts, too. On CREATE there is no old object.
+# Labels and other prefixes get a warning. A write that removes the last annotation counts, too. On CREATE there is no old object.
 - name: has-a-topology-annotation
-  expression: "[object, oldObject].exists(it, it != null && it.metadata.?annotations.orValue({}).exists(key, key.startsWith('zonewise.dev/') || key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints', 'cpu.zonewise.dev/threads']))"
+  expression: "[object, oldObject].exists(it, it != null && (it.metadata.?annotations.orValue({}).exists(key, key.contains('zonewise') || key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints']) || it.metadata.?labels.orValue({}).exists(key, key.contains('zonewise.dev/') || key in ['service.kubernetes.io/topology-mode', 'service.kubernetes.io/topology-aware-hints'])))"
 {{- end }}
 {{- define "zonewise.hintedConditions" -}}
 # A write that removes hints counts, too. On CREATE there is no old object.

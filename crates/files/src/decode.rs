@@ -22,7 +22,12 @@ const FREE_ITEMS: usize = 500_000;
 /// The most compact JSON of Kubernetes' objects and of traces has 13 bytes for each comma.
 const BYTES_PER_ITEM: usize = 10;
 
-/// Refuses text such as `[0,0,…]` before it is parsed. Each value takes up to a hundred bytes of memory, however short it is.
+/// The same for objects and lists that are not empty. Compact JSON of Kubernetes' objects has about
+/// 20 bytes or more for each.
+const BYTES_PER_CONTAINER: usize = 16;
+
+/// Refuses text such as `[0,0,…]` or `{"":{"":…}}` before it is parsed. However short they are, a
+/// value takes up to a hundred bytes of memory, and an object over six hundred.
 ///
 /// # Errors
 /// If the text has too many items for its size.
@@ -35,6 +40,7 @@ pub fn check_density(text: &[u8]) -> io::Result<()> {
 #[derive(Default)]
 struct Density {
     items: usize,
+    containers: usize,
     bytes: usize,
 }
 
@@ -44,16 +50,24 @@ impl Density {
         let is_yaml_item = |at: &usize| text.get(at + 1).is_some_and(u8::is_ascii_whitespace);
         let dashes = memchr::memchr_iter(b'-', text).filter(is_yaml_item).count();
         self.items += commas + dashes;
+        let has_content = |at: &usize| !matches!(text.get(at + 1), Some(b'}' | b']'));
+        self.containers += memchr::memchr2_iter(b'{', b'[', text)
+            .filter(has_content)
+            .count();
         self.bytes += text.len();
     }
 
     fn check(&self) -> io::Result<()> {
-        let items = self.items;
-        if items > FREE_ITEMS + self.bytes / BYTES_PER_ITEM {
-            return Err(invalid(format!(
-                "its {items} list items exceed the limit of {FREE_ITEMS} plus one for every {BYTES_PER_ITEM} bytes; check that \
-                 this is the right file"
-            )));
+        for (count, what, bytes_each) in [
+            (self.items, "list items", BYTES_PER_ITEM),
+            (self.containers, "objects and lists", BYTES_PER_CONTAINER),
+        ] {
+            if count > FREE_ITEMS + self.bytes / bytes_each {
+                return Err(invalid(format!(
+                    "its {what} exceed the limit of {FREE_ITEMS} plus one for every {bytes_each} bytes; check that \
+                     this is the right file"
+                )));
+            }
         }
         Ok(())
     }

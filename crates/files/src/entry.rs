@@ -12,6 +12,7 @@ use zonewise_hints::cluster::facts::signs::routes::ROUTES;
 use zonewise_hints::cluster::parse::loose::{Field, Loose, Shape};
 use zonewise_hints::cluster::store::{Resource, ServiceUpdate};
 
+use super::bounded::{Containers, MAX_CONTAINERS};
 use super::data_plane::DataPlaneObjects;
 use super::error::{ContentError, excerpt};
 use super::metrics::{self, PodUsage};
@@ -205,6 +206,7 @@ impl<'de, T: FromObject> Visitor<'de> for EntryVisitor<T> {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Entry<T>, A::Error> {
         let mut items = None;
         let mut others = Map::new();
+        let mut containers = Containers::default();
         while let Some(key) = map.next_key::<String>()? {
             if key == "items" {
                 let value = map.next_value()?;
@@ -213,8 +215,13 @@ impl<'de, T: FromObject> Visitor<'de> for EntryVisitor<T> {
                 }
                 items = Some(value);
             } else {
-                others.insert(key, map.next_value()?);
+                others.insert(key, map.next_value_seed(&mut containers)?);
             }
+        }
+        if containers.exceed_limit() {
+            return Ok(Entry::Invalid(format!(
+                "one object exceeds the limit of {MAX_CONTAINERS} maps and lists; check that this is the right file"
+            )));
         }
 
         let items = items.unwrap_or(Loose::Absent);

@@ -17,6 +17,7 @@
     reason = "this crate's documentation is for contributors"
 )]
 
+mod bounded;
 mod data_plane;
 mod decode;
 mod entry;

@@ -14,6 +14,13 @@ const MAX_ALIAS_VALUES: usize = 1_000_000;
 /// How much text aliases may add to a file.
 const MAX_ALIAS_BYTES: usize = 64 << 20;
 
+/// A file may have this many merge keys, and one more for every [`BYTES_PER_MERGE`] bytes. Those
+/// inside an alias count for each use, so a long chain of merges exceeds that.
+const FREE_MERGES: usize = 1_000;
+
+/// The length of the shortest line with a merge key.
+const BYTES_PER_MERGE: usize = 7;
+
 type Documents<T> = Vec<Spanned<Entry<T>>>;
 
 pub(super) fn read<T: FromObject>(
@@ -30,7 +37,7 @@ pub(super) fn read<T: FromObject>(
     Ok(contents)
 }
 
-/// Parses all documents. Only the depth and what aliases add are limited, because the file's size bounds the rest.
+/// Parses all documents. Only the depth and what aliases and merges add are limited, because the file's size bounds the rest.
 fn parse<T: FromObject>(text: &str) -> Result<Documents<T>, Error> {
     // The totals include what aliases add. Without aliases, they stay below the length of the text.
     let options = serde_saphyr::options! {
@@ -44,7 +51,7 @@ fn parse<T: FromObject>(text: &str) -> Result<Documents<T>, Error> {
             max_documents: usize::MAX,
             max_aliases: usize::MAX,
             max_anchors: usize::MAX,
-            max_merge_keys: usize::MAX,
+            max_merge_keys: FREE_MERGES + text.len() / BYTES_PER_MERGE,
             enforce_alias_anchor_ratio: false,
         },
         alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: MAX_ALIAS_VALUES },
@@ -84,6 +91,15 @@ fn cause(error: &Error) -> YamlFault {
             breach: BudgetBreach::Depth { .. },
             ..
         } => return YamlFault::Limit(too_deep()),
+        Error::Budget {
+            breach: BudgetBreach::MergeKeys { .. },
+            ..
+        } => {
+            return YamlFault::Limit(format!(
+                "the merge keys exceed the limit of {FREE_MERGES} plus one for every {BYTES_PER_MERGE} bytes; use fewer \
+                 nested <<"
+            ));
+        }
         Error::Budget { .. }
         | Error::AliasReplayLimitExceeded { .. }
         | Error::AliasReplayStackDepthExceeded { .. } => {

@@ -13,6 +13,7 @@ mod needs;
 mod net;
 mod opt_in;
 mod prediction;
+pub(super) mod relief;
 mod safe_step;
 mod shared;
 pub(super) mod spread;

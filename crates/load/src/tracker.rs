@@ -20,6 +20,7 @@ use super::judge::reading::Reading;
 use super::learning::Learner;
 use super::learning::change::Change;
 use super::learning::handover::Handover;
+use super::learning::relief::Relief;
 use super::sample::measurement::{Measurement, PodLoads};
 use super::sample::namespace::{CachedService, NamespaceLoad};
 use super::sample::pods::{PodHistory, pods};
@@ -63,6 +64,7 @@ pub struct Tracker {
     last_trigger: Option<(Box<str>, f64)>,
     /// Only a Service whose weights follow its load has one.
     learner: Option<Box<Learner>>,
+    relief: Relief,
     handover: Handover,
 }
 
@@ -134,14 +136,13 @@ impl Tracker {
             doubted_loads: None,
         };
         self.meter.observe(reading, &shares);
-        let mut review = Ok(None);
-        if let Some(config_hash) = service.config_hash() {
+        let review = if let Some(config_hash) = service.config_hash() {
             let new = || Box::new(Learner::new(&service, config_hash, window));
             let learner = self.learner.get_or_insert_with(new);
-            review = learner.observe(config_hash, reading, &mut self.handover);
+            learner.observe(config_hash, reading, &mut self.handover)
         } else {
-            self.learner = None;
-        }
+            Ok(self.relief.observe(&mut self.learner, reading))
+        };
 
         let mut measurement = pod_loads.map(|pod_loads| pod_loads.fit);
         // The fit would take pods that do no work for spare capacity, and so would advice that relies on it.
@@ -195,7 +196,10 @@ impl Tracker {
             doubted_loads: None,
         };
         self.meter.observe(reading, &shares);
-        let update = self.learner.as_mut()?.glance(reading)?;
+        let update = match service.config_hash_for_relief() {
+            Some(_) => self.relief.observe(&mut self.learner, reading)?,
+            None => self.learner.as_mut()?.glance(reading)?,
+        };
         self.last_trigger.clone_from(&self.busy.fullest);
         Some((update.change, update.stored))
     }
@@ -225,7 +229,7 @@ impl Tracker {
     /// Whether the Service needs a [`Self::glance`] at each new sample, because its pods could fill up within a window.
     pub fn needs_glances(&self) -> bool {
         let Some(learner) = &self.learner else {
-            return false;
+            return self.relief.is_possible && self.busy.is_at_risk(&self.pods, self.window);
         };
         // The first samples of young pods can look quiet, because they began before the pods had traffic.
         learner.has_raised_threshold

@@ -87,9 +87,8 @@ fn warning(message: &str) -> (Status, String) {
 
 /// The finding about Cilium, which also says how to opt in.
 fn with_opt_in((status, message): (Status, String)) -> (Status, String) {
-    let opt_in = "Cilium does not read zonewise.dev/heuristic, so to opt in, annotate each Service with \
-                  service.kubernetes.io/topology-mode: zonewise.dev/Overlap";
-    (status, format!("{message}; {opt_in}"))
+    let opt_in = "Cilium does not read zonewise.dev/heuristic, but needs topology-mode on the Service itself";
+    (status, format!("{message}; {opt_in}; {ASK_RECOMMEND}"))
 }
 
 #[tokio::test]
@@ -152,7 +151,9 @@ async fn the_remedy_names_the_namespace_of_the_agents() {
     assert_eq!(
         line.advice.as_deref(),
         Some(
-            "set loadBalancer.serviceTopology=true in Cilium's Helm values, then restart the agents: \
+            "set loadBalancer.serviceTopology=true in Cilium's Helm values; so that hints reset no \
+             connections, also set the Helm values socketLB.enabled=true,socketLB.hostNamespaceOnly=false \
+             unless a service mesh forbids that, then restart the agents: \
              kubectl -n cilium rollout restart daemonset/cilium"
         )
     );

@@ -186,7 +186,7 @@ async fn strip(args: &StripArgs, caller: Caller) -> Result<(), Failure> {
         None => handover::Fallbacks::new(),
     };
     plan.leave_to_auto(|service| fallbacks.get(service).is_some_and(|it| it.has_auto_hints));
-    handover::report(args, &plan, &services, &fallbacks);
+    handover::report(args, caller, &plan, &services, &fallbacks);
     leftovers::report_spreads(&plan, &services);
     if plan.candidates.is_empty() {
         let text = if plan.leftovers.is_empty() {

@@ -35,7 +35,7 @@ pub(in crate::cli) struct DecisionArgs {
     #[arg(long, default_value = "cpu", value_parser = values::one_of(values::MEASURES), ignore_case = true)]
     capacity: Measure,
     /// Fraction of the counted nodes that may lack zone or CPU; these nodes are ignored. At 0, one such node disables
-    /// the hints of all opted-in Services, as in Kubernetes
+    /// the hints of the Services whose weights do not follow the load, as in Kubernetes
     #[arg(long, default_value = "0", value_parser = values::tolerance, allow_negative_numbers = true, value_name = "FRACTION")]
     node_info_tolerance: u32,
     /// Default of zonewise.dev/weights-from: with load, the weights of Overlap Services follow their pods' measured

@@ -6,11 +6,11 @@ use std::collections::HashSet;
 use serde::Deserialize as _;
 use serde_json::Value;
 use zonewise_hints::cluster::metadata::annotations::{
-    Annotations, InvalidValue, ON_NAMESPACES, ON_SERVICES, OWN_PREFIX, THREADS,
-    TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode, misplaced_on_namespace,
+    Annotations, InvalidValue, OWN_PREFIX, TopologyMode, misplaced_on_namespace,
     misplaced_on_own_namespace, misplaced_on_service,
 };
 use zonewise_hints::cluster::metadata::isolation::Isolation;
+use zonewise_hints::cluster::metadata::near_keys::{is_close, labels_in_vain, meant_key, misspelt};
 use zonewise_hints::cluster::parse::loose::{Field as _, Pairs};
 use zonewise_hints::cluster::parse::wire::{Metadata, Namespace, Service, Wire as _};
 use zonewise_hints::cluster::split;
@@ -114,13 +114,15 @@ fn mistakes(
     for (key, _) in metadata.annotations.get().into_iter().flat_map(Pairs::iter) {
         if key.starts_with(OWN_PREFIX) {
             all.extend(misplaced(key).map(mistake));
-        } else if let Some(meant) = meant_key(key)
-            && meant != key
-        {
-            let problem = format!("unknown annotation {key}; the closest is {meant}");
-            all.push(mistake(problem));
+        } else {
+            all.extend(misspelt(key).map(mistake));
         }
     }
+    // A selector can use such a label on purpose.
+    all.extend(labels_in_vain(metadata).map(|problem| Mistake {
+        is_tolerated: true,
+        ..mistake(problem)
+    }));
     if let Some(field) = metadata.malformed("") {
         let problem = format!("{field} is malformed; put each value in quotes");
         all.push(mistake(problem));
@@ -148,18 +150,4 @@ fn mistake_in_domain(mode: &str) -> Option<&'static str> {
 /// Whether an annotation configures hints, or is meant to.
 pub(in crate::cli) fn is_about_topology(key: &str) -> bool {
     key.starts_with(OWN_PREFIX) || meant_key(key).is_some()
-}
-
-/// The known key that differs from `key` in a few letters at most, as `zonewise.io/heuristic` does.
-fn meant_key(key: &str) -> Option<&'static str> {
-    let known = [TOPOLOGY_MODE, TOPOLOGY_AWARE_HINTS, THREADS].into_iter();
-    let mut known = known.chain(ON_SERVICES).chain(ON_NAMESPACES);
-    known.find(|known| is_close(known, key))
-}
-
-fn is_close(known: &str, written: &str) -> bool {
-    const MAX_EDITS: usize = 3;
-    // The distance is at least the difference in length, which is cheaper to compute.
-    known.len().abs_diff(written.len()) <= MAX_EDITS
-        && strsim::damerau_levenshtein(known, written) <= MAX_EDITS
 }

@@ -45,6 +45,7 @@ tests![
     safety_net::the_chart_value_lends_until_it_is_undone_or_uninstalled(),
     ways_out::the_leader_withdraws_the_hints_of_a_default_mode_that_has_ended(),
     ways_out::no_documented_way_out_overloads_a_pod(),
+    ways_out::kubectl_warns_of_unread_keys_and_the_job_gives_no_advice_by_the_load(),
     rendered::applying_the_manifest_twice_leaves_zonewise_hinting(),
     rendered::the_job_does_nothing_after_a_move_from_helm_to_manifests(),
     rendered::helm_uninstalls_what_kubectl_has_applied(),

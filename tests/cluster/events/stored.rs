@@ -41,7 +41,7 @@ pub async fn describe_shows_transitions(cluster: &Cluster) {
         "IPv4: Node n7 has no zone.",
     ];
     assert_eq!(cluster.described_service(&web).await, [enabled, disabled]);
-    let sentence = "Node n7 has no label topology.kubernetes.io/zone; zonewise needs this to compute the zones' shares. Exclude \
+    let sentence = "Node n7 has no label topology.kubernetes.io/zone; weights that do not follow the load need this. Exclude \
                     virtual nodes with --capacity-node-selector. Give other nodes what they lack, or exclude them too.";
     assert_eq!(
         cluster.described(["Node", "", "n7", "n7"]).await,

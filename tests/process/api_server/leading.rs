@@ -28,6 +28,8 @@ pub struct Calls {
     pub pod: Option<Fault>,
     /// How long the read of a pod takes.
     pub pod_delay: Duration,
+    /// The answer to a list of the DaemonSets.
+    pub daemon_sets: Option<Fault>,
     /// How often the Ingresses were listed. The cluster has none.
     pub ingress_lists: usize,
     pub events: Vec<Value>,
@@ -93,6 +95,10 @@ impl LeaderApi {
                 let delay = tokio::time::sleep(calls.pod_delay);
                 let answer = delay.then(|()| fault.apply(|| refusal(404, "NotFound")));
                 return Some(answer.boxed());
+            }
+            ["apps", "v1", "daemonsets"] => {
+                let fault = self.calls().daemon_sets.clone()?;
+                return Some(fault.apply(|| refusal(404, "NotFound")).boxed());
             }
             ["networking.k8s.io", "v1", "ingresses"] => {
                 self.calls().ingress_lists += 1;

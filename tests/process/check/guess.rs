@@ -62,23 +62,16 @@ impl Case {
         self
     }
 
-    /// Makes the annotations that the note on an unseen opt-in asks for.
-    async fn repaired(mut self) -> Self {
-        let (record, _) = self.explain(&[]).await;
+    /// Sets the `topology-mode` that the warning about an unseen opt-in names.
+    async fn repaired(self) -> Self {
+        let (record, warnings) = self.explain(&[]).await;
         assert_eq!(doubts(&record), ["UnseenOptIn"]);
-        let note = record["notes"][0].as_str().unwrap();
-        let words: Vec<_> = note
-            .split(' ')
-            .map(|it| it.trim_end_matches(['.', ',']))
-            .collect();
-        for step in words.windows(3) {
-            if let [key, "to", value] = step
-                && key.contains('/')
-            {
-                self = self.annotated("Service", key, value);
-            }
-        }
-        self
+        let needs_auto = warnings[0].contains("needs topology-mode: Auto");
+        self.annotated(
+            "Service",
+            TOPOLOGY_MODE,
+            if needs_auto { "Auto" } else { OVERLAP },
+        )
     }
 
     fn server(&self) -> FixedServer {
@@ -243,9 +236,11 @@ async fn an_opt_in_that_the_data_plane_does_not_see_saves_nothing() {
         assert_eq!(record["after"]["inZoneShare"], 0.5);
         assert!(warnings.len() == 1 && warnings[0].contains("media/thumbs"));
 
-        let value = "zonewise.dev/Overlap";
-        assert!(has(&line, "advice", &format!("{TOPOLOGY_MODE}: {value}")));
-        let repaired = case.annotated("Service", TOPOLOGY_MODE, value);
+        // Only `recommend` knows whether the setting is safe.
+        assert!(
+            has(&line, "advice", "zonewise recommend") && !has(&line, "advice", "topology-mode")
+        );
+        let repaired = case.annotated("Service", TOPOLOGY_MODE, OVERLAP);
         assert_eq!(repaired.check(flags).await["status"], "ok");
         let (record, warnings) = repaired.explain(flags).await;
         assert_eq!((doubts(&record).len(), warnings.len()), (0, 0));
@@ -262,7 +257,7 @@ async fn an_old_kube_proxy_is_one_warning_of_both_commands() {
     by_node.object("Node")["status"]["nodeInfo"]["kubeletVersion"] = "v1.30.9-gke.1".into();
 
     for case in [by_image, by_node] {
-        let cause = "kube-proxy 1.30 does not see the setting that opts in";
+        let cause = "kube-proxy 1.30 needs topology-mode on the Service itself";
         let line = case.check(&[]).await;
         assert!(has(&line, "message", cause), "{line:#}");
         let versions = finding_with(case.server(), "versions", &["--pre"]).await;
@@ -275,7 +270,7 @@ async fn an_old_kube_proxy_is_one_warning_of_both_commands() {
 }
 
 #[tokio::test]
-async fn the_data_plane_sees_what_the_note_asks_for() {
+async fn the_data_plane_sees_what_the_warning_names() {
     let cilium = Case::read("cilium-gains");
     let antrea = cilium.clone().running("antrea-agent", "v2.1.0");
     let by_key = |case: &Case| {
@@ -311,7 +306,7 @@ async fn check_warns_of_the_rewrites_that_the_default_mode_would_cause() {
 }
 
 #[tokio::test]
-async fn an_unseen_opt_in_gets_a_step_that_keeps_its_heuristic() {
+async fn an_unseen_opt_in_keeps_its_heuristic_beside_the_needed_setting() {
     let case = Case::read("cilium-gains").hinted();
     let case = case.annotated("Service", HEURISTIC, "Auto");
     let (record, warnings) = case.clone().repaired().await.explain(&[]).await;

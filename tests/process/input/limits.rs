@@ -94,6 +94,57 @@ fn a_file_of_tiny_values_is_refused_before_it_is_parsed() {
 }
 
 #[test]
+fn a_file_of_tiny_nested_objects_or_lists_is_refused() {
+    for (open, close) in [("{\"\":", "}"), ("[", "]")] {
+        let nested = format!("{}0{},", open.repeat(50), close.repeat(50));
+        let folder = Folder::with("a", format!("{{\"x\":[{}0]}}", nested.repeat(60_000)));
+        let output = within(1024, &folder, "explain -f a");
+        assert_eq!(output.status.code(), Some(2), "{}", stderr(&output));
+        assert!(stderr(&output).contains("objects and lists"), "{output:?}");
+    }
+}
+
+#[test]
+fn one_object_with_too_many_maps_is_refused_however_it_is_padded() {
+    let nested = format!(
+        "{}0{},{}",
+        "{\"\":".repeat(50),
+        "}".repeat(50),
+        " ".repeat(600)
+    );
+    let text = format!(
+        "{{\"kind\":\"Service\",\"x\":[{}0]}}",
+        nested.repeat(30_000)
+    );
+    let error = refusal(&Folder::with("a", text), "explain -f a");
+    assert!(error.contains("250000 maps and lists"), "{error}");
+}
+
+#[test]
+fn a_long_chain_of_merge_keys_is_refused_and_many_short_ones_are_read() {
+    let with_merges = |count: usize, anchor_of: fn(usize) -> usize| {
+        let mut text = String::from("kind: ConfigMap\na0: &a0 {k: v}\n");
+        for number in 1..count {
+            let anchor = anchor_of(number);
+            writeln!(
+                text,
+                "a{number}: &a{number} {{<<: *a{anchor}, k{number}: v}}"
+            )
+            .unwrap();
+        }
+        let folder = Folder::with("a", documents(&objects()));
+        folder.add("b", text);
+        folder
+    };
+    let error = refusal(&with_merges(120, |it| it - 1), "explain -f a -f b");
+    assert!(error.contains("merge keys"), "{error}");
+    assert_clean(
+        &with_merges(3_000, |it| 2.min(it - 1)).report("-f a -f b"),
+        "",
+    );
+}
+
+#[test]
 #[ignore = "decompresses 1 GiB"]
 fn a_large_content_of_gzip_is_refused_before_it_is_stored() {
     let folder = Folder::with("a", gzip(vec![b' '; 1 << 20]).repeat(2048));

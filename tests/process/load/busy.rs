@@ -71,6 +71,22 @@ pub fn events(api: &LeaderApi, reason: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
+async fn the_leader_stores_the_spread_for_the_busy_pods_of_auto() {
+    let api = cluster();
+    add(&api, "shop/web", "Auto", "load");
+    set_limit(&api, "190m");
+    report(&api, EVEN, "one");
+    let serve = start(&api, &[]).await;
+    shows(&serve, "summary", "/load/measured", json!(1)).await;
+    more_lists(&api, 3).await;
+    assert_eq!(tuning(&api), None);
+
+    report(&api, SKEWED, "one");
+    until("the spread", || tuning(&api), Some("spread=100".into())).await;
+    at_least("an Event", 1, || events(&api, "ZoneWeightsChanged").len()).await;
+}
+
+#[tokio::test]
 async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
     let api = cluster();
     add(&api, "shop/web", "Overlap", "load");

@@ -11,6 +11,7 @@ use crate::api_server::Fault;
 use crate::api_server::leading::LeaderApi;
 use crate::api_server::watches::Resource;
 use crate::builders::Build as _;
+use crate::wait::rises_by;
 
 const FLAGS: [(&str, &str); 2] = [("--default-mode", "Overlap"), ("--weights-from", "load")];
 
@@ -134,4 +135,25 @@ async fn new_services_cause_at_most_two_lists_of_the_routes_in_a_window() {
     more_windows(&api, 10).await;
     let allowed = usize::try_from(began.elapsed().as_secs() / 60).unwrap();
     assert!(api.calls().ingress_lists <= lists + allowed);
+}
+
+#[tokio::test]
+async fn a_refused_read_of_the_data_plane_lifts_no_skip() {
+    let api = cluster();
+    add_plain(&api, "shop/web");
+    set_limit(&api, "1");
+    api.set_metrics(usage);
+    let template = json!({"spec": {"containers": [{"name": "agent", "image": "ovn:1"}]}});
+    let agent = json!({"metadata": {"name": "ovnkube-node"}, "spec": {"template": template}});
+    api.calls().daemon_sets = Some(list(&[agent]));
+    let _serve = start(&api, &FLAGS).await;
+    let more_picks = async || rises_by("picks", 3, || api.calls().ingress_lists).await;
+    more_picks().await;
+
+    api.calls().daemon_sets = Some(Fault::status(403, "Forbidden"));
+    more_picks().await;
+    assert!(!has_place(&api, "shop/web"));
+
+    api.calls().daemon_sets = Some(list(&[]));
+    until("a place", || has_place(&api, "shop/web"), true).await;
 }

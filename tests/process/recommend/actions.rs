@@ -392,12 +392,31 @@ fn an_opt_in_before_the_installation_gets_a_caveat_if_it_could_fill_a_pod() {
 }
 
 #[test]
+fn explain_names_the_invalid_mode_that_the_net_ignores() {
+    let web = quiet("shop/web")
+        .in_same_zone()
+        .annotated(SAFETY_NET, "true");
+    let folder = cluster(&[], &[web.annotated("zonewise.dev/mode", "Of")]);
+    let record = &folder.report("shop/web -f a")["services"][0];
+    assert!(
+        record["notes"].to_string().contains(r#"\"Of\""#),
+        "{record}"
+    );
+}
+
+#[test]
 fn a_node_that_keeps_overlap_from_planning_is_named() {
     let node = crate::builders::zoneless_node("node-new", 8);
-    let report = recommend(&cluster(&[node], &[loaded("shop/web")]), "");
+    let by_load = cluster(std::slice::from_ref(&node), &[loaded("shop/web")]);
+    assert_eq!(outcomes(&recommend(&by_load, "")), "web=Overlap");
+
+    let by_nodes = loaded("shop/web").annotated("zonewise.dev/weights-from", "capacity");
+    let report = recommend(&cluster(&[node], &[by_nodes]), "");
     assert_eq!(outcomes(&report), "web=the nodes allow no plan");
     assert!(
-        report["caveats"].to_string().contains("node-new"),
+        report["services"][0]["message"]
+            .to_string()
+            .contains("node-new"),
         "{report}"
     );
 }

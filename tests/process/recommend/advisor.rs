@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use zonewise_test_support::for_all::cases;
 
 use super::installed::serving;
+use super::resets::all_data_planes;
 use super::*;
 use crate::dice::Dice;
 use crate::program::zonewise;
@@ -181,8 +182,9 @@ fn random_workload(dice: &mut Dice, number: usize) -> Workload {
 }
 
 /// About half of the Services that have opted in have their decided hints.
-fn random_cluster(dice: &mut Dice) -> Folder {
-    let nodes = nodes([(); 3].map(|()| dice.pick(&[8, 8, 8, 12, 32])));
+fn random_cluster(dice: &mut Dice, data_plane: &[Value]) -> Folder {
+    let mut nodes = Vec::from_iter(nodes([(); 3].map(|()| dice.pick(&[8, 8, 8, 12, 32]))));
+    nodes.extend_from_slice(data_plane);
     let mut workloads: Vec<_> = (0..12).map(|it| random_workload(dice, it)).collect();
     let decided = Folder::with("a", dump(&nodes, &workloads)).run("explain -o slices -f a");
     let slices: Vec<Value> = serde_saphyr::from_multiple(stdout(&decided)).unwrap();
@@ -233,12 +235,40 @@ fn the_commands_agree_on_random_clusters() {
     let mut actions = BTreeSet::new();
     for seed in cases(10) {
         println!("seed {seed}");
-        let folder = random_cluster(&mut Dice(seed.into()));
+        let folder = random_cluster(&mut Dice(seed.into()), &[]);
         actions.extend(compare(|line| {
             stdout(&folder.run(&format!("{line} -f a"))).to_owned()
         }));
     }
     assert!(actions.len() >= 3, "{actions:?}");
+}
+
+#[test]
+fn no_warning_proposes_a_setting_on_any_data_plane() {
+    for (seed, data_plane) in (0..).zip(all_data_planes()) {
+        println!("{}", json!(data_plane));
+        let folder = random_cluster(&mut Dice(seed), &data_plane);
+        compare(|line| {
+            let output = folder.run(&format!("{line} -f a"));
+            if line.starts_with("explain") {
+                assert_proposes_only(&[], &unwrapped(stderr(&output)));
+            }
+            stdout(&output).to_owned()
+        });
+    }
+}
+
+#[test]
+fn no_note_proposes_a_setting_for_an_inherited_opt_in_on_an_unknown_data_plane() {
+    let namespace = json!({"kind": "Namespace", "metadata": {"name": "shop"}});
+    let namespace = namespace.annotated("zonewise.dev/heuristic", "Overlap");
+    let folder = cluster(
+        &[namespace],
+        &[loaded("shop/web"), quiet("shop/near").in_same_zone()],
+    );
+    for record in folder.report("-A -f a")["services"].as_array().unwrap() {
+        assert_proposes_only(&allowed(record), &strings(record));
+    }
 }
 
 #[tokio::test]

@@ -33,6 +33,40 @@ pub(super) fn calico(tag: &str) -> Vec<Value> {
     vec![agent("calico-node", &container)]
 }
 
+/// The Cilium of GKE, whose ConfigMap does not say whether it follows hints.
+fn anetd() -> Vec<Value> {
+    let mut objects = cilium(&["kube-proxy-replacement", "bpf-lb-sock-hostns-only"]);
+    objects[0]["metadata"]["name"] = "anetd".into();
+    objects[1]["data"]["enable-service-topology"].take();
+    objects
+}
+
+fn default_cilium() -> Vec<Value> {
+    let mut objects = cilium(&[]);
+    objects[1]["data"] = json!({});
+    objects
+}
+
+pub(super) fn all_data_planes() -> Vec<Vec<Value>> {
+    let running = |name, image: &str| vec![agent(name, &json!({"name": name, "image": image}))];
+    let mut old_cilium = cilium(&["kube-proxy-replacement"]);
+    old_cilium[0] = running("cilium", "cilium:v1.19.5").remove(0);
+    vec![
+        cilium(&[]),
+        cilium(&["kube-proxy-replacement"]),
+        old_cilium,
+        default_cilium(),
+        anetd(),
+        calico("v3.30.0"),
+        calico("v3.31.7"),
+        calico("v3.32.1"),
+        running("antrea-agent", "antrea:v2.0.0"),
+        running("kube-proxy", "kube-proxy:v1.30.0"),
+        running("kube-router", "kube-router:v2.0.0"),
+        running("ovnkube-node", "ovn:v1.3.0"),
+    ]
+}
+
 /// Each Service is named after the action that it would get on Cilium.
 fn one_for_each_action() -> [Workload; 3] {
     [
@@ -49,6 +83,7 @@ fn known_resets_stop_every_action_and_name_their_remedy() {
         (cilium(&[]), "socketLB.enabled=true"),
         (only_on_hosts, "socketLB.hostNamespaceOnly=false"),
         (calico("v3.31.7"), "Calico 3.32"),
+        (anetd(), "socket balancer"),
     ] {
         let workloads = one_for_each_action().map(|it| it.annotated(FOLLOWS_HINTS, "true"));
         let folder = cluster(&data_plane, &workloads);
@@ -105,5 +140,31 @@ fn a_node_port_stops_the_action_only_if_cilium_serves_it() {
     ] {
         let report = recommend(&cluster(&cilium(&[setting]), &[web]), "");
         assert_eq!(outcome(&report["services"][0]), expected, "{setting}");
+    }
+}
+
+#[test]
+fn a_default_cilium_gets_both_settings_for_one_restart() {
+    let output = cluster(&default_cilium(), &[loaded("shop/web")]).run("explain -A -f a");
+    let warning = in_one_line(stderr(&output));
+    for part in [
+        "serviceTopology=true",
+        "socketLB.enabled=true",
+        "restart the agents",
+    ] {
+        assert_eq!(warning.matches(part).count(), 1, "{warning}");
+    }
+}
+
+#[test]
+fn an_unseen_opt_in_gets_its_setting_only_where_that_resets_no_connections() {
+    let web = loaded("shop/web").annotated("zonewise.dev/heuristic", "Overlap");
+    for (settings, mode) in [
+        (&["bpf-lb-sock"][..], json!("zonewise.dev/Overlap")),
+        (&[], Value::Null),
+    ] {
+        let report = recommend(&cluster(&cilium(settings), std::slice::from_ref(&web)), "");
+        let change = &report["services"][0]["change"];
+        assert_eq!(change["annotations"][TOPOLOGY_MODE], mode, "{report}");
     }
 }

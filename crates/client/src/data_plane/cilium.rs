@@ -19,8 +19,17 @@ pub(super) const ANETD: &str = "anetd";
 /// The only version that does not fall back to all endpoints if no hint names a client's zone.
 const WITHOUT_FALLBACK: [u32; 3] = [1, 18, 0];
 
-const USE_SOCKET_BALANCER: &str = "set socketLB.enabled=true,socketLB.hostNamespaceOnly=false in \
-    Cilium's Helm values and restart the agents, unless a service mesh forbids that";
+macro_rules! socket_balancer {
+    () => {
+        "socketLB.enabled=true,socketLB.hostNamespaceOnly=false"
+    };
+}
+
+const USE_SOCKET_BALANCER: &str = concat!(
+    "set ",
+    socket_balancer!(),
+    " in Cilium's Helm values and restart the agents, unless a service mesh forbids that"
+);
 
 /// No setting gives the clients of a node port the socket balancer.
 const AVOID_NODE_PORTS: &str = "give the clients in the cluster a Service without node ports, \
@@ -208,31 +217,25 @@ impl Cilium<'_> {
         if matches!(config, Ok(Some(_))) && !is_by_packet {
             broken_connections = BrokenConnections::AtNodePorts;
         }
-        let setting = match overrides.for_all_nodes {
-            Some(setting) => setting,
-            None => match self.setting_in(config) {
-                Ok(setting) => setting,
-                Err(unknown) => {
-                    return Guess {
-                        broken_connections,
-                        ..Guess::new(unknown).with_unread(unread)
-                    };
-                }
-            },
+        let setting = overrides
+            .for_all_nodes
+            .map_or_else(|| self.setting_in(config), Ok);
+        let mut guess = match setting {
+            Ok(setting) => self.judge(&setting, &overrides.for_some_nodes, is_by_packet),
+            Err(unknown) => Guess::new(unknown).with_unread(unread),
         };
-        let mut guess = self.judge(&setting, &overrides.for_some_nodes);
         guess.broken_connections = broken_connections;
-        let follows_hints = guess.ignoring != IgnoringNodes::All;
-        if follows_hints && is_by_packet {
+        let may_follow_hints = guess.ignoring != IgnoringNodes::All;
+        if may_follow_hints && is_by_packet {
             guess.finding = guess.finding.and(self.resets());
             guess.remedy_for_resets = Some(match self.manager() {
                 Some(_) => "ask your cloud's support for Cilium's socket balancer in pods",
                 None => USE_SOCKET_BALANCER,
             });
-        } else if follows_hints && serves_node_ports {
+        } else if may_follow_hints && serves_node_ports {
             guess.remedy_for_resets = Some(AVOID_NODE_PORTS);
         }
-        if unlisted.is_some() {
+        if unlisted.is_some() && guess.unread.is_none() {
             guess.unread = unlisted;
             let remark = "CiliumNodeConfigs can override that, but can't be listed";
             guess.finding = guess.finding.noting(remark);
@@ -272,7 +275,7 @@ impl Cilium<'_> {
     }
 
     /// `setting` applies to the nodes that none of the `overrides` selects.
-    fn judge(&self, setting: &Setting, overrides: &[Setting]) -> Guess {
+    fn judge(&self, setting: &Setting, overrides: &[Setting], is_by_packet: bool) -> Guess {
         let (served, follows) = self.served();
         let found = setting.describe();
         let mut exceptions = overrides.iter().filter(|it| it.is_on() != setting.is_on());
@@ -286,19 +289,20 @@ impl Cilium<'_> {
             );
             return Guess {
                 ignoring: IgnoringNodes::Some,
-                ..Guess::new(warning(message, self.remedy(off)))
+                ..Guess::new(warning(message, self.remedy(off, is_by_packet)))
             };
         }
         if setting.is_on() {
             return Guess::new(ok(format!("{served}{follows} zone hints: {found}")));
         }
         let message = format!("{served}, but ignores zone hints: {found}");
-        Guess::ignoring(warning(message, self.remedy(setting)))
+        Guess::ignoring(warning(message, self.remedy(setting, is_by_packet)))
     }
 
-    /// How to turn on a `setting` that is off.
-    fn remedy(&self, setting: &Setting) -> String {
-        let change = match self.manager() {
+    /// How to turn on a `setting` that is off. If Cilium balances by packet, hints would then reset
+    /// connections, so the same restart must end that too.
+    fn remedy(&self, setting: &Setting, is_by_packet: bool) -> String {
+        let mut change = match self.manager() {
             _ if setting.is_override => {
                 format!(
                     "set {SERVICE_TOPOLOGY} to \"true\" in the {}",
@@ -306,13 +310,25 @@ impl Cilium<'_> {
                 )
             }
             Some(cloud) => {
+                let more = if is_by_packet {
+                    " and for Cilium's socket balancer in pods"
+                } else {
+                    ""
+                };
                 return format!(
-                    "{cloud} manages this setting, so do not edit it: ask its support for topology-aware routing, or use a \
-                     cluster with kube-proxy"
+                    "{cloud} manages this setting, so do not edit it: ask its support for topology-aware routing{more}, or \
+                     use a cluster with kube-proxy"
                 );
             }
             None => "set loadBalancer.serviceTopology=true in Cilium's Helm values".to_owned(),
         };
+        if is_by_packet && self.manager().is_none() {
+            change = format!(
+                "{change}; so that hints reset no connections, also set the Helm values \
+                 {} unless a service mesh forbids that",
+                socket_balancer!()
+            );
+        }
         let Agent {
             namespace, name, ..
         } = self.agent;
@@ -329,7 +345,7 @@ impl Cilium<'_> {
         }
         warning(
             format!(
-                "Cilium follows zone hints, but resets a zone's open TCP connections to a pod that stops serving it: by the \
+                "where Cilium follows zone hints, it resets a zone's open TCP connections to a pod that stops serving it: by the \
                  ConfigMap {CILIUM_CONFIG}, pods do not use the socket balancer"
             ),
             format!(

@@ -686,3 +686,21 @@ fn an_unsynced_replica_keeps_the_stored_hints() {
         (Verdict::Kept, Some("NotSynced"))
     );
 }
+
+#[test]
+fn weights_that_follow_the_load_ignore_a_node_without_a_zone() {
+    for (heuristic, weights_from, verdict) in [
+        ("Overlap", "load", "Hints"),
+        ("Overlap", "capacity", "Strip InsufficientNodeInfo"),
+        ("Auto", "load", "Strip InsufficientNodeInfo"),
+    ] {
+        let web = service("web").annotated("zonewise.dev/heuristic", heuristic);
+        let mut env = Fixture::new(web.annotated("zonewise.dev/weights-from", weights_from));
+        env.add(zoneless_node("node-x", 4));
+        assert_eq!(
+            env.verdict(&slice("abc")),
+            verdict,
+            "{heuristic}, {weights_from}"
+        );
+    }
+}

@@ -12,6 +12,7 @@ mod learning;
 mod loss;
 mod own_changes;
 mod readiness;
+mod relief;
 mod response;
 mod safety_net;
 mod scoreboard;

@@ -440,6 +440,34 @@ fn namespace_warnings(annotations: &Value) -> (&'static str, Vec<String>) {
 }
 
 #[test]
+fn a_label_or_another_prefix_in_place_of_the_annotation_only_warns() {
+    const KEY: &str = "zonewise.dev/heuristic";
+    for object in [namespace(&json!({})), service("plain", &json!({}))] {
+        let labelled = object.clone().labelled(KEY, "Overlap");
+        let mut all = vec![labelled.clone()];
+        for key in ["zonewise.io/heuristic", "zonewise/heuristic"] {
+            all.push(object.clone().annotated(key, "Overlap"));
+        }
+        for wrong in all {
+            let warnings = warnings_for(&wrong);
+            assert!(
+                warnings.len() == 1 && warnings[0].contains(KEY),
+                "{warnings:?}"
+            );
+        }
+
+        for right in [
+            labelled.annotated(KEY, "Auto"),
+            object.clone().labelled("zonewise.dev/pilot", "true"),
+            object.annotated("cpu.zonewise.dev/threads", "several"),
+        ] {
+            let warnings = warnings_for(&right);
+            assert!(!warnings.concat().contains("annotation"), "{warnings:?}");
+        }
+    }
+}
+
+#[test]
 fn a_namespace_whose_annotations_can_be_read_gets_no_warning() {
     for annotations in [
         json!({}),

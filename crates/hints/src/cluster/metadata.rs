@@ -3,6 +3,7 @@
 pub mod annotations;
 pub(crate) mod callers;
 pub mod isolation;
+pub mod near_keys;
 pub mod need;
 pub mod pick;
 pub mod tuning;

@@ -14,6 +14,7 @@ mod own_distribution;
 mod params;
 pub(crate) mod pick;
 mod precedence;
+pub(in crate::decide) mod relief;
 mod terms;
 mod weights;
 

@@ -56,6 +56,8 @@ pub(super) struct NetMemory {
     is_estimate_void: bool,
     /// Whether the present pause has ended the help that caused it.
     has_pause_ended_help: bool,
+    /// Whether the stored spread is one that the user has asked for, and that no pod needed.
+    is_spread_asked_for: bool,
 }
 
 impl NetMemory {
@@ -64,6 +66,7 @@ impl NetMemory {
             revealed_in: window,
             is_estimate_void: false,
             has_pause_ended_help: false,
+            is_spread_asked_for: false,
         }
     }
 
@@ -77,6 +80,8 @@ impl NetMemory {
         if !service.hides_demand() {
             self.revealed_in = reading.window;
         }
+        self.is_spread_asked_for |= !service.has_own_spread();
+        self.is_spread_asked_for &= service.tuning().spread > 0 && !reading.busy.is_busy();
         // A fixed spread must not keep the need from falling, because no other rule stores the demand.
         shared.needs.add(reading, service.has_own_spread());
 
@@ -91,6 +96,12 @@ impl NetMemory {
         }
         if matches!(review, Ok(None))
             && let Some(update) = spread_unmeasured(shared, reading)
+        {
+            return (Ok(Some(update)), None);
+        }
+        if matches!(review, Ok(None))
+            && self.is_spread_asked_for
+            && let Some(update) = need::end_spread_if_quiet(reading)
         {
             return (Ok(Some(update)), None);
         }

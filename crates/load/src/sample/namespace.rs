@@ -117,7 +117,7 @@ impl<'a> NamespaceLoad<'a> {
         let stored = snapshot.service().and_then(|state| state.stored_weights());
         let params = params_for(&snapshot, name, self.settings);
         let policy = Policy::of(&snapshot, name, self.settings);
-        let starting_params = match stored {
+        let mut starting_params = match stored {
             // The stored value is also the Service's place, which does not end with its weights.
             Some(_) if policy.pick == Some(Pick::Placed) => {
                 params_for(&snapshot.placed().with_stored(None), name, self.settings)
@@ -125,6 +125,10 @@ impl<'a> NamespaceLoad<'a> {
             Some(_) => params_for(&snapshot.with_stored(None), name, self.settings),
             None => params.clone(),
         };
+        // Overlap can stand in for another heuristic, which the stored value alone shows.
+        if let (Some(starting), Some(params)) = (&mut starting_params, &params) {
+            starting.heuristic = params.heuristic;
+        }
         if policy.has_one_ceiling(self.settings) {
             snapshot = snapshot.across_regions();
         }
@@ -224,13 +228,28 @@ impl<'a> CachedService<'a> {
         if !params.learns() || self.awaits_start() {
             return None;
         }
+        Some(self.hash_of(params))
+    }
+
+    /// The same for a Service whose busy pods would make Overlap stand in for its heuristic.
+    pub(crate) fn config_hash_for_relief(&self) -> Option<u64> {
+        let params = self.starting_params.as_ref()?;
+        params.allows_relief().then(|| self.hash_of(params))
+    }
+
+    /// Whether Overlap only stands in for the Service's own heuristic.
+    pub(crate) fn is_relieved(&self) -> bool {
+        self.params.as_ref().is_some_and(|it| it.stands_in)
+    }
+
+    fn hash_of(&self, params: &PlanParams) -> u64 {
         // With callers, the weights are their counts. Those change as pods move, while the annotations stay the same.
         let fixed_weights = match &params.zone_weights {
             Some((_, weights)) if !self.has_callers() => Some(weights),
             _ => None,
         };
         let config = (&params.callers, fixed_weights);
-        Some(foldhash::quality::FixedState::default().hash_one(config))
+        foldhash::quality::FixedState::default().hash_one(config)
     }
 
     fn awaits_start(&self) -> bool {

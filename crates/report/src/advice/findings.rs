@@ -50,12 +50,13 @@ pub(crate) mod spread;
 
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 use zonewise_hints::cluster::facts::suitability::{Mesh, Objection};
-use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, TOPOLOGY_MODE, TopologyMode};
+use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, InvalidValue, TopologyMode};
 use zonewise_hints::cluster::records::service::TrafficDistribution;
 use zonewise_hints::cluster::records::service_facts::ServiceFacts;
 use zonewise_hints::cluster::store::Bypass as Sign;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::decide::policy::OptInSource;
+use zonewise_hints::decide::policy::PlanParams;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::reason::Reason;
@@ -262,6 +263,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Caveat, "OpenConnections", STAY_OPEN, open_connections),
     rule(Caveat, "StickyClients", "changed hints move sticky clients", sticky_clients),
     rule(Caveat, "LoopOff", "the load loop is off", loop_off),
+    rule(Note, "IgnoredMode", "", ignored_mode),
     rule(Note, "PinnedPods", "", cpu::pinned_pods),
     rule(Note, "FullPod", "", cpu::full_pod),
     rule(Note, "Utilization", "", cpu::utilization),
@@ -402,20 +404,29 @@ fn inherited_opt_in(advice: &Advice<'_>) -> Option<String> {
         OptInSource::DefaultMode => "the default mode",
         _ => return None,
     };
-    let mode = params.heuristic.annotation();
     match advice.run.record()?.traffic_distribution {
         None => Some(format!(
-            "Only {source} opts this Service in, so Cilium since 1.18 and kube-proxy 1.30 ignore its hints. For those, annotate \
-             the Service with {TOPOLOGY_MODE}: {mode}."
+            "Only {source} opts this Service in, so Cilium since 1.18 and kube-proxy 1.30 ignore its hints. There, \
+             zonewise recommend says whether a change is safe."
         )),
         // The field must go, because Kubernetes would keep rewriting the hints that the annotation asks for.
         Some(TrafficDistribution::SameZone) => Some(format!(
             "Only {source} opts this Service in, so kube-proxy 1.30 ignores its hints. So do Cilium 1.18 and 1.19, unless \
-             trafficDistribution is PreferClose. For those, replace that field with the annotation {TOPOLOGY_MODE}: {mode}."
+             trafficDistribution is PreferClose. There, zonewise recommend says whether a change is safe."
         )),
         // No annotation can replace that field.
         Some(TrafficDistribution::SameNode) => None,
     }
+}
+
+/// Its owner may have meant `Off`, and should see why the safety net still acts.
+fn ignored_mode(advice: &Advice<'_>) -> Option<String> {
+    advice.run.net()?;
+    let InvalidValue { key, value, .. } = advice.run.snapshot.invalid_mode()?;
+    let mode = advice.run.overall.mode.as_str();
+    Some(format!(
+        "The safety net ignores the invalid {key} {value:?}, so the mode is {mode}."
+    ))
 }
 
 fn only_planned(advice: &Advice<'_>) -> Option<String> {
@@ -483,7 +494,13 @@ fn invalid_annotation(advice: &Advice<'_>) -> Option<String> {
 
 /// Whether the nodes allow hints. If they do not, that is the cause to name, and not the pods.
 fn allows_hints(advice: &Advice<'_>) -> bool {
-    advice.run.snapshot.capacity().capacity.obstacle().is_none()
+    let run = advice.run;
+    let follows_load = run.params.as_ref().is_some_and(PlanParams::learns);
+    run.snapshot
+        .capacity()
+        .capacity
+        .obstacle_for(follows_load)
+        .is_none()
 }
 
 fn is_in_one_zone(advice: &Advice<'_>) -> bool {

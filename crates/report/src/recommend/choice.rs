@@ -180,7 +180,8 @@ fn judge(
     let row = rows.rev().max_by_key(|row| row.ready_endpoints)?;
     let policy = Policy::of(&snapshot, name, survey.settings);
     let is_covered = policy.cover.is_some();
-    let heuristic = policy.params().map(|it| it.heuristic);
+    let own_params = policy.params().filter(|it| !it.stands_in);
+    let heuristic = own_params.map(|it| it.heuristic);
     let signs = survey.signs(name, state.slices.iter());
     let service = Subject {
         survey,
@@ -259,6 +260,10 @@ impl Subject<'_> {
                 self.row.mode.as_str()
             );
             return ActionVerdict::none(OPTED_OUT, message);
+        }
+        if self.snapshot.invalid_mode().is_some() {
+            let message = "Its mode is invalid, and may be a misspelt Off. Correct it first.";
+            return ActionVerdict::none(INVALID_ANNOTATION, message);
         }
         // This comes first, because an exclusion from the safety net does not end an opt-in.
         if let Some(verdict) = self.unsafe_first_hints() {

@@ -1,7 +1,6 @@
 //! Why a covered Service is unprotected, and the remedy. Settings come before samples, because
 //! they do not pass by themselves.
 
-use zonewise_hints::cluster::facts::data_plane::{IgnoringNodes, Requirement};
 use zonewise_hints::cluster::metadata::annotations::WEIGHTS_FROM;
 use zonewise_hints::decide::policy::{Cover, CoverGap, Net};
 use zonewise_hints::settings::Mode;
@@ -159,7 +158,7 @@ impl NetObstacle {
             });
         }
         let capacity = &run.snapshot.capacity().capacity;
-        if capacity.obstacle_to_help().is_some() {
+        if capacity.obstacle_by_load().is_some() {
             let remedy = "follow what zonewise check says about the nodes";
             return Some(Self::no_help("Nodes", "the nodes allow no plan", remedy));
         }
@@ -191,16 +190,10 @@ impl NetObstacle {
         if !run.has_ignored_hints() {
             return None;
         }
-        let mut remedy = "follow what zonewise check says about the data plane";
-        if run.data_plane.ignoring != IgnoringNodes::All
-            && run.data_plane.requirement == Requirement::AnnotationOrPreferClose
-        {
-            remedy = "set trafficDistribution to PreferClose";
-        }
         Some(Self {
             name: "DataPlane",
             cause: "the data plane ignores the hints of the Service",
-            remedy,
+            remedy: "follow what zonewise check says about the data plane",
             effect: Effect::IgnoredHints,
         })
     }

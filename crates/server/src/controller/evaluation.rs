@@ -154,8 +154,8 @@ fn evaluate_slices(
         {
             evaluation.callers = Some(CallerCounts::take(snapshot, service, callers, settings));
         }
-        let learns = decision.params.as_ref().is_some_and(PlanParams::learns);
-        if learns || decision.callers().is_some() || decision.follows_pick() {
+        let is_watched = decision.params.as_ref().is_some_and(PlanParams::is_watched);
+        if is_watched || decision.callers().is_some() || decision.follows_pick() {
             evaluation.weighted.push(slice.name.clone());
         }
 

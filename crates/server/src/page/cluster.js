@@ -98,7 +98,7 @@ export function clusterNotices({ mode, capacity, failingServices, unprotected })
     notReady.length > 0 && notice("A zone is NotReady.", `Every node in ${shortList(notReady)} is NotReady.`),
     cordoned.length > 0 &&
       notice("A zone is cordoned.", `Every node in ${shortList(cordoned)} is cordoned. “Zones” has the next step.`),
-    !capacity.usable && notice("The nodes allow no hints.", capacity.message),
+    !capacity.usable && notice("The nodes stop some or all hints.", capacity.message),
     failingServices.length > 0 && notice("Rewriting fails.", `${shortList(failingServices)}. Run zonewise check.`),
   ];
 }

@@ -7,6 +7,7 @@ use zonewise_files::Problem;
 use zonewise_hints::cluster::metadata::annotations::THREADS;
 use zonewise_hints::picks::Weighing;
 use zonewise_hints::settings::Mode;
+use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::words;
 use zonewise_load::Health;
 use zonewise_report::{Action, Recommendation, ServiceAction, WhyNoAction};
@@ -151,10 +152,16 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
         data_plane::warnings(&view.detection, [], Interest::Net, view.files().is_some());
     caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));
     caveats.extend(of_unread_objects(recommendation, view));
+    let follows_load = view.surveyor.settings.weights_from == WeightsFrom::Load;
     // Files without Nodes say nothing about the zones, and have a warning of their own.
     let mut warnings = view.files().into_iter().flat_map(|it| &it.warnings);
     if !warnings.any(|it| it.problem == Problem::NoNodes)
-        && let Some(obstacle) = view.surveyor.cluster.capacity().capacity.obstacle()
+        && let Some(obstacle) = view
+            .surveyor
+            .cluster
+            .capacity()
+            .capacity
+            .obstacle_for(follows_load)
     {
         caveats.push(obstacle.message());
     }

@@ -10,7 +10,7 @@ use zonewise_hints::settings::{Settings, WeightsFrom};
 use zonewise_hints::words;
 use zonewise_report::{DistributionCommands, ServiceFallback};
 
-use super::{StripArgs, connection_suffix};
+use super::{Caller, StripArgs, connection_suffix};
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::support::warn;
 use crate::strip::opt_ins::OptIns;
@@ -62,7 +62,13 @@ pub(super) async fn predict(
 
 /// Prints the Services that borrow, and then those with `Auto`, the highest load first. A Service
 /// with both must lose its field first, because Kubernetes acts on that once `Auto` is gone.
-pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallbacks: &Fallbacks) {
+pub(super) fn report(
+    args: &StripArgs,
+    caller: Caller,
+    plan: &StripPlan,
+    opt_ins: &OptIns,
+    fallbacks: &Fallbacks,
+) {
     let is_busy = |name: &String| fallbacks.get(name).and_then(|it| it.makes_pods_busy);
     let mut with_headroom = Vec::new();
     let mut endangered = Vec::new();
@@ -74,7 +80,12 @@ pub(super) fn report(args: &StripArgs, plan: &StripPlan, opt_ins: &OptIns, fallb
             _ => {}
         }
     }
-    report_returning(plan.returning.len() - endangered.len(), &with_headroom);
+    if let Caller::CleanupJob(_) = caller {
+        report_without_load(plan.returning.len(), &[endangered, with_headroom].concat());
+        endangered = Vec::new();
+    } else {
+        report_returning(plan.returning.len() - endangered.len(), &with_headroom);
+    }
     if plan.handed_over.is_empty() && endangered.is_empty() {
         return;
     }
@@ -131,6 +142,21 @@ fn report_returning(services: usize, borrowing: &[&String]) {
     if !borrowing.is_empty() {
         anstream::eprintln!(
             "That ends the borrowing of pods in {}. At the measured load, that makes no pod busy.",
+            words::printable(&words::short_list(borrowing))
+        );
+    }
+}
+
+/// The Job may not read the pods' load, so it can't say whether a Service should keep its field.
+fn report_without_load(services: usize, borrowing: &[&String]) {
+    if services == 0 {
+        return;
+    }
+    let count = words::count(services, "Service");
+    anstream::eprintln!("{count} with a trafficDistribution will return to Kubernetes' own hints.");
+    if !borrowing.is_empty() {
+        anstream::eprintln!(
+            "That ends the borrowing of pods in {}. This Job can't read their load; zonewise explain does.",
             words::printable(&words::short_list(borrowing))
         );
     }

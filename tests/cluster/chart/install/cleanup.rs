@@ -80,7 +80,11 @@ pub async fn the_job_waits_for_the_replicas_and_spares_observed_services() {
         run(&env, &[stuck]).await;
 
         let (log, _) = uninstall(&env).await;
-        assert!(log.starts_with("some replicas have not ended"), "{log}");
+        assert!(
+            log.lines()
+                .any(|it| it.starts_with("some replicas have not ended")),
+            "{log}"
+        );
         assert!(has_hints(&observed, "observed").await, "{log}");
         assert!(!has_hints(&active, "active").await, "{log}");
     }

@@ -137,7 +137,9 @@ pub async fn run_hook(env: &InstallEnv, spec: &Value) -> Result<String, String> 
         .envs(variables(container));
     command.env("KUBECONFIG", env.kubeconfig_of(account).await);
     let output = tokio::task::block_in_place(|| command.output());
-    output_of(&output.expect("zonewise runs"))
+    let output = output.expect("zonewise runs");
+    // A pod's log has both streams.
+    output_of(&output).map(|out| format!("{}{out}", String::from_utf8_lossy(&output.stderr)))
 }
 
 fn value_of(variable: &Value, pod: &str) -> (String, String) {

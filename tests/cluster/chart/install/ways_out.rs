@@ -223,6 +223,31 @@ pub async fn no_documented_way_out_overloads_a_pod() {
     .await;
 }
 
+pub async fn kubectl_warns_of_unread_keys_and_the_job_gives_no_advice_by_the_load() {
+    let mut env = InstallEnv::start().await;
+    install(
+        &env,
+        &json!({"shutdownDelaySeconds": 0, "webhook": {"timeoutSeconds": 20}}),
+    );
+    roll_out(&mut env).await;
+    create(&env).await;
+    opt_in(&env, &mut KubeProxy::start()).await;
+
+    for wrong in [
+        "label namespace shop zonewise.dev/heuristic",
+        "annotate namespace shop zonewise.io/heuristic",
+        "annotate namespace shop zonewise/heuristic",
+    ] {
+        let output = run(&env, &[format!("kubectl {wrong}=Overlap --dry-run=server")]).await;
+        assert!(output.contains("Warning: zonewise:"), "{output}");
+    }
+
+    let (log, _) = uninstall(&env).await;
+    let borrowers = log.lines().find(|it| it.contains("borrowing"));
+    assert!(borrowers.is_some_and(|it| it.contains("shop/web")), "{log}");
+    assert!(!log.contains(r#""trafficDistribution":"#), "{log}");
+}
+
 pub async fn the_leader_withdraws_the_hints_of_a_default_mode_that_has_ended() {
     let mut env = InstallEnv::start().await;
     install(

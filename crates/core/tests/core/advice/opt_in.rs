@@ -90,7 +90,7 @@ fn an_opt_in_of_the_namespace_names_the_data_planes_that_miss_it() {
         .add_text(Path::new("test"), &namespace.to_string())
         .unwrap();
     let inherited = web(&objects);
-    assert_names(&inherited.notes.concat(), &["Cilium", MODE, OVERLAP]);
+    assert_names(&inherited.notes.concat(), &["Cilium", "zonewise recommend"]);
 
     annotate(&mut objects.services[0], MODE, OVERLAP);
     let annotated = web(&objects);
@@ -99,7 +99,7 @@ fn an_opt_in_of_the_namespace_names_the_data_planes_that_miss_it() {
 }
 
 #[test]
-fn an_inherited_opt_in_beside_a_traffic_distribution_is_told_to_replace_it() {
+fn an_inherited_opt_in_beside_a_traffic_distribution_names_the_data_planes_that_miss_it() {
     let mut objects = with(
         &json!({"zonewise.dev/safety-net": "false"}),
         Some("PreferSameZone"),
@@ -110,7 +110,7 @@ fn an_inherited_opt_in_beside_a_traffic_distribution_is_told_to_replace_it() {
         .add_text(Path::new("test"), &namespace.to_string())
         .unwrap();
     let inherited = web(&objects);
-    let facts = ["Cilium", "PreferClose", "replace", MODE, OVERLAP];
+    let facts = ["Cilium", "PreferClose", "zonewise recommend"];
     assert_names(&inherited.notes.concat(), &facts);
 
     objects.services[0]["spec"]["trafficDistribution"].take();

@@ -12,7 +12,7 @@ use zonewise_hints::cluster::records::slice::MANAGED_BY_LABEL;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Cover, CoverGap};
 use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::settings::{Validation, WeightsFrom};
+use zonewise_hints::settings::{Mode, Validation, WeightsFrom};
 use zonewise_hints::webhook::validate::validate;
 
 use super::{Fixture, hinted, slice, slice_from};
@@ -188,10 +188,31 @@ fn a_service_that_the_net_cannot_protect_keeps_the_hints_of_kubernetes() {
     }
     let remedied = net(&json!({WEIGHTS_FROM: "load"}), &by_capacity);
     assert_eq!(remedied.cover(), Some(Cover::Protected));
-    let maybe_off = net(&none, &json!({MODE: "Of"}));
+}
+
+#[test]
+fn the_net_takes_an_invalid_mode_for_an_unset_one() {
+    let (none, typo) = (json!({}), json!({MODE: "Actve"}));
+    let beside_overlap = json!({MODE: "Actve", HEURISTIC: "Overlap"});
+    for (own, inherited) in [(&typo, &none), (&none, &typo), (&none, &beside_overlap)] {
+        let mut env = net(own, inherited);
+        env.measure();
+        assert_eq!(env.cover(), Some(Cover::Protected), "{own}, {inherited}");
+        assert!(env.changes_hints(LOST_POD), "{own}, {inherited}");
+    }
+
+    let observe = json!({MODE: "Observe"});
+    for (own, inherited) in [(&typo, &observe), (&observe, &typo)] {
+        let mut env = net(own, inherited);
+        env.measure();
+        assert_eq!(env.decide(&sent(LOST_POD), None).mode, Mode::Observe);
+    }
+
+    // A threshold keeps the Namespace's Overlap, and there the typo may be a misspelt Off.
+    let under_overlap = net(&json!({OVERLOAD_THRESHOLD: "30%"}), &beside_overlap);
     assert_eq!(
-        maybe_off.cover(),
-        Some(Cover::Unprotected(CoverGap::NoDecision))
+        under_overlap.verdict(&sent(LOST_POD)),
+        "Kept InvalidAnnotation"
     );
 }
 

@@ -268,3 +268,22 @@ fn a_zone_that_falls_idle_while_all_traffic_dips_is_not_lent() {
     world.send(5, [0.6, 0.0, 0.6]);
     assert_eq!(world.send(10, [1.27, 0.0, 1.27]), 0);
 }
+
+#[test]
+fn an_idle_service_returns_at_once_after_a_fixed_spread_but_not_after_help() {
+    const SPREAD: &str = "zonewise.dev/spread";
+    let mut world = net(SIX);
+    world.send(10, HALF_FROM_A);
+    annotations(&mut world.scene.services[0])[SPREAD] = "100%".into();
+    world.send(3, HALF_FROM_A);
+    assert_eq!(world.send(2, [0.0; 3]), 2);
+    annotations(&mut world.scene.services[0])[SPREAD].take();
+    assert!(world.send(20, [0.0; 3]) <= 2);
+
+    // Its traffic may come in bursts.
+    let mut world = net(SIX);
+    world.send(10, HALF_FROM_A);
+    world.send(1, [1.5, 0.28, 0.28]);
+    assert_eq!(world.spread(), 100);
+    assert_eq!(world.send(20, [0.0; 3]), 20);
+}

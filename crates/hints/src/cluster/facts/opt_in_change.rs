@@ -87,13 +87,6 @@ impl OptInChange {
         }
         values
     }
-
-    /// The annotations to set, for a sentence. `link` stands between a key and its value.
-    pub fn in_words(self, service: &ServiceRecord, link: &str) -> String {
-        let values = self.values(service).into_iter();
-        let set = values.filter_map(|(key, value)| Some(format!("{key}{link}{}", value?)));
-        set.collect::<Vec<_>>().join(" and ")
-    }
 }
 
 /// Sets or removes `topology-mode`. `in_force` is the key that the Service uses now.

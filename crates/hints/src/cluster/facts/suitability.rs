@@ -217,7 +217,7 @@ impl Suitability<'_> {
         // Callers show where the clients run. Without usable zones, hints are no question.
         capacity.facts.windows_weight >= capacity.weights.iter().sum()
             && !matches!(self.state.callers(), Some(Ok(_)))
-            && capacity.capacity.obstacle().is_none()
+            && capacity.capacity.obstacle_by_load().is_none()
     }
 
     /// Clients can also run in a zone whose nodes don't count toward the capacity.

@@ -8,6 +8,7 @@ use crate::planner::reason::Reason;
 use crate::planner::regions::RegionLimit;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::decide) struct PlanRules {
     pub heuristic: Heuristic,
     pub threshold: Threshold,
@@ -17,6 +18,8 @@ pub(in crate::decide) struct PlanRules {
     pub naming: Naming,
     /// Whether the plan is help of the [safety net](crate::decide::pipeline::safety_net), which only adds zones to hints.
     pub is_help: bool,
+    /// Whether the weights follow the measured load.
+    pub follows_load: bool,
     /// Whether the pods lack the headroom for the configured threshold, so that this one is lower.
     pub is_lowered: bool,
     /// Whether the load loop asks for the [uneven](super) hints of its first step.
@@ -49,10 +52,7 @@ impl PlanRules {
 
     /// Why the nodes allow no such plan.
     pub fn obstacle_in(&self, capacity: &Capacity) -> Option<Reason> {
-        if self.is_help {
-            return capacity.obstacle_to_help();
-        }
-        capacity.obstacle()
+        capacity.obstacle_for(self.follows_load)
     }
 
     pub fn no_overlap(&self, endpoints: usize) -> Reason {

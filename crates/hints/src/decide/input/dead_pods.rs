@@ -22,8 +22,8 @@
 //! siblings.
 //!
 //! Dead endpoints count like any others while capacity is frozen, if no other endpoint is ready, if
-//! the Service's `zonewise.dev/mode` is invalid, or if the safety net has stored no measurement for
-//! it. If a deleted Node's zone has other Nodes, its pods can stay lent until Kubernetes removes
+//! an invalid `zonewise.dev/mode` keeps the hints, or if the safety net has stored no measurement for
+//! the Service. If a deleted Node's zone has other Nodes, its pods can stay lent until Kubernetes removes
 //! them.
 
 use super::snapshot::Snapshot;

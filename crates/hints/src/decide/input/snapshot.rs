@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use crate::cluster::metadata::annotations::{Annotations, CpuTarget, ParseResult};
+use crate::cluster::metadata::annotations::{Annotations, CpuTarget, InvalidValue, ParseResult};
 use crate::cluster::metadata::pick::Pick;
 use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::metadata::weights::StoredWeights;
@@ -189,6 +189,12 @@ impl<'a> Snapshot<'a> {
     /// The [unanswered gain](StoredWeights::unanswered) of the load loop's last step.
     pub fn unanswered(&self) -> u8 {
         self.weights.as_ref().map_or(0, StoredWeights::unanswered)
+    }
+
+    /// The invalid `zonewise.dev/mode` of the Service or its Namespace.
+    pub fn invalid_mode(&self) -> Option<&InvalidValue> {
+        let mut all = [self.annotations(), self.inherited()].into_iter();
+        all.find_map(|it| it.mode.as_ref()?.as_ref().err().map(AsRef::as_ref))
     }
 
     /// The Service's own annotations. An unknown Service has none.

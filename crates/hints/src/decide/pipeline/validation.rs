@@ -13,6 +13,7 @@ use crate::decide::input::dead_pods::DeadPods;
 use crate::decide::input::siblings::with_siblings;
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::merge::merged::Merged;
+use crate::decide::policy::PlanParams;
 use crate::decide::policy::{Policy, Terms};
 use crate::settings::Settings;
 
@@ -75,7 +76,13 @@ pub fn validate_hints(
         return not_ready.into_iter().collect();
     }
     // Without usable capacity, neither the zones nor the load can be judged. Dead pods would distort both.
-    if snapshot.capacity().capacity.obstacle().is_some() || has_dead_pods(snapshot, slice, settings)
+    let follows_load = policy.params.as_ref().is_ok_and(PlanParams::learns);
+    if snapshot
+        .capacity()
+        .capacity
+        .obstacle_for(follows_load)
+        .is_some()
+        || has_dead_pods(snapshot, slice, settings)
     {
         if unhinted > 0 {
             return vec![partial];

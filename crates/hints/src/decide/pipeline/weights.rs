@@ -3,7 +3,7 @@
 use super::decision::Decision;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::decide::input::snapshot::Snapshot;
-use crate::decide::policy::PlanParams;
+use crate::decide::policy::relief;
 use crate::decide::verdict::Verdict;
 use crate::planner::reason::Reason;
 
@@ -24,7 +24,7 @@ impl<'a> WeightsAction<'a> {
         let stores_weights = decision
             .params
             .as_ref()
-            .is_some_and(PlanParams::stores_weights);
+            .is_some_and(|it| it.stores_weights() || relief::is_ending(it, snapshot));
         let ignores_callers = decision
             .params
             .as_ref()

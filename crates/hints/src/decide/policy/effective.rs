@@ -9,7 +9,8 @@ use super::opt_in::{OptIn, OptInSource, read_under};
 use super::own_distribution;
 use super::params::PlanParams;
 use super::pick;
-use super::precedence::{Owner, invalid_annotation, mode};
+use super::precedence::{Owner, invalid_annotation, invalid_mode, mode};
+use super::relief;
 use super::weights::with_current_weights;
 use crate::cluster::metadata::annotations::HEURISTIC;
 use crate::cluster::metadata::pick::Pick;
@@ -26,7 +27,7 @@ use crate::settings::{Mode, Settings, WeightsFrom};
 /// The effective policy of a Service.
 #[derive(Debug)]
 pub struct Policy {
-    /// Controls whether decisions are applied. If an annotation is invalid, it is the inherited one.
+    /// Controls whether decisions are applied. An invalid annotation counts as unset.
     pub mode: Mode,
     /// True for `default/kubernetes` and zonewise's own Service. Their slices are never changed.
     pub is_reserved: bool,
@@ -98,21 +99,15 @@ impl Policy {
 
         let params = check_eligible(name, service, namespace)
             .and_then(|()| plan_params(name, service, namespace, settings, opt_in));
-        let keeps_hints = matches!(&params, Err(no_plan) if !no_plan.strips());
-        let mode = mode(service, namespace, settings);
-        Self {
-            mode: mode
-                .clone()
-                .unwrap_or_else(|_| inherited_mode(namespace, settings)),
+        // `with_own_distribution` finds out whether such a Service has the net.
+        let may_have_net = params
+            .as_ref()
+            .is_ok_and(|it| own_distribution::applies(service, it));
+        let policy = Self {
+            mode: mode(service, namespace, settings),
             is_reserved,
             source,
-            params: match mode {
-                // An invalid `zonewise.dev/mode` may be a misspelt `Off` or `Observe`, so keep the hints.
-                Err(error) if !keeps_hints => {
-                    Err(invalid_annotation(name, error.owner, &error.invalid))
-                }
-                _ => params,
-            },
+            params,
             spread: 0,
             headroom: None,
             net: None,
@@ -121,7 +116,30 @@ impl Policy {
             allows_handover: false,
             overridden: None,
             pick: None,
+        };
+        if may_have_net {
+            return policy;
         }
+        policy.with_invalid_mode(name, service, namespace, settings)
+    }
+
+    /// An invalid `zonewise.dev/mode` may be a misspelt `Off` or `Observe`, so the hints stay. But
+    /// kept hints would end the protection of the safety net, which goes on in the inherited mode.
+    fn with_invalid_mode(
+        mut self,
+        name: &str,
+        service: &ServiceRecord,
+        namespace: Option<&NamespaceRecord>,
+        settings: &Settings,
+    ) -> Self {
+        let keeps_hints = matches!(&self.params, Err(no_plan) if !no_plan.strips());
+        if !keeps_hints
+            && !self.is_covered
+            && let Some(error) = invalid_mode(service, namespace, settings)
+        {
+            self.params = Err(invalid_annotation(name, error.owner, &error.invalid));
+        }
+        self
     }
 
     /// Like [`Self::resolve`], but also applies a skip, the safety net, the spread, and what is stored or
@@ -136,7 +154,8 @@ impl Policy {
         let service = known.unwrap_or(&unknown);
         let policy = NetSwitch::of(snapshot)
             .policy(name, service, snapshot.namespace(), settings)
-            .with_own_distribution(snapshot, service, settings);
+            .with_own_distribution(snapshot, service, settings)
+            .with_invalid_mode(name, service, snapshot.namespace(), settings);
         let params = policy.params.as_ref().ok();
         let pick = params.and_then(|params| pick::of(snapshot, name, params, policy.mode));
         let mut policy = policy.with_plan_rules(snapshot, name, settings);
@@ -171,7 +190,10 @@ impl Policy {
     }
 
     /// Applies all that [`Self::of`] names but a skip.
-    fn with_plan_rules(self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+    fn with_plan_rules(mut self, snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
+        if let Ok(params) = &mut self.params {
+            relief::apply(params, snapshot);
+        }
         let policy = self
             .with_net(snapshot, settings)
             .with_headroom(snapshot, settings);
@@ -340,13 +362,8 @@ pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> O
     Policy::of(snapshot, name, settings).params()
 }
 
-/// The mode that the Service inherits, or else the global one.
-fn inherited_mode(namespace: Option<&NamespaceRecord>, settings: &Settings) -> Mode {
-    mode(&ServiceRecord::default(), namespace, settings).unwrap_or(settings.mode)
-}
-
 fn has_invalid_mode(snapshot: &Snapshot<'_>, settings: &Settings) -> bool {
     let unknown = ServiceRecord::default();
     let service = snapshot.service().and_then(|it| it.service.as_deref());
-    mode(service.unwrap_or(&unknown), snapshot.namespace(), settings).is_err()
+    invalid_mode(service.unwrap_or(&unknown), snapshot.namespace(), settings).is_some()
 }

@@ -108,5 +108,6 @@ pub(super) fn default_params(
         ignores_callers: false,
         names_every_zone: service.is_some_and(|it| it.annotations.says_auto()),
         weights_from,
+        stands_in: false,
     }
 }

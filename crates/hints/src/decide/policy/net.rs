@@ -42,7 +42,7 @@ pub enum CoverGap {
     ForeignSlices,
     /// The load loop reads a query, or does not run.
     NoCpuSamples,
-    /// The mode of the Namespace is invalid, or an object is malformed. The stored hints stay.
+    /// The Service or its Namespace is malformed. The stored hints stay.
     NoDecision,
     /// The Service or its Namespace opts in to a heuristic that does not exist.
     InvalidHeuristic,
@@ -85,7 +85,7 @@ impl CoverGap {
             Self::WeightsFromCapacity => "zonewise.dev/weights-from is capacity",
             Self::ForeignSlices => "Kubernetes does not write all of its slices",
             Self::NoCpuSamples => "the load loop does not read the pods' CPU",
-            Self::NoDecision => "zonewise.dev/mode is invalid, or an object is malformed",
+            Self::NoDecision => "the Service or its Namespace is malformed",
             Self::InvalidHeuristic => "its heuristic or topology-mode is mistyped",
         }
     }
@@ -119,6 +119,7 @@ pub(super) fn params(
         ignores_callers: false,
         names_every_zone: false,
         weights_from: WeightsFrom::Load,
+        stands_in: false,
     }
 }
 

@@ -19,6 +19,13 @@ use crate::decide::input::snapshot::Snapshot;
 use crate::planner::heuristic::Heuristic;
 use crate::settings::Settings;
 
+/// Whether the Service has `PreferSameZone` under the Overlap of its Namespace.
+pub(super) fn applies(service: &ServiceRecord, params: &PlanParams) -> bool {
+    params.source == OptInSource::Namespace
+        && params.heuristic == Heuristic::Overlap
+        && service.traffic_distribution == Some(TrafficDistribution::SameZone)
+}
+
 /// Whether all settings let the net replace the opt-in with these `params`.
 pub(super) fn allows_net(
     snapshot: &Snapshot<'_>,
@@ -26,13 +33,10 @@ pub(super) fn allows_net(
     params: &PlanParams,
     settings: &Settings,
 ) -> bool {
-    let is_inherited =
-        params.source == OptInSource::Namespace && params.heuristic == Heuristic::Overlap;
     // A threshold asks for a ceiling, and the net has none.
     let has_threshold =
         service.annotations.threshold.is_some() || snapshot.inherited().threshold.is_some();
-    is_inherited
-        && service.traffic_distribution == Some(TrafficDistribution::SameZone)
+    applies(service, params)
         && !has_threshold
         && NetSwitch::of(snapshot) != NetSwitch::Excluded
         && CoverGap::of(snapshot, settings).is_none()

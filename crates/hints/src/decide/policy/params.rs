@@ -37,6 +37,8 @@ pub struct PlanParams {
     /// `Load` if `zonewise.dev/weights-from` says so, unless the Service's own `zone-weights` override it. The default
     /// from the settings also yields to the Namespace's `zone-weights`.
     pub weights_from: WeightsFrom,
+    /// Whether Overlap only stands in for the Service's own heuristic, because pods were busy.
+    pub stands_in: bool,
 }
 
 impl PlanParams {
@@ -45,6 +47,7 @@ impl PlanParams {
             heuristic: self.heuristic,
             threshold: self.threshold,
             is_help: false,
+            follows_load: self.learns(),
             is_lowered: false,
             is_test: false,
             keep: settings.keep,
@@ -60,6 +63,7 @@ impl PlanParams {
     /// Whether the Namespace or the default mode selects Overlap.
     pub fn is_inherited_overlap(&self) -> bool {
         self.heuristic == Heuristic::Overlap
+            && !self.stands_in
             && matches!(
                 self.source,
                 OptInSource::Namespace | OptInSource::DefaultMode
@@ -69,6 +73,16 @@ impl PlanParams {
     /// Whether the weights follow the measured load. Only those of Overlap can.
     pub fn learns(&self) -> bool {
         self.weights_from == WeightsFrom::Load && strategy(self.heuristic).can_learn()
+    }
+
+    /// Whether the heuristic can't follow the load, so that Overlap stands in once pods are busy.
+    pub fn allows_relief(&self) -> bool {
+        self.is_watched() && !self.learns()
+    }
+
+    /// Whether the load loop may store a value for the Service.
+    pub fn is_watched(&self) -> bool {
+        self.weights_from == WeightsFrom::Load
     }
 
     /// Whether `stored` has weights from measured load that replace the starting weights.
@@ -144,5 +158,6 @@ pub(super) fn merge_params(
         ignores_callers: false,
         names_every_zone: own.says_auto(),
         weights_from,
+        stands_in: false,
     })
 }

@@ -1,7 +1,7 @@
 //! Takes a setting from the Service's annotations, else from its Namespace's, else from the
 //! settings. An invalid value is reported on the object that has it.
 
-use crate::cluster::metadata::annotations::{InvalidValue, ParseResult};
+use crate::cluster::metadata::annotations::{Annotations, InvalidValue, ParseResult};
 use crate::cluster::records::namespace::NamespaceRecord;
 use crate::cluster::records::service::ServiceRecord;
 use crate::cluster::split;
@@ -78,28 +78,38 @@ pub(super) fn read_threshold(
     Ok(annotated.map_or(settings.threshold, |(_, threshold)| *threshold))
 }
 
+/// The invalid `zonewise.dev/mode` of a Service or its Namespace. `Off` wins over it.
+pub(super) fn invalid_mode(
+    service: &ServiceRecord,
+    namespace: Option<&NamespaceRecord>,
+    settings: &Settings,
+) -> Option<AnnotationError> {
+    let inherited = namespace.and_then(|it| it.annotations.mode.as_ref());
+    let error = first_set([(Owner::Namespace, inherited)])
+        .and(first_set([(
+            Owner::Service,
+            service.annotations.mode.as_ref(),
+        )]))
+        .err()?;
+    if mode(service, namespace, settings) == Mode::Off {
+        return None;
+    }
+    Some(error)
+}
+
 /// The mode of a Service. Its Namespace's annotation replaces the global mode, and its own can only
-/// lower the result. `Off` wins over everything, also over an invalid annotation.
-///
-/// # Errors
-/// An annotation is invalid.
+/// lower the result. `Off` wins over everything. An invalid annotation counts as unset.
 pub(super) fn mode(
     service: &ServiceRecord,
     namespace: Option<&NamespaceRecord>,
     settings: &Settings,
-) -> Result<Mode, AnnotationError> {
-    let read = |owner, value| Ok(first_set([(owner, value)])?.map(|(_, mode)| *mode));
-    let inherited = namespace.and_then(|it| it.annotations.mode.as_ref());
-    let inherited = read(Owner::Namespace, inherited);
-    let own = read(Owner::Service, service.annotations.mode.as_ref());
-    let off = Ok(Some(Mode::Off));
-    if settings.mode == Mode::Off || inherited == off || own == off {
-        return Ok(Mode::Off);
+) -> Mode {
+    let valid = |annotations: &Annotations| annotations.mode.as_ref()?.as_ref().ok().copied();
+    let inherited = namespace.and_then(|it| valid(&it.annotations));
+    let inherited = inherited.unwrap_or(settings.mode);
+    match valid(&service.annotations) {
+        _ if settings.mode == Mode::Off || inherited == Mode::Off => Mode::Off,
+        Some(lower @ (Mode::Off | Mode::Observe)) => lower,
+        Some(Mode::Active) | None => inherited,
     }
-
-    let inherited = inherited?.unwrap_or(settings.mode);
-    if own? == Some(Mode::Observe) {
-        return Ok(Mode::Observe);
-    }
-    Ok(inherited)
 }

@@ -71,7 +71,8 @@ pub(super) fn with_current_weights(
 /// Whether `stored` replaces the weights of `params`. A confirmed capacity replaces only capacity, and only until a zone is
 /// added.
 fn uses_stored(params: &PlanParams, stored: &StoredWeights, snapshot: &Snapshot<'_>) -> bool {
-    if params.callers.is_some() || params.has_learned(stored) {
+    // Learned weights that a relief has left give way to the callers' counts.
+    if (params.callers.is_some() && !stored.is_learned()) || params.has_learned(stored) {
         return true;
     }
     let is_by_capacity = params.zone_weights.is_none();

@@ -4,17 +4,25 @@ use super::Reason;
 use crate::planner::capacity::Capacity;
 
 impl Capacity {
-    /// Why no opted-in Service can get hints with these nodes; `None` if the nodes allow hints.
+    /// Why a Service that is weighted by the nodes can't get hints; `None` if they allow hints.
     pub fn obstacle(&self) -> Option<Reason> {
         if !self.has_too_many_zones() && !self.culprits().is_empty() {
             return Some(Reason::insufficient_node_info(&self.insufficient));
         }
-        self.obstacle_to_help()
+        self.obstacle_by_load()
     }
 
-    /// The same for the safety net. It does not weigh the nodes, so like `PreferSameZone`, it
-    /// ignores one without a zone or CPU.
-    pub fn obstacle_to_help(&self) -> Option<Reason> {
+    /// The obstacle for a Service whose weights do or don't follow the load.
+    pub fn obstacle_for(&self, follows_load: bool) -> Option<Reason> {
+        if follows_load {
+            return self.obstacle_by_load();
+        }
+        self.obstacle()
+    }
+
+    /// The obstacle for weights that follow the load, as those of the safety net do. The load corrects
+    /// the nodes' guess, so like `PreferSameZone`, they ignore a node without a zone or CPU.
+    pub fn obstacle_by_load(&self) -> Option<Reason> {
         if self.has_too_many_zones() {
             let zones = self.zones.len();
             return Some(Reason::TooManyZones { zones });

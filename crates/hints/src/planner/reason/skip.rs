@@ -7,8 +7,6 @@ use crate::words::Explanation;
 
 const IF_FOLLOWED: &str = "if hints can move its traffic, annotate the Service with \
                            recommend.zonewise.dev/follows-hints=true";
-const IF_SAFE: &str =
-    "if hints are safe for it, annotate the Service with zonewise.dev/heuristic=Overlap";
 const ASK: &str = "zonewise recommend says what would help";
 
 /// Why a Service gets no hints, although its Namespace or the default mode selects Overlap.
@@ -104,11 +102,11 @@ impl Skip {
             ),
             Self::SessionAffinity => (
                 "new hints would move clients that rely on session affinity",
-                IF_SAFE,
+                ASK,
             ),
             Self::Bypass => (
                 "a load balancer, Knative or a Local traffic policy sends traffic past its hints",
-                IF_SAFE,
+                ASK,
             ),
             Self::DirectClients => (
                 "it has only ports for metrics or administration, or the pods of a headless \
@@ -121,11 +119,11 @@ impl Skip {
             ),
             Self::Mesh => (
                 "its pods are in a service mesh, whose proxies ignore hints",
-                IF_SAFE,
+                ASK,
             ),
             Self::Accelerator => (
                 "its pods have an accelerator, and zonewise measures only their CPU",
-                IF_SAFE,
+                ASK,
             ),
             Self::ResourceClaim => (
                 "its pods claim a device, and zonewise measures only their CPU",
@@ -143,7 +141,7 @@ impl Skip {
             ),
             Self::Machines => (
                 "its endpoints are not pods, so their load can't be measured",
-                IF_SAFE,
+                ASK,
             ),
             Self::IdlePods => (
                 "some of its pods work while others are idle, so hints could leave a zone with \

@@ -326,7 +326,7 @@ fn insufficient_nodes(first: &[InsufficientNode], more: usize) -> Explanation {
     };
     let nodes: Vec<String> = first.iter().map(lacks).collect();
     let cause = format!(
-        "Node {}{}; zonewise needs this to compute the zones' shares",
+        "Node {}{}; weights that do not follow the load need this",
         nodes.join("; node "),
         and_more(more)
     );

@@ -2,8 +2,10 @@
 
 use super::Fault;
 use crate::cluster::metadata::annotations::{
-    Annotations, CALLERS, CPU_CAPACITY, ISOLATE, InvalidValue, TopologyMode, own_keys,
+    Annotations, CALLERS, CPU_CAPACITY, ISOLATE, InvalidValue, OWN_PREFIX, TopologyMode, own_keys,
 };
+use crate::cluster::metadata::near_keys::{labels_in_vain, misspelt};
+use crate::cluster::parse::loose::Pairs;
 use crate::cluster::parse::wire::Metadata;
 use crate::cluster::usage::threads::is_only_warned;
 use crate::planner::reason::ReasonName;
@@ -38,7 +40,25 @@ pub(super) fn annotation_faults(
         sentence,
         is_new: is_new(key),
     }));
+    faults.extend(object.into_iter().flat_map(unread_keys));
     faults
+}
+
+/// Warns about labels and other prefixes. It never denies a write, because those keys may be
+/// another program's.
+fn unread_keys(metadata: &Metadata<Box<str>>) -> impl Iterator<Item = Fault> {
+    let annotations = metadata.annotations.get().into_iter();
+    let keys = annotations.flat_map(Pairs::iter).map(|(key, _)| key);
+    // The search for a near key is slow, so it gets only those for which the chart sends a review.
+    let keys = keys.filter(|key| key.contains("zonewise") && !key.starts_with(OWN_PREFIX));
+    let sentences = keys.take(MAX_REPORTED).filter_map(misspelt);
+    sentences
+        .chain(labels_in_vain(metadata))
+        .map(|sentence| Fault {
+            reason: "UnknownAnnotation",
+            sentence,
+            is_new: false,
+        })
 }
 
 /// Warns about a topology mode such as `"Auto "`. It never denies a write, because the annotation is Kubernetes' own.

@@ -116,6 +116,18 @@ pub(super) fn raise(
     Some(update)
 }
 
+/// Kubernetes' hints suit a quiet Service, so a fixed spread that was removed needs no steps.
+pub(super) fn end_spread_if_quiet(reading: Reading<'_>) -> Option<WeightsUpdate> {
+    let service = reading.service;
+    let is_quiet = reading.busy.measured_need.as_ref()?.is_quiet();
+    // Pods that warm up are not counted, so the need could be far too low.
+    if !is_quiet || service.fixed_spread() > 0 || reading.pods.has_young_pods() {
+        return None;
+    }
+    let comparison = Comparison::new(service, &service.present);
+    comparison.change_to(None, ChangeCause::SpareCpu).ok()?
+}
+
 /// The update to a lower need, once it is due.
 pub(super) fn lower(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpdate> {
     let service = reading.service;

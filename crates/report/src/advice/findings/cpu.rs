@@ -135,8 +135,12 @@ pub(super) fn spread(advice: &Advice<'_>) -> Option<String> {
     if tuning.is_start || advice.run.needs_write {
         return None;
     }
+    let mut stand_in = "";
+    if advice.run.overall.params.as_ref()?.stands_in {
+        stand_in = " Overlap stands in for the Service's own heuristic until the spread ends.";
+    }
     Some(format!(
-        "The load loop has spread the traffic, so each zone is served by {}. {}",
+        "The load loop has spread the traffic, so each zone is served by {}.{stand_in} {}",
         at_least_of_pods(tuning.spread),
         next_step(advice, tuning)
     ))

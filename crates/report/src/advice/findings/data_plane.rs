@@ -49,7 +49,7 @@ fn unseen(advice: &Advice<'_>) -> Option<String> {
                         see what it needs, run zonewise check.";
         return Some(sentence.into());
     }
-    let opt_in = run.opt_in(run.params.as_ref()?.heuristic);
-    let annotations = opt_in.in_words(run.record()?, " to ");
-    Some(format!("Hints have no effect until you set {annotations}."))
+    let sentence = "Hints have no effect, because the data plane reads only the Service's own \
+                    settings. zonewise recommend says whether a change is safe.";
+    Some(sentence.into())
 }

@@ -4,6 +4,7 @@ use zonewise_hints::cluster::facts::rewrite_limit::MAX_REWRITES;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::reason::{Reason, Skip};
+use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::{count, sentence};
 
@@ -24,7 +25,13 @@ impl Subject<'_> {
             let pods = count(self.row.ready_endpoints, "ready pod");
             return ActionVerdict::none(FEW_PODS, format!("It has {pods}, so hints can't help."));
         }
-        if let Some(obstacle) = self.snapshot.capacity().capacity.obstacle() {
+        let annotations = [self.snapshot.annotations(), self.snapshot.inherited()];
+        let annotated = annotations
+            .iter()
+            .find_map(|it| it.weights_from.as_ref()?.as_ref().ok());
+        let follows_load =
+            *annotated.unwrap_or(&self.survey.settings.weights_from) == WeightsFrom::Load;
+        if let Some(obstacle) = self.snapshot.capacity().capacity.obstacle_for(follows_load) {
             return ActionVerdict::none("the nodes allow no plan", obstacle.message());
         }
         if let Some(verdict) = self.refusal() {

@@ -59,12 +59,12 @@ impl DriftController {
             let mut decided = evaluation.address_types.iter();
             return decided.any(|it| it.decision.follows_pick());
         }
-        let learns = evaluation
+        let is_watched = evaluation
             .address_types
             .iter()
             .filter_map(|decided| decided.decision.params.as_ref())
-            .any(PlanParams::learns);
-        if !learns {
+            .any(PlanParams::is_watched);
+        if !is_watched {
             return false;
         }
         // A hold may have begun since the proposal. It still allows a return to the starting weights.
