@@ -121,6 +121,15 @@ fn one_object_with_too_many_maps_is_refused_however_it_is_padded() {
 }
 
 #[test]
+fn an_integer_beyond_64_bits_in_another_kind_is_no_error() {
+    let folder = Folder::with("a", documents(&objects()));
+    for number in ["18446744073709551616", "-9223372036854775809"] {
+        folder.add("b", format!("kind: ConfigMap\nx: {number}\n"));
+        assert_clean(&folder.report("-f a -f b"), number);
+    }
+}
+
+#[test]
 fn a_long_chain_of_merge_keys_is_refused_and_many_short_ones_are_read() {
     let with_merges = |count: usize, anchor_of: fn(usize) -> usize| {
         let mut text = String::from("kind: ConfigMap\na0: &a0 {k: v}\n");

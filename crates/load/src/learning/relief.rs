@@ -1,5 +1,6 @@
-//! Gives the busy pods of a Service with Auto or PreferZone their spread. A `Learner` then narrows
-//! it, and ends with it. `decide/policy/relief.rs` has the rule.
+//! Gives the busy pods of a Service with Auto or PreferZone their spread. A `Learner` narrows that
+//! spread, and is dropped once the Service's own heuristic is back.
+//! `decide/policy/relief.rs` has the rule.
 
 use super::change::WeightsUpdate;
 use super::spread::Patience;
@@ -10,7 +11,7 @@ use super::{Learner, Reading};
 pub(crate) struct Relief {
     /// Whether busy pods would get a spread.
     pub is_possible: bool,
-    /// That of the last learner, so that a load that comes and goes waits longer each time.
+    /// The last learner's relapses, so that a load that comes and goes waits longer each time.
     patience: Option<Box<Patience>>,
 }
 

@@ -407,12 +407,12 @@ fn inherited_opt_in(advice: &Advice<'_>) -> Option<String> {
     match advice.run.record()?.traffic_distribution {
         None => Some(format!(
             "Only {source} opts this Service in, so Cilium since 1.18 and kube-proxy 1.30 ignore its hints. There, \
-             zonewise recommend says whether a change is safe."
+             zonewise recommend says whether a setting on the Service is safe."
         )),
         // The field must go, because Kubernetes would keep rewriting the hints that the annotation asks for.
         Some(TrafficDistribution::SameZone) => Some(format!(
             "Only {source} opts this Service in, so kube-proxy 1.30 ignores its hints. So do Cilium 1.18 and 1.19, unless \
-             trafficDistribution is PreferClose. There, zonewise recommend says whether a change is safe."
+             trafficDistribution is PreferClose. There, zonewise recommend says whether a setting on the Service is safe."
         )),
         // No annotation can replace that field.
         Some(TrafficDistribution::SameNode) => None,

@@ -20,8 +20,8 @@ pub(super) fn apply(params: &mut PlanParams, snapshot: &Snapshot<'_>) {
     }
 }
 
-/// Whether a slice still stores the spread. All must get the value that ends it before that value
-/// is removed, or they would copy the spread back.
+/// Whether a slice still stores the spread. The newer value without it must reach every slice before
+/// it is removed. Otherwise, the other slices would copy the spread back.
 pub(in crate::decide) fn is_ending(params: &PlanParams, snapshot: &Snapshot<'_>) -> bool {
     params.allows_relief() && snapshot.slices().any(|it| has_spread(it.weights.as_ref()))
 }
