@@ -350,7 +350,7 @@ tests:
               namespace: 'zonewise'
               severity: 'warning'
             exp_annotations:
-              summary: '2 nodes lack a zone or CPU, so no opted-in Service gets hints.'
+              summary: '2 nodes lack a zone or CPU, so Services that are weighted by the nodes get no hints.'
               description: 'zonewise can''t know the zones'' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All hints of opted-in Services are removed as slices are written.'
               runbook_url: 'docs/troubleshooting.md#zonewisenodesinsufficient'
 
