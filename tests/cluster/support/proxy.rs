@@ -39,6 +39,7 @@ struct Shared {
     /// The port of the backend that gets no data, or 0.
     black_hole: AtomicU16,
     has_held_data: AtomicBool,
+    ignores_probes: AtomicBool,
     ended: AtomicBool,
 }
 
@@ -120,6 +121,11 @@ impl Proxy {
             .store(port.unwrap_or(0), Ordering::Relaxed);
     }
 
+    /// While this is on, the ready backends stay as they are.
+    pub fn ignore_probes(&self, is_on: bool) {
+        self.shared.ignores_probes.store(is_on, Ordering::Relaxed);
+    }
+
     /// Whether any connection ran into [`Self::black_hole`].
     pub fn has_held_data(&self) -> bool {
         self.shared.has_held_data.load(Ordering::Relaxed)
@@ -165,7 +171,9 @@ impl Shared {
             .into_iter()
             .filter(|backend| backend.metrics_port.is_none_or(is_ready))
             .collect();
-        *self.ready.write().expect("no thread panicked") = ready;
+        if !self.ignores_probes.load(Ordering::Relaxed) {
+            *self.ready.write().expect("no thread panicked") = ready;
+        }
     }
 
     fn keep(&self, port: u16, server: &TcpStream) {

@@ -17,6 +17,8 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Both processes accept connections and never answer.
 pub async fn processes_hang(env: &InstallEnv) {
+    // Without a ready backend, a write would fail at once instead of waiting.
+    env.proxy.ignore_probes(true);
     for replica in env.pods.running() {
         replica.signal("STOP");
     }
@@ -41,6 +43,7 @@ pub async fn processes_hang(env: &InstallEnv) {
     for replica in env.pods.running() {
         replica.signal("CONT");
     }
+    env.proxy.ignore_probes(false);
     hints::all_are_hinted(env, [4, 4, 4]).await;
     for replica in env.pods.running() {
         replica.until_ready().await;
