@@ -70,22 +70,21 @@ pub(super) fn report(
     fallbacks: &Fallbacks,
 ) {
     let is_busy = |name: &String| fallbacks.get(name).and_then(|it| it.makes_pods_busy);
-    let mut with_headroom = Vec::new();
+    let mut borrowing = Vec::new();
     let mut endangered = Vec::new();
     for name in &plan.may_have_help {
         match fallbacks.get(name) {
             Some(fallback) if fallback.relies_on_borrowing() => endangered.push(name),
-            Some(fallback) if fallback.borrows => with_headroom.push(name),
+            Some(fallback) if fallback.borrows => borrowing.push(name),
             None if plan.hinted_by_zonewise.contains(name) => endangered.push(name),
             _ => {}
         }
     }
     if let Caller::CleanupJob(_) = caller {
-        report_without_load(plan.returning.len(), &[endangered, with_headroom].concat());
-        endangered = Vec::new();
-    } else {
-        report_returning(plan.returning.len() - endangered.len(), &with_headroom);
+        // Without the load, it calls no Service endangered.
+        borrowing.splice(..0, endangered.drain(..));
     }
+    report_returning(caller, plan.returning.len() - endangered.len(), &borrowing);
     if plan.handed_over.is_empty() && endangered.is_empty() {
         return;
     }
@@ -130,33 +129,27 @@ pub(super) fn report(
     }
 }
 
-/// These Services keep their `trafficDistribution`, because their owners chose it.
-fn report_returning(services: usize, borrowing: &[&String]) {
+/// These Services keep their `trafficDistribution`, because their owners chose it. The Job may not
+/// read the pods' load, so it can't say whether they should.
+fn report_returning(caller: Caller, services: usize, borrowing: &[&String]) {
     if services == 0 {
         return;
     }
+    let (advice, effect) = if let Caller::CleanupJob(_) = caller {
+        ("", "This Job can't read their load; zonewise explain does.")
+    } else {
+        (
+            " Keep that field.",
+            "At the measured load, that makes no pod busy.",
+        )
+    };
     let count = words::count(services, "Service");
     anstream::eprintln!(
-        "{count} with a trafficDistribution will return to Kubernetes' own hints. Keep that field."
+        "{count} with a trafficDistribution will return to Kubernetes' own hints.{advice}"
     );
     if !borrowing.is_empty() {
         anstream::eprintln!(
-            "That ends the borrowing of pods in {}. At the measured load, that makes no pod busy.",
-            words::printable(&words::short_list(borrowing))
-        );
-    }
-}
-
-/// The Job may not read the pods' load, so it can't say whether a Service should keep its field.
-fn report_without_load(services: usize, borrowing: &[&String]) {
-    if services == 0 {
-        return;
-    }
-    let count = words::count(services, "Service");
-    anstream::eprintln!("{count} with a trafficDistribution will return to Kubernetes' own hints.");
-    if !borrowing.is_empty() {
-        anstream::eprintln!(
-            "That ends the borrowing of pods in {}. This Job can't read their load; zonewise explain does.",
+            "That ends the borrowing of pods in {}. {effect}",
             words::printable(&words::short_list(borrowing))
         );
     }
