@@ -351,7 +351,7 @@ tests:
               severity: 'warning'
             exp_annotations:
               summary: '2 nodes lack a zone or CPU, so Services that are weighted by the nodes get no hints.'
-              description: 'zonewise can''t know the zones'' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All hints of opted-in Services are removed as slices are written.'
+              description: 'zonewise can''t know the zones'' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. The hints of those Services are removed as slices are written. Weights that follow the load ignore such a node.'
               runbook_url: 'docs/troubleshooting.md#zonewisenodesinsufficient'
 
   - name: a long freeze

@@ -115,8 +115,8 @@
   annotations:
     summary: "{{ $value }} nodes lack a zone or CPU, so Services that are weighted by the nodes get no hints."
     description: >-
-      zonewise can't know the zones' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. All
-      hints of opted-in Services are removed as slices are written.
+      zonewise can't know the zones' shares while a counted node has no topology.kubernetes.io/zone label or no allocatable CPU. The
+      hints of those Services are removed as slices are written. Weights that follow the load ignore such a node.
 - alert: ZonewiseFrozen
   expr: max by (namespace) (zonewise_frozen{SELECTOR}) == 1
   for: 30m
