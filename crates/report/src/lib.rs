@@ -66,8 +66,9 @@ pub use self::input::traffic::{
 };
 pub use self::lists::bypassed::{bypass_caveat, command_totals};
 pub use self::lists::document::{Report, SCHEMA_VERSION};
-pub use self::lists::list::{MeasuredTotals, Sort, Totals, uneven_services};
+pub use self::lists::list::{MeasuredTotals, Totals, uneven_services};
 pub use self::lists::net_totals::{NetCounts, NetReports};
+pub use self::lists::sort::Sort;
 pub use self::outages::dependence::{Borrower, Dependence};
 pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
 pub use self::preview::{

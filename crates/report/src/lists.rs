@@ -4,4 +4,5 @@ pub(crate) mod bypassed;
 pub(super) mod document;
 pub(super) mod list;
 pub(crate) mod net_totals;
+pub(super) mod sort;
 pub(crate) mod weights;

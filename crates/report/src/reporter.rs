@@ -14,7 +14,7 @@ use crate::input::source::SourceObjects;
 use crate::input::survey::{Depth, Loads, Observer, Survey};
 use crate::input::traffic::TrafficTable;
 use crate::lists::document::Report;
-use crate::lists::list::Sort;
+use crate::lists::sort::Sort;
 use crate::records::exposure::{Exposure, Reservation};
 use crate::records::row::ServiceRow;
 use crate::records::service::ServiceReport;

@@ -5,7 +5,8 @@ use zonewise_files::Problem;
 use zonewise_hints::planner::reason::ReasonName;
 
 use super::bypassed;
-use super::list::{Sort, Totals};
+use super::list::Totals;
+use super::sort::Sort;
 use crate::facts::capacity::CapacityReport;
 use crate::facts::notes;
 use crate::input::filter::Filter;

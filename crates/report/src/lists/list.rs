@@ -1,12 +1,9 @@
-//! Sort orders and totals for lists of Services.
+//! The totals of a list of Services.
 
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use strum::{EnumString, IntoStaticStr, VariantNames};
 use zonewise_hints::picks::{Sizes, WeightBasis};
-use zonewise_hints::words::in_percent;
 
 use super::weights::main_rows;
 use crate::cost::TrafficTotals;
@@ -19,75 +16,6 @@ impl Filter {
     /// Checks the conditions that need a decision.
     pub fn keeps(&self, row: &ServiceRow) -> bool {
         !self.problems || row.problem
-    }
-}
-
-/// The order of a list. Unknown figures come last, and names break ties.
-#[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, EnumString, IntoStaticStr, VariantNames,
-)]
-#[serde(rename_all = "kebab-case")]
-#[strum(serialize_all = "kebab-case")]
-pub enum Sort {
-    /// By harm: measured overloads, the highest first, then other problems, then the rest by [`Category`].
-    #[default]
-    Problems,
-    /// By namespace, name and address type.
-    Name,
-    /// Lowest current in-zone share first.
-    InZone,
-    /// Highest planned load first. A row that shows its pods' CPU has no such figure.
-    Busiest,
-    /// The most ready endpoints come first.
-    Endpoints,
-    /// Highest measured load first: overloads without headroom, then shares of the CPU capacity,
-    /// then loads above the average.
-    Overload,
-}
-
-impl Sort {
-    /// A total order.
-    pub fn compare(self, a: &ServiceRow, b: &ServiceRow) -> Ordering {
-        let ascending = |figure: fn(&ServiceRow) -> Option<f64>| {
-            // Adding zero turns -0 into 0. `in_percent` rounds off the tiny errors of figures that were read from JSON.
-            let key = |row| figure(row).map_or(f64::INFINITY, in_percent) + 0.0;
-            key(a).total_cmp(&key(b))
-        };
-        // Negating a figure sorts it in descending order, with the unknown ones still last.
-        let order = match self {
-            Self::Problems => {
-                // A Service that hints can't help comes after those that have them.
-                let rank = |row: &ServiceRow| {
-                    (
-                        !row.problem,
-                        !row.problem && row.category == Category::Stripped,
-                        row.category,
-                    )
-                };
-                let by_overload = ascending(|row| match row.measured_overload() {
-                    Some(overload) if row.is_overloaded() => Some(-overload),
-                    _ => None,
-                });
-                by_overload.then(rank(a).cmp(&rank(b)))
-            }
-            Self::Name => Ordering::Equal,
-            Self::InZone => ascending(|row| row.now.in_zone_share),
-            Self::Busiest => ascending(|row| match row.fullest() {
-                Some(_) => None,
-                None => Some(-row.now.worst_overload?),
-            }),
-            Self::Endpoints => b.ready_endpoints.cmp(&a.ready_endpoints),
-            // Under the safety net, a pod far above the average may have headroom, and an average one may not.
-            Self::Overload => {
-                let is_marked = |row: &ServiceRow| row.is_overloaded() && !row.uneven;
-                (is_marked(b).cmp(&is_marked(a)))
-                    .then_with(|| ascending(|row| Some(-row.fullest()?)))
-                    .then_with(|| ascending(|row| Some(-row.measured_overload()?)))
-            }
-        };
-        order.then_with(|| {
-            (&a.namespace, &a.name, &a.address_type).cmp(&(&b.namespace, &b.name, &b.address_type))
-        })
     }
 }
 
