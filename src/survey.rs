@@ -23,7 +23,7 @@ use zonewise_hints::settings::Settings;
 use zonewise_load::NetInstallation;
 use zonewise_report::{
     Filter, Loads, Observer, OneSample, RecommendedActions, ServiceFallback, SourceObjects, Survey,
-    TrafficTable,
+    TrafficTable, sampled_cores,
 };
 
 use self::metrics::Purpose;
@@ -33,6 +33,7 @@ use crate::warning::warn;
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 type Excludes = dyn Fn(&str, &SliceRecord) -> bool;
+type Cores = dyn Fn(&str) -> Option<f64>;
 
 /// The fields are those of a [`Survey`]. A clone shares the large ones.
 #[derive(Clone)]
@@ -46,10 +47,12 @@ pub(crate) struct Surveyor {
     pub steady: Vec<SteadySlice>,
     pub sampling: Option<Rc<Sampling>>,
     pub peaks: Rc<Peaks>,
+    pub lacks_routes: bool,
     pub traffic: Option<Arc<TrafficTable>>,
     pub recommended: Option<RecommendedActions>,
     excludes: Rc<Excludes>,
     loads: Option<Rc<OneSample>>,
+    cores: Rc<Cores>,
 }
 
 impl Surveyor {
@@ -68,6 +71,8 @@ impl Surveyor {
             recommended: None,
             excludes: Rc::new(|_, _| false),
             loads: None,
+            cores: Rc::new(|_| None),
+            lacks_routes: false,
         }
     }
 
@@ -88,6 +93,8 @@ impl Surveyor {
             data_plane: self.data_plane,
             observer: Observer::Command(self.installation),
             loads: self.loads.as_deref().map_or(Loads::Unknown, Loads::Sampled),
+            cores: &*self.cores,
+            lacks_routes: self.lacks_routes,
             traffic: self.traffic.as_deref(),
             sampling: self.sampling.as_deref(),
             history: self.peaks.history(),
@@ -134,6 +141,8 @@ impl Surveyor {
         if let Some(sampling) = &self.sampling {
             let loads = OneSample::of(&self.cluster, &self.settings, sampling, filter);
             self.loads = Some(loads.into());
+            let cores = sampled_cores(&self.cluster, sampling);
+            self.cores = Rc::new(move |name| cores.get(name).copied());
         }
     }
 

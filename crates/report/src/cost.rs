@@ -101,6 +101,7 @@ impl ServiceRow {
             ..self.clone()
         };
         let bytes = table.and_then(|table| table.bytes(&self.key()));
+        row.size.bytes_per_second = bytes.map(|it| it.served);
         row.traffic = bytes.map(|it| Arc::new(it.priced(&row)));
         row
     }

@@ -1,5 +1,6 @@
 //! The one input of every report, and its parts.
 
+pub(super) mod cores;
 pub(super) mod filter;
 pub(crate) mod history;
 pub(super) mod known_gaps;

@@ -54,6 +54,7 @@ pub use self::facts::isolation::IsolatedZoneReport;
 pub use self::facts::measured::{MeasuredDetails, MeasuredReport, MeasuredZone, Shares};
 pub use self::facts::slices::{EndpointReport, SliceReport};
 pub use self::facts::weights;
+pub use self::input::cores::{ServiceCores, sampled_cores, service_cores};
 pub use self::input::filter::Filter;
 pub use self::input::history::{History, NoHistory};
 pub use self::input::one_sample::{OneSample, ServiceLoads, measure_once};
@@ -64,7 +65,7 @@ pub use self::input::traffic::{
     PodCoverage, Price, ServingPods, SharedPods, Stages, TrafficReport, TrafficTable, is_much_more,
     served_bytes,
 };
-pub use self::lists::bypassed::{bypass_caveat, command_totals};
+pub use self::lists::bypassed::bypass_caveat;
 pub use self::lists::document::{Report, SCHEMA_VERSION};
 pub use self::lists::list::{MeasuredTotals, Totals, uneven_services};
 pub use self::lists::net_totals::{NetCounts, NetReports};
@@ -84,7 +85,7 @@ pub use self::records::build::rewrites_when_decided;
 pub use self::records::category::Category;
 pub use self::records::diagnosis::{Condition, Diagnosis};
 pub use self::records::exposure::{Exposure, Obstacle, Reservation};
-pub use self::records::facts::ObjectFault;
+pub use self::records::facts::{ObjectFault, Size};
 pub use self::records::filled_pods::FilledPods;
 pub use self::records::pods::PodGroup;
 pub use self::records::row::{RowDetails, ServiceRow};

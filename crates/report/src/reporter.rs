@@ -65,6 +65,8 @@ impl<'a> From<Reporter<'a>> for Survey<'a> {
             observer: Observer::Command(NetInstallation::default()),
             loads: Loads::Followed(reporter.loads, reporter.cpu),
             traffic: reporter.traffic,
+            cores: &|_| None,
+            lacks_routes: false,
             sampling: None,
             history: None,
             platform: Platform::default(),

@@ -1,5 +1,6 @@
 //! Keeps the store in sync with the files of `--from-files`.
 
+use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -7,13 +8,16 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use zonewise_files::{FileError, LeanObjects, reachable};
+use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, ClusterOptions, Writer};
 use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_hints::picks::{SeenPods, Sightings, SignSources};
 use zonewise_load::{NamespaceLoad, PodReadings};
-use zonewise_report::measure_once;
+use zonewise_report::{measure_once, service_cores};
 
 use crate::change_log::ChangeLog;
+use crate::controller::state::Picking;
 use crate::file_watch::FileWatch;
 use crate::status::StatusState;
 
@@ -109,6 +113,28 @@ pub fn measure(status: &StatusState, sampling: Option<&Sampling>) {
         let pods = sampling.and_then(|it| pod_readings(status, &service, it));
         store.set_pods(&service, pods.unwrap_or_default());
     }
+    let names = status.cluster.service_names();
+    for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
+        let (namespace, _) = split(&services[0]);
+        let samples = sampling.and_then(|it| it.samples.get(namespace));
+        let cores = samples.map(|it| service_cores(&status.cluster, services, it));
+        store.set_cores(namespace, cores.unwrap_or_default());
+    }
+}
+
+/// Gives the status API what the routes and pods of files show. Call it before the first index.
+pub fn add_signs(status: &StatusState, proxied: &ProxiedServices, sampling: Option<&Sampling>) {
+    let sources = SignSources::new(proxied, sampling);
+    let mut pods = HashMap::new();
+    for name in status.cluster.service_names() {
+        let state = status.cluster.service(&name).unwrap_or_default();
+        let signs = sources.of(&status.cluster, &name, state.slices.iter()).pods;
+        pods.insert(name, SeenPods { cores: None, signs });
+    }
+    status.controller.picking.store(Arc::new(Picking {
+        sightings: Arc::new(Sightings::new(proxied.clone(), pods)),
+        ..Picking::default()
+    }));
 }
 
 /// `None` if the Service's namespace has no samples.

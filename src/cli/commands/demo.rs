@@ -35,6 +35,7 @@ use self::by_cpu::ByCpu;
 use self::rescue::Rescue;
 use self::server::DemoServer;
 use crate::cli::flags::files::{self, FileArgs};
+use crate::cli::reading::installed::settings_for_files;
 use crate::cli::render;
 use crate::cli::support::Failure;
 use crate::survey::Surveyor;
@@ -83,7 +84,7 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     // 2. Serve the cluster as it is then, and check the webhook's answer for every slice.
     let after = rescue.aftermath()?;
     let mut writer = sample::load(&after.objects);
-    let settings = settings(Mode::Active);
+    let settings = Arc::new(settings(Mode::Active));
     let traffic = sample_bytes::table(&after.objects);
     let page = StatusState::new(writer.cluster(), settings);
     file_sync::measure(&page, after.sampling.as_ref());
@@ -124,10 +125,11 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     let objects = &input.objects;
     let load = || objects.load(StoreRules::default(), Timestamp::now());
     let unpatched = load().cluster();
-    let settings = settings(Mode::Observe);
+    let settings = Arc::new(settings_for_files(settings(Mode::Observe), &unpatched));
     let report = report(input, &unpatched, &settings);
     let page = StatusState::new(unpatched, settings);
     file_sync::measure(&page, input.sampling.as_ref());
+    file_sync::add_signs(&page, &input.proxied, input.sampling.as_ref());
 
     let mut writer = load();
     let demo = DemoServer::start(page, &writer, args.port)?;
@@ -153,12 +155,12 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     demo.wait_for_exit(example, &link).await
 }
 
-fn settings(mode: Mode) -> Arc<Settings> {
-    Arc::new(Settings {
+fn settings(mode: Mode) -> Settings {
+    Settings {
         replica: "demo".to_owned(),
         mode,
         ..Settings::default()
-    })
+    }
 }
 
 /// Also prints the warnings about the input that the report does not repeat.

@@ -5,8 +5,8 @@ use std::time::Duration;
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_hints::cluster::store::ClusterOptions;
-use zonewise_hints::settings::Mode;
+use zonewise_hints::cluster::store::{Cluster, ClusterOptions};
+use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
 use zonewise_hints::words;
 use zonewise_load::{Health, NetInstallation};
 
@@ -15,10 +15,15 @@ use crate::cli::flags::given::is_given;
 use crate::cli::flags::values;
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
 
+/// Parses a command line with these defaults.
+type Parse = fn(&Flags) -> Result<ArgMatches, clap::Error>;
+
 /// The result of a command's search for the installation.
 pub(in crate::cli) struct Discovery<A> {
     /// The installation, and the flags `A` with its values. `None` if the command's own flags must do.
     pub found: Option<(Installed, A)>,
+    /// The flags `A` with the chart's defaults, if an installation may exist that can't be read.
+    assumed: Option<A>,
     /// Why settings may be missing.
     pub problem: Option<String>,
     /// Whether even the installation's namespace is unknown.
@@ -32,6 +37,7 @@ impl<A: Args> Discovery<A> {
     pub(in crate::cli) fn absent() -> Self {
         Self {
             found: None,
+            assumed: None,
             problem: None,
             is_elsewhere: false,
             has_failed_read: false,
@@ -39,8 +45,12 @@ impl<A: Args> Discovery<A> {
     }
 
     /// Something may be installed, but its settings can't be read.
-    fn unknown(why: &str) -> Self {
+    fn unknown(why: &str, parse: Parse) -> Self {
+        let of_chart = Flags::from([("weights-from".into(), Some("load".into()))]);
         Self {
+            assumed: parse(&of_chart)
+                .and_then(|it| A::from_arg_matches(&it))
+                .ok(),
             problem: Some(format!("the installation's settings are unknown: {why}")),
             ..Self::absent()
         }
@@ -63,12 +73,7 @@ impl<A: Args> Discovery<A> {
     }
 
     /// A problem has the words `if_missing` before the flags whose values are unknown.
-    async fn run_with(
-        client: &Client,
-        search: &Search,
-        parse: fn(&Flags) -> Result<ArgMatches, clap::Error>,
-        if_missing: &str,
-    ) -> Self {
+    async fn run_with(client: &Client, search: &Search, parse: Parse, if_missing: &str) -> Self {
         let installed = match search.run(client).await {
             Ok(Some(installed)) => installed,
             Ok(None) => return Self::absent(),
@@ -76,7 +81,7 @@ impl<A: Args> Discovery<A> {
                 return Self {
                     is_elsewhere: matches!(error, SearchError::Elsewhere(_)),
                     has_failed_read: error.is_failed_read(),
-                    ..Self::unknown(&error.to_string())
+                    ..Self::unknown(&error.to_string(), parse)
                 };
             }
         };
@@ -97,9 +102,8 @@ impl<A: Args> Discovery<A> {
                 let message = error.to_string();
                 let first_line = message.lines().next().unwrap_or_default();
                 let invalid_value = first_line.trim_start_matches("error: ");
-                return Self::unknown(&format!(
-                    "{origin} has an {invalid_value}; use a client of its version"
-                ));
+                let why = format!("{origin} has an {invalid_value}; use a client of its version");
+                return Self::unknown(&why, parse);
             }
         };
 
@@ -151,7 +155,7 @@ impl<A: Args> Discovery<A> {
                 && !matches!(installed.flag("safety-net"), Some("" | "true"));
             options.safe_start &= has_leader;
             options.leader_picks = has_leader && self.mode() != Some(Mode::Off);
-        } else if !self.is_absent() && !is_given("safe_start") {
+        } else if self.is_unread() && !is_given("safe_start") {
             // An installation that can't be read may lack the safe start, so no advice relies on it.
             options.safe_start = false;
         }
@@ -212,7 +216,7 @@ impl<A: Args> Discovery<A> {
     pub(in crate::cli) fn args_or<'a>(&'a self, own: &'a A) -> &'a A {
         match &self.found {
             Some((_, args)) => args,
-            None => own,
+            None => self.assumed.as_ref().unwrap_or(own),
         }
     }
 
@@ -272,6 +276,11 @@ impl<A: Args> Discovery<A> {
         self.found.is_none() && self.problem.is_none()
     }
 
+    /// Whether something may be installed whose settings are all unknown.
+    pub(in crate::cli) fn is_unread(&self) -> bool {
+        self.found.is_none() && self.problem.is_some()
+    }
+
     /// A user who names a namespace expects an installation there.
     pub(in crate::cli) fn warn_if_absent(&self, namespace: &str) {
         if self.is_absent() && is_given("zonewise_namespace") {
@@ -290,6 +299,17 @@ impl<A: Args> Discovery<A> {
             crate::cli::support::warn(problem);
         }
     }
+}
+
+/// The `settings` for a `cluster` from files. Stored weights show an installation, whose settings
+/// the files lack, so the chart's default applies.
+pub(in crate::cli) fn settings_for_files(mut settings: Settings, cluster: &Cluster) -> Settings {
+    let names = cluster.service_names();
+    let mut services = names.iter().filter_map(|name| cluster.service(name));
+    if !is_given("weights_from") && services.any(|it| it.stored_weights().is_some()) {
+        settings.weights_from = WeightsFrom::Load;
+    }
+    settings
 }
 
 /// Parses the command line again with other defaults, and returns the arguments of the subcommand.

@@ -32,12 +32,13 @@ use self::input::InputReport;
 use self::listing::Listing;
 use self::refusals::Refusals;
 use self::releases::Releases;
-use super::installed::Discovery;
+use super::installed::{Discovery, settings_for_files};
 use super::invalid;
 use crate::cli::flags::bytes::{ByteSource, BytesArgs};
 use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
 use crate::cli::flags::decisions::{DecisionArgs, NodeArgs};
 use crate::cli::flags::files::FileArgs;
+use crate::cli::flags::given::is_given;
 use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
 use crate::cli::flags::repeat::Invocation;
 use crate::cli::flags::replicas::ReplicaArgs;
@@ -145,7 +146,8 @@ impl View {
         let cluster = writer.cluster();
         drop(writer);
         let (detection, kubelet) = Detection::of_files(&mut input).await;
-        let mut surveyor = Surveyor::new(cluster, decisions.settings(), detection.data_plane());
+        let settings = settings_for_files(decisions.settings(), &cluster);
+        let mut surveyor = Surveyor::new(cluster, settings, detection.data_plane());
         surveyor.platform = detection.platform(kubelet, true);
         surveyor.steady = std::mem::take(&mut input.steady);
         surveyor.sampling = input.sampling.clone().map(Rc::new);
@@ -177,6 +179,11 @@ impl View {
         };
         let decisions = discovery.args_or(own);
         let mut options = discovery.options(decisions, &request.replicas.zonewise_namespace);
+        // The chart turns the net on, so borrowed pods are no drift. But `recommend`, which has no
+        // such flags, must not rely on a net that may be off.
+        if request.decisions.is_some() && discovery.is_unread() && !is_given("safety_net") {
+            options.safety_net = decisions.settings().traffic_distribution.is_none();
+        }
         if let Some(nodes) = nodes {
             nodes.replace_given(&mut options.store.nodes);
         }
@@ -208,6 +215,7 @@ impl View {
         let lacks_settings = discovery.lacks_settings(&scopes);
         let mut surveyor = Surveyor::new(cluster, decisions.settings(), detection.data_plane());
         surveyor.set_scopes(scopes);
+        surveyor.lacks_routes = lacks_routes || !routes.failed.is_empty();
         surveyor.installation = discovery.net_installation(client).await;
         surveyor.platform = detection.platform(kubelet, false);
         surveyor.platform.load_window = discovery.load_window();

@@ -88,17 +88,6 @@ pub(in crate::cli) fn bypassed<'a>(
 /// The figures of the traffic in zone, and what they rest on.
 fn in_zone(totals: &Totals) -> Option<(WeightBasis, String)> {
     let format = |fraction| share(Some(fraction));
-    // A replica weighs its own totals by pods, and has those by bytes beside them.
-    if totals.basis.weighed_by == Weighing::Pods
-        && let Some(traffic) = totals.traffic
-        && let Some(shares) = stages(traffic.in_zone_share, format)
-    {
-        let basis = WeightBasis {
-            weighed_by: Weighing::Bytes,
-            unweighed: traffic.without_bytes,
-        };
-        return Some((basis, shares));
-    }
     let shares = Stages {
         without_hints: totals.without_hints.in_zone_share,
         now: totals.now.in_zone_share,

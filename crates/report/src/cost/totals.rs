@@ -29,7 +29,7 @@ pub struct TrafficTotals {
     pub upper_bound: bool,
     /// Dollars for a GB that crosses zones.
     pub price_per_gb: f64,
-    /// The planned shares, weighted by bytes, of the Services whose traffic follows hints. Unknown if no byte flows.
+    /// Those of [`Totals`](crate::Totals), if they are weighed by bytes.
     pub in_zone_share: Stages,
     /// In dollars.
     pub monthly_cost: Stages,
@@ -77,14 +77,15 @@ impl Savings {
 }
 
 impl TrafficTotals {
-    /// `services` yields the rows of each Service. `None` if no Service has a cost.
+    /// All but the shares in zone. `services` yields the rows of each Service. `None` if no Service
+    /// has a cost.
     pub(crate) fn of<'a>(services: impl Iterator<Item = &'a [&'a ServiceRow]>) -> Option<Self> {
         let mut priced = Vec::new();
         let mut without_bytes = 0;
         for rows in services {
             let traffic = rows.iter().find_map(|row| row.traffic.as_deref());
             match (traffic, mean(rows, Stages::crossing)) {
-                (Some(traffic), Some(crossing)) => priced.push((rows, traffic, crossing)),
+                (Some(traffic), Some(_)) => priced.push((rows, traffic)),
                 (None, Some(_)) => without_bytes += 1,
                 (_, None) => {}
             }
@@ -94,18 +95,10 @@ impl TrafficTotals {
             Some(traffic) if row.can_have_cost() => Some(traffic.monthly_cost),
             _ => None,
         };
-        let costs = priced.iter().filter_map(|(rows, ..)| mean(rows, cost_of));
+        let costs = priced.iter().filter_map(|(rows, _)| mean(rows, cost_of));
         let cost = costs.reduce(sum)?;
 
-        // The planned shares say nothing about traffic that may bypass hints.
-        let mut following = Vec::new();
-        for (rows, traffic, crossing) in &priced {
-            if !rows[0].may_bypass_hints() {
-                following.push((*traffic, *crossing));
-            }
-        }
-
-        let reports = || priced.iter().map(|(_, traffic, _)| *traffic);
+        let reports = || priced.iter().map(|(_, traffic)| *traffic);
         let all = owners(reports());
         Some(Self {
             services: priced.len(),
@@ -114,7 +107,7 @@ impl TrafficTotals {
             bytes_per_second: reports().map(|it| own_bytes(it, &all)).sum(),
             upper_bound: reports().any(|it| it.upper_bound),
             price_per_gb: reports().next()?.price_per_gb,
-            in_zone_share: in_zone(&following).unwrap_or_default(),
+            in_zone_share: Stages::default(),
             monthly_cost: cost,
             monthly_saving_from_now: cost.saving(),
             monthly_saved: cost.without_hints.zip(cost.now).map(|(a, b)| a - b),
@@ -133,25 +126,6 @@ fn mean(rows: &[&ServiceRow], figures: fn(&ServiceRow) -> Option<Stages>) -> Opt
     let known = rows.iter().filter_map(|row| figures(row));
     let part = ratio(1, known.clone().count() as u64);
     Some(known.reduce(sum)?.map(|figure| figure * part))
-}
-
-/// The in-zone shares of all bytes. Each Service comes with its shares that cross zones. `None` if no byte flows.
-fn in_zone(services: &[(&TrafficReport, Stages)]) -> Option<Stages> {
-    let owners = owners(services.iter().map(|(traffic, _)| *traffic));
-    let mut all_bytes = 0.0;
-    let mut crossing_bytes = Vec::new();
-    for (traffic, crossing) in services {
-        let own = own_bytes(traffic, &owners);
-        all_bytes += own;
-        crossing_bytes.push(crossing.map(|share| share * own));
-    }
-
-    let crossing_bytes = crossing_bytes.into_iter().reduce(sum)?;
-    if all_bytes > 0.0 {
-        Some(crossing_bytes.map(|bytes| complement(bytes / all_bytes)))
-    } else {
-        None
-    }
 }
 
 /// How many of `reports` have each set of shared pods.

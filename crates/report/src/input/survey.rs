@@ -46,6 +46,10 @@ pub struct Survey<'a> {
     pub observer: Observer<'a>,
     /// The load and the CPU of the pods.
     pub loads: Loads<'a>,
+    /// The CPU that stands for the traffic of a Service; see [`service_cores`](crate::service_cores).
+    pub cores: &'a dyn Fn(&str) -> Option<f64>,
+    /// Whether the cluster has Ingresses or other routes that could not be read.
+    pub lacks_routes: bool,
     /// The measured bytes; `None` if they are unknown.
     pub traffic: Option<&'a TrafficTable>,
     /// One sample of each pod; `None` unless a command has read them.

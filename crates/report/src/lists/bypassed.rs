@@ -1,15 +1,12 @@
-//! The rule of the commands' totals: traffic that may bypass hints counts as it would without
+//! A rule of the totals: traffic that may bypass hints counts as it would without
 //! hints, whatever its Service has.
 //!
 //! Example: two Services of equal size have `PreferSameZone` in three zones, and an Ingress sends
 //! to one of them. Both rows plan 100 % in zone. The total is 67 %.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
-use zonewise_hints::picks::Sizes;
-
-use super::list::Totals;
-use crate::advice::findings::METRICS_PORTS;
 use crate::advice::output::DoubtReport;
 use crate::records::row::ServiceRow;
 
@@ -18,38 +15,14 @@ pub fn bypass_caveat(row: &ServiceRow) -> Option<&DoubtReport> {
     row.doubts.iter().find(|it| it.is_sign_of_bypass())
 }
 
-/// The totals that a command prints for the rows of a replica, which has no CPU of most Services.
-pub fn command_totals<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Totals {
-    weighed_totals(rows.clone(), &super::weights::sizes_by_pods(rows))
-}
-
-pub(super) fn weighed_totals<'a>(
-    rows: impl Iterator<Item = &'a ServiceRow>,
-    weights: &Sizes,
-) -> Totals {
-    let mut counted = Vec::new();
-    for row in rows {
-        let mut copy = without_signs(row);
-        if bypass_caveat(row).is_some() {
-            ignore_hints(&mut copy);
-        }
-        counted.push(copy);
+/// The `row` as the totals count it.
+pub(super) fn counted(row: &ServiceRow) -> Cow<'_, ServiceRow> {
+    if bypass_caveat(row).is_none() {
+        return Cow::Borrowed(row);
     }
-    Totals::weighed(counted.iter(), weights)
-}
-
-/// [`Totals::of`] leaves the bytes of a row with a sign out of the traffic in zone. That is right
-/// only for metrics ports, because the bytes of the pods do not pass those.
-fn without_signs(row: &ServiceRow) -> ServiceRow {
     let mut row = row.clone();
-    if bypass_caveat(&row).is_some() {
-        let mut doubts = row.doubts.to_vec();
-        doubts.retain(|it| {
-            !it.is_sign_of_bypass() || it.kind == METRICS_PORTS || it.withholds_advice
-        });
-        Arc::make_mut(&mut row.details).doubts = doubts.into();
-    }
-    row
+    ignore_hints(&mut row);
+    Cow::Owned(row)
 }
 
 /// Gives every stage the traffic in zone and the cost that the row has without hints.

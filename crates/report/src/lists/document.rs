@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 use zonewise_files::Problem;
 use zonewise_hints::planner::reason::ReasonName;
 
-use super::bypassed;
 use super::list::Totals;
 use super::sort::Sort;
 use crate::facts::capacity::CapacityReport;
@@ -103,12 +102,11 @@ impl Survey<'_> {
             }
         }
 
-        let weights = self.sizes(services.iter().map(row));
         Report {
             schema_version: SCHEMA_VERSION,
             capacity,
             opted_in_services: names.iter().filter(|name| self.is_opted_in(name)).count(),
-            totals: bypassed::weighed_totals(services.iter().map(row), &weights),
+            totals: Totals::of(services.iter().map(row)),
             services,
         }
     }

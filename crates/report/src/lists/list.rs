@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use zonewise_hints::picks::{Sizes, WeightBasis};
+use zonewise_hints::picks::{Weighing, WeightBasis};
 
-use super::weights::main_rows;
+use super::bypassed::counted;
+use super::weights::{main_rows, sizes};
 use crate::cost::TrafficTotals;
 use crate::input::filter::Filter;
+use crate::input::traffic::Stages;
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 use crate::trials::figures::QualityReport;
@@ -68,15 +70,12 @@ pub struct MeasuredTotals {
 }
 
 impl Totals {
-    /// Adds up the rows, in any order. Each Service counts by its ready endpoints.
-    pub fn of<'a>(rows: impl Iterator<Item = &'a ServiceRow> + Clone) -> Self {
-        Self::weighed(rows.clone(), &super::weights::sizes_by_pods(rows))
-    }
-
-    pub(super) fn weighed<'a>(
-        rows: impl Iterator<Item = &'a ServiceRow> + Clone,
-        weights: &Sizes,
-    ) -> Self {
+    /// Adds up the rows, in any order. Each Service counts by its bytes. Without any, it counts by
+    /// its CPU if at least half of the Services have samples, and else by its ready endpoints.
+    pub fn of<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Self {
+        let counted: Vec<_> = rows.map(counted).collect();
+        let rows = counted.iter().map(AsRef::<ServiceRow>::as_ref);
+        let weights = sizes(rows.clone());
         let mut named: Vec<_> = rows.clone().filter(|row| !row.name.is_empty()).collect();
         named.sort_by_key(|row| (&row.namespace, &row.name));
         let services = named.chunk_by(|a, b| (&a.namespace, &a.name) == (&b.namespace, &b.name));
@@ -110,6 +109,16 @@ impl Totals {
         };
         for rows in services {
             totals.count_service(rows);
+        }
+        if let Some(traffic) = &mut totals.traffic
+            && weights.basis.weighed_by == Weighing::Bytes
+        {
+            traffic.in_zone_share = Stages {
+                without_hints: totals.without_hints.in_zone_share,
+                now: totals.now.in_zone_share,
+                after: totals.after.in_zone_share,
+                possible: totals.possible.in_zone_share,
+            };
         }
         totals
     }

@@ -481,16 +481,15 @@ impl Subject<'_> {
 
     /// The verdict on a Service that has a heuristic, and that no action would help.
     fn as_it_is(&self) -> ActionVerdict {
-        let is_only_uneven = self.row.uneven && !self.row.has_hint_problem;
         if self.row.changes || self.row.category == Category::Excluded {
             let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
             ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
+        } else if self.row.category == Category::Hinted && !self.row.problem && self.row.uneven {
+            fine("Its load is uneven, but every pod has headroom.")
         } else if self.row.category == Category::Hinted && !self.row.problem {
             self.reached()
         } else if self.row.category == Category::Hinted && self.row.pressure.is_some() {
             self.with_full_pod("A pod is nearly full.")
-        } else if self.row.category == Category::Hinted && is_only_uneven {
-            fine("Its load is uneven, but every pod has headroom.")
         } else if self.row.category == Category::Hinted
             && self.condition() == Some(Condition::HotPod)
         {

@@ -27,6 +27,7 @@ use super::rank;
 use super::verdict::Choice;
 use crate::input::filter::Filter;
 use crate::input::survey::Survey;
+use crate::lists::weights::sizes;
 use crate::preview::PeakLoad;
 
 /// A Namespace for which the plan has no annotation.
@@ -124,7 +125,7 @@ impl Plan {
 
         // 2. Put the largest first, because those get the rewrites that the limit still allows.
         let mut choices: Vec<Choice> = choices.into_values().collect();
-        let sizes = survey.sizes(choices.iter().map(|it| &it.row));
+        let sizes = sizes(choices.iter().map(|it| &it.row));
         rank::sort(survey, &sizes, &mut choices);
         limit_rewrites(survey, &cluster, &mut choices);
         Self {
@@ -143,7 +144,7 @@ impl Plan {
         }
         self.choices
             .retain(|it| filter.selects(survey.cluster, &it.service));
-        self.sizes = survey.sizes(self.choices.iter().map(|it| &it.row));
+        self.sizes = sizes(self.choices.iter().map(|it| &it.row));
         rank::sort(survey, &self.sizes, &mut self.choices);
 
         let partial =

@@ -78,6 +78,7 @@ impl Survey<'_> {
             measurements.lacks_slice =
                 matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
         }
+        measurements.lacks_routes = self.lacks_routes;
         measurements.signs = self.signs(run.service, run.before.iter());
         measurements.objections = self.objections_by(run.service, &measurements.signs);
         measurements.clients = self.traffic.and_then(|it| it.clients(run.service));
@@ -86,14 +87,16 @@ impl Survey<'_> {
         let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer, run.service);
         measurements.load = load.map(|load| Measured::new(run, load, gap));
 
-        ServiceAnalysis::new(
+        let mut analysis = ServiceAnalysis::new(
             run,
             measurements,
             evidence,
             self.traffic,
             recommended,
             depth,
-        )
+        );
+        analysis.row.size.cores = (self.cores)(run.service);
+        analysis
     }
 }
 

@@ -2,17 +2,18 @@
 
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
-use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
+use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure, Utilization};
 use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::floor::EVEN;
-use zonewise_hints::words::{busiest, share, short_list};
+use zonewise_hints::planner::reason::{Reason, Skip};
+use zonewise_hints::words::{busiest, count, share, short_list};
 use zonewise_load::Silence;
 
 use super::category::Category;
 use super::row::ServiceRow;
+use super::trouble::Trouble;
 use crate::advice::Advice;
 use crate::outages::outage::fallback_removal;
-use crate::safety_net::NetState;
 use crate::trials::command::{annotate, quoted};
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::ServiceFigures;
@@ -55,63 +56,38 @@ impl Diagnosis {
     ) -> Option<Self> {
         run.record()?;
         let load = load(run, row);
-        let has_overload =
-            row.pressure.is_some() || has_full_pod(run) || (row.is_overloaded() && !row.uneven);
-        if has_overload {
-            if let Some(unclear) = unclear_cause(run, row, now) {
-                let message = format!("A pod is overloaded.{load} {unclear}");
-                return Some(Self::new(Condition::Problem, message));
-            }
-            if row.pressure == Some(Pressure::Full) {
-                return Some(Self::short_of_cpu(run, now, &load));
-            }
-            let is_by_hints = hints_favour_pods(run, now) && !is_only_an_outlier(row, advice);
-            return Some(Self::overloaded(run, is_by_hints, &load));
-        }
+        let problem = |message: &str| Self::new(Condition::Problem, message.into());
+        Some(match row.trouble {
+            Some(Trouble::Overload) => Self::of_overload(run, row, now, advice, &load),
+            Some(Trouble::FaultyHints) => problem(fault(run, row)),
+            Some(Trouble::DeadPods(pods)) => problem(&format!(
+                "Kubernetes still sends traffic to {}. Check the pods' probes and their nodes.",
+                count(pods, "dead pod")
+            )),
+            Some(Trouble::Unprotected) => problem("The safety net can't protect the Service."),
+            None => match unknown_load(run, row, &load) {
+                Some(message) => Self::new(Condition::NotMeasured, message.into()),
+                None => Self::new(Condition::Healthy, healthy(run, row, advice)),
+            },
+        })
+    }
 
-        let net = row.safety_net.as_ref();
-        let is_measured = !load.is_empty();
-        let (state, message) = if row.has_faulty_hints() {
-            (Condition::Problem, fault(run, row))
-        } else if row.ready_endpoints == 0 && row.category != Category::Ineligible {
-            let message = "zonewise sees no ready endpoint of the Service.";
-            (Condition::NotMeasured, message)
-        } else if net.is_some_and(|it| it.state == NetState::Unprotected) {
-            (
-                Condition::Problem,
-                "The safety net can't protect the Service.",
-            )
-        } else if !is_measured {
-            let message = "No problem is known, but the pods' load is not measured.";
-            (Condition::NotMeasured, message)
-        } else if run
-            .cpu
-            .pods
-            .is_some_and(|it| it.mean_fullness().is_none_or(|mean| mean > BUSY))
-        {
-            let message = "No problem is known, but the pods have no CPU limit, and may be full.";
-            (Condition::NotMeasured, message)
-        } else if advice.has_idle_peers() {
-            let message = "No pod is overloaded, but some pods work while others are idle, so \
-                           zonewise takes no further step. Probably only an elected pod listens, \
-                           or clients keep their connections.";
-            (Condition::Healthy, message)
-        } else if run.is_in_test() {
-            let message = "No pod is overloaded, but the Service is at its first step, which \
-                           counts as no saving. If it stays there, clients probably keep their \
-                           connections or pick pods themselves.";
-            (Condition::Healthy, message)
-        } else if run.snapshot.unanswered() > 0 {
-            let message = "No pod is overloaded, but the load has yet to follow the last step, \
-                           which counts as no saving. Clients probably keep their connections.";
-            (Condition::Healthy, message)
-        } else if row.uneven {
-            let message = "All is well. The load is uneven, but every pod has headroom.";
-            (Condition::Healthy, message)
-        } else {
-            (Condition::Healthy, "All is well.")
-        };
-        Some(Self::new(state, message.into()))
+    fn of_overload(
+        run: &DryRun<'_>,
+        row: &ServiceRow,
+        now: &ServiceFigures,
+        advice: &Advice<'_>,
+        load: &str,
+    ) -> Self {
+        if let Some(unclear) = unclear_cause(run, row, now) {
+            let message = format!("A pod is overloaded.{load} {unclear}");
+            return Self::new(Condition::Problem, message);
+        }
+        if row.pressure == Some(Pressure::Full) {
+            return Self::short_of_cpu(run, now, load);
+        }
+        let is_by_hints = hints_favour_pods(run, now) && !is_only_an_outlier(row, advice);
+        Self::overloaded(run, is_by_hints, load)
     }
 
     fn new(state: Condition, message: String) -> Self {
@@ -184,6 +160,55 @@ impl Diagnosis {
     }
 }
 
+/// Why a Service without a problem is not known to be healthy, if so.
+fn unknown_load(run: &DryRun<'_>, row: &ServiceRow, load: &str) -> Option<&'static str> {
+    let may_be_full = |pods: Utilization| pods.mean_fullness().is_none_or(|mean| mean > BUSY);
+    if row.ready_endpoints == 0 && row.category != Category::Ineligible {
+        Some("zonewise sees no ready endpoint of the Service.")
+    } else if run.snapshot.capacity().frozen {
+        Some("No problem is known, but most nodes are NotReady, so pods may be dead.")
+    } else if load.is_empty() {
+        Some("No problem is known, but the pods' load is not measured.")
+    } else if run.cpu.pods.is_some_and(may_be_full) {
+        Some("No problem is known, but the pods have no CPU limit, and may be full.")
+    } else {
+        None
+    }
+}
+
+/// All is well only if nothing holds the saving back, or leaves it in doubt.
+fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
+    let reservation = match &run.overall.reason {
+        _ if advice.has_idle_peers() => {
+            "some pods work while others are idle, so zonewise takes no further step. Probably \
+             only an elected pod listens, or clients keep their connections."
+        }
+        _ if run.is_in_test() => {
+            "the Service is at its first step, which counts as no saving. If it stays there, \
+             clients probably keep their connections or pick pods themselves."
+        }
+        _ if run.snapshot.unanswered() > 0 => {
+            "the load has yet to follow the last step, which counts as no saving. Clients probably \
+             keep their connections."
+        }
+        Some(Reason::Skipped(Skip::Waiting)) => {
+            "the Service has no hints until the leader picks it. If that lasts, run zonewise check."
+        }
+        Some(Reason::Skipped(Skip::RewriteLimit | Skip::NoEffect)) => {
+            "the Service has no hints, because others have used up the limit on rewrites."
+        }
+        _ if advice.lacks_routes && row.category == Category::Hinted => {
+            "some Ingresses or routes can't be read. If one names the Service, its traffic may \
+             bypass the hints."
+        }
+        _ if row.uneven => {
+            return "All is well. The load is uneven, but every pod has headroom.".into();
+        }
+        _ => return "All is well.".into(),
+    };
+    format!("No pod is overloaded, but {reservation}")
+}
+
 /// A sentence about the busiest pod, after a space. It is empty if nothing is measured.
 fn load(run: &DryRun<'_>, row: &ServiceRow) -> String {
     if let Some(pods) = run.cpu.pods {
@@ -226,12 +251,6 @@ fn unclear_cause(run: &DryRun<'_>, row: &ServiceRow, now: &ServiceFigures) -> Op
         return Some("That sample may not describe the present hints, so take a newer one.".into());
     }
     None
-}
-
-/// Whether the busiest pod is near a capacity that is known, and is no guess.
-fn has_full_pod(run: &DryRun<'_>) -> bool {
-    let pods = run.cpu.pods;
-    pods.is_some_and(|it| !it.basis.is_guess() && it.busiest > BUSY)
 }
 
 /// Whether the clients follow hints under which some zone uses only a part of the pods.

@@ -33,6 +33,22 @@ impl Labels {
     }
 }
 
+/// A Service's own part of the traffic. Services with the same pods divide their figures.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Size {
+    /// The bytes that have a cost.
+    pub bytes_per_second: Option<f64>,
+    /// The CPU that the ready pods use.
+    pub cores: Option<f64>,
+}
+
+impl Size {
+    pub(crate) fn is_unknown(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
 /// How many more slices of a row Kubernetes' controller would rewrite under the decided hints. A count is negative for fewer.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -10,6 +10,7 @@ use zonewise_load::OverloadLimit;
 use crate::facts::measured::MeasuredReport;
 use crate::input::survey::Survey;
 use crate::records::row::ServiceRow;
+use crate::records::trouble::{Trouble, has_overload};
 use crate::safety_net::Evidence;
 
 impl ServiceRow {
@@ -17,6 +18,20 @@ impl ServiceRow {
     /// that [`Survey::rows`] must build the row again.
     pub fn remeasured(&self, survey: &Survey<'_>) -> Option<Self> {
         let service = self.key();
+        let load = survey.loads.load(&service);
+        let cpu = survey.loads.cpu(&service);
+        if self.pressure != cpu.pods.and_then(|it| it.pressure)
+            || has_overload(self, cpu.pods) != (self.trouble == Some(Trouble::Overload))
+        {
+            return None;
+        }
+        let mut remeasured = self.clone();
+        remeasured.size.cores = (survey.cores)(&service);
+        // Of most Services, the leader knows only the size.
+        if load.is_none() && self.measured.is_none() && self.safety_net.is_none() {
+            return Some(remeasured);
+        }
+
         let snapshot = Snapshot::take(survey.cluster, Some(&service));
         let threshold = params_for(&snapshot, &service, survey.settings)?.threshold;
         let record = snapshot.service()?.service.as_ref()?;
@@ -25,15 +40,10 @@ impl ServiceRow {
         }
 
         // A failing zone withholds all advice, and `has_same_inputs` does not look for a new one.
-        let load = survey.loads.load(&service);
         if load
             .as_ref()
             .is_some_and(|load| load.failing_zone().is_some())
         {
-            return None;
-        }
-        let cpu = survey.loads.cpu(&service);
-        if self.pressure != cpu.pods.and_then(|it| it.pressure) {
             return None;
         }
         let evidence = Evidence::of(&cpu, load.as_ref(), survey.observer, &service);
@@ -43,7 +53,6 @@ impl ServiceRow {
             return None;
         }
 
-        let mut remeasured = self.clone();
         remeasured.measured = measured.map(Arc::new);
         if Cover::of(&snapshot, &service, survey.settings).is_some() {
             let net = remeasured.safety_net.as_mut()?;

@@ -16,7 +16,8 @@ use zonewise_hints::words::{Keyword, count};
 use zonewise_load::has_headroom;
 
 use super::category::Category;
-use super::facts::{AddedRewrites, Labels, ObjectFault, has_hint_problem};
+use super::facts::{AddedRewrites, Labels, ObjectFault, Size, has_hint_problem};
+use super::trouble::Trouble;
 use crate::advice::Advice;
 use crate::advice::findings::FAILING_ZONE;
 use crate::advice::output::{DoubtReport, Placement};
@@ -58,6 +59,9 @@ pub struct ServiceRow {
     /// `None` unless a command has asked `recommend`, and that has an action or a reason for no hints.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recommended: Option<Box<Recommended>>,
+    /// What the Service counts by in totals.
+    #[serde(default, skip_serializing_if = "Size::is_unknown")]
+    pub size: Size,
     /// For readers of the JSON.
     #[serde(default, skip_serializing_if = "Labels::is_empty")]
     pub labels: Labels,
@@ -67,6 +71,9 @@ pub struct ServiceRow {
     /// Whether the decided hints are a problem at any load.
     #[serde(skip)]
     pub(crate) has_hint_problem: bool,
+    /// The cause of `problem`.
+    #[serde(skip)]
+    pub(crate) trouble: Option<Trouble>,
 }
 
 impl Deref for ServiceRow {
@@ -109,9 +116,7 @@ pub struct RowDetails {
     pub changes: bool,
     /// Whether the controller needs to write a slice. Always false unless the mode is `Active`.
     pub drifted: bool,
-    /// Whether the Service has drifted, its hints do not settle, it is overloaded or short of CPU, or its category is `Kept` or `Excluded`.
-    /// `Stripped` is a problem too, unless hints can't help: with one pod, or with all pods in one zone. Without a measured
-    /// load, so is a planned overload under the hints of Kubernetes.
+    /// Whether the verdict is any other than `Healthy` and `NotMeasured`.
     pub problem: bool,
     /// The reason or the remedies in a few words; may be empty.
     pub why: String,
@@ -171,7 +176,6 @@ impl ServiceRow {
         let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
         let has_hint_problem = has_hint_problem(run, advice, category);
         let pressure = run.cpu.pods.and_then(|it| it.pressure);
-        let problem = drifted || has_hint_problem || is_overloaded || pressure.is_some();
         let lacks_hints = matches!(category, Category::NotOptedIn | Category::Stripped);
         let recommended = recommended.filter(|it| lacks_hints || it.has_action() || it.is_warning);
 
@@ -213,7 +217,7 @@ impl ServiceRow {
             after: after_effect,
             changes: run.before != run.after,
             drifted,
-            problem,
+            problem: false,
             why: String::new(),
             placement,
             doubts: advice.caveats(),
@@ -229,8 +233,10 @@ impl ServiceRow {
             has_hint_problem,
             ..Self::of(run.service, details)
         };
+        row.trouble = Trouble::of(&row, run.cpu.pods, after.dead_pods());
         let why = why(run, &row, advice, after.dead_pods());
         let details = Arc::make_mut(&mut row.details);
+        details.problem = row.trouble.is_some();
         details.why = why;
 
         // The decision and its figures would rest on what the files lack.
@@ -276,6 +282,7 @@ impl ServiceRow {
         };
         Self {
             has_hint_problem: true,
+            trouble: Some(Trouble::FaultyHints),
             ..Self::of(service, details)
         }
     }
@@ -296,6 +303,8 @@ impl ServiceRow {
             labels: Labels::default(),
             pressure: None,
             has_hint_problem: false,
+            trouble: None,
+            size: Size::default(),
         }
     }
 
@@ -444,6 +453,8 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
         parts.push("uneven");
     } else if row.is_overloaded() {
         parts.push("overloaded");
+    } else if row.trouble == Some(Trouble::Overload) && row.pressure.is_none() {
+        parts.push("a pod is nearly full");
     } else if advice.has_overloaded_region() {
         parts.push("a region is overloaded");
     } else if advice.needs_ceiling() {

@@ -40,6 +40,7 @@ use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::settings::{Mode, Settings};
 use zonewise_load::{Hold, Tracker, ZoneWatch};
+use zonewise_report::service_cores;
 
 use self::history::{NamespaceHistory, NamespaceRead, ServiceWindow};
 use self::proposals::Proposals;
@@ -294,7 +295,10 @@ impl LoadLoop {
     async fn measure(
         &self,
         NamespaceTargets {
-            namespace, wanted, ..
+            namespace,
+            wanted,
+            services,
+            ..
         }: &NamespaceTargets,
         term: &Mutex<Term>,
         read: Option<Result<Samples, SourceError>>,
@@ -334,6 +338,8 @@ impl LoadLoop {
                 sample_length: samples.usual_length(),
             };
             self.loads.set_source_report(namespace.clone(), report);
+            let cores = service_cores(&self.cluster, services, &samples);
+            self.loads.set_cores(namespace, cores);
         }
     }
 

@@ -34,6 +34,8 @@ pub(crate) struct ControllerState {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Picking {
     pub sightings: Arc<Sightings>,
+    /// Whether a list of routes was refused.
+    pub lacks_routes: bool,
     pub data_plane: DataPlane,
     pub platform: Platform,
     /// Why each Service without a place gets none. Most of their slices don't store that.

@@ -104,6 +104,8 @@ impl ReportInputs<'_> {
             observer: Observer::Replica(&|service| self.loads.facts(service)),
             loads: Loads::Followed(&|service| self.loads.get(service), &self.loads.cpu),
             traffic: self.traffic.as_deref(),
+            cores: &|service| self.loads.cores(service),
+            lacks_routes: self.picking.lacks_routes,
             sampling: None,
             history: None,
             platform: self.picking.platform,

@@ -12,7 +12,7 @@ use zonewise_client::status_api::traffic::TrafficSummary;
 use zonewise_hints::words;
 use zonewise_report::{
     Category, Condition, Filter, MeasuredReport, Report, SCHEMA_VERSION, ServiceReport, ServiceRow,
-    Sort, Totals, command_totals,
+    Sort, Totals,
 };
 
 use super::fail_on::{Basis, FailOn};
@@ -224,7 +224,7 @@ fn report<S>(
         schema_version: SCHEMA_VERSION,
         capacity: summary.capacity,
         opted_in_services: summary.opted_in_services,
-        totals: command_totals(services.iter().map(row)),
+        totals: Totals::of(services.iter().map(row)),
         services,
     }
 }

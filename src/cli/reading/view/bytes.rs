@@ -16,7 +16,7 @@ use zonewise_hints::settings::Settings;
 use zonewise_hints::words;
 use zonewise_report::{
     Price, Savings, ServiceRow, Stages, Totals, TrafficTable, TrafficTotals, bypass_caveat,
-    command_totals, is_much_more, kubernetes_in_zone,
+    is_much_more, kubernetes_in_zone,
 };
 
 use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
@@ -161,7 +161,7 @@ impl ByteStatus {
             }
             all.push(upper.unwrap_or_else(|| row.clone()));
         }
-        self.upper_totals = command_totals(all.iter()).traffic;
+        self.upper_totals = Totals::of(all.iter()).traffic;
     }
 
     /// Says how the bytes and dollars come about.

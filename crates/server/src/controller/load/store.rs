@@ -17,6 +17,7 @@ use zonewise_load::{
     RescueChange, Rescues, SampleProblem, ServiceLoad, Sighting, SlowSamples, SpreadWait,
     Utilizations, ZoneLoad,
 };
+use zonewise_report::ServiceCores;
 
 use super::timeline::{LoopChange, Reading, Recent, Timeline};
 
@@ -39,6 +40,8 @@ pub(super) struct Loads {
     pub timelines: BTreeMap<Arc<str>, Box<Timeline>>,
     /// The newest reading of each pod, by Service.
     pods: BTreeMap<Arc<str>, Arc<PodReadings>>,
+    /// By namespace. Unlike the loads, they cover all Services of a namespace that is read.
+    cores: BTreeMap<Arc<str>, ServiceCores>,
     /// How many helps this process has stored, in all its terms.
     pub helps: u64,
     /// How many rescues have begun while this process led.
@@ -187,6 +190,28 @@ impl LoadStore {
                 .insert(service.clone(), Arc::new(readings));
         }
         self.mark_outdated(service);
+    }
+
+    /// The CPU that stands for the traffic of a Service.
+    pub(crate) fn cores(&self, service: &str) -> Option<f64> {
+        self.loads()
+            .cores
+            .get(split(service).0)?
+            .get(service)
+            .copied()
+    }
+
+    /// Replaces the cores of the Services of a `namespace`, and has the rows updated that differ.
+    pub(crate) fn set_cores(&self, namespace: &str, new: ServiceCores) {
+        let loads = &mut *self.loads();
+        let old = loads.cores.remove(namespace).unwrap_or_default();
+        let names = old.keys().chain(new.keys());
+        let changed = names.filter(|name| old.get(*name) != new.get(*name));
+        loads.outdated.extend(changed.cloned());
+        loads.cores.insert(namespace.into(), new);
+        if !loads.outdated.is_empty() {
+            self.changed.notify_one();
+        }
     }
 
     /// Adds to the timeline of a Service. Without a source of load, there are no timelines.
@@ -429,6 +454,12 @@ impl LoadStore {
 
         let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
         loads.namespaces.retain(|name, _| left.contains(&**name));
+        for (_, gone) in loads
+            .cores
+            .extract_if(.., |name, _| !left.contains(&**name))
+        {
+            loads.outdated.extend(gone.into_keys());
+        }
         if !loads.outdated.is_empty() {
             self.changed.notify_one();
         }

@@ -15,6 +15,8 @@ pub(super) struct NamespaceTargets {
     pub namespace: Arc<str>,
     /// Sorted, as `namespace/name`.
     pub wanted: Vec<Arc<str>>,
+    /// All its Services. They count in the totals by their CPU, even without hints.
+    pub services: Vec<Arc<str>>,
     /// Whether a Service here depends on a source of load, beyond the default settings: an annotation asks for load,
     /// its slices store learned weights, or the switch of the safety net covers it.
     pub is_requested: bool,
@@ -107,6 +109,7 @@ fn find_in_namespace(
     NamespaceTargets {
         namespace: namespace.into(),
         wanted,
+        services: services.to_vec(),
         is_requested,
     }
 }

@@ -79,6 +79,7 @@ impl Picker {
         let (data_plane, platform) = reads.data_plane.unwrap_or(detected);
 
         let mut routes = Routes::read(&self.client, None).await;
+        let lacks_routes = !routes.refused.is_empty();
         summary.refused.extend(routes.refused);
         if let Some((kind, error)) = routes.failed.first() {
             summary.problem = Some(format!("listing {kind} failed: {error}"));
@@ -89,6 +90,7 @@ impl Picker {
         routes.proxied.keep(&earlier.sightings.proxied, kinds);
         Some(Picking {
             sightings: Arc::new(Sightings::new(routes.proxied, reads.by_service.clone())),
+            lacks_routes,
             data_plane,
             platform,
             ..Picking::default()
