@@ -2,6 +2,7 @@
 
 mod agreement;
 mod net_state;
+mod unread;
 
 use std::process::Output;
 

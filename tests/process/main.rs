@@ -4,6 +4,7 @@
 //! cores: `cargo test --test process -- --test-threads 12`.
 #![allow(clippy::too_many_lines, reason = "a test reads best in one piece")]
 
+mod agreement;
 mod api_server;
 mod binary;
 mod certs;

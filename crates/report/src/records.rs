@@ -13,4 +13,4 @@ pub(super) mod row;
 pub(super) mod service;
 pub(super) mod spread;
 pub(super) mod stored;
-mod trouble;
+pub(crate) mod trouble;

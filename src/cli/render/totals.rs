@@ -185,7 +185,6 @@ mod tests {
             }),
             traffic: Some(TrafficTotals {
                 price_per_gb: 0.02,
-                in_zone_share: always(1.0),
                 monthly_cost: always(0.0),
                 monthly_saving_from_now: Some(0.0),
                 monthly_saved: Some(0.0),
@@ -200,8 +199,7 @@ mod tests {
         let text = String::from_utf8(out).unwrap();
         assert_eq!(
             anstream::adapter::strip_str(&text).to_string(),
-            "Traffic in zone, by bytes: 100% now\n\
-             Measured overloads: none of 2 Services, in the last window\n\
+            "Measured overloads: none of 2 Services, in the last window\n\
              Cost a month: $0 now\n"
         );
     }

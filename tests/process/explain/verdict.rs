@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use zonewise_test_support::workloads::{SAFETY_NET, SPREAD, TOPOLOGY_MODE, Workload, dump, nodes};
 
 use crate::binary::stdout;
+use crate::builders::Build as _;
 use crate::cluster::ZONES;
 use crate::commands::unwrapped;
 use crate::dumps::Folder;
@@ -48,6 +49,9 @@ fn record(folder: &Folder, flags: &str) -> Value {
 fn assert_verdict(folder: &Folder, flags: &str, state: &str) -> Option<String> {
     let verdict = record(folder, flags)["verdict"].take();
     assert_eq!(verdict["state"], state, "{flags}: {verdict}");
+    let problems = folder.report(&format!("-A --problems {flags} -f a"));
+    let is_problem = !["Healthy", "NotMeasured"].contains(&state);
+    assert_eq!(problems["totals"]["problems"], u8::from(is_problem));
     let message = verdict["message"].as_str().unwrap();
     let command = verdict["command"].as_str();
     let output = folder.run(&format!("explain shop/web {flags} -f a"));
@@ -208,4 +212,44 @@ fn pods_that_are_all_full_are_short_of_cpu_and_a_problem() {
             "{list}"
         );
     }
+}
+
+#[test]
+fn a_full_pod_is_a_problem_even_within_the_threshold() {
+    let folder = files(&with_overlap([990, 750, 750]));
+    assert_eq!(record(&folder, ACTIVE)["measured"]["overloaded"], false);
+    assert_verdict(&folder, ACTIVE, "HintsOverload");
+}
+
+#[test]
+fn an_uneven_load_with_headroom_is_no_problem() {
+    let folder = files(&with_overlap([400, 100, 100]));
+    assert_eq!(record(&folder, ACTIVE)["uneven"], true);
+    assert_verdict(&folder, ACTIVE, "Healthy");
+}
+
+#[test]
+fn all_is_not_well_while_the_nodes_of_a_zone_are_not_ready() {
+    let only_in_c = Workload::new("shop/web", [0, 0, 2], 300);
+    let in_all_zones = Workload::new("shop/web", [2; 3], 300);
+    for web in [in_all_zones, only_in_c, in_same_zone([300; 3])] {
+        let mut objects = nodes([8; 3]);
+        objects[2] = objects[2].take().readiness("Unknown");
+        objects.extend(web.objects());
+        let endpoints = objects.last_mut().unwrap()["endpoints"].as_array_mut();
+        for endpoint in endpoints.unwrap() {
+            endpoint["nodeName"] = json!(format!("node-{}", endpoint["zone"].as_str().unwrap()));
+        }
+        assert_verdict(&Folder::with("a", dump(&objects, &[])), ACTIVE, "Problem");
+    }
+}
+
+/// The slices of an installation with the chart's defaults, in the safe start of a Service.
+#[test]
+fn files_with_stored_weights_have_the_default_of_the_chart() {
+    let weights = "zone-a=33.33,zone-b=33.33,zone-c=33.33";
+    let web = with_overlap([300; 3]).with_even_hints();
+    let folder = files(&web.storing(weights, "spread=100,cause=start"));
+    assert_eq!(record(&folder, ACTIVE)["drifted"], false);
+    assert_eq!(record(&folder, "--weights-from=capacity")["drifted"], true);
 }

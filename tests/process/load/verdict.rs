@@ -9,7 +9,7 @@ use crate::api_server::watches::Resource;
 use crate::binary::Serve;
 use crate::builders::Build as _;
 use crate::wait::eventually;
-use crate::watch::objects::{endpoints, service, slice};
+use crate::watch::objects::{endpoints, node, service, slice};
 
 const WEB: &str = "services/shop/web";
 
@@ -97,4 +97,59 @@ async fn without_hints_a_full_pod_is_a_hot_pod_and_missing_hints_are_a_problem()
         "100ms",
     );
     assert_eq!(wait_for(&serve, "HotPod").await, Value::Null);
+}
+
+#[tokio::test]
+async fn the_leader_weighs_a_service_that_it_does_not_measure_by_its_cpu() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    api.objects.put(Resource::Services, service("cart"));
+    let pods = endpoints(0, &ZONES).into_iter().enumerate();
+    let pods: Vec<Value> = pods
+        .map(|(number, it)| it.of_pod(format!("cart-{number}")))
+        .collect();
+    api.objects
+        .put(Resource::EndpointSlices, slice("cart", "cart", &pods));
+    let report = |cart: u32| {
+        api.set_metrics(move |namespace| {
+            let pod = |name: String, millicores: u32| {
+                json!({
+                    "metadata": {"namespace": namespace, "name": name},
+                    "timestamp": jiff::Timestamp::now().to_string(),
+                    "window": "100ms",
+                    "containers": [{"name": "app", "usage": {"cpu": format!("{millicores}m")}}],
+                })
+            };
+            let web = (0..12).map(|number| pod(format!("web-{number}"), 100));
+            let cart = (0..3).map(|number| pod(format!("cart-{number}"), cart));
+            super::list(&web.chain(cart).collect::<Vec<_>>())
+        });
+    };
+    let serve = start(&api, &[]).await;
+    // All of web's 1.2 cores stay in zone, and a third of cart's.
+    for (cart, percent) in [(400, 67.0), (1200, 50.0)] {
+        report(cart);
+        let in_zone = || {
+            let share = status(&serve, "summary", "/totals/now/inZoneShare").as_f64();
+            share.map(|it| (it * 100.0).round())
+        };
+        super::until("the share in zone", in_zone, Some(percent)).await;
+    }
+    assert_eq!(status(&serve, "summary", "/totals/weighedBy"), "Cpu");
+}
+
+#[tokio::test]
+async fn no_service_is_known_to_be_healthy_while_most_nodes_are_not_ready() {
+    let api = cluster();
+    add(&api, "shop/web", "Overlap", "load");
+    set_limit(&api, "190m");
+    report(&api, EVEN, "one");
+    let serve = start(&api, &[]).await;
+    wait_for(&serve, "Healthy").await;
+    for zone in ZONES {
+        api.objects
+            .put(Resource::Nodes, node(zone, zone, 4).readiness("Unknown"));
+    }
+    shows(&serve, "summary", "/capacity/frozen", json!(true)).await;
+    wait_for(&serve, "NotMeasured").await;
 }

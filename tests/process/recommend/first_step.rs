@@ -144,7 +144,8 @@ fn only_a_load_beyond_the_first_step_is_an_overload() {
         let report = cluster(&[], &[web]).report("shop/web -f a");
         let record = &report["services"][0];
         assert_eq!(record["measured"]["overloaded"], is_overloaded, "{record}");
-        assert_eq!(record["problem"], is_overloaded, "{record}");
+        assert_eq!(record["uneven"] == true, is_overloaded, "{record}");
+        assert_eq!(record["problem"], false, "every pod has headroom: {record}");
     }
 }
 

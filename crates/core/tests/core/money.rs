@@ -348,6 +348,7 @@ fn bytes_without_zones_change_nothing_else_in_a_record() {
     assert!(priced.totals.traffic.take().is_some());
     for (priced, bare) in priced.services.iter_mut().zip(&bare.services) {
         assert!(priced.row.traffic.take().is_some());
+        assert_eq!(priced.row.size.bytes_per_second.take(), Some(1e9));
         assert_eq!(priced.stored, bare.stored);
     }
     assert_eq!(json!(priced.services), json!(bare.services));

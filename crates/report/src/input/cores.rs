@@ -58,7 +58,8 @@ pub fn service_cores(cluster: &Cluster, services: &[Arc<str>], samples: &Samples
                 cores += sample.load * ratio(1, owners[&(pod, is_for_metrics)]);
             }
         }
-        all.insert(name.clone(), cores);
+        // Millionths hide the rounding errors of the sum.
+        all.insert(name.clone(), (cores * 1e6).round() / 1e6);
     }
     all
 }

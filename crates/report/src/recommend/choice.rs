@@ -57,6 +57,7 @@ use crate::records::category::Category;
 use crate::records::diagnosis::Condition;
 use crate::records::row::ServiceRow;
 use crate::records::service::ServiceReport;
+use crate::records::trouble::Trouble;
 use crate::safety_net::{NetReport, NetState};
 
 const OPTED_OUT: &str = "opted out";
@@ -280,6 +281,13 @@ impl Subject<'_> {
         }
         if self.uses_overlap && self.row.pressure.is_some() {
             return self.with_full_pod("A pod is nearly full.");
+        }
+        if let Some(Trouble::DeadPods(_)) = self.row.trouble
+            && (self.row.safety_net.is_some() || self.row.category == Category::Hinted)
+        {
+            let message = "Some of its pods are dead, but still count as ready. Ask again once \
+                           they are replaced.";
+            return ActionVerdict::none("dead pods", message);
         }
         if let Some(net) = &self.row.safety_net {
             return self.under_net(net);
@@ -571,7 +579,7 @@ impl Subject<'_> {
             return ActionVerdict::held_back(WhyNoAction::Waits, BORROWS, message);
         }
         let message = format!("The safety net covers it. {}", net.message);
-        if self.row.is_overloaded() {
+        if self.row.trouble == Some(Trouble::Overload) {
             return self.with_full_pod(&format!("{message} A pod is nearly full."));
         }
         if net.borrowing.is_none() {

@@ -21,7 +21,8 @@ impl ServiceRow {
         let load = survey.loads.load(&service);
         let cpu = survey.loads.cpu(&service);
         if self.pressure != cpu.pods.and_then(|it| it.pressure)
-            || has_overload(self, cpu.pods) != (self.trouble == Some(Trouble::Overload))
+            || has_overload(cpu.pods, self.measured.as_deref())
+                != (self.trouble == Some(Trouble::Overload))
         {
             return None;
         }

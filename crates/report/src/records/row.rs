@@ -17,7 +17,7 @@ use zonewise_load::has_headroom;
 
 use super::category::Category;
 use super::facts::{AddedRewrites, Labels, ObjectFault, Size, has_hint_problem};
-use super::trouble::Trouble;
+use super::trouble::{Trouble, dead_pods};
 use crate::advice::Advice;
 use crate::advice::findings::FAILING_ZONE;
 use crate::advice::output::{DoubtReport, Placement};
@@ -176,6 +176,8 @@ impl ServiceRow {
         let is_overloaded = measured.as_ref().is_some_and(|it| it.overloaded);
         let has_hint_problem = has_hint_problem(run, advice, category);
         let pressure = run.cpu.pods.and_then(|it| it.pressure);
+        let is_faulty = drifted || has_hint_problem;
+        let trouble = Trouble::of(run, after, net.as_ref(), measured.as_ref(), is_faulty);
         let lacks_hints = matches!(category, Category::NotOptedIn | Category::Stripped);
         let recommended = recommended.filter(|it| lacks_hints || it.has_action() || it.is_warning);
 
@@ -217,7 +219,7 @@ impl ServiceRow {
             after: after_effect,
             changes: run.before != run.after,
             drifted,
-            problem: false,
+            problem: trouble.is_some(),
             why: String::new(),
             placement,
             doubts: advice.caveats(),
@@ -231,12 +233,11 @@ impl ServiceRow {
             recommended: recommended.cloned().map(Box::new),
             pressure,
             has_hint_problem,
+            trouble,
             ..Self::of(run.service, details)
         };
-        row.trouble = Trouble::of(&row, run.cpu.pods, after.dead_pods());
-        let why = why(run, &row, advice, after.dead_pods());
+        let why = why(run, &row, advice, dead_pods(run, after));
         let details = Arc::make_mut(&mut row.details);
-        details.problem = row.trouble.is_some();
         details.why = why;
 
         // The decision and its figures would rest on what the files lack.

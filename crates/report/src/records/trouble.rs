@@ -1,10 +1,12 @@
 //! Whether a Service has a problem. Its row, the counts and its verdict all take that from here.
 
 use zonewise_hints::cluster::usage::utilization::{BUSY, Utilization};
+use zonewise_load::has_headroom;
 
-use super::category::Category;
-use super::row::ServiceRow;
-use crate::safety_net::NetState;
+use crate::facts::measured::MeasuredReport;
+use crate::safety_net::{NetReport, NetState};
+use crate::trials::dry_run::DryRun;
+use crate::trials::figures::ServiceFigures;
 
 /// The kind of a problem. If several apply, a Service has the first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,20 +22,23 @@ pub(crate) enum Trouble {
 }
 
 impl Trouble {
-    /// `pods` has the CPU of the Service of the `row`.
+    /// `after` has the figures of the decided hints.
     pub(super) fn of(
-        row: &ServiceRow,
-        pods: Option<Utilization>,
-        dead_pods: usize,
+        run: &DryRun<'_>,
+        after: &ServiceFigures,
+        net: Option<&NetReport>,
+        measured: Option<&MeasuredReport>,
+        has_faulty_hints: bool,
     ) -> Option<Self> {
-        let net = row.safety_net.as_ref().map(|it| it.state);
-        if has_overload(row, pods) {
+        let is_unprotected = net.is_some_and(|it| it.state == NetState::Unprotected);
+        let dead_pods = dead_pods(run, after);
+        if has_overload(run.cpu.pods, measured) {
             Some(Self::Overload)
-        } else if row.has_faulty_hints() {
+        } else if has_faulty_hints {
             Some(Self::FaultyHints)
-        } else if dead_pods > 0 && row.category != Category::Ineligible {
+        } else if dead_pods > 0 && run.is_proxied() {
             Some(Self::DeadPods(dead_pods))
-        } else if net == Some(NetState::Unprotected) && row.ready_endpoints > 0 {
+        } else if is_unprotected && after.ready > 0 {
             Some(Self::Unprotected)
         } else {
             None
@@ -41,8 +46,24 @@ impl Trouble {
     }
 }
 
-pub(super) fn has_overload(row: &ServiceRow, pods: Option<Utilization>) -> bool {
+pub(super) fn has_overload(pods: Option<Utilization>, measured: Option<&MeasuredReport>) -> bool {
+    let is_above_threshold = measured.is_some_and(|it| it.overloaded);
+    let Some(pods) = pods else {
+        return is_above_threshold;
+    };
     // A pod can exceed a guessed capacity without any harm.
-    let has_full_pod = pods.is_some_and(|it| !it.basis.is_guess() && it.busiest > BUSY);
-    has_full_pod || row.pressure.is_some() || (row.is_overloaded() && !row.uneven)
+    let has_full_pod = !pods.basis.is_guess() && pods.busiest > BUSY;
+    has_full_pod || pods.pressure.is_some() || (is_above_threshold && !has_headroom(pods))
+}
+
+/// The planner treats no pod as dead if all are, but that is the worst case for the Service.
+pub(super) fn dead_pods(run: &DryRun<'_>, after: &ServiceFigures) -> usize {
+    let capacity = run.snapshot.capacity();
+    let is_lost = |node| !capacity.frozen && capacity.facts.dead.contains(&node);
+    let endpoints = run.before.iter().flat_map(|slice| &slice.endpoints);
+    let mut ready = endpoints.filter(|it| it.is_ready());
+    if ready.all(|it| it.node.is_some_and(is_lost)) {
+        return after.ready;
+    }
+    after.dead_pods()
 }

@@ -162,6 +162,11 @@ impl Collector for OutcomeCollector {
 
         self.encode_safety_net(&mut encoder, &index)?;
         encode_without_hints(&mut encoder, &index)?;
+        let problems = Descriptor {
+            name: "zonewise_services_with_problems",
+            help: "Services whose verdict is a problem. Only the leader knows those of load",
+        };
+        gauge(&mut encoder, problems, number(index.totals.problems as u64))?;
         encode_placement(&mut encoder, &index)?;
         let rewrites = Descriptor {
             name: "zonewise_slices_rewritten_at_restart",

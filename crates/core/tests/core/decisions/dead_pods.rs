@@ -440,7 +440,7 @@ fn a_report_counts_dead_pods_and_the_connections_that_they_take() {
     let loads = &report.port_groups[0].after.loads;
     assert_eq!((loads[2].count, loads.len()), (1, 3));
     assert!((loads[2].load - 5.0 / 9.0).abs() < 1e-9);
-    assert!(!report.row.problem);
+    assert!(report.row.problem);
     let note = about_dead_pods(&report);
     assert!(
         note.contains("2 of 7") && note.ends_with("from c (67%)."),

@@ -1,0 +1,98 @@
+//! What `explain` says if it may not read all that the installation does.
+
+use serde_json::{Value, json};
+
+use super::net_state::{running, with_objects};
+use super::{DEPLOYMENTS, record, run};
+use crate::api_server::Fault;
+use crate::api_server::fixed::FixedServer;
+use crate::builders::{Build as _, service};
+use crate::explain::net_state::{LENT, objects, with_need};
+
+const LOCAL: &[(&str, u32)] = &[("a", 200), ("b", 200), ("c", 200)];
+
+async fn explain(server: FixedServer, objects: &[Value], flags: &str) -> Value {
+    let server = with_objects(server, objects);
+    record(
+        &run(server, &format!("explain -A -ojson{flags}")).await,
+        "web",
+    )
+}
+
+fn forbidden() -> Fault {
+    Fault::status(403, "Forbidden")
+}
+
+fn with_overlap(mut objects: Vec<Value>) -> Vec<Value> {
+    let web = service("web").annotated("zonewise.dev/cpu-capacity", "1");
+    objects[0] = web.mode("zonewise.dev/Overlap");
+    objects
+}
+
+#[tokio::test]
+async fn without_the_settings_the_defaults_of_the_chart_explain_the_hints() {
+    let mut starting = with_overlap(objects(LOCAL));
+    for endpoint in starting[1]["endpoints"].as_array_mut().unwrap() {
+        *endpoint = endpoint.take().hinted(["a", "b", "c"]);
+    }
+    starting[1] = starting[1].take().annotations(&json!({
+        "zonewise.dev/weights": "2026-01-01T00:00:00Z a=33.33,b=33.33,c=33.33",
+        "zonewise.dev/tuning": "2026-01-01T00:00:00Z spread=100,cause=start",
+    }));
+    let mut borrowing = with_need(objects(LENT));
+    borrowing[0] = borrowing[0]
+        .take()
+        .annotated("zonewise.dev/safety-net", Value::Null);
+
+    for (objects, other_setting) in [
+        (starting, " --weights-from=capacity"),
+        (borrowing, " --safety-net=false"),
+    ] {
+        let server = || FixedServer::new().with_fault(DEPLOYMENTS, forbidden());
+        let web = explain(server(), &objects, "").await;
+        assert_eq!(web["drifted"], false, "{web}");
+        let web = explain(server(), &objects, other_setting).await;
+        assert_eq!(web["drifted"], true, "{web}");
+    }
+}
+
+#[tokio::test]
+async fn all_is_well_only_if_the_routes_could_be_read() {
+    const INGRESSES: &str = "/apis/networking.k8s.io/v1/ingresses";
+    let objects = with_overlap(objects(LOCAL));
+    let groups = json!({"groups": [{"name": "networking.k8s.io",
+        "versions": [{"groupVersion": "networking.k8s.io/v1", "version": "v1"}]}]});
+    let server = || running(1, &[]).with("/apis", &groups);
+    for (server, is_well) in [
+        (server().with_list(INGRESSES, &[]), true),
+        (server().with_fault(INGRESSES, forbidden()), false),
+        (
+            server().with_fault(INGRESSES, Fault::status(500, "InternalError")),
+            false,
+        ),
+    ] {
+        let verdict = explain(server, &objects, "").await["verdict"].take();
+        assert_eq!(verdict["state"], "Healthy", "{verdict}");
+        assert_eq!(verdict["message"] == "All is well.", is_well, "{verdict}");
+    }
+}
+
+#[tokio::test]
+async fn all_is_not_well_while_a_service_waits_for_its_place() {
+    let mut objects = objects(&[
+        ("a", 200),
+        ("a", 200),
+        ("b", 200),
+        ("b", 200),
+        ("c", 200),
+        ("c", 200),
+    ]);
+    objects[0] = service("web").annotated("zonewise.dev/cpu-capacity", "1");
+    for endpoint in objects[1]["endpoints"].as_array_mut().unwrap() {
+        endpoint["hints"] = Value::Null;
+    }
+    let web = explain(running(1, &["--weights-from=load"]), &objects, "").await;
+    assert_eq!(web["category"], "Skipped", "{web}");
+    let message = web["verdict"]["message"].as_str().unwrap();
+    assert!(message.contains("until the leader picks it"), "{message}");
+}
