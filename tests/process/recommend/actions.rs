@@ -308,12 +308,12 @@ fn new_pods_hide_no_lasting_obstacle_to_the_net() {
 }
 
 #[test]
-fn a_pod_at_its_limit_hides_the_demand_so_its_service_is_too_busy() {
+fn a_service_with_full_pods_is_too_busy_unless_others_have_headroom() {
     let mut web = borrowing("zone-a=50.0,zone-b=25.0,zone-c=25.0");
     for (zone, millicores) in &mut web.pods {
         *millicores = if *zone == "zone-c" { 100 } else { 1000 };
     }
-    assert_eq!(outcome(&advice_for(web)), "too busy");
+    assert_eq!(outcome(&advice_for(web)), "its hints overload a pod");
 
     let full = Workload::new("shop/web", TWO_EACH, 950).in_same_zone();
     assert_eq!(

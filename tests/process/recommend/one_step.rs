@@ -104,6 +104,29 @@ fn a_service_that_is_opted_in_needs_no_spread_and_gets_the_same_forecast() {
 }
 
 #[test]
+fn more_pods_are_the_remedy_only_if_the_load_is_even() {
+    let message = |millicores: [u32; 6]| {
+        let mut web = Workload::new("shop/web", TWO_EACH, 0).annotated(TOPOLOGY_MODE, OVERLAP);
+        for (pod, millicores) in web.pods.iter_mut().zip(millicores) {
+            pod.1 = millicores;
+        }
+        let advice = advice_for(web);
+        advice["message"].as_str().unwrap().to_owned()
+    };
+    // Of twelve lasting connections, one pod has three and another has one.
+    for pinned in [
+        [850, 570, 570, 570, 570, 290],
+        [930, 650, 650, 650, 650, 370],
+        [1000, 700, 700, 700, 700, 350],
+    ] {
+        let message = message(pinned);
+        assert!(!message.contains("add pods"), "{message}");
+        assert!(message.contains("keep their connections"), "{message}");
+    }
+    assert!(message([850, 800, 800, 800, 800, 750]).contains("add pods"));
+}
+
+#[test]
 fn a_service_without_a_safe_start_gets_no_overlap_and_is_told_why() {
     for (key, value) in [
         ("zone-weights", "zone-a=1,zone-b=1,zone-c=1"),

@@ -11,10 +11,16 @@ pub const ONE_THREAD: &str = "This assumes that the pods have one thread. If the
                               cores, set zonewise.dev/cpu-capacity. Under Overlap, pods with a CPU \
                               limit need only cpu.zonewise.dev/threads=several.";
 
+/// Noise does not explain a pod that uses more than this multiple of the mean.
+pub const UNEVEN: f64 = 1.25;
+
 /// Whether the `busiest` pod uses so much more than the `mean` that more pods would not relieve it.
-/// Example: beside a full pod, the average pod has more than a third of its capacity left.
+/// Both are shares of the same capacity.
+///
+/// Example: of twelve lasting connections to six pods, one pod has three. It uses 85 %, and the
+/// average pod 57 %. A new pod would get none of them.
 pub fn is_among_idle_pods(busiest: f64, mean: f64) -> bool {
-    busiest > 1.5 * mean
+    busiest > UNEVEN * mean
 }
 
 /// A pod that became nearly full while it was ready, and has stayed so for several windows.

@@ -13,15 +13,14 @@ use zonewise_hints::decide::policy::headroom::cached_ready_pods;
 use zonewise_hints::settings::Settings;
 use zonewise_load::{
     CachedService, Moment, NamespaceLoad, PodCpu, PodHistory, PodLoads, PodSize, Routing, Silence,
-    assess, float, fullest, mean, net_meter, outliers, pods,
+    UNEVEN, assess, float, fullest, mean, net_meter, outliers, pods,
 };
 
 use super::NoForecast;
 
-/// A sidecar is *steady* if its busiest pod is within the first factor of its mean, while the app's
-/// is beyond the second. Traffic would show in both.
+/// A sidecar is *steady* if its busiest pod is within this factor of its mean, while the app's is
+/// beyond [`UNEVEN`]. Traffic would show in both.
 const EVEN: f64 = 1.05;
-pub(super) const UNEVEN: f64 = 1.25;
 
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Demand {

@@ -15,12 +15,12 @@ use zonewise_hints::decide::policy::headroom::spends_spare_cpu;
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::floor::EVEN;
-use zonewise_load::{Silence, pods, spare_percent};
+use zonewise_load::{Silence, UNEVEN, pods, spare_percent};
 
 use super::NoForecast;
 use super::assumption::with_field;
 use super::caveats::{self, PodCaveat, THROTTLED};
-use super::demand::{Container, Demand, UNEVEN};
+use super::demand::{Container, Demand};
 use super::history::{Peaks, Week};
 use super::zoneless::require_zones;
 use crate::input::survey::Survey;

@@ -470,7 +470,7 @@ impl Subject<'_> {
         if in_zone.is_none() {
             let mut advice =
                 "So expect no gain until the load falls, or you add pods or CPU.".to_owned();
-            if is_among_idle_pods(weakest, load.mean) {
+            if is_among_idle_pods(load.counted, load.mean) {
                 advice = format!("Other pods have headroom. {}", sentence(FullPod::ADVICE));
             }
             verdict.message = format!(
