@@ -2,9 +2,13 @@
 
 use std::sync::Arc;
 
+use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
+
+/// Each word of a search can cost a pass over all endpoints, so later words are ignored.
+const MAX_WORDS: usize = 8;
 
 /// Which Services to report. All conditions must hold.
 #[derive(Debug, Clone, Default)]
@@ -13,7 +17,8 @@ pub struct Filter {
     pub namespace: Option<String>,
     /// Only these Services, each as `name` or `namespace/name`. Empty selects all.
     pub names: Vec<String>,
-    /// Only Services whose `namespace/name` contains this text, in any case.
+    /// Only Services that each word finds, in any case. A word is a part of `namespace/name`, the
+    /// DNS name, or the whole name of a pod.
     pub text: Option<String>,
     /// Only Services with matching labels.
     pub selector: Option<Selector>,
@@ -26,11 +31,14 @@ impl Filter {
     pub fn selects(&self, cluster: &Cluster, service: &str) -> bool {
         let (namespace, name) = split(service);
         let is_named = |wanted: &String| wanted == name || wanted == service;
-        let contains = |text: &String| service.to_lowercase().contains(&text.to_lowercase());
+        let is_found = |text: &String| {
+            let mut words = text.split_whitespace().take(MAX_WORDS);
+            words.all(|word| finds(cluster, service, &word.to_lowercase()))
+        };
         let has_labels = |selector| cluster.service_matches(service, selector);
         self.namespace.as_ref().is_none_or(|only| only == namespace)
             && (self.names.is_empty() || self.names.iter().any(is_named))
-            && self.text.as_ref().is_none_or(contains)
+            && self.text.as_ref().is_none_or(is_found)
             && self.selector.as_ref().is_none_or(has_labels)
     }
 
@@ -60,4 +68,37 @@ impl Filter {
         names.retain(|name| self.selects(cluster, name));
         names
     }
+}
+
+/// Whether a lowercase `word` of a search finds the Service `namespace/name`.
+fn finds(cluster: &Cluster, service: &str, word: &str) -> bool {
+    service.to_lowercase().contains(word)
+        || is_dns_name(service, word)
+        || has_pod(cluster, service, word)
+}
+
+/// Accepts `web.shop.svc.cluster.local` and `web.shop:80`, and `web.sh` while someone types.
+fn is_dns_name(service: &str, word: &str) -> bool {
+    let (namespace, name) = split(service);
+    let Some((first, rest)) = word.split_once('.') else {
+        return false;
+    };
+    let is_in_namespace = match rest.split_once(['.', ':']) {
+        Some((second, _)) => second == namespace,
+        None => namespace.starts_with(rest),
+    };
+    first == name && is_in_namespace
+}
+
+/// The cache has only a hash of each pod's name, so a part of a name finds nothing.
+fn has_pod(cluster: &Cluster, service: &str, word: &str) -> bool {
+    let pod = match word.split_once('/') {
+        None => word,
+        Some((prefix, pod)) if prefix == "pod" || prefix == split(service).0 => pod,
+        Some(_) => return false,
+    };
+    let wanted = Some(PodId::of(pod));
+    let state = cluster.service(service).unwrap_or_default();
+    let mut endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
+    endpoints.any(|endpoint| endpoint.pod == wanted)
 }

@@ -10,7 +10,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, RowState, ServicePage, StateCount};
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
 use zonewise_hints::cluster::parse::selector::Selector;
-use zonewise_report::{Filter, NetState, ServiceRow, Sort, Totals};
+use zonewise_report::{Category, Filter, NetState, ServiceRow, Sort, Totals};
 
 use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
@@ -30,6 +30,7 @@ pub(super) struct ListQuery {
     search: String,
     label_selector: String,
     problems: bool,
+    category: Option<Category>,
     needed_help: bool,
     unprotected: bool,
     borrowing: bool,
@@ -69,6 +70,9 @@ impl ListQuery {
         if self.problems && self.has_data_plane() {
             return Err(HttpError::bad_request("a data plane excludes problems"));
         }
+        if self.category.is_some() && self.has_data_plane() {
+            return Err(HttpError::bad_request("a data plane excludes category"));
+        }
         let index = state.synced_index()?;
 
         let mut selected: Vec<_> = index.services.iter().collect();
@@ -97,6 +101,9 @@ impl ListQuery {
         selected.retain(|service| filter.selects(&state.cluster, &service.name));
         let rows = selected.into_iter().flat_map(|service| &service.rows);
         let mut rows: Vec<&ServiceRow> = rows.filter(|row| filter.keeps(row)).collect();
+        if let Some(category) = self.category {
+            rows.retain(|row| row.category == category);
+        }
         rows.sort_by(|a, b| self.sort.compare(a, b));
         if self.reverse {
             rows.reverse();
