@@ -117,8 +117,8 @@ fn flags_select_and_order_services() {
         ("-l team=news", "feed"),
         ("-l team!=news shop/feed svc/api", "api"),
         ("--sort name cart api", "api cart"),
-        ("--sort in-zone agent cart search", "search cart agent"),
-        ("--sort busiest api cart feed", "feed cart api"),
+        ("--sort in-zone agent cart search", "cart search agent"),
+        ("--sort busiest api cart feed", "feed api cart"),
         ("--sort endpoints api cart search", "search api cart"),
     ] {
         assert_eq!(listed(&input, arguments), expected, "{arguments}");

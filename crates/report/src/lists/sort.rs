@@ -8,8 +8,10 @@ use zonewise_hints::words::in_percent;
 
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
+use crate::trials::figures::QualityReport;
 
-/// The order of a list. Unknown figures come last, and names break ties.
+/// The order of a list. Unknown figures come last, and names break ties. Where a cell has an arrow,
+/// the figure after it counts.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, EnumString, IntoStaticStr, VariantNames,
 )]
@@ -21,7 +23,7 @@ pub enum Sort {
     Problems,
     /// By namespace, name and address type.
     Name,
-    /// Lowest current in-zone share first.
+    /// Lowest in-zone share first.
     InZone,
     /// Highest planned load first. A row that shows its pods' CPU has no such figure.
     Busiest,
@@ -52,28 +54,35 @@ impl Sort {
                     )
                 };
                 let by_overload = ascending(|row| match row.measured_overload() {
-                    Some(overload) if row.is_overloaded() => Some(-overload),
+                    Some(overload) if is_marked(row) => Some(-overload),
                     _ => None,
                 });
                 by_overload.then(rank(a).cmp(&rank(b)))
             }
             Self::Name => Ordering::Equal,
-            Self::InZone => ascending(|row| row.now.in_zone_share),
+            Self::InZone => ascending(|row| shown(row).in_zone_share),
             Self::Busiest => ascending(|row| match row.fullest() {
                 Some(_) => None,
-                None => Some(-row.now.worst_overload?),
+                None => Some(-shown(row).worst_overload?),
             }),
             Self::Endpoints => b.ready_endpoints.cmp(&a.ready_endpoints),
             // Under the safety net, a pod far above the average may have headroom, and an average one may not.
-            Self::Overload => {
-                let is_marked = |row: &ServiceRow| row.is_overloaded() && !row.uneven;
-                (is_marked(b).cmp(&is_marked(a)))
-                    .then_with(|| ascending(|row| Some(-row.fullest()?)))
-                    .then_with(|| ascending(|row| Some(-row.measured_overload()?)))
-            }
+            Self::Overload => (is_marked(b).cmp(&is_marked(a)))
+                .then_with(|| ascending(|row| Some(-row.fullest()?)))
+                .then_with(|| ascending(|row| Some(-row.measured_overload()?))),
         };
         order.then_with(|| {
             (&a.namespace, &a.name, &a.address_type).cmp(&(&b.namespace, &b.name, &b.address_type))
         })
     }
+}
+
+/// The planned figures that a list emphasizes.
+fn shown(row: &ServiceRow) -> QualityReport {
+    if row.changes { row.after } else { row.now }
+}
+
+/// Whether a list marks the measured load as an overload.
+fn is_marked(row: &ServiceRow) -> bool {
+    row.is_overloaded() && !row.uneven
 }
