@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use serde::Serialize;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::records::slice::{EndpointRecord, SliceRecord};
+use zonewise_hints::decide::input::dead_pods::DeadPods;
 use zonewise_hints::decide::input::traffic::label;
 use zonewise_hints::planner::kube_proxy::TrafficMode;
 use zonewise_load::PodReadings;
@@ -19,9 +21,11 @@ use crate::trials::figures::ServiceFigures;
 #[serde(rename_all = "camelCase")]
 pub struct PodGroup {
     address_type: &'static str,
-    /// `None` if the zone is unknown or has no capacity.
+    /// `None` if the zone is unknown, or lacks capacity for another reason than NotReady nodes.
     zone: Option<Arc<str>>,
     ready: bool,
+    /// Whether the slices call the pods ready, but they have lost their node or fail their probes.
+    dead: bool,
     /// The zones whose clients kube-proxy sends to these pods, on any port.
     serves: Vec<Arc<str>>,
     /// The other zones that do so because a hint names them.
@@ -40,11 +44,12 @@ struct PodReport {
     cpu: Option<f64>,
 }
 
-/// What the pods of a group have in common, by zone number. The fields are in the order of sorting.
+/// What the pods of a group have in common. Sets have zone numbers. The fields are in the order of sorting.
 #[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Role {
     is_unready: bool,
-    zone: Option<usize>,
+    is_dead: bool,
+    zone: Option<Arc<str>>,
     lent_to: BTreeSet<usize>,
     serves: BTreeSet<usize>,
 }
@@ -61,17 +66,21 @@ fn groups(run: &DryRun<'_>, readings: &PodReadings) -> Vec<PodGroup> {
     let readings = readings.readings().map(|it| (PodId::of(&it.name), it));
     let readings: HashMap<_, _> = readings.collect();
     let mut by_role = BTreeMap::<Role, Vec<PodReport>>::new();
-    for (address, (pod, role)) in roles(run) {
-        let reading = pod.and_then(|pod| readings.get(&pod));
+    let capacity = run.snapshot.capacity();
+    for (address, (endpoint, role)) in roles(run) {
+        let reading = endpoint.pod.and_then(|pod| readings.get(&pod));
+        // metrics-server keeps serving the last sample of a node that has stopped reporting.
+        let lost_node = endpoint.node.filter(|it| capacity.facts.dead.contains(it));
+        let current = reading.filter(|_| lost_node.is_none() || capacity.frozen);
         by_role.entry(role).or_default().push(PodReport {
             name: reading.map(|it| it.name.as_str().into()),
             address,
-            cores: reading.and_then(|it| it.cores),
-            cpu: reading.and_then(|it| it.fullness),
+            cores: current.and_then(|it| it.cores),
+            cpu: current.and_then(|it| it.fullness),
         });
     }
 
-    let zones = &run.snapshot.capacity().capacity.zones;
+    let zones = &capacity.capacity.zones;
     let name = |zone: usize| zones[zone].name.clone();
     let mut groups = Vec::new();
     for (role, mut pods) in by_role {
@@ -81,8 +90,9 @@ fn groups(run: &DryRun<'_>, readings: &PodReadings) -> Vec<PodGroup> {
         });
         groups.push(PodGroup {
             address_type: run.address_type.as_str(),
-            zone: role.zone.map(name),
+            zone: role.zone,
             ready: !role.is_unready,
+            dead: role.is_dead,
             serves: role.serves.into_iter().map(name).collect(),
             lent_to: role.lent_to.into_iter().map(name).collect(),
             pods,
@@ -91,37 +101,50 @@ fn groups(run: &DryRun<'_>, readings: &PodReadings) -> Vec<PodGroup> {
     groups
 }
 
-/// The pod and the role of each address. One that is in several slices has the roles of all.
-fn roles(run: &DryRun<'_>) -> BTreeMap<String, (Option<PodId>, Role)> {
+/// The endpoint and the role of each address. One that is in several slices has the roles of all.
+fn roles<'a>(run: &'a DryRun<'_>) -> BTreeMap<String, (&'a EndpointRecord, Role)> {
     let figures = ServiceFigures::now(run);
     let number = |zone| figures.capacity.zone_number(zone).map(usize::from);
+    let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
+    let dead_pods = DeadPods::among(run.snapshot, &slices);
     let mut roles = BTreeMap::new();
     for slice in &run.before {
         let (following, ignoring) = zones_by_mode(slice, &figures);
         for endpoint in &slice.endpoints {
             let unready = Role {
                 is_unready: true,
-                zone: endpoint.zone.and_then(number),
+                zone: endpoint.zone.and_then(|zone| zone_name(run, zone)),
                 ..Role::default()
             };
             let entry = roles.entry(endpoint.address.to_string());
-            let (_, role) = entry.or_insert((endpoint.pod, unready));
+            let (_, role) = entry.or_insert((endpoint, unready));
             if !endpoint.is_ready() {
                 continue;
             }
 
             role.is_unready = false;
+            role.is_dead = dead_pods.as_ref().is_some_and(|it| it.contains(endpoint));
             role.serves.extend(&ignoring);
             let hinted = endpoint.hints.zones().iter().copied().filter_map(number);
             for zone in hinted.filter(|zone| following.contains(zone)) {
                 role.serves.insert(zone);
-                if role.zone != Some(zone) {
+                if endpoint.zone.and_then(number) != Some(zone) {
                     role.lent_to.insert(zone);
                 }
             }
         }
     }
     roles
+}
+
+/// Slices store only a hash, so a zone has a name only if its nodes give it one.
+fn zone_name(run: &DryRun<'_>, zone: NameHash) -> Option<Arc<str>> {
+    let measured = run.snapshot.capacity();
+    if let Some(number) = measured.zone_number(zone) {
+        return Some(measured.capacity.zones[usize::from(number)].name.clone());
+    }
+    let mut not_ready = measured.facts.not_ready_zones.iter();
+    not_ready.find(|name| NameHash::of(name) == zone).cloned()
 }
 
 /// The zones that follow the hints on a port of the slice, and those that use all endpoints on one.
