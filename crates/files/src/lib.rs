@@ -169,6 +169,11 @@ impl LeanObjects {
         Reading::of(paths, FolderRules::default(), &needed, false).map(Self)
     }
 
+    /// What is wrong with the files.
+    pub fn warnings(&self) -> &[Warning] {
+        &self.0.warnings
+    }
+
     /// Takes out the samples of the PodMetrics; `None` if the files have none.
     pub fn take_sampling(&mut self) -> Option<Sampling> {
         let objects = self.0.objects.iter().flatten().map(|(_, object)| object);

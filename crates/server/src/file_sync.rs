@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use zonewise_files::{FileError, LeanObjects, reachable};
+use zonewise_files::{FileError, LeanObjects, Warning, reachable};
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, ClusterOptions, Writer};
@@ -27,6 +27,7 @@ pub(crate) struct FileSync {
     stamps: FileStamps,
     writer: Writer,
     sampling: Option<Sampling>,
+    warnings: Vec<Warning>,
 }
 
 impl FileSync {
@@ -42,12 +43,14 @@ impl FileSync {
         let stamps = FileStamps::of(&paths);
         let mut objects = LeanObjects::read(&paths)?;
         let sampling = objects.take_sampling();
+        let warnings = objects.warnings().to_vec();
         objects.apply(&mut writer, Timestamp::now());
         Ok(Self {
             paths,
             stamps,
             writer,
             sampling,
+            warnings,
         })
     }
 
@@ -62,10 +65,12 @@ impl FileSync {
             stamps,
             mut writer,
             sampling,
+            warnings,
         } = self;
 
+        status.set_input_warnings(&warnings);
         measure(&status, sampling.as_ref());
-        drop(sampling);
+        drop((sampling, warnings));
         let mut watch = FileWatch::new(&paths);
         let mut last = LastRead {
             stamps,
@@ -178,6 +183,7 @@ impl LastRead {
         match read(paths) {
             Ok(mut objects) => {
                 let sampling = objects.take_sampling();
+                self.status.set_input_warnings(objects.warnings());
                 objects.apply(writer, Timestamp::now());
                 measure(&self.status, sampling.as_ref());
                 self.status.input_problem.store(None);

@@ -81,6 +81,7 @@ struct ServiceDetail<'a> {
     history: &'a [PastDecision],
     timeline: Option<TimelineReport>,
     load_problem: Option<SourceError>,
+    input_warnings: Vec<String>,
 }
 
 /// Answers with the full records of the Service `namespace/name`, its pods, its past and its
@@ -109,5 +110,6 @@ fn describe(state: &StatusState, name: &str) -> JsonResult {
         history: &indexed.history,
         timeline: state.controller.loads.timeline(name),
         load_problem: state.controller.loads.problem_of(name),
+        input_warnings: state.input_warnings(name),
     }))
 }

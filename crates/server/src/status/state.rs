@@ -6,7 +6,9 @@ use std::time::Duration;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::Mutex;
 use zonewise_client::status_api::traffic::TrafficState;
+use zonewise_files::{Problem, Warning};
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
+use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::settings::Settings;
 use zonewise_report::TrafficTable;
@@ -32,6 +34,8 @@ pub struct StatusState {
     pub(super) traffic: ArcSwapOption<Traffic>,
     /// Why the files of `--from-files` can't be read.
     pub(crate) input_problem: ArcSwapOption<String>,
+    /// The labels and annotations in the files that are not strings.
+    unquoted: ArcSwap<Vec<Warning>>,
     computing: Arc<Mutex<()>>,
 }
 
@@ -45,6 +49,7 @@ impl StatusState {
             index: ArcSwap::default(),
             traffic: ArcSwapOption::default(),
             input_problem: ArcSwapOption::default(),
+            unquoted: ArcSwap::default(),
             computing: Arc::default(),
         })
     }
@@ -82,6 +87,21 @@ impl StatusState {
             table: Some(Arc::new(table)),
             ..Traffic::default()
         });
+    }
+
+    /// Keeps those of the files' `warnings` that a decision can't word, because the cache drops
+    /// the value.
+    pub fn set_input_warnings(&self, warnings: &[Warning]) {
+        let unquoted = warnings.iter().filter(|it| it.problem == Problem::Unquoted);
+        self.unquoted.store(Arc::new(unquoted.cloned().collect()));
+    }
+
+    /// The sentences about the Service `namespace/name`, its slices and its Namespace.
+    pub(super) fn input_warnings(&self, service: &str) -> Vec<String> {
+        let namespace = Some(("Namespace", split(service).0));
+        let is_own =
+            |it: &&Warning| it.service().as_deref() == Some(service) || it.object() == namespace;
+        Warning::sentences(self.unquoted.load().iter().filter(is_own))
     }
 
     /// Lets the caller play a sample timeline for the Service `namespace/name`.
