@@ -4,6 +4,7 @@ mod burst;
 mod by_cpu;
 mod comparison;
 mod demand;
+mod overload;
 mod recommendation;
 mod rescue;
 mod sample;
@@ -87,6 +88,8 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     let settings = Arc::new(settings(Mode::Active));
     let traffic = sample_bytes::table(&after.objects);
     let page = StatusState::new(writer.cluster(), settings);
+    // The samples of the file then replace the made-up ones as the present.
+    overload::play(&after.objects, &writer.cluster(), &page);
     file_sync::measure(&page, after.sampling.as_ref());
     page.set_sample_traffic(traffic);
     if !args.once {
@@ -130,6 +133,7 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     let page = StatusState::new(unpatched, settings);
     file_sync::measure(&page, input.sampling.as_ref());
     file_sync::add_signs(&page, &input.proxied, input.sampling.as_ref());
+    page.set_input_warnings(&input.warnings);
 
     let mut writer = load();
     let demo = DemoServer::start(page, &writer, args.port)?;
