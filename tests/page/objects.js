@@ -62,3 +62,27 @@ export function underNet(name, pods, millicores, { lends } = {}) {
   }));
   return [covered, stored, ...metrics];
 }
+
+/**
+ * Like `underNet`, but with Overlap, whose hints for even pods are those of PreferSameZone.
+ * @param {string} name
+ * @param {number[]} pods by zone
+ * @param {number[] | null} millicores of each pod, by zone
+ */
+export function hinted(name, pods, millicores) {
+  const objects = underNet(name, pods, millicores);
+  delete objects[0].spec.trafficDistribution;
+  objects[0].metadata.annotations["service.kubernetes.io/topology-mode"] = OVERLAP;
+  return annotate(objects, "weights-from", "capacity");
+}
+
+/**
+ * Sets `zonewise.dev/KEY` on the first of the `objects`, and returns them.
+ * @param {any[]} objects
+ * @param {string} key
+ * @param {unknown} value
+ */
+export function annotate(objects, key, value) {
+  objects[0].metadata.annotations[`zonewise.dev/${key}`] = value;
+  return objects;
+}

@@ -6,7 +6,7 @@ import { after, afterEach, test } from "node:test";
 import axe from "axe-core";
 import { Key } from "selenium-webdriver";
 import { ROOT, demo, emulate, eventually, run, serve, startBrowser } from "./harness.js";
-import { OVERLAP, node, nodes, service, slice, underNet } from "./objects.js";
+import { OVERLAP, annotate, hinted, node, nodes, service, slice, underNet } from "./objects.js";
 import { threeZones } from "./three-zones.js";
 
 const browser = startBrowser();
@@ -17,6 +17,7 @@ const priced = await demo();
 after(() => Promise.all([browser.quit(), sample.stop(), priced.stop()]));
 
 const NAMES = ".services tbody th";
+const MISCOLOURED = "tr[data-problem]:is(:has(.good, .warn), :not(:has(.bad))), .services tr:not([data-problem]):has(.bad)";
 const inPage = (script, ...args) => browser.executeScript(script, ...args);
 const texts = (css) => inPage((css) => [...document.querySelectorAll(css)].map((it) => it.innerText.replace(/\s+/g, " ").trim()), css);
 const press = (...keys) => browser.actions().sendKeys(...keys).perform();
@@ -77,18 +78,18 @@ afterEach(async () => {
 
 test("the demo's page has the figures of its sample", async () => {
   await open(priced);
-  await shows(".totals .value", ["44%", "1", "2 Services", "$1,572"]);
+  await shows(".totals .value", ["44%", "1", "3 Services", "$1,572"]);
   await shows(".totals > :not(:has(a)) p", ["33% without hints", "of 4 measured Services, in one sample", "The busiest pod is 102% above average.",
     "Present hints save $286 against no hints.",
     "zonewise saves $40 against Kubernetes' own hints."]);
   await shows(".recommend code", ["zonewise recommend"]);
   assert.doesNotMatch((await texts("main"))[0], /[Pp]ossible|all advice|Saves|[Ww]ould gain|By gain/);
   await shows(".notice b", ["The sample, after the rescue."]);
-  await shows(".legend", ["Measured, Planned: the busiest pod's load above the average. CPU: the fullest pod's share of its CPU capacity."]);
+  await shows(".legend", ["Measured, Planned: the busiest pod's load above the average. CPU: the busiest pod's share of its CPU capacity."]);
   await shows("td.why", /^weights learned from load$/m);
   await audit();
   await click("shop/payments");
-  await shows(".card h2", ["Pods", "Where the pods run", "Planned traffic now"]);
+  await shows(".card h2", ["Pods", "Timeline", "Where the pods run", "Planned traffic now", "Notes"]);
   await shows(".over", []);
   await audit();
 });
@@ -126,7 +127,7 @@ test("the keyboard reaches a Service and goes back", async () => {
   await press(Key.ENTER);
   await shows(".lead", /the zones need at least 7/);
   await shows("h1:focus", ["shop/checkout"]);
-  await shows(".remedies h3", ["Add 2 ready endpoints"]);
+  await shows(".remedies h3", ["Add 2 ready pods"]);
   await shows(".remedies .effect", ["In zone 35% → 100% Busiest even → +17%"]);
   await shows(".recommend code", ["zonewise recommend shop/checkout"]);
   await audit();
@@ -250,7 +251,7 @@ test("twelve zones, differing ports and an overloaded endpoint", async (t) => {
   await open(await serve(t, [...nodes(options.zones), ...web]), "services/shop/web");
   const titles = ["now, port p80", "with pending hints, port p80", "now, port p90", "with pending hints, port p90"];
   await shows(".card:has(.matrix) h2", titles.map((title) => `Planned traffic ${title}`));
-  await shows(".over", ["192%, over the ceiling: 1 endpoint in eu-central-1a hinted for eu-central-1a"]);
+  await shows(".over", ["192%, over the ceiling: 1 pod in eu-central-1a hinted for eu-central-1a"]);
   await fits(1280);
   await fits(360);
 });
@@ -281,7 +282,7 @@ test("equal figures and zeros are left out", async (t) => {
   const stages = (figure) => ({ withoutHints: figure, now: figure, after: figure, possible: figure });
   const traffic = { ...totals.traffic, inZoneShare: stages(1), monthlyCost: stages(0), monthlySavingFromNow: 0, placementSaving: 0 };
   await answerWith({ totals: { ...totals, traffic, measured: { ...totals.measured, overloaded: 0 } }, traffic: { state: "Ok" } });
-  await shows(".totals .value", ["100%", "None", "2 Services", "$0"]);
+  await shows(".totals .value", ["100%", "None", "3 Services", "$0"]);
   assert.doesNotMatch((await texts(".totals, .basis")).join(), /\$0\.00|with pending hints|[Pp]ossible|without hints/);
 });
 
@@ -353,7 +354,7 @@ test("the demo's page has the three states of the safety net, and the rescue", a
   await open(priced);
   await shows(".net", /3 Services: 1 watching, 1 borrowing, 1 unprotected/);
   await click("shop/checkout");
-  await shows(".figures", /Fullest pod 84%/);
+  await shows(".figures", /Busiest pod 84%/);
   await shows(".lead", /would have needed about 120%/);
   assert.doesNotMatch((await texts("main"))[0], /117%|\+17%|ceiling|threshold|zonewise.dev\/spread/);
   await shows(".history li", /^Hints In zone 73%.*\nBorrowing .*zone-c has 1 of 5 pods, and borrows 4[^\n]*$/);
@@ -414,11 +415,10 @@ test("a timeline draws no share before it is known, breaks its lines at a gap, a
 test("the overview counts and lists the Services that needed help, and never gives an unknown count as none", async () => {
   const figure = ".totals > :nth-child(3)";
   await open(priced);
-  await shows(figure, /^Had busy pods 2 Services since .*, when this leader began to measure$/);
-  await click("2 Services");
-  await shows(NAMES, ["shop/cart", "shop/checkout"]);
-  await shows(".tabs [aria-current]", ["Had busy pods (2)"]);
-  await shows("td.why", /^last had busy pods or a rescue at \d{4}-/);
+  await shows(figure, /^Had busy pods 3 Services since .*, when this leader began to measure$/);
+  await click("3 Services");
+  await shows(NAMES, ["shop/payments", "shop/cart", "shop/checkout"]);
+  await shows(".tabs [aria-current]", ["Had busy pods (3)"]);
   await click("All");
   await shows(NAMES, /search/);
 
@@ -495,7 +495,7 @@ test("the safety net shows each Service's state, its fullest pod, and the remedy
   await audit();
   await click("1 borrowing");
   await shows(NAMES, ["shop/rescued"]);
-  await shows(".tabs [aria-current]", ["Borrowing under the net (1)"]);
+  await shows(".tabs [aria-current]", ["Borrowing (1)"]);
   await click("Unprotected (1)");
   await shows(NAMES, ["shop/blind"]);
   await click("Borrowing (1)");
@@ -512,7 +512,7 @@ test("the safety net shows each Service's state, its fullest pod, and the remedy
   await shows(".notice", /Overloaded.*95% of its CPU capacity/);
   await audit();
   await open(replica, "services/shop/calm");
-  await shows(".figures", /Fullest pod 10%/);
+  await shows(".figures", /Busiest pod 10%/);
   assert.doesNotMatch((await texts("main"))[0], /threshold|Overloaded/);
 });
 
@@ -693,9 +693,12 @@ test("the orders by load follow the figures of their columns", async (t) => {
   await shows("td[data-label=Planned]", ["even", "–", "–", "–"]);
 });
 
-test("Borrowing lists the Services that borrow under any heuristic", async () => {
+test("Borrowing has one count, and Lent pods lists the Services that lend under any heuristic", async () => {
   await open(priced, "?sort=name");
-  await click("Borrowing (2)");
+  await shows(".net a, .tabs a, .counts li", /^1 borrowing$.*^1 Borrowing$.*^Borrowing \(1\)$/ms);
+  await click("Borrowing (1)");
+  await shows(NAMES, ["shop/checkout"]);
+  await click("Lent pods (2)");
   await shows(NAMES, ["shop/cart", "shop/checkout"]);
   await click("shop/cart");
   await shows(".group .badge", /^Lent to zone-a/);
@@ -705,11 +708,12 @@ test("the counts are those of the rows' badges, and each problem is marked", asy
   for (const [server, address] of [[priced, ""], [sample, ""], [sample, "?problems=true"], [priced, "?search=c"]]) {
     await open(server, address);
     await shows(NAMES, /shop/);
-    const badges = await texts(".services :is(.decision, .why) .badge");
+    const badges = await texts(".services .decision .badge");
     const counted = [...new Set(badges)].map((label) => `${badges.filter((it) => it === label).length} ${label}`);
-    const header = (await texts(".counts li")).map((text) => text.replace("Problems", "Problem"));
-    assert.deepEqual(header.sort(), counted.sort());
-    assert.deepEqual(await texts("tr[data-problem]:not(:has(.bad))"), []);
+    assert.deepEqual((await texts(".counts .quiet")).sort(), counted.sort());
+    const problems = new Set((await texts("tr[data-problem] th")).map((name) => name.split(" ")[0]));
+    await shows(".counts .bad", problems.size > 0 ? new RegExp(`^${problems.size} Problems?$`) : []);
+    assert.deepEqual(await texts(MISCOLOURED), []);
   }
   await shows("#list h2", ["4 of 6 Services"]);
 });
@@ -734,6 +738,127 @@ test("a list that shrinks under the open page leads to its last page", async (t)
   replica.write(cluster(10));
   await click("Go to the last page");
   await shows(".pager", ["Rows 1–10 of 10"]);
+});
+
+/**
+ * Asserts that the row, the tab, the count and the view of the only Service agree.
+ * @param {{ url: string }} replica
+ * @param {boolean} isProblem
+ * @param {RegExp} verdict
+ */
+async function agrees(replica, isProblem, verdict) {
+  await open(replica, "services/shop/web");
+  await shows(`.verdict[data-tone=${isProblem ? "bad" : "good"}]`, verdict);
+  assert.equal((await texts("h1 + .bad")).length, Number(isProblem));
+  await click("← Services");
+  await shows(`.services tbody tr${isProblem ? "[data-problem]" : ":not([data-problem])"} th`, ["shop/web"]);
+  assert.deepEqual(await texts(MISCOLOURED), []);
+  await shows(".counts .bad", isProblem ? ["1 Problem"] : []);
+  await click(isProblem ? "Problems (1)" : "Problems");
+  await shows(".results:not([aria-busy]) :is(tbody th, .empty b)", [isProblem ? "shop/web" : "No Service matches"]);
+}
+
+test("a pod at 99% of its limit is a problem everywhere", async (t) => {
+  // Its zone has headroom on average, and the pod is within the ceiling.
+  const objects = hinted("web", [4, 4, 4], [790, 820, 820]);
+  objects[2].containers[0].usage.cpu = "990m";
+  await agrees(await serve(t, [...nodes(), ...objects]), true, /overload.*99%/);
+});
+
+test("an uneven load with headroom is a problem nowhere", async (t) => {
+  await agrees(await serve(t, [...nodes(), ...hinted("web", [2, 2, 2], [400, 100, 100])]), false, /^All is well.*uneven/);
+});
+
+test("dead pods are a problem everywhere, and show their zone but no CPU", async (t) => {
+  const [web, stored, ...metrics] = hinted("web", [2, 2, 2], [300, 300, 300]);
+  stored.endpoints.forEach((endpoint, index) => (endpoint.nodeName = `node-${Math.floor(index / 2)}`));
+  const cluster = [...nodes().slice(0, 2), node("zone-c", "node-2", "Unknown"), web, stored, ...metrics];
+  const replica = await serve(t, cluster);
+  await open(replica, "services/shop/web");
+  await shows(".group:last-child", ["2 pods in zone-c Dead Serving no zone web-4 web-5"]);
+  await shows(".group:has(.bar) h3", ["2 pods in zone-a", "2 pods in zone-b"]);
+  await audit();
+  await agrees(replica, true, /dead|NotReady/i);
+
+  for (const endpoint of stored.endpoints.slice(4)) endpoint.conditions = { ready: false };
+  replica.write(cluster);
+  await open(replica, "services/shop/web");
+  await shows(".group:last-child", ["2 pods in zone-c Not ready Serving no zone web-4 web-5"]);
+});
+
+test("tabs list the Services that are skipped, and those that are switched off", async (t) => {
+  const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop", annotations: { "zonewise.dev/heuristic": "Overlap" } } };
+  const off = annotate(service("off", [2, 2, 2]), "mode", "Off");
+  await open(await serve(t, [...nodes(), namespace, ...service("small", [1, 0, 0]), ...off, ...hinted("web", [2, 2, 2], null)]));
+  await click("Skipped (1)");
+  await shows(NAMES, ["shop/small"]);
+  await click("Switched off (1)");
+  await shows(NAMES, ["shop/off"]);
+  await shows(".tabs [aria-current]", ["Switched off (1)"]);
+  await audit();
+  await click("All");
+  await shows(NAMES, ["shop/web", "shop/small", "shop/off"]);
+});
+
+test("the search finds words, a DNS name and the name of a pod", async () => {
+  const pod = "checkout-79c6d5f4b8-4hq8z";
+  for (const text of ["shop checkout", "checkout.shop", "checkout.shop.svc.cluster.local", pod, `pod/${pod}`, `shop/${pod}`]) {
+    await open(priced);
+    await shows(NAMES, /search/);
+    await browser.findElement({ css: "input" }).sendKeys(text);
+    await shows(".results:not([aria-busy]) tbody th", ["shop/checkout"]);
+  }
+  await open(priced, `?search=other/${pod}`);
+  await shows(".empty b", ["No Service matches"]);
+});
+
+test("an unquoted Off gets the hint of explain, until it has quotes", async (t) => {
+  const cluster = (mode) => [...nodes(), ...annotate(service("web", [2, 2, 2], { mode: "Auto" }), "mode", mode), ...service("other", [1])];
+  const hint = "Put the value in quotes: annotation zonewise.dev/mode of Service shop/web.";
+  const replica = await serve(t, cluster(false));
+  const files = await demo("-f", replica.file);
+  t.after(files.stop);
+  const explained = JSON.parse(run(["explain", "-f", replica.file, "shop/web", "-o", "json"]));
+  const note = explained.services[0].notes.find((it) => it.endsWith(hint));
+  await open(replica, "services/shop/other");
+  await shows("main:has(.figures)", /^(?!.*quotes)/);
+  for (const server of [files, replica]) {
+    await open(server, "services/shop/web");
+    await shows(".notice.warning", [`The files have a problem. ${note}`]);
+  }
+  replica.write(cluster("Off"));
+  await shows("h1 + .badge, .notice.warning", ["Switched off"]);
+  replica.write(cluster(false));
+  await shows(".notice.warning", /in quotes/);
+});
+
+test("a column with arrows is sorted by the figures after them", async (t) => {
+  // Before the arrows, both columns have the order of the names.
+  const cluster = [...nodes(), ...service("a", [2, 2, 2], { mode: OVERLAP }), ...service("b", [2, 2, 1], { mode: OVERLAP }), ...service("c", [2, 2, 2])];
+  await open(await serve(t, cluster));
+  await click("In zone");
+  await shows("td[data-label='In zone']", ["33%", "33% → 73%", "33% → 100%"]);
+  await click("Planned");
+  await shows("td[data-label=Planned]", ["even → +17%", "even", "even"]);
+});
+
+test("times in sentences are local", async (t) => {
+  const setZone = (timezoneId) => browser.sendDevToolsCommand("Emulation.setTimezoneOverride", { timezoneId });
+  t.after(() => setZone(""));
+  await setZone("Asia/Kolkata");
+  const { services: [{ why }] } = await (await fetch(`${priced.url}api/v1/services?neededHelp=true&names=cart`)).json();
+  const clock = new Date(why.match(/ at (\S+Z)/)[1]).toLocaleTimeString("en", { timeZone: "Asia/Kolkata", hour12: true }).split(/\s/)[0];
+  await open(priced, "?neededHelp=true&names=cart");
+  await shows("td.why", new RegExp(`^last had busy pods or a rescue at \\w+ \\d+, \\d{4}, ${clock} [AP]M;`));
+  await click("shop/cart");
+  await shows("main:has(.history)", /^(?!.*\dT\d\d:)./);
+});
+
+test("the page has the manual's words", async () => {
+  for (const name of ["checkout", "cart", "payments", "search"]) {
+    await open(priced, `services/shop/${name}`);
+    await shows(".figures dt", /^Traffic in zone\nBusiest pod\n.*\nOpt-in$/);
+  }
 });
 
 test("the picture of three zones has the figures of explain", () => {

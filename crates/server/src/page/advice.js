@@ -19,7 +19,7 @@ export const askRecommend = (recommend, app) =>
 export function remedies(service, recommend, app) {
   const item = (remedy) =>
     h("li", { key: remedy.kind },
-      h("div.between", h("h3", `Add ${count(remedy.endpoints, "ready endpoint")}`), remedy.inZoneShare != null && effect(service.now, remedy)),
+      h("div.between", h("h3", `Add ${count(remedy.endpoints, "ready pod")}`), remedy.inZoneShare != null && effect(service.now, remedy)),
       h("p.muted", addedPods(remedy)));
   const mayOptIn = ["NotOptedIn", "Skipped", "Stripped", "LeftToKubernetes"].includes(service.category) && !service.safetyNet;
   return [

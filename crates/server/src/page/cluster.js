@@ -1,7 +1,7 @@
 // The state of the installation and of the nodes.
 
 import { h } from "./dom.js";
-import { bar, card, count, notice, number, setting, share } from "./parts.js";
+import { bar, card, count, localTime, notice, number, setting, share } from "./parts.js";
 
 const MAX_NAMES = 20;
 
@@ -74,10 +74,10 @@ export function sampleNotice({ traffic }) {
 function isolationNotice({ isolatedZones = [], notReadyZones = [], cordonedZones = [] }, unprotected) {
   const names = isolatedZones.map(({ name }) => name);
   const [only] = names.length === 1 ? names : [];
-  const ends = isolatedZones.map(({ name, until }) => `${new Date(until).toLocaleString()}${only ? "" : ` (${name})`}`);
+  const ends = isolatedZones.map(({ name, until }) => `${localTime(until)}${only ? "" : ` (${name})`}`);
   const state = (zones, word) => names.filter((name) => zones.includes(name)).map((name) => `Every node in ${name} is ${word}.`);
   const sentences = [
-    `until ${ends.join(" and ")}. Other zones avoid ${only ? "its" : "their"} endpoints, and learned weights stay.`,
+    `until ${ends.join(" and ")}. Other zones avoid ${only ? "its" : "their"} pods, and learned weights stay.`,
     unprotected?.total > 0 &&
       `This can't help ${count(unprotected.total, "Service")}: ${shortList(unprotected.services, unprotected.total)}.`,
     ...state(notReadyZones, "NotReady"),

@@ -5,7 +5,7 @@ import { h } from "./dom.js";
 import { measuredCell } from "./measured.js";
 import { hasFullest, stateBadge, stateLabel } from "./net.js";
 import { PAGE_SIZE, lastOffset, pager } from "./pager.js";
-import { bar, count, decidedChanges, empty, heuristic, number, serviceName, servicePath } from "./parts.js";
+import { bar, count, decided, decidedChanges, empty, heuristic, number, serviceName, servicePath } from "./parts.js";
 
 /**
  * @typedef {import("./main.js").App} App
@@ -17,13 +17,14 @@ import { bar, count, decidedChanges, empty, heuristic, number, serviceName, serv
  * @property {string | null} requested
  * @property {number} readyEndpoints
  * @property {{ inZoneShare: number | null }} now
+ * @property {{ inZoneShare: number | null }} after
  * @property {string} why
  * @typedef {Figures & Parameters<typeof stateBadge>[0]} Row
  * @typedef {object} Page
  * @property {number} status
  * @property {string} [error]
  * @property {number} total
- * @property {{ services: number }} totals
+ * @property {{ services: number, problems: number }} totals
  * @property {(State & { rows: number })[]} states
  * @property {Row[]} services
  */
@@ -46,7 +47,8 @@ const COLUMNS = [
   ["Measured", "overload"], ["Planned", "busiest"], ["Why"],
 ];
 
-const TABS = ["problems", "lentPods", "borrowing", "unprotected", "neededHelp"];
+/** The parameters that the tabs set. */
+const TABS = ["problems", "borrowing", "unprotected", "neededHelp", "lentPods", "category"];
 
 /** The API gets these parameters of the address. Others could change the form of its answer. */
 const PARAMETERS = [...TABS, "search", "namespace", "names", "labelSelector", "sort", "reverse", "offset"];
@@ -79,14 +81,10 @@ export function list(app) {
  */
 function counts(all, page) {
   if (!page || page.error) return h("div.between", h("h2", "Services"));
-  const { states, total, totals: { services } } = page;
-  /** @param {Page["states"]} group */
-  const rows = (group) => group.reduce((sum, state) => sum + state.rows, 0);
-  const badges = [...Map.groupBy(states, (state) => stateLabel(state).join()).values()].map((group) => {
-    const [label, tone] = stateLabel(group[0]);
-    return h("li", h(`span.badge.${tone}`, `${number(rows(group))} ${label}`));
-  });
-  const problems = rows(states.filter((state) => state.problem));
+  const { states, total, totals: { services, problems } } = page;
+  // Rows with one label can differ in their problem, so these counts have no colour.
+  const badges = [...Map.groupBy(states, stateLabel)].map(([label, group]) =>
+    h("li", h("span.badge.quiet", `${number(group.reduce((sum, state) => sum + state.rows, 0))} ${label}`)));
   return h("div.between",
     h("h2", services < all && `${number(services)} of `, count(Math.max(services, all), "Service"),
       total > services && h("span.hint", ` in ${count(total, "row")}`)),
@@ -98,11 +96,11 @@ function controls(app) {
   const { params, summary } = app;
   const { search = "", sort = "problems" } = params;
   const reset = Object.fromEntries([...TABS, "offset"].map((name) => [name, null]));
-  /** @type {(name: string, label: string, total: number | undefined, isOffered: unknown) => unknown} */
-  const tab = (name, label, total, isOffered) => (isOffered || params[name] === "true") &&
-    h("a", { href: app.href({ ...reset, [name]: true }), "aria-current": params[name] === "true" },
+  /** @type {(label: string, name: string, value: string, total?: number, isOffered?: unknown) => unknown} */
+  const tab = (label, name, value, total, isOffered = total) => Boolean(isOffered || params[name] === value) &&
+    h("a", { href: app.href({ ...reset, [name]: value }), "aria-current": params[name] === value },
       total ? `${label} (${number(total)})` : label);
-  const { safetyNet: net, servicesWithLentPods: borrowing } = summary;
+  const { safetyNet: net, totals: { problems, categories } } = summary;
   const helped = summary.load?.neededHelp;
   /** @param {{ target: HTMLSelectElement }} event */
   const onchange = ({ target }) => app.replace({ sort: target.value, reverse: null, offset: null });
@@ -110,15 +108,16 @@ function controls(app) {
   const oninput = ({ target }) => app.replace({ search: target.value, offset: null });
   return h("div.inline.controls",
     h("nav.tabs", { "aria-label": "Filters" },
-      h("a", { href: app.href(reset), "aria-current": TABS.every((name) => params[name] !== "true") }, "All"),
-      tab("problems", "Problems", summary.totals.problems, true),
-      tab("lentPods", "Borrowing", borrowing, net || borrowing),
-      // Only the line about the safety net leads here.
-      tab("borrowing", "Borrowing under the net", net && net.borrowing + net.unprotectedBorrowing, false),
-      tab("unprotected", "Unprotected", net?.unprotected, net?.unprotected),
-      tab("neededHelp", "Had busy pods", helped?.services, helped)),
+      h("a", { href: app.href(reset), "aria-current": TABS.every((name) => !params[name] || params[name] === "false") }, "All"),
+      tab("Problems", "problems", "true", problems, true),
+      tab("Borrowing", "borrowing", "true", net && net.borrowing + net.unprotectedBorrowing),
+      tab("Unprotected", "unprotected", "true", net?.unprotected),
+      tab("Had busy pods", "neededHelp", "true", helped?.services, Boolean(helped)),
+      tab("Lent pods", "lentPods", "true", summary.servicesWithLentPods),
+      tab("Skipped", "category", "Skipped", categories.Skipped),
+      tab("Switched off", "category", "SwitchedOff", categories.SwitchedOff)),
     h("div.inline.controls.query",
-      h("input", { type: "search", value: search, oninput, placeholder: "Search", "aria-label": "Search by namespace or name" }),
+      h("input", { type: "search", value: search, oninput, placeholder: "Service or pod", "aria-label": "Search by Service or pod" }),
       h("select", { value: sort, onchange, "aria-label": "Order" },
         Object.entries(SORTS).map(([value, [label]]) => h("option", { value }, label)))));
 }
@@ -185,11 +184,11 @@ function row(service, isMeasured) {
   const [inZone, load] = decidedChanges(service);
   const type = service.addressType === "IPv4" ? "" : service.addressType;
   const href = `#/${servicePath(service)}${type && `?type=${type}`}`;
-  return h("tr", { key: href, "data-category": service.category, "data-problem": service.problem },
+  return h("tr", { key: href, "data-problem": service.problem },
     h("th", { scope: "row" }, h("a.name", { href }, serviceName(service), type && h("small", ` ${type}`))),
     h("td.decision", stateBadge(service), h("small", service.safetyNet ? "safety net" : heuristic(service.requested))),
     h("td", { "data-label": "Ready" }, number(service.readyEndpoints)),
-    h("td", { "data-label": "In zone" }, bar(service.now.inZoneShare), inZone),
+    h("td", { "data-label": "In zone" }, bar(decided(service).inZoneShare), inZone),
     isMeasured && measuredCell(service),
     h("td", { "data-label": "Planned" }, hasFullest(service) ? "–" : load),
     h("td.why", service.problem && h("p.badge.bad", "Problem"), service.why));
@@ -206,14 +205,14 @@ function legend(rows, isMeasured, { sort, lentPods }) {
   const hasArrow = rows.some((it) => decidedChanges(it).some(Array.isArray));
   const hasCpu = rows.some(hasFullest);
   const sentences = [
-    lentPods && "In each of these Services, a zone uses the pods of another, under the safety net or a heuristic.",
+    lentPods && "In each of these Services, a zone lends pods to another, under the safety net or a heuristic.",
     stripped.some((it) => !it.changes) && "No hints: opted in, but gets none.",
     stripped.some((it) => it.changes) && "Stripped: opted in, but loses its hints.",
     rows.some((it) => it.category === "Kept") && "Kept: no decision is possible, so the stored hints stay.",
     `${isMeasured ? "Measured, " : ""}Planned: the busiest pod's load above the average.`,
-    hasCpu && "CPU: the fullest pod's share of its CPU capacity.",
+    hasCpu && "CPU: the busiest pod's share of its CPU capacity.",
     hasCpu && sort === "overload" && "The order is: overloads, then CPU, then the load above the average.",
-    hasArrow && "An arrow means: with the stored hints → as zonewise decides.",
+    hasArrow && "An arrow means: with the stored hints → with the pending hints.",
   ];
   return h("p.hint.legend", sentences.filter(Boolean).join(" "));
 }

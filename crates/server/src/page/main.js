@@ -3,7 +3,7 @@
 import { alerts, header } from "./cluster.js";
 import { h, render } from "./dom.js";
 import { overview } from "./overview.js";
-import { empty } from "./parts.js";
+import { empty, withLocalTimes } from "./parts.js";
 import { serviceView } from "./service.js";
 
 const POLL_MS = 2000;
@@ -67,13 +67,21 @@ function schedule(name, delay, action) {
   timers[name] = setTimeout(action, delay);
 }
 
+/**
+ * Sentences are in `why`, in `message`, and in lists such as `notes`. Other text can quote a user's
+ * value, which must stay as it is.
+ * @param {string} key
+ * @param {unknown} value
+ */
+const localized = (key, value) => (typeof value === "string" && /^(why|message|\d+)$/.test(key) ? withLocalTimes(value) : value);
+
 /** On status 400, 404 or 500, the view shows the API's error. Any other failure means the replica is unavailable. */
 async function get(url, signal) {
   const options = { signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) };
   const response = await fetch(`api/v1/${url}`, options).catch(() => {
     throw new Error("zonewise does not answer; check that it still runs");
   });
-  const body = await response.json();
+  const body = JSON.parse(await response.text(), localized);
   if (response.ok || (url !== "summary" && [400, 404, 500].includes(response.status))) return { ...body, status: response.status };
   throw new Error(body.error);
 }

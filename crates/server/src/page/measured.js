@@ -94,16 +94,16 @@ export function neededHelpTotal({ controller, load }) {
     h("p", period));
 }
 
-/** @param {{ measured?: Measured, safetyNet?: Net, uneven?: boolean }} row */
-export function measuredCell({ measured, safetyNet, uneven }) {
+/** @param {{ measured?: Measured, safetyNet?: Net, uneven?: boolean, problem: boolean }} row */
+export function measuredCell({ measured, safetyNet, uneven, problem }) {
   const load = safetyNet?.fullest == null ? busiest(measured?.worstOverload) : `${share(safetyNet.fullest)} CPU`;
   return h("td.measured", { "data-label": "Measured", title: measured?.why },
-    h(measured?.overloaded && !uneven ? "span.badge.bad" : "span", load));
+    h(problem && measured?.overloaded && !uneven ? "span.badge.bad" : "span", load));
 }
 
 /** @param {{ measured?: Measured, safetyNet?: Net, threshold: number }} service */
 function overloadText({ measured, safetyNet, threshold }) {
-  if (safetyNet?.fullest != null) return `The fullest pod uses ${share(safetyNet.fullest)} of its CPU capacity.`;
+  if (safetyNet?.fullest != null) return `The busiest pod uses ${share(safetyNet.fullest)} of its CPU capacity.`;
   const limit = safetyNet ? "its CPU capacity is unknown" : `the threshold is ${setting(threshold)}`;
   return `The busiest pod is ${share(measured?.worstOverload)} above average, and ${limit}.`;
 }
@@ -114,9 +114,10 @@ function overloadText({ measured, safetyNet, threshold }) {
  */
 export function measuredLoad(service, explain) {
   const { measured, loadRemedies } = service;
+  const [title, tone] = service.uneven ? ["Uneven, with headroom.", "info"] : ["Overloaded.", "warning"];
   const subject = measured?.zones ? "demand" : "load";
   return [
-    measured?.overloaded && notice(service.uneven ? "Uneven, with headroom." : "Overloaded.", overloadText(service)),
+    measured?.overloaded && notice(title, overloadText(service), tone),
     measured?.hold && notice("The weights stay:", `${measured.hold.message}.`),
     measured?.why && h("p.hint.unmeasured", `The ${subject} is not measured: ${measured.why}.`),
     measured?.zones && hasFullest(service) && h("p.hint.pods", measured.message),

@@ -22,45 +22,39 @@ import { command, count, figure, notice, number, share, shortTime } from "./part
  * @property {string} category
  * @property {boolean} preview whether the mode keeps zonewise from writing
  * @property {boolean} changes
- * @property {boolean} problem
  */
 
-/** @type {Record<string, string>} */
-const TONES = { Watching: "good", Borrowing: "warn", Unprotected: "bad" };
+/**
+ * The tones of the labels of Services without a problem.
+ * @type {Record<string, string>}
+ */
+const TONES = { Hinted: "good", Watching: "good", Borrowing: "warn" };
 
-/** @type {Record<string, string[]>} */
+/** @type {Record<string, string>} */
 const CATEGORIES = {
-  Kept: ["Kept", "warn"],
-  Excluded: ["Excluded by selectors", "warn"],
-  Hinted: ["Hinted", "good"],
-  LeftToKubernetes: ["Left to Kubernetes"],
-  Skipped: ["Skipped"],
-  NotOptedIn: ["Not opted in"],
-  SwitchedOff: ["Switched off"],
-  Idle: ["Without ready endpoints"],
-  Ineligible: ["Not eligible"],
+  Excluded: "Excluded by selectors",
+  LeftToKubernetes: "Left to Kubernetes",
+  NotOptedIn: "Not opted in",
+  SwitchedOff: "Switched off",
+  Idle: "Without ready endpoints",
+  Ineligible: "Not eligible",
 };
 
 /**
- * The label and the tone of a badge: the state of a Service that the net covers, and the category
- * of any other.
+ * The state of a Service that the net covers, and the category of any other.
  * @param {State} state
  */
-export function stateLabel({ net, category, preview, changes, problem }) {
-  if (net) return [net, TONES[net] ?? "quiet"];
-  if (category === "Stripped") {
-    const removal = preview ? "Would be stripped" : "Stripped";
-    // Without a problem, hints can't help the Service.
-    return [changes ? removal : "No hints", problem && !preview ? "bad" : "quiet"];
-  }
-  const [label, tone = "quiet"] = CATEGORIES[category] ?? [category];
-  return preview ? [`Would be ${label.toLowerCase()}`, "quiet"] : [label, tone];
+export function stateLabel({ net, category, preview, changes }) {
+  if (net) return net;
+  if (category === "Stripped" && !changes) return "No hints";
+  const label = CATEGORIES[category] ?? category;
+  return preview ? `Would be ${label.toLowerCase()}` : label;
 }
 
-/** @param {Omit<State, "net" | "preview"> & { safetyNet?: Net, labels?: { preview?: boolean } }} row */
+/** @param {Omit<State, "net" | "preview"> & { problem: boolean, safetyNet?: Net, labels?: { preview?: boolean } }} row */
 export function stateBadge(row) {
-  const [label, tone] = stateLabel({ ...row, net: row.safetyNet?.state, preview: Boolean(row.labels?.preview) });
-  return h(`span.badge.${tone}`, label);
+  const label = stateLabel({ ...row, net: row.safetyNet?.state, preview: Boolean(row.labels?.preview) });
+  return h(`span.badge.${row.problem ? "bad" : TONES[label] ?? "quiet"}`, label);
 }
 
 /**
@@ -107,6 +101,6 @@ export function netLead({ state, message, remedy, command: fix, borrowing }, app
  */
 export function fullestPod(net) {
   if (net?.fullest == null) return null;
-  return figure("Fullest pod", share(net.fullest), h("p", "of its CPU capacity, as measured"),
+  return figure("Busiest pod", share(net.fullest), h("p", "of its CPU capacity, as measured"),
     net.sidecar && h("p", `In the container ${net.sidecar}`));
 }

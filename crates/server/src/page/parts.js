@@ -53,7 +53,13 @@ export function changes(from, to) {
   ];
 }
 
-export const decidedChanges = (row) => changes(row.now, row.changes ? row.after : row.now);
+/**
+ * The figures that a row emphasizes, and by which the API sorts.
+ * @template Figures
+ * @param {{ changes: boolean, now: Figures, after: Figures }} row
+ */
+export const decided = (row) => (row.changes ? row.after : row.now);
+export const decidedChanges = (row) => changes(row.now, decided(row));
 
 export function effect(from, to = from) {
   const [inZone, load] = changes(from, to);
@@ -63,11 +69,25 @@ export function effect(from, to = from) {
 /** @param {string} text */
 export const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
 
+/** @type {Intl.DateTimeFormatOptions} */
+const FULL_TIME = { dateStyle: "medium", timeStyle: "medium" };
+
+/** @param {string | number} when */
+export const localTime = (when) => new Date(when).toLocaleString([], FULL_TIME);
+
+/**
+ * The API's sentences have their times in UTC. A time without one of these words before it is
+ * part of an annotation, and stays.
+ * @param {string} text
+ */
+export const withLocalTimes = (text) =>
+  text.replace(/(?<=\b(?:at|since|until) )\d{4}-\d\d-\d\dT[\d:.]+Z/g, (when) => (Date.parse(when) ? localTime(when) : when));
+
 /**
  * @param {string | number} when
  * @param {Intl.DateTimeFormatOptions} format
  */
-export function time(when, format = { dateStyle: "medium", timeStyle: "medium" }) {
+export function time(when, format = FULL_TIME) {
   const date = new Date(when);
   return h("time", { datetime: date.toISOString() }, date.toLocaleString([], format));
 }

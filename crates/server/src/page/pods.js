@@ -12,6 +12,7 @@ import { bar, card, count, number, share } from "./parts.js";
  * @property {string} addressType
  * @property {string | null} zone
  * @property {boolean} ready
+ * @property {boolean} dead
  * @property {string[]} serves
  * @property {string[]} lentTo
  * @property {Pod[]} pods the fullest first
@@ -47,8 +48,8 @@ export function podsCard(addressType, { podGroups, capacityAssumed }, app) {
  * @param {Group} group
  * @param {App} app
  */
-function group({ zone, ready, serves, lentTo, pods }, app) {
-  const key = [zone, ready, serves, lentTo].join("/");
+function group({ zone, ready, dead, serves, lentTo, pods }, app) {
+  const key = [zone, ready, dead, serves, lentTo].join("/");
   const isLarge = pods.length > FEW_PODS;
   const isOpen = isLarge && app.params.pods === key;
   const asked = Math.max(parseInt(app.params.offset) || 0, 0);
@@ -59,6 +60,7 @@ function group({ zone, ready, serves, lentTo, pods }, app) {
     h("div.between",
       h("h3", `${count(pods.length, "pod")} in ${zone ?? "another or no zone"}`),
       !ready && h("span.badge.quiet", "Not ready"),
+      dead && h("span.badge.bad", "Dead"),
       lentTo.length > 0 && h("span.badge.warn", `Lent to ${lentTo.join(", ")}`)),
     h("p.hint", `Serving ${serves.join(", ") || "no zone"}`),
     h("ul", shown.map(pod)),

@@ -83,6 +83,7 @@ function details(service, answer, app) {
   const usesWeights = !service.safetyNet || hasLearned(service.weights);
   const changes = past(service.addressType, answer, !hasFullest(service));
   return [
+    answer.inputWarnings.map((warning) => notice("The files have a problem.", warning)),
     lacksCeiling && !service.measured?.overloaded && notice("Planned overload.", "The hints of Kubernetes have no ceiling."),
     service.drifted && notice("Drifted.", "The stored slices differ from this decision."),
     service.mode === "Observe" && service.changes && notice("Mode Observe.", "zonewise does not apply this decision.", "info"),
@@ -121,7 +122,7 @@ function figures(service, cost) {
       !planned.includes(without) && h("p", `${without} without hints`)),
     fullestPod(service.safetyNet) ?? aboveAverage,
     cost,
-    figure("Service's mode", service.safetyNet ? "Safety net" : heuristic(service.requested) ?? "None",
+    figure("Opt-in", service.safetyNet ? "Safety net" : heuristic(service.requested) ?? "None",
       service.optIn && h("p", `By ${service.optIn}`),
       hasLearned(service.weights) && !service.spread?.starting && h("p", "Weights learned from load"),
       h("p", `${count(service.readyEndpoints, "ready endpoint")}, ${service.addressType}, in ${count(service.slices.length, "slice")}`)));

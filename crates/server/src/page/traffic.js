@@ -54,11 +54,11 @@ function loads(groups, limit, scale) {
     const isOver = load - limit > 1e-9;
     return h(isOver ? "li.over" : "li",
       h("b", share(load), isOver && ", over the ceiling:"),
-      ` ${count(endpoints, "endpoint")} in ${zone ?? "another or no zone"} `,
+      ` ${count(endpoints, "pod")} in ${zone ?? "another or no zone"} `,
       h("span.hint", hints.length > 0 ? `hinted for ${hints.join(", ")}` : "without hints"),
       bar(load / scale));
   };
-  return loadChart("Planned load of each endpoint", groups.map(item), limit, scale);
+  return loadChart("Planned load of each pod", groups.map(item), limit, scale);
 }
 
 /**
