@@ -253,3 +253,14 @@ fn files_with_stored_weights_have_the_default_of_the_chart() {
     assert_eq!(record(&folder, ACTIVE)["drifted"], false);
     assert_eq!(record(&folder, "--weights-from=capacity")["drifted"], true);
 }
+
+#[test]
+fn all_is_not_well_if_the_safety_net_ignores_a_misspelt_mode() {
+    let web = in_same_zone([100; 3]).annotated(SAFETY_NET, "true");
+    let folder = files(&web.annotated("zonewise.dev/mode", "Of"));
+    let message = record(&folder, ACTIVE)["verdict"]["message"].take();
+    assert!(
+        message.as_str().unwrap().contains("zonewise.dev/mode"),
+        "{message}"
+    );
+}
