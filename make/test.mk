@@ -61,9 +61,9 @@ test-ignored: need-rust
 	@cargo test --workspace --test process --no-fail-fast -- --ignored
 
 .PHONY: test-page
-test-page: page-tools ## Test the status page in a browser (needs Node.js, Chromium and chromedriver)
+test-page: page-tools prometheus-tools ## Test the status page in a browser (needs Node.js, Chromium and chromedriver)
 	$(call step,the status page in Chromium)
-	@$(PAGE_NODE) --test --test-reporter spec tests/page/page.test.js
+	@$(PAGE_NODE) --test --test-reporter spec --test-concurrency 1 tests/page/page.test.js tests/page/savings.test.js
 
 .PHONY: test-cluster
 test-cluster: need-rust prometheus-tools $(CONTROLPLANE) $(HELM) $(KUSTOMIZE) ## Test zonewise on a real control plane (builds it first)

@@ -21,6 +21,7 @@ mod reasons;
 mod remedies;
 mod report;
 mod resets;
+mod savings;
 mod threads;
 mod tools;
 mod undo;

@@ -13,6 +13,7 @@
 //! | `average` | who gets the bytes of pods that have ended |
 //! | `starts` | what is left of a young workload's bytes without its downloads |
 //! | `peaks` | the daily peaks of each workload's CPU |
+//! | `savings` | what zonewise has saved, from its own metrics |
 //! | `load_query` | samples of the pods' load, from the operator's query |
 //!
 //! No message of these modules quotes a credential.
@@ -28,6 +29,7 @@ mod lookback;
 pub mod peaks;
 mod problem;
 pub mod query;
+pub mod savings;
 mod starts;
 pub mod traffic;
 
@@ -111,7 +113,7 @@ impl Prometheus {
 
         let response = tokio::time::timeout(self.timeout, self.get(query, time, headers)).await;
         let warnings = match response {
-            Ok(Ok(response)) => answer::read(&response, required, each, lost),
+            Ok(Ok(response)) => answer::read(&response, query.subject, required, each, lost),
             Ok(Err(problem)) => Err(problem),
             Err(_) => Err(Problem::Timeout),
         };

@@ -5,7 +5,7 @@ mod totals;
 
 use std::sync::Arc;
 
-pub use self::credit::kubernetes_in_zone;
+pub use self::credit::{Credit, kubernetes_in_zone};
 pub use self::totals::{Savings, TrafficTotals};
 use super::advice::output::DoubtReport;
 use super::input::traffic::{Price, ServiceBytes, Stages, TrafficReport, TrafficTable};

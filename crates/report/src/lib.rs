@@ -46,7 +46,7 @@ pub use self::advice::output::{
     DemandReport, DemandZone, DoubtReport, EndpointsBehind, LoadRemedy, Placement, PlacementStep,
     RemedyReport, ZonePods,
 };
-pub use self::cost::{Savings, TrafficTotals, kubernetes_in_zone};
+pub use self::cost::{Credit, Savings, TrafficTotals, kubernetes_in_zone};
 pub use self::facts::capacity::{
     CapacityReport, IgnoredNodeReport, InsufficientNodeReport, ZoneCapacityReport,
 };
@@ -77,9 +77,9 @@ pub use self::preview::{
     may_be_candidate, traffic_distribution,
 };
 pub use self::recommend::{
-    ChangeCommands, InheritedOverlap, NamespaceOptIn, Recommendation, ServiceAction,
-    ServiceSettings, SkippedService, StepTotals, Steps, WhyNoAction, WhyNoAnnotation,
-    WithoutAnnotation,
+    ChangeCommands, Gain, Gains, InheritedOverlap, NamespaceGains, NamespaceOptIn, Recommendation,
+    SavingHistory, SavingReport, ServiceAction, ServiceHistory, ServiceSettings, SkippedService,
+    StepTotals, Steps, WhyNoAction, WhyNoAnnotation, WithoutAnnotation,
 };
 pub use self::records::build::rewrites_when_decided;
 pub use self::records::category::Category;

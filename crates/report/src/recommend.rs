@@ -16,6 +16,8 @@
 //! | `change.rs` | the field and the annotations of an action, and its undo |
 //! | `threads.rs` | what the statement of several threads would add |
 //! | `namespaces.rs` | the annotation's part of the plan, and what it has reached |
+//! | `work.rs` | what more work would add to a Service |
+//! | `savings.rs` | the past, present and possible savings of each Namespace |
 //! | `rank.rs` | the order of the Services |
 //! | `totals.rs` | the traffic in zone and the cost of all |
 
@@ -27,9 +29,11 @@ mod namespaces;
 mod overlap;
 mod plan;
 mod rank;
+mod savings;
 mod threads;
 mod totals;
 mod verdict;
+mod work;
 
 use std::sync::Arc;
 
@@ -45,14 +49,16 @@ pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
 pub use self::namespaces::{InheritedOverlap, NamespaceOptIn, SkippedService};
 use self::plan::Plan;
 pub use self::plan::{WhyNoAnnotation, WithoutAnnotation};
+pub use self::savings::{Gain, Gains, NamespaceGains, SavingHistory, SavingReport, ServiceHistory};
 use self::threads::threads_gain;
 pub use self::totals::StepTotals;
 use self::verdict::Choice;
 pub use self::verdict::{Steps, ThreadsGain, WhyNoAction};
 use super::advice::findings::KAFKA;
+use super::cost::{Credit, kubernetes_in_zone};
 use super::input::filter::Filter;
 use super::input::recommended::{Action, Recommended, RecommendedActions};
-use super::input::survey::Survey;
+use super::input::survey::{Depth, Survey};
 use super::lists::bypassed::bypass_caveat;
 use super::preview::PeakLoad;
 
@@ -73,6 +79,8 @@ pub struct Recommendation {
     /// `None` unless a Namespace or the default mode selects Overlap.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inherited_overlap: Option<InheritedOverlap>,
+    /// What zonewise has saved, and what work beyond this plan would add.
+    pub savings: SavingReport,
     /// The largest first.
     pub services: Vec<ServiceAction>,
 }
@@ -226,11 +234,21 @@ impl Recommendation {
 
     /// For the Services of the `filter`.
     pub fn new(survey: &Survey<'_>, filter: &Filter) -> Self {
+        Self::with_history(survey, filter, None)
+    }
+
+    /// The same with the sum of what zonewise has saved in the `history`.
+    pub fn with_history(
+        survey: &Survey<'_>,
+        filter: &Filter,
+        history: Option<&SavingHistory>,
+    ) -> Self {
         let survey = &with_known_data_plane(survey);
         let scope = Self::scope(survey.cluster, filter);
         let mut plan = Plan::new(survey, &scope).select(survey, filter);
-        // Find out what only the guess of one thread withholds.
         for choice in &mut plan.choices {
+            choice.credit = credit(survey, choice);
+            // Find out what only the guess of one thread withholds.
             choice.threads_gain = threads_gain(survey, &plan.cluster, choice);
         }
 
@@ -239,6 +257,7 @@ impl Recommendation {
             namespace_opt_in: NamespaceOptIn::of(survey, &plan),
             without_annotation: std::mem::take(&mut plan.without_annotation),
             inherited_overlap: InheritedOverlap::of(survey, &plan.sizes, &plan.choices),
+            savings: SavingReport::of_plan(survey, &plan.sizes, &plan.choices, history, filter),
             services: plan.into_actions(survey),
         }
     }
@@ -250,6 +269,16 @@ impl Plan {
         let finish = |choice: Choice| choice.finish(survey, &self.sizes, is_annotated);
         self.choices.into_iter().map(finish).collect()
     }
+}
+
+/// A choice has only one row, but a credit counts all address types.
+fn credit(survey: &Survey<'_>, choice: &Choice) -> Credit {
+    let name = &choice.service;
+    if !survey.is_opted_in(name) {
+        return Credit::of([&choice.row], None);
+    }
+    let baseline = kubernetes_in_zone(survey.cluster, survey.settings, name);
+    Credit::of(&survey.rows(name, Depth::Remedies), baseline)
 }
 
 /// An unknown data plane is a caveat of the whole report, and stops no action.

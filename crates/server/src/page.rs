@@ -29,6 +29,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/parts.js", SCRIPT, include_str!("page/parts.js")),
     ("/placement.js", SCRIPT, include_str!("page/placement.js")),
     ("/pods.js", SCRIPT, include_str!("page/pods.js")),
+    ("/savings.js", SCRIPT, include_str!("page/savings.js")),
     ("/service.js", SCRIPT, include_str!("page/service.js")),
     ("/timeline.js", SCRIPT, include_str!("page/timeline.js")),
     ("/traffic.js", SCRIPT, include_str!("page/traffic.js")),

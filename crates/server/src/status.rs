@@ -26,6 +26,7 @@ pub(crate) mod metrics;
 pub(crate) mod refresh;
 pub mod response;
 mod routes;
+mod savings;
 mod state;
 mod summary;
 mod traffic;

@@ -7,12 +7,14 @@ mod kustomize;
 mod namespaces;
 mod next_step;
 pub(super) mod report;
+mod savings;
 
 use std::io::{self, Write};
 use std::time::Duration;
 
 use serde::Serialize;
-use zonewise_client::prometheus::peaks::Peaks;
+use zonewise_client::prometheus::{self, peaks::Peaks};
+use zonewise_client::samples::source::SourceError;
 use zonewise_files::Retention;
 use zonewise_hints::words;
 use zonewise_report::{Action, Filter, Recommendation, SCHEMA_VERSION, ServiceAction, WhyNoAction};
@@ -40,7 +42,8 @@ use crate::survey::metrics::Purpose;
 /// that it can't reach. A Service gets Overlap, PreferSameZone, the safety net, or nothing. At the
 /// measured load and with short connections, the plan fills no pod, wherever the clients are. With
 /// --prometheus-url, that load is the week's peak. With that flag or with --bytes-from kubelets,
-/// the rows have dollars.
+/// the rows have dollars. If that Prometheus scrapes zonewise, the report also has the saving of the
+/// last 30 days.
 ///
 /// A name selects a Service from the plan for its Namespace, and gives its reason in full. With
 /// names or a selector, each change is a setting on the Service.
@@ -133,6 +136,9 @@ struct Document<'a> {
     schema_version: u32,
     #[serde(flatten)]
     recommendation: &'a Recommendation,
+    /// Why Prometheus has given no past saving.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    past_problem: Option<&'a SourceError>,
     caveats: &'a [String],
     #[serde(skip_serializing_if = "Option::is_none")]
     input: Option<&'a InputReport>,
@@ -145,6 +151,7 @@ struct Answer {
     input: Option<InputReport>,
     bytes: Option<ByteStatus>,
     recommendation: Recommendation,
+    past_problem: Option<SourceError>,
     invocation: Invocation,
 }
 
@@ -256,7 +263,7 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
         )));
     }
 
-    // 2. Read the load, the week's peaks and the bytes.
+    // 2. Read the load, the week's peaks, the bytes and the past saving.
     let scope = Recommendation::scope(&cluster, &filter);
     view.sample(&scope, Purpose::Advice, args.metrics_timeout)
         .await;
@@ -267,18 +274,37 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
         return Err(Failure::usage(risk));
     }
     let price = args.price.price_per_gb;
-    let bytes = view.read_bytes(&args.bytes, price, &mut invocation).await;
+    let source = view
+        .traffic_source()
+        .filter(|_| !args.output.is_for_applying());
+    let read_history = async {
+        let source = source?;
+        Some(prometheus::savings::read(&source.prometheus, &source.matchers).await)
+    };
+    let (bytes, history) = tokio::join!(
+        view.read_bytes(&args.bytes, price, &mut invocation),
+        read_history
+    );
+    let (history, past_problem) = match history.transpose() {
+        Ok(history) => (history, None),
+        Err(problem) => (None, Some(problem)),
+    };
     view.pick();
     view.surveyor.measure(&scope);
 
     // 3. Choose the actions.
-    let recommendation = Recommendation::new(&view.surveyor.survey(Some(&view.source())), &filter);
+    let recommendation = Recommendation::with_history(
+        &view.surveyor.survey(Some(&view.source())),
+        &filter,
+        history.as_ref(),
+    );
     Ok(Answer {
         view,
         filter,
         input,
         bytes,
         recommendation,
+        past_problem,
         invocation,
     })
 }
@@ -310,6 +336,7 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
             render::json(&Document {
                 schema_version: SCHEMA_VERSION,
                 recommendation,
+                past_problem: answer.past_problem.as_ref(),
                 caveats: &caveats,
                 input: answer.input.as_ref(),
             })
@@ -323,6 +350,7 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
             } else {
                 report::print_rows(out, recommendation, args.output == RecommendOutput::Wide)?;
             }
+            savings::print(out, answer, args.output == RecommendOutput::Wide)?;
             let mut caveats = caveats::deciding(answer);
             // A source can answer without the counters of some pods, and no warning shows that.
             let bytes = answer.bytes.as_ref();

@@ -16,6 +16,7 @@ use zonewise_client::api::Progress;
 use zonewise_client::data_plane::Detection;
 use zonewise_client::kubelets::{self, Kubelets};
 use zonewise_client::prometheus::peaks::{self, Peaks};
+use zonewise_client::prometheus::traffic::TrafficSource;
 use zonewise_client::routes::Routes;
 use zonewise_client::samples::metrics_api::MetricsApi;
 use zonewise_client::samples::source::{SampleSource, SourceError};
@@ -417,6 +418,11 @@ impl View {
         }
         self.surveyor.traffic.clone_from(&status.table);
         Some(status)
+    }
+
+    /// `None` without a usable `--prometheus-url`.
+    pub(in crate::cli) fn traffic_source(&self) -> Option<TrafficSource> {
+        Some(self.sources.as_ref().ok()?.as_ref()?.traffic.clone())
     }
 
     async fn peaks(&self, filter: &Filter) -> Peaks {

@@ -82,6 +82,9 @@ fn bytes_price_the_services_as_in_explain() {
     let serve = setup.flag("--service-metrics", "2").start();
     let summary = wait_for_costs(&serve);
     assert_eq!(summary["traffic"]["state"], "Ok", "{summary}");
+    until("the past is read", || {
+        get(&serve, "savings")["pastProblem"].is_object()
+    });
     let queries = prometheus.queries();
     // Half of the bytes count, and two thirds of those leave their zone, for 730 hours.
     let monthly = |rate: f64| rate / 3.0 * 730.0 * 3600.0 / 1e9 * 0.04;

@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 use zonewise_hints::cluster::usage::byte_rates::MAX_RATE;
 
 use super::problem::Problem;
+use super::query::Subject;
 use crate::api::ApiError;
 
 /// The labels of a series.
@@ -74,6 +75,7 @@ struct Series<'a> {
 /// with `None` if any series may be missing.
 pub(super) fn read(
     response: &Response<Bytes>,
+    subject: Subject,
     required: &[&str],
     mut each: impl FnMut(&Labels<'_>, f64),
     mut lost: impl FnMut(Option<&Labels<'_>>),
@@ -94,6 +96,10 @@ pub(super) fn read(
         return Err(Problem::NotAVector(data.result_type));
     }
 
+    let lowest = match subject {
+        Subject::Bytes | Subject::Peaks => 0.0,
+        Subject::Savings => -MAX_RATE,
+    };
     let all = data.result.unwrap_or_default();
     let mut unlabelled = Skipped::default();
     let mut invalid = Skipped::default();
@@ -109,9 +115,11 @@ pub(super) fn read(
             .any(|name| series.metric.get(name).is_empty());
         if lacks_label {
             unlabelled.add(|| series.metric.names());
-        } else if let Ok(value @ 0.0..=MAX_RATE) = text.parse::<f64>() {
-            // The range includes -0, which `abs` turns into 0.
-            each(&series.metric, value.abs());
+        } else if let Ok(value) = text.parse::<f64>()
+            && (lowest..=MAX_RATE).contains(&value)
+        {
+            // Adding zero turns -0 into 0.
+            each(&series.metric, value + 0.0);
         } else {
             lost(Some(&series.metric));
             invalid.add(|| text.to_owned());

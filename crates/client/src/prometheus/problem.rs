@@ -105,12 +105,16 @@ impl Context<'_> {
                 "the query for the daily peaks",
                 "select fewer pods with -n or --prometheus-match".into(),
             ),
+            (None, Subject::Savings) => (
+                "the query for the past saving",
+                "select one cluster with --prometheus-match".into(),
+            ),
         };
 
         // That flag does not replace the query for the peaks, and is an error beside the kubelets.
         let or_replace = match self.query.subject {
             Subject::Bytes => ", or pass --traffic-query",
-            Subject::Peaks => "",
+            Subject::Peaks | Subject::Savings => "",
         };
         // An answer is still of use if only some of its series are not.
         let severity = |count, total| if count < total { Partial } else { Failed };

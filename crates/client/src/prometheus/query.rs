@@ -32,6 +32,7 @@ pub struct Query {
 pub(super) enum Subject {
     Bytes,
     Peaks,
+    Savings,
 }
 
 impl Query {

@@ -6,9 +6,11 @@ use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::input::fallback::Fallback;
 use zonewise_hints::decide::input::traffic::quality;
 use zonewise_hints::decide::policy::effective::params_for;
+use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::settings::Settings;
 
 use super::complement;
+use crate::advice::output::DoubtReport;
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 
@@ -38,21 +40,59 @@ pub fn kubernetes_in_zone(cluster: &Cluster, settings: &Settings, service: &str)
     Some(quality(&ports)?.in_zone)
 }
 
-/// Dollars a month; negative if Kubernetes' hints keep more in its zone. `None` unless the row has a cost, and its
-/// stored hints are zonewise's.
-pub(super) fn of(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
-    let has_own_hints = row.category == Category::Hinted && !row.is_preview() && !row.drifted;
-    // Traffic that may bypass hints is priced the same under all of them, so zonewise gets no credit for it.
-    if !has_own_hints || row.may_bypass_hints() {
+/// What the stored hints of one Service save. It is negative if Kubernetes' hints would keep more
+/// in zone. Every interface takes its saving from here.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct Credit {
+    /// The part of its traffic that only zonewise keeps in zone.
+    pub in_zone: f64,
+    /// `None` without bytes.
+    pub monthly_dollars: Option<f64>,
+}
+
+impl Credit {
+    /// For the `rows` of one Service, with its [`kubernetes_in_zone`]. Each row of a dual-stack
+    /// Service shows its whole cost, so they count as their mean.
+    pub fn of<'a>(
+        rows: impl IntoIterator<Item = &'a ServiceRow>,
+        kubernetes_in_zone: Option<f64>,
+    ) -> Self {
+        let rows: Vec<_> = rows.into_iter().filter(|it| it.can_have_cost()).collect();
+        let part = ratio(1, rows.len() as u64);
+        let mut credit = Self::default();
+        for row in rows {
+            let gain = part * gain(row, kubernetes_in_zone).unwrap_or(0.0);
+            credit.in_zone += gain;
+            if let Some(traffic) = &row.traffic {
+                let dollars = credit.monthly_dollars.get_or_insert_default();
+                // The cost is proportional to the share that crosses zones.
+                let crossing = row.without_hints.in_zone_share.map_or(0.0, complement);
+                if crossing > 0.0 {
+                    *dollars += traffic.monthly_cost.without_hints.unwrap_or(0.0) * gain / crossing;
+                }
+            }
+        }
+        credit
+    }
+}
+
+/// `None` unless the stored hints are zonewise's, and the traffic follows them. The row's share
+/// counts only the steps that the load has answered.
+fn gain(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
+    let is_own = matches!(row.category, Category::Hinted | Category::Stripped);
+    if !is_own || row.is_preview() || row.drifted {
         return None;
     }
-    let cost = row.traffic.as_ref()?.monthly_cost;
-    let crossing = complement(row.without_hints.in_zone_share?);
-    // The cost is proportional to the share that crosses zones. If Kubernetes would set no hints, its cost is the
-    // cost without hints.
-    let relative_cost = match kubernetes_in_zone {
-        Some(in_zone) if crossing > 0.0 => complement(in_zone) / crossing,
-        _ => 1.0,
+    let has_no_effect = |it: &DoubtReport| {
+        it.is_about_bypass() || it.is_sign_of_bypass() || it.is_about_ignored_hints()
     };
-    Some(cost.without_hints? * relative_cost - cost.now?)
+    if row.doubts.iter().any(has_no_effect) {
+        return None;
+    }
+    let gain = row.now.in_zone_share? - kubernetes_in_zone.or(row.without_hints.in_zone_share)?;
+    // Equal hints can differ by a rounding error.
+    if gain.abs() < 1e-9 {
+        return None;
+    }
+    Some(gain)
 }

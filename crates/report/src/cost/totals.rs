@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use serde::{Deserialize, Serialize};
 use zonewise_hints::planner::counts::ratio;
 
-use super::{complement, credit};
+use super::{Credit, complement};
 use crate::input::traffic::{Stages, TrafficReport};
 use crate::records::row::ServiceRow;
 
@@ -54,24 +54,14 @@ pub struct Savings {
 impl Savings {
     /// Each row comes with the [`kubernetes_in_zone`](super::kubernetes_in_zone) of its Service.
     pub fn of<'a>(rows: impl Iterator<Item = (&'a ServiceRow, Option<f64>)>) -> Self {
-        let mut rows: Vec<_> = rows
-            .filter(|(row, _)| row.traffic.is_some() && row.can_have_cost())
-            .collect();
-        if rows.is_empty() {
-            return Self::default();
-        }
+        let mut rows: Vec<_> = rows.filter(|(row, _)| row.traffic.is_some()).collect();
         rows.sort_by_key(|(row, _)| (&row.namespace, &row.name));
-
-        let mut saved = 0.0;
-        for rows in rows.chunk_by(|(a, _), (b, _)| a.namespace == b.namespace && a.name == b.name) {
-            // Each row of a dual-stack Service shows its whole cost, so they count as their mean.
-            let part = ratio(1, rows.len() as u64);
-            for (row, kubernetes) in rows {
-                saved += part * credit::of(row, *kubernetes).unwrap_or(0.0);
-            }
-        }
+        let services =
+            rows.chunk_by(|(a, _), (b, _)| a.namespace == b.namespace && a.name == b.name);
+        let credits = services.map(|rows| Credit::of(rows.iter().map(|(row, _)| *row), rows[0].1));
+        let dollars = credits.filter_map(|it| it.monthly_dollars);
         Self {
-            monthly_saved_by_zonewise: Some(saved),
+            monthly_saved_by_zonewise: dollars.reduce(|sum, next| sum + next),
         }
     }
 }

@@ -25,7 +25,7 @@ pub(crate) fn sizes<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Sizes {
 }
 
 /// The row that stands for each Service: that of the first address type with the most endpoints.
-pub(super) fn main_rows<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Vec<&'a ServiceRow> {
+pub(crate) fn main_rows<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Vec<&'a ServiceRow> {
     let mut by_name: BTreeMap<_, &ServiceRow> = BTreeMap::new();
     for row in rows {
         let main = by_name.entry((&row.namespace, &row.name)).or_insert(row);

@@ -45,10 +45,11 @@ use super::change::ServiceChange;
 use super::effect::Effect;
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
-use super::verdict::{ActionVerdict, Choice, MORE_CPU, WhyNoAction};
+use super::verdict::{ActionVerdict, Choice, MORE_CPU, OPTED_OUT, WhyNoAction};
 use crate::advice::findings::spread::ignored_by_kubernetes;
 use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN};
 use crate::advice::output::DoubtReport;
+use crate::cost::Credit;
 use crate::input::recommended::Action;
 use crate::input::survey::{Depth, Survey};
 use crate::preview::outlook::{Protection, outlook};
@@ -60,7 +61,6 @@ use crate::records::service::ServiceReport;
 use crate::records::trouble::Trouble;
 use crate::safety_net::{NetReport, NetState};
 
-const OPTED_OUT: &str = "opted out";
 const FEW_PODS: &str = "too few pods";
 const IGNORED: &str = "hints are ignored";
 const NO_DATA: &str = "not enough data";
@@ -210,6 +210,7 @@ fn judge(
         if_overruled: None,
         left_out: 0.0,
         threads_gain: None,
+        credit: Credit::default(),
     })
 }
 

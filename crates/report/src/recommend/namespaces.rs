@@ -17,7 +17,6 @@ use super::plan::Plan;
 use super::verdict::{Choice, Steps};
 use crate::input::recommended::Action;
 use crate::input::survey::Survey;
-use crate::input::traffic::Price;
 
 /// What the annotation on these Namespaces would do.
 #[derive(Debug, Serialize)]
@@ -54,7 +53,7 @@ pub struct InheritedOverlap {
     pub starting: usize,
     /// The largest first.
     pub skipped: Vec<SkippedService>,
-    /// The part of all selected traffic that only their present hints keep in zone.
+    /// The part of all selected traffic that their hints keep in zone beyond Kubernetes' own.
     pub in_zone_gain: f64,
     /// The dollars a month that this saves. `None` without bytes.
     pub monthly_saving: Option<f64>,
@@ -71,8 +70,7 @@ impl InheritedOverlap {
             if policy.mode != Mode::Active {
                 continue;
             }
-            let pick = policy.pick;
-            if let Some(Pick::Skipped(reason)) = pick {
+            if let Some(Pick::Skipped(reason)) = policy.pick {
                 let service = name.clone();
                 state.skipped.push(SkippedService { service, reason });
                 continue;
@@ -84,20 +82,9 @@ impl InheritedOverlap {
             if snapshot.tuning().is_start || would_start(&snapshot, name, survey.settings) {
                 state.starting += 1;
             }
-            // Kubernetes would hint this one too, so its saving is not zonewise's.
-            if pick.is_none() {
-                continue;
-            }
-            let (Some(in_zone), Some(unhinted)) =
-                (choice.in_zone(), choice.row.without_hints.in_zone_share)
-            else {
-                continue;
-            };
-            let gain = in_zone.now - unhinted;
-            state.in_zone_gain += sizes.share(name) * gain;
-            if let Some(bytes) = survey.traffic.and_then(|it| it.bytes(name)) {
-                let all = Price(bytes.report.price_per_gb).monthly(bytes.served);
-                *state.monthly_saving.get_or_insert_default() += all * gain;
+            state.in_zone_gain += sizes.share(name) * choice.credit.in_zone;
+            if let Some(dollars) = choice.credit.monthly_dollars {
+                *state.monthly_saving.get_or_insert_default() += dollars;
             }
         }
         if state.hinted == 0 && state.skipped.is_empty() {

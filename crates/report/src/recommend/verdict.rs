@@ -9,6 +9,7 @@ use zonewise_load::{FullPod, is_among_idle_pods};
 use super::change::ServiceChange;
 use super::effect::Effect;
 use crate::advice::findings::RuleId;
+use crate::cost::Credit;
 use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
@@ -16,6 +17,7 @@ use crate::lists::bypassed::bypass_caveat;
 use crate::preview::PeakLoad;
 use crate::records::row::ServiceRow;
 
+pub(super) const OPTED_OUT: &str = "opted out";
 pub(super) const MORE_CPU: &str = "more pods or CPU";
 
 /// Why a Service has no action, where a report must say more than its reason.
@@ -73,6 +75,10 @@ impl ActionVerdict {
             message: message.into(),
             ..Self::default()
         }
+    }
+
+    pub(super) fn is_opted_out(&self) -> bool {
+        &*self.reason == OPTED_OUT
     }
 
     pub(super) fn held_back(
@@ -159,6 +165,7 @@ pub(super) struct Choice {
     /// The part of all CPU that its pods use, as far as they count in no share.
     pub left_out: f64,
     pub threads_gain: Option<ThreadsGain>,
+    pub credit: Credit,
 }
 
 impl Choice {

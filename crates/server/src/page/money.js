@@ -78,7 +78,7 @@ const isSomething = (amount) => Math.abs(amount ?? 0) >= 0.005;
 const COST = "Cost a month";
 
 /** @param {number | null | undefined} amount */
-const cost = (amount) => (isSomething(amount) ? dollars(amount) : "$0");
+export const cost = (amount) => (isSomething(amount) ? dollars(amount) : "$0");
 
 /**
  * What traffic between zones costs, and what hints save.

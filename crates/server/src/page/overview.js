@@ -8,9 +8,10 @@ import { holdNotices, measuredTotal, neededHelpTotal, sourceNotice } from "./mea
 import { totalCosts, trafficNotice } from "./money.js";
 import { netTotal } from "./net.js";
 import { bar, figure, otherStages, share } from "./parts.js";
+import { savingsCard } from "./savings.js";
 
 export const overview = {
-  requests: (app) => ({ list: listRequest(app) }),
+  requests: (app) => ({ list: listRequest(app), savings: "savings" }),
   draw: (app) => [
     h("h1", { tabindex: -1 }, "Traffic that stays in its zone"),
     sampleNotice(app.summary),
@@ -21,6 +22,7 @@ export const overview = {
     netTotal(app.summary),
     totals(app.summary),
     h("div.overview", list(app), h("div.pair", askRecommend("zonewise recommend", app), zones(app.summary.capacity))),
+    savingsCard(app.answers.savings?.body, app),
   ],
 };
 

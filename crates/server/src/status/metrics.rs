@@ -2,6 +2,7 @@
 
 mod load;
 mod money;
+mod savings;
 
 use std::cmp::Reverse;
 use std::fmt;
@@ -99,7 +100,7 @@ struct OutcomeCollector {
 }
 
 impl OutcomeCollector {
-    fn encode_safety_net(
+    fn encode_of_leader(
         &self,
         encoder: &mut DescriptorEncoder<'_>,
         index: &ServiceIndex,
@@ -115,7 +116,8 @@ impl OutcomeCollector {
         let counts = index.safety_net.unwrap_or_default().by_state();
         let counts = counts.map(|(state, count)| (state.into(), number(count as u64)));
         gauges(encoder, services, "state", counts)?;
-        encode_borrowers(encoder, index)
+        encode_borrowers(encoder, index)?;
+        savings::encode(encoder, index)
     }
 }
 
@@ -160,7 +162,7 @@ impl Collector for OutcomeCollector {
             )?;
         }
 
-        self.encode_safety_net(&mut encoder, &index)?;
+        self.encode_of_leader(&mut encoder, &index)?;
         encode_without_hints(&mut encoder, &index)?;
         let problems = Descriptor {
             name: "zonewise_services_with_problems",

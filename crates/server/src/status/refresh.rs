@@ -1,10 +1,12 @@
-//! Reads the bytes from Prometheus at an interval. Every replica does, because each serves the status API.
+//! Reads the bytes and the past saving from Prometheus at an interval. Every replica does, because
+//! each serves the status API.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use zonewise_client::pricing::{self, price_for};
+use zonewise_client::prometheus::savings;
 use zonewise_client::prometheus::traffic::{Reading, TrafficSource};
 use zonewise_client::samples::source::{Cause, SourceError};
 use zonewise_client::status_api::traffic::TrafficState;
@@ -42,14 +44,14 @@ impl Refresher {
         };
         status.set_traffic(pending.clone());
         on_runtime("traffic", async move {
-            self.run(&status, pending).await;
+            wait_for_sync(&status.cluster).await;
+            tokio::join!(self.run(&status, pending), self.follow_savings(&status));
             Ok(())
         })
     }
 
     /// Reads the bytes and publishes the result after each pause, until the process exits.
     async fn run(&self, status: &StatusState, mut traffic: Traffic) {
-        wait_for_sync(&status.cluster).await;
         let mut log = ChangeLog::default();
         let mut failures = 0;
         loop {
@@ -68,6 +70,22 @@ impl Refresher {
             traffic.record(read, Timestamp::now());
             report(&mut log, &traffic);
             status.set_traffic(traffic.clone());
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    /// The same for the past saving, which needs no bytes.
+    async fn follow_savings(&self, status: &StatusState) {
+        let mut failures = 0;
+        loop {
+            let read = savings::read(&self.source.prometheus, &self.source.matchers).await;
+            let cause = read.as_ref().err().map(|error| error.cause);
+            let pause = pause(self.interval, cause, failures);
+            failures = cause.map_or(0, |_| failures.saturating_add(1));
+            status.saving_history.store(Some(Arc::new(read)));
+            status.savings.store(None);
+            // The page asks again once the index has a new generation.
+            status.controller.changed.notify_one();
             tokio::time::sleep(pause).await;
         }
     }

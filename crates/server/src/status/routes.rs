@@ -19,7 +19,7 @@ use super::index::PastDecision;
 use super::list::ListQuery;
 use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
-use super::{guard, summary};
+use super::{guard, savings, summary};
 use crate::controller::work_queue::FailingSlice;
 use crate::page;
 
@@ -33,6 +33,7 @@ pub fn router(state: Arc<StatusState>) -> Router {
         .route("/api/v1/services", get(services))
         .route("/api/v1/services/{namespace}/{name}", get(service))
         .route("/api/v1/nodes", get(nodes))
+        .route("/api/v1/savings", get(savings))
         .fallback(async || HttpError(StatusCode::NOT_FOUND, NO_PATH.into()));
     guard::protect(router.with_state(state))
 }
@@ -45,6 +46,10 @@ async fn nodes(State(state): SharedStatus) -> JsonResult {
     // Until the first index exists, the answer is an error.
     state.synced_index()?;
     Ok(json(CapacityReport::of(&state.cluster)))
+}
+
+async fn savings(State(state): SharedStatus) -> JsonResult {
+    state.compute(savings::respond).await
 }
 
 async fn services(

@@ -5,17 +5,19 @@ use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::Mutex;
+use zonewise_client::samples::source::SourceError;
 use zonewise_client::status_api::traffic::TrafficState;
 use zonewise_files::{Problem, Warning};
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::settings::Settings;
-use zonewise_report::TrafficTable;
+use zonewise_report::{SavingHistory, TrafficTable};
 
 use super::index::ServiceIndex;
 use super::inputs::ReportInputs;
 use super::response::{HttpError, JsonResult};
+use super::savings::SavingsAnswer;
 use super::traffic::Traffic;
 use crate::controller::load::replay::Replay;
 use crate::controller::state::ControllerState;
@@ -32,6 +34,9 @@ pub struct StatusState {
     pub(super) index: ArcSwap<ServiceIndex>,
     /// `None` without a source of bytes.
     pub(super) traffic: ArcSwapOption<Traffic>,
+    /// The last read of what zonewise has saved. `None` before the first.
+    pub(super) saving_history: ArcSwapOption<Result<SavingHistory, SourceError>>,
+    pub(super) savings: ArcSwapOption<SavingsAnswer>,
     /// Why the files of `--from-files` can't be read.
     pub(crate) input_problem: ArcSwapOption<String>,
     /// The labels and annotations in the files that are not strings.
@@ -48,6 +53,8 @@ impl StatusState {
             controller: Arc::default(),
             index: ArcSwap::default(),
             traffic: ArcSwapOption::default(),
+            saving_history: ArcSwapOption::default(),
+            savings: ArcSwapOption::default(),
             input_problem: ArcSwapOption::default(),
             unquoted: ArcSwap::default(),
             computing: Arc::default(),

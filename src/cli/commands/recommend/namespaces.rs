@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use zonewise_hints::cluster::metadata::annotations::HEURISTIC;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::FIELD_MANAGER;
-use zonewise_hints::words::{count, dollars, share, short_list};
+use zonewise_hints::words::{count, short_list};
 use zonewise_report::{
     InheritedOverlap, NamespaceOptIn, SkippedService, WhyNoAnnotation, WithoutAnnotation,
 };
@@ -75,14 +75,7 @@ pub(super) fn progress(state: &InheritedOverlap) -> String {
     if !state.skipped.is_empty() {
         text = format!("{text}, and skips {}", by_reason(&state.skipped));
     }
-    let saving = match state.monthly_saving {
-        Some(saving) => format!("saves {} a month", dollars(saving)),
-        None => format!(
-            "keeps another {} of the traffic in zone",
-            share(Some(state.in_zone_gain))
-        ),
-    };
-    format!("{text}. Against no hints, it now {saving}.")
+    format!("{text}.")
 }
 
 /// The Services in groups, in the order of each group's largest.

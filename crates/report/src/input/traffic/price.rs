@@ -3,8 +3,6 @@
 use zonewise_hints::cluster::records::provider::Provider;
 use zonewise_hints::cluster::store::Cluster;
 
-/// An average month has 365 × 24 / 12 = 730 hours.
-const SECONDS_PER_MONTH: f64 = 730.0 * 3600.0;
 const BYTES_PER_GB: f64 = 1e9;
 
 /// Dollars for a GB that crosses zones: what the sender and the receiver pay together.
@@ -24,6 +22,9 @@ impl std::fmt::Display for Price {
 }
 
 impl Price {
+    /// An average month has 365 × 24 / 12 = 730 hours.
+    pub(crate) const SECONDS_PER_MONTH: f64 = 730.0 * 3600.0;
+
     /// The highest price. It is thousands of times what clouds charge.
     pub const MAX: f64 = 100.0;
 
@@ -57,6 +58,6 @@ impl Price {
 
     /// The dollars for 730 hours in which these bytes cross zones.
     pub fn monthly(self, bytes_per_second: f64) -> f64 {
-        bytes_per_second * SECONDS_PER_MONTH / BYTES_PER_GB * self.0
+        bytes_per_second * Self::SECONDS_PER_MONTH / BYTES_PER_GB * self.0
     }
 }

@@ -1,0 +1,58 @@
+//! Builds `/api/v1/savings`.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use serde::Serialize;
+use zonewise_client::samples::source::SourceError;
+use zonewise_report::{Credit, SavingReport};
+
+use super::index::IndexedService;
+use super::response::{JsonResult, json};
+use super::state::StatusState;
+
+/// The forecast plans every skipped Service, and the page asks after each change. So an answer is
+/// used again for this multiple of the time that it took.
+const REUSE_FACTOR: u32 = 20;
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SavingsAnswer {
+    #[serde(flatten)]
+    report: SavingReport,
+    /// Why Prometheus has given no history.
+    past_problem: Option<SourceError>,
+    #[serde(skip)]
+    expires: Instant,
+}
+
+pub(super) fn respond(state: &StatusState) -> JsonResult {
+    let index = state.synced_index()?;
+    let began = Instant::now();
+    if let Some(answer) = state.savings.load_full()
+        && began < answer.expires
+    {
+        return Ok(json(&*answer));
+    }
+
+    let read = state.saving_history.load_full();
+    let history = read.as_deref().and_then(|it| it.as_ref().ok());
+    let services = index.services.iter();
+    let services: Vec<_> = services.map(|it| (&*it.rows, it.credit())).collect();
+    let report = state
+        .inputs()
+        .with_survey(|survey| SavingReport::of_replica(&survey, &services, history));
+    let answer = Arc::new(SavingsAnswer {
+        report,
+        past_problem: read.as_deref().and_then(|it| it.as_ref().err().cloned()),
+        expires: Instant::now() + began.elapsed() * REUSE_FACTOR,
+    });
+    state.savings.store(Some(answer.clone()));
+    Ok(json(&*answer))
+}
+
+impl IndexedService {
+    pub(super) fn credit(&self) -> Credit {
+        Credit::of(&self.rows, self.kubernetes_in_zone)
+    }
+}
