@@ -6,5 +6,4 @@ mod links;
 #[cfg(target_os = "linux")]
 mod reference;
 mod repository;
-mod saving_query;
 mod serving;
