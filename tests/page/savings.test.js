@@ -84,7 +84,7 @@ const saysOfPast = (pattern) => eventually(async () => assert.match((await texts
 test("without Prometheus, the overview has shares, and says how to get the past", async (t) => {
   await open(await serve(t, cluster()));
   await showsRows(["calls 0% 67%", "shop 67% 0%", "All 33% 33%"]);
-  assert.match((await texts(ROWS))[0], /^Namespace Saves now With a connection age limit$/i);
+  assert.match((await texts(ROWS))[0], /^Namespace Saving now With a connection age limit$/i);
   await saysOfPast(/prometheus\.url/);
 });
 

@@ -153,7 +153,9 @@ fn the_month_counts_each_service_once_and_only_while_it_was_scraped() {
     let serve = replica(&[], &workloads)
         .flag("--prometheus-url", prometheus.url())
         .start();
-    let of_replica = savings_of(&serve, |it| it["pastByPresentBytes"] == true);
+    let of_replica = savings_of(&serve, |it| {
+        it["pastByPresentBytes"] == true && it["total"]["now"]["dollars"].is_number()
+    });
     let of_command = recommend(&folder, &asking(&prometheus))["savings"].take();
     for savings in [of_command, of_replica] {
         assert_near(

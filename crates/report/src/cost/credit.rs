@@ -68,7 +68,8 @@ impl Credit {
                 // The cost is proportional to the share that crosses zones.
                 let crossing = row.without_hints.in_zone_share.map_or(0.0, complement);
                 if crossing > 0.0 {
-                    *dollars += traffic.monthly_cost.without_hints.unwrap_or(0.0) * gain / crossing;
+                    *dollars +=
+                        traffic.monthly_cost.without_hints.unwrap_or(0.0) * (gain / crossing);
                 }
             }
         }
@@ -89,7 +90,8 @@ fn gain(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
     if row.doubts.iter().any(has_no_effect) {
         return None;
     }
-    let gain = row.now.in_zone_share? - kubernetes_in_zone.or(row.without_hints.in_zone_share)?;
+    let baseline = kubernetes_in_zone.or(row.without_hints.in_zone_share)?;
+    let gain = complement(baseline) - complement(row.now.in_zone_share?);
     // Equal hints can differ by a rounding error.
     if gain.abs() < 1e-9 {
         return None;

@@ -70,7 +70,7 @@ export function savingsCard(savings, app) {
   if (namespaces.length === 0 && pastSeconds == null && !savings.pastProblem) return null;
 
   /** @type {Column[]} */
-  const columns = [["now", "Saves now"], ...REMEDIES.filter(([key]) => namespaces.some((it) => isAny(it[key])))];
+  const columns = [["now", "Saving now"], ...REMEDIES.filter(([key]) => namespaces.some((it) => isAny(it[key])))];
   if (pastSeconds != null) columns.unshift(["past", `Saved in ${period(pastSeconds)}`]);
   /** @type {(name: unknown, gains: Gains) => unknown} */
   const row = (name, gains) => h("tr", h("th", { scope: "row" }, name), columns.map(([key]) => h("td", amount(gains[key], total[key]))));

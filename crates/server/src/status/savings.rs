@@ -3,28 +3,16 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use serde::Serialize;
-use zonewise_client::samples::source::SourceError;
 use zonewise_report::{Credit, SavingReport};
 
 use super::index::IndexedService;
 use super::response::{JsonResult, json};
 use super::state::StatusState;
+use super::traffic::SavingsAnswer;
 
 /// The forecast plans every skipped Service, and the page asks after each change. So an answer is
 /// used again for this multiple of the time that it took.
 const REUSE_FACTOR: u32 = 20;
-
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct SavingsAnswer {
-    #[serde(flatten)]
-    report: SavingReport,
-    /// Why Prometheus has given no history.
-    past_problem: Option<SourceError>,
-    #[serde(skip)]
-    expires: Instant,
-}
 
 pub(super) fn respond(state: &StatusState) -> JsonResult {
     let index = state.synced_index()?;

@@ -17,8 +17,7 @@ use zonewise_report::{SavingHistory, TrafficTable};
 use super::index::ServiceIndex;
 use super::inputs::ReportInputs;
 use super::response::{HttpError, JsonResult};
-use super::savings::SavingsAnswer;
-use super::traffic::Traffic;
+use super::traffic::{SavingsAnswer, Traffic};
 use crate::controller::load::replay::Replay;
 use crate::controller::state::ControllerState;
 

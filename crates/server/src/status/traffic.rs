@@ -1,12 +1,13 @@
 //! The measured bytes that a replica shows, and the state of their source. No decision reads them.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use serde::Serialize;
 use zonewise_client::samples::source::SourceError;
 use zonewise_client::status_api::traffic::{TrafficState, TrafficSummary};
-use zonewise_report::{Savings, TrafficTable};
+use zonewise_report::{SavingReport, Savings, TrafficTable};
 
 /// What the reads so far have left.
 #[derive(Debug, Clone, Default)]
@@ -40,4 +41,17 @@ impl Traffic {
             savings,
         }
     }
+}
+
+/// The body of `/api/v1/savings`.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SavingsAnswer {
+    #[serde(flatten)]
+    pub report: SavingReport,
+    /// Why Prometheus has given no history.
+    pub past_problem: Option<SourceError>,
+    /// Until then, other requests get the same answer.
+    #[serde(skip)]
+    pub expires: Instant,
 }
