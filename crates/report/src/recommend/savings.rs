@@ -20,7 +20,7 @@ use crate::cost::Credit;
 use crate::input::filter::Filter;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
-use crate::lists::weights::main_rows;
+use crate::lists::weights::{main_rows, sizes};
 use crate::records::row::ServiceRow;
 
 /// What Prometheus has stored of the leaders' metrics.
@@ -118,7 +118,7 @@ impl SavingReport {
                 prospect: work::after_loop(survey, row),
             })
         });
-        let sizes = survey.sizes(services.iter().flat_map(|(rows, _)| *rows));
+        let sizes = sizes(services.iter().flat_map(|(rows, _)| *rows));
         Self::new(survey, &sizes, entries, history, &Filter::default())
     }
 

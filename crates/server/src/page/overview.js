@@ -7,7 +7,7 @@ import { list, listRequest } from "./list.js";
 import { holdNotices, measuredTotal, neededHelpTotal, sourceNotice } from "./measured.js";
 import { totalCosts, trafficNotice } from "./money.js";
 import { netTotal } from "./net.js";
-import { bar, figure, otherStages, share } from "./parts.js";
+import { bar, count, figure, otherStages, share } from "./parts.js";
 import { savingsCard } from "./savings.js";
 
 export const overview = {
@@ -32,10 +32,13 @@ function totals(summary) {
   return [h("dl.figures.totals", figures), costs.basis];
 }
 
-function inZoneTotal({ totals: { traffic, ...planned } }) {
-  const hasBytes = traffic?.inZoneShare.now != null;
-  const byEndpoints = ["withoutHints", "now", "after"].map((stage) => [stage, planned[stage]?.inZoneShare]);
-  const shares = hasBytes ? traffic.inZoneShare : Object.fromEntries(byEndpoints);
-  return figure(["Traffic in zone", h("span.muted", ` planned, by ${hasBytes ? "bytes" : "endpoints"}`)], share(shares.now), bar(shares.now),
-    h("p", shares.now == null ? "No traffic to plan" : otherStages(shares, share)));
+/** @type {Record<string, string>} */
+const WEIGHINGS = { Bytes: "bytes", Cpu: "CPU", Pods: "pods" };
+
+function inZoneTotal({ totals: { weighedBy, unweighed, ...planned } }) {
+  const shares = Object.fromEntries(["withoutHints", "now", "after"].map((stage) => [stage, planned[stage]?.inZoneShare]));
+  const basis = WEIGHINGS[weighedBy];
+  return figure(["Traffic in zone", h("span.muted", ` planned, by ${basis}`)], share(shares.now), bar(shares.now),
+    h("p", shares.now == null ? "No traffic to plan" : otherStages(shares, share)),
+    unweighed > 0 && h("p", `Leaves out ${count(unweighed, "Service")} without ${basis}.`));
 }
