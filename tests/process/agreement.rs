@@ -31,7 +31,9 @@ struct Workload {
     pods: Vec<Pod>,
     /// Whether each pod is hinted for its own zone.
     has_hints: bool,
+    /// Whether an Ingress names it.
     bypasses_hints: bool,
+    is_dual_stack: bool,
 }
 
 impl Workload {
@@ -39,7 +41,7 @@ impl Workload {
         let name = format!("app{number}");
         let plain = service(&name).annotated("zonewise.dev/cpu-capacity", "1");
         let same_zone = plain.clone().distribution("PreferSameZone");
-        let (mut service, is_usually_hinted) = match dice.below(7) {
+        let (service, is_usually_hinted) = match dice.below(7) {
             0 => (plain, false),
             1 => (plain.mode("Auto"), true),
             2 | 3 => (plain.mode("zonewise.dev/Overlap"), true),
@@ -51,9 +53,6 @@ impl Workload {
             ),
         };
         let bypasses_hints = dice.one_in(8);
-        if bypasses_hints {
-            service = service.annotated("service.beta.kubernetes.io/backend-type", "eni");
-        }
 
         let millicores = dice.pick(&[
             [200; 3],
@@ -78,12 +77,13 @@ impl Workload {
         }
         let namespace = dice.pick(&["shop", "bank"]);
         Self {
-            service: service.in_namespace(namespace),
+            service,
             has_hints: is_usually_hinted != dice.one_in(8),
             namespace,
             name,
             pods,
             bypasses_hints,
+            is_dual_stack: dice.one_in(5),
         }
     }
 
@@ -100,14 +100,32 @@ impl Workload {
             endpoints.push(one.of_pod(&name));
             objects.push(json!({
                 "kind": "PodMetrics",
-                "metadata": {"name": name, "namespace": self.namespace},
+                "metadata": {"name": name},
                 "timestamp": "2026-01-01T01:00:00Z",
                 "window": "15s",
                 "containers": [{"name": "app", "usage": {"cpu": format!("{}m", pod.millicores)}}],
             }));
         }
-        let slice = slice(&self.name, &self.name, endpoints).by_controller();
-        objects.push(slice.in_namespace(self.namespace));
+        if self.is_dual_stack {
+            let mut endpoints = endpoints.clone();
+            for (number, it) in endpoints.iter_mut().enumerate() {
+                it["addresses"] = json!([format!("fd00::{}", number + 1)]);
+            }
+            let slice = slice(format!("{}-v6", self.name), &self.name, endpoints);
+            objects.push(slice.with("/addressType", "IPv6").by_controller());
+        }
+        objects.push(slice(&self.name, &self.name, endpoints).by_controller());
+        if self.bypasses_hints {
+            objects.push(json!({
+                "apiVersion": "networking.k8s.io/v1",
+                "kind": "Ingress",
+                "metadata": {"name": self.name},
+                "spec": {"defaultBackend": {"service": {"name": self.name}}},
+            }));
+        }
+        for object in &mut objects {
+            *object = object.take().in_namespace(self.namespace);
+        }
         objects
     }
 }
@@ -238,6 +256,18 @@ async fn play(seed: u64) -> BTreeSet<String> {
             );
         }
     }
+
+    // 5. `recommend` and the page have the same saving.
+    let advice = folder.run("recommend -o json -f cluster");
+    let advice: Value = serde_json::from_str(stdout(&advice)).unwrap();
+    let saved = advice["savings"]["total"]["now"]["inZone"]
+        .as_f64()
+        .unwrap();
+    assert_close(
+        &api(&serve, "savings")["total"]["now"]["inZone"],
+        saved,
+        "the saving",
+    );
     verdicts.values().map(Value::to_string).collect()
 }
 

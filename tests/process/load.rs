@@ -431,7 +431,7 @@ async fn each_failure_of_the_source_is_reported_with_its_cause() {
 }
 
 #[tokio::test]
-async fn only_namespaces_that_need_it_are_listed_each_once_in_a_window() {
+async fn measured_namespaces_are_listed_once_in_a_window_and_the_others_seldom() {
     let api = cluster();
     add(&api, "other/web", "Overlap", "");
     report(&api, EVEN);
@@ -449,10 +449,11 @@ async fn only_namespaces_that_need_it_are_listed_each_once_in_a_window() {
     more_lists(&api, 12).await;
     let lists = api.calls().metrics_lists[..12].to_vec();
     let count = |namespace: &str| lists.iter().filter(|it| *it == namespace).count();
-    assert_eq!(count("shop") + count("shop-eu"), 12, "{lists:?}");
+    // The first read of a namespace does not wait for its turn.
+    assert!(count("other") <= 2, "{lists:?}");
     // The lists of a window arrive in any order, and the first and last window may be incomplete. A list for each
     // Service would make it eight.
-    assert!((5..=7).contains(&count("shop")), "{lists:?}");
+    assert!((4..=7).contains(&count("shop")), "{lists:?}");
 
     add(&api, "shop-eu/web", "Overlap", "");
     shows(&serve, "summary", "/load/measured", json!(2)).await;

@@ -42,6 +42,7 @@ use std::path::{Path, PathBuf};
 use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::parse::wire::{EndpointSlice, Namespace, Node};
 use zonewise_hints::cluster::records::node;
@@ -172,6 +173,15 @@ impl LeanObjects {
     /// What is wrong with the files.
     pub fn warnings(&self) -> &[Warning] {
         &self.0.warnings
+    }
+
+    /// Takes out what the routes and the Pods show. Call it before [`Self::take_sampling`].
+    pub fn take_proxied(&mut self) -> ProxiedServices {
+        let mut proxied = std::mem::take(&mut self.0.proxied).in_namespace(DEFAULT_NAMESPACE);
+        for pod in &self.0.pods {
+            pod.add_signs(&mut proxied, DEFAULT_NAMESPACE);
+        }
+        proxied
     }
 
     /// Takes out the samples of the PodMetrics; `None` if the files have none.

@@ -70,13 +70,10 @@ pub(super) struct Measurements<'a> {
     pub objections: Vec<Objection>,
     /// Whether the files hold a slice of the Service that could not be read.
     pub lacks_slice: bool,
-    pub lacks_routes: bool,
 }
 
 pub(super) struct Advice<'a> {
     run: &'a DryRun<'a>,
-    /// Whether the cluster has Ingresses or other routes that could not be read.
-    pub lacks_routes: bool,
     /// The number of ready endpoints.
     ready: usize,
     overload: Overload,
@@ -114,7 +111,6 @@ impl<'a> Advice<'a> {
         let load = measurements.load.as_ref();
         let mut advice = Self {
             run,
-            lacks_routes: measurements.lacks_routes,
             ready: after.ready,
             overload: Overload::None,
             overloaded_region: None,

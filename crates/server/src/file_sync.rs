@@ -26,6 +26,7 @@ pub(crate) struct FileSync {
     paths: Vec<PathBuf>,
     stamps: FileStamps,
     writer: Writer,
+    proxied: ProxiedServices,
     sampling: Option<Sampling>,
     warnings: Vec<Warning>,
 }
@@ -42,6 +43,7 @@ impl FileSync {
         // The stamps come first, so that an edit during the read counts as a change.
         let stamps = FileStamps::of(&paths);
         let mut objects = LeanObjects::read(&paths)?;
+        let proxied = objects.take_proxied();
         let sampling = objects.take_sampling();
         let warnings = objects.warnings().to_vec();
         objects.apply(&mut writer, Timestamp::now());
@@ -49,6 +51,7 @@ impl FileSync {
             paths,
             stamps,
             writer,
+            proxied,
             sampling,
             warnings,
         })
@@ -64,12 +67,13 @@ impl FileSync {
             paths,
             stamps,
             mut writer,
+            proxied,
             sampling,
             warnings,
         } = self;
 
         status.set_input_warnings(&warnings);
-        measure(&status, sampling.as_ref());
+        measure(&status, proxied, sampling.as_ref());
         drop((sampling, warnings));
         let mut watch = FileWatch::new(&paths);
         let mut last = LastRead {
@@ -107,8 +111,9 @@ impl FileSync {
     }
 }
 
-/// Gives the status API the load that the files' samples show.
-pub fn measure(status: &StatusState, sampling: Option<&Sampling>) {
+/// Gives the status API the load and the signs that the files show.
+pub fn measure(status: &StatusState, proxied: ProxiedServices, sampling: Option<&Sampling>) {
+    add_signs(status, proxied, sampling);
     let store = &status.controller.loads;
     let loads = measure_once(&status.cluster, &status.settings, sampling, &store.cpu);
     store.cpu.keep_only(loads.keys().map(|name| &**name));
@@ -119,7 +124,9 @@ pub fn measure(status: &StatusState, sampling: Option<&Sampling>) {
         store.set_pods(&service, pods.unwrap_or_default());
     }
     let names = status.cluster.service_names();
-    for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
+    let namespaces = Vec::from_iter(names.chunk_by(|one, other| split(one).0 == split(other).0));
+    store.retain_cores(&namespaces);
+    for services in namespaces {
         let (namespace, _) = split(&services[0]);
         let samples = sampling.and_then(|it| it.samples.get(namespace));
         let cores = samples.map(|it| service_cores(&status.cluster, services, it));
@@ -127,19 +134,23 @@ pub fn measure(status: &StatusState, sampling: Option<&Sampling>) {
     }
 }
 
-/// Gives the status API what the routes and pods of files show. Call it before the first index.
-pub fn add_signs(status: &StatusState, proxied: &ProxiedServices, sampling: Option<&Sampling>) {
-    let sources = SignSources::new(proxied, sampling);
+/// Gives the status API what the routes and the pods show.
+fn add_signs(status: &StatusState, proxied: ProxiedServices, sampling: Option<&Sampling>) {
+    let cluster = &status.cluster;
+    let sources = SignSources::new(&proxied, sampling);
     let mut pods = HashMap::new();
-    for name in status.cluster.service_names() {
-        let state = status.cluster.service(&name).unwrap_or_default();
-        let signs = sources.of(&status.cluster, &name, state.slices.iter()).pods;
-        pods.insert(name, SeenPods { cores: None, signs });
+    for name in cluster.service_names() {
+        let state = cluster.service(&name).unwrap_or_default();
+        let signs = sources.of(cluster, &name, state.slices.iter()).pods;
+        if !signs.is_empty() {
+            pods.insert(name, SeenPods { cores: None, signs });
+        }
     }
-    status.controller.picking.store(Arc::new(Picking {
-        sightings: Arc::new(Sightings::new(proxied.clone(), pods)),
+    let picking = Picking {
+        sightings: Arc::new(Sightings::new(proxied, pods)),
         ..Picking::default()
-    }));
+    };
+    status.controller.set_picking(cluster, picking);
 }
 
 /// `None` if the Service's namespace has no samples.
@@ -182,10 +193,11 @@ impl LastRead {
 
         match read(paths) {
             Ok(mut objects) => {
+                let proxied = objects.take_proxied();
                 let sampling = objects.take_sampling();
                 self.status.set_input_warnings(objects.warnings());
                 objects.apply(writer, Timestamp::now());
-                measure(&self.status, sampling.as_ref());
+                measure(&self.status, proxied, sampling.as_ref());
                 self.status.input_problem.store(None);
                 tracing::info!("files reloaded");
                 self.log.is_new("files", None);

@@ -90,7 +90,7 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
     let page = StatusState::new(writer.cluster(), settings);
     // The samples of the file then replace the made-up ones as the present.
     overload::play(&after.objects, &writer.cluster(), &page);
-    file_sync::measure(&page, after.sampling.as_ref());
+    file_sync::measure(&page, after.proxied.clone(), after.sampling.as_ref());
     page.set_sample_traffic(traffic);
     if !args.once {
         rescue.record(&mut writer, &page);
@@ -131,8 +131,7 @@ async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
     let settings = Arc::new(settings_for_files(settings(Mode::Observe), &unpatched));
     let report = report(input, &unpatched, &settings);
     let page = StatusState::new(unpatched, settings);
-    file_sync::measure(&page, input.sampling.as_ref());
-    file_sync::add_signs(&page, &input.proxied, input.sampling.as_ref());
+    file_sync::measure(&page, input.proxied.clone(), input.sampling.as_ref());
     page.set_input_warnings(&input.warnings);
 
     let mut writer = load();

@@ -101,15 +101,27 @@ async fn without_hints_a_full_pod_is_a_hot_pod_and_missing_hints_are_a_problem()
 
 #[tokio::test]
 async fn the_leader_weighs_a_service_that_it_does_not_measure_by_its_cpu() {
+    weigh_cart_in("shop").await;
+}
+
+#[tokio::test]
+async fn the_leader_weighs_a_namespace_that_it_does_not_measure_by_its_cpu() {
+    weigh_cart_in("bank").await;
+}
+
+async fn weigh_cart_in(namespace: &str) {
     let api = cluster();
     add(&api, "shop/web", "Overlap", "load");
-    api.objects.put(Resource::Services, service("cart"));
+    api.objects
+        .put(Resource::Services, service("cart").in_namespace(namespace));
     let pods = endpoints(0, &ZONES).into_iter().enumerate();
     let pods: Vec<Value> = pods
         .map(|(number, it)| it.of_pod(format!("cart-{number}")))
         .collect();
-    api.objects
-        .put(Resource::EndpointSlices, slice("cart", "cart", &pods));
+    api.objects.put(
+        Resource::EndpointSlices,
+        slice("cart", "cart", &pods).in_namespace(namespace),
+    );
     let report = |cart: u32| {
         api.set_metrics(move |namespace| {
             let pod = |name: String, millicores: u32| {

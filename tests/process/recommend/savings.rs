@@ -355,3 +355,31 @@ fn a_forecast_is_what_the_plan_gains_once_the_work_is_done() {
         assert_eq!(after["savings"]["namespaces"], json!([]));
     }
 }
+
+#[test]
+fn more_pods_are_no_remedy_for_one_full_pod_among_idle_ones() {
+    let mut plain = Workload::new("shop/web", TWO_EACH, 480);
+    plain.pods[0].1 = 940;
+    let spread = with_overlap(plain.clone()).with_even_hints();
+    for web in [plain, spread.storing(EVEN_WEIGHTS, "spread=100")] {
+        let savings = recommend(&cluster(&[], &[web]), "")["savings"].take();
+        assert_figures(&savings, "/morePods/inZone", &[]);
+    }
+}
+
+#[test]
+fn hints_that_the_traffic_bypasses_have_no_past_saving() {
+    let figures = [(SHARE, "shop/web", CROSSING), (SHARE, "bank/web", CROSSING)];
+    let Some(prometheus) = start(&scraped("one", [1, 0], &figures)) else {
+        return;
+    };
+    let ingress = json!({
+        "apiVersion": "networking.k8s.io/v1",
+        "kind": "Ingress",
+        "metadata": {"name": "web", "namespace": "bank"},
+        "spec": {"defaultBackend": {"service": {"name": "web"}}},
+    });
+    let files = cluster(&[ingress], &[saving("shop/web"), saving("bank/web")]);
+    let savings = recommend(&files, &asking(&prometheus))["savings"].take();
+    assert_figures(&savings, "/past/inZone", &[("shop", CROSSING)]);
+}

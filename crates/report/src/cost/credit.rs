@@ -10,7 +10,6 @@ use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::settings::Settings;
 
 use super::complement;
-use crate::advice::output::DoubtReport;
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 
@@ -81,13 +80,7 @@ impl Credit {
 /// counts only the steps that the load has answered.
 fn gain(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
     let is_own = matches!(row.category, Category::Hinted | Category::Stripped);
-    if !is_own || row.is_preview() || row.drifted {
-        return None;
-    }
-    let has_no_effect = |it: &DoubtReport| {
-        it.is_about_bypass() || it.is_sign_of_bypass() || it.is_about_ignored_hints()
-    };
-    if row.doubts.iter().any(has_no_effect) {
+    if !is_own || row.is_preview() || row.drifted || row.may_ignore_hints() {
         return None;
     }
     let baseline = kubernetes_in_zone.or(row.without_hints.in_zone_share)?;

@@ -46,7 +46,7 @@ pub struct Survey<'a> {
     pub observer: Observer<'a>,
     /// The load and the CPU of the pods.
     pub loads: Loads<'a>,
-    /// The CPU that stands for the traffic of a Service; see [`service_cores`](crate::service_cores).
+    /// The [CPU](crate::service_cores) that stands for the traffic of a Service.
     pub cores: &'a dyn Fn(&str) -> Option<f64>,
     /// Whether the cluster has Ingresses or other routes that could not be read.
     pub lacks_routes: bool,

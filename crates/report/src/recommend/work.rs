@@ -7,12 +7,14 @@
 use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::store::routed::routed_endpoints;
+use zonewise_hints::cluster::usage::utilization::Utilization;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::{ReasonName, Skip};
 use zonewise_hints::settings::Mode;
 use zonewise_hints::trials::MIN_CHANGE;
+use zonewise_load::is_among_idle_pods;
 
 use super::overlap::OverlapTrial;
 use super::verdict::{Choice, WhyNoAction};
@@ -193,8 +195,24 @@ impl<'a> Candidate<'a> {
         Some(narrowed.unwrap_or(present.quality.in_zone))
     }
 
+    /// Whether one pod does far more than the others, as with few lasting connections.
+    fn has_pod_among_idle_ones(&self) -> bool {
+        let pods = self.survey.loads.cpu(self.name).pods;
+        let is_uneven = |it: Utilization| is_among_idle_pods(it.busiest, it.mean);
+        // If the hints explain the load, more pods in the busy zone do help.
+        let is_by_hints = self
+            .row
+            .measured
+            .as_ref()
+            .is_some_and(|it| it.weights.is_some());
+        pods.is_some_and(is_uneven) && !is_by_hints
+    }
+
     /// What the `work` adds to the share that is `reached` without it.
     fn gain(&self, work: Work, reached: f64) -> Option<Prospect> {
+        if work == Work::MorePods && self.has_pod_among_idle_ones() {
+            return None;
+        }
         // With enough pods in each zone, only a fixed spread sends traffic to other zones.
         let best = if work == Work::MorePods && self.snapshot.fixed_spread() == 0 {
             1.0

@@ -78,7 +78,6 @@ impl Survey<'_> {
             measurements.lacks_slice =
                 matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
         }
-        measurements.lacks_routes = self.lacks_routes;
         measurements.signs = self.signs(run.service, run.before.iter());
         measurements.objections = self.objections_by(run.service, &measurements.signs);
         measurements.clients = self.traffic.and_then(|it| it.clients(run.service));

@@ -16,6 +16,11 @@ impl ServiceRow {
         self.doubts.iter().find(|it| it.is_about_ignored_hints())
     }
 
+    /// Whether a caveat says that its traffic may not follow hints, so that they save nothing.
+    pub(crate) fn may_ignore_hints(&self) -> bool {
+        self.may_bypass_hints() || self.doubts.iter().any(DoubtReport::is_sign_of_bypass)
+    }
+
     /// Whether Auto hints a pod behind a node port only for other zones, so that some data planes drop external traffic.
     pub fn lends_a_pod(&self) -> bool {
         self.caveat(LENT_POD).is_some()

@@ -200,7 +200,7 @@ fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
         _ if run.net().is_some() && run.snapshot.invalid_mode().is_some() => {
             "zonewise.dev/mode is invalid, and the safety net ignores it."
         }
-        _ if advice.lacks_routes && row.category == Category::Hinted => {
+        _ if run.lacks_routes() && row.category == Category::Hinted => {
             "some Ingresses or routes can't be read. If one names the Service, its traffic may \
              bypass the hints."
         }

@@ -44,7 +44,8 @@ struct PodReport {
     cpu: Option<f64>,
 }
 
-/// What the pods of a group have in common. Sets have zone numbers. The fields are in the order of sorting.
+/// What the pods of a group have in common. Sets have zone numbers. The fields are in the
+/// order of sorting.
 #[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Role {
     is_unready: bool,

@@ -375,6 +375,10 @@ impl<'a> DryRun<'a> {
             && !self.snapshot.capacity().capacity.has_too_many_zones()
     }
 
+    pub fn lacks_routes(&self) -> bool {
+        self.survey.lacks_routes
+    }
+
     /// Whether endpoints are ready, but only in slices without a port number. kube-proxy ignores such slices.
     pub fn lacks_ports(&self) -> bool {
         let mut has_ready = false;

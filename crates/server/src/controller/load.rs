@@ -18,6 +18,7 @@ mod notices;
 mod probes;
 pub(crate) mod proposals;
 pub(crate) mod replay;
+mod sizes;
 pub(crate) mod store;
 mod summary;
 mod targets;
@@ -120,6 +121,7 @@ impl LoadLoop {
                 () = self.run_windows(&term) => {}
                 () = self.run_glances(&term) => {}
                 () = self.run_probes() => {}
+                () = self.run_sizes() => {}
             }
             // Another leader may change the weights meanwhile.
             self.proposals.clear();
@@ -309,6 +311,10 @@ impl LoadLoop {
             Some(Err(error)) => (Samples::default(), Some(error)),
             None => (Samples::default(), None),
         };
+        if has_source && error.is_none() {
+            let cores = service_cores(&self.cluster, services, &samples);
+            self.loads.set_cores(namespace, cores);
+        }
         let resources = self
             .add_resources(namespace, wanted, &mut samples, term)
             .await;
@@ -338,8 +344,6 @@ impl LoadLoop {
                 sample_length: samples.usual_length(),
             };
             self.loads.set_source_report(namespace.clone(), report);
-            let cores = service_cores(&self.cluster, services, &samples);
-            self.loads.set_cores(namespace, cores);
         }
     }
 

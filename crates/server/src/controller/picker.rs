@@ -123,7 +123,7 @@ impl Picker {
     /// Ends what the status API says about the picks.
     fn forget(&self) {
         if self.state.picking.load().summary.is_some() {
-            self.publish(Picking::default());
+            self.state.set_picking(&self.cluster, Picking::default());
         }
     }
 
@@ -171,7 +171,7 @@ impl Picker {
         let problem = summary.problem.as_ref().map(|it| format!("fails: {it}"));
         term.log.report(SUBJECT, problem);
         picking.summary = Some(summary);
-        self.publish(picking);
+        self.state.set_picking(&self.cluster, picking);
     }
 
     /// Proposes the changes that the `picking` calls for, and adds its reasons. Until each
@@ -245,24 +245,5 @@ impl Picker {
             is_withdrawn: false,
         };
         self.proposals.add(name.clone(), proposal);
-    }
-
-    /// Shows the `picking` to the status API, which builds the rows that it changes again.
-    fn publish(&self, picking: Picking) {
-        let new = Arc::new(picking);
-        let old = self.state.picking.swap(new.clone());
-        let affects_all = old.data_plane != new.data_plane
-            || old.platform != new.platform
-            || old.sightings.proxied != new.sightings.proxied;
-        for name in self.cluster.service_names() {
-            let [before, after] = [&old, &new].map(|picking| {
-                let pods = picking.sightings.pods.get(&name);
-                let signs = pods.map_or_default(|it| &*it.signs);
-                (picking.reasons.get(&name), signs)
-            });
-            if affects_all || before != after {
-                self.cluster.changes().note_advice(&name);
-            }
-        }
     }
 }

@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 use zonewise_client::status_api::summary::PickingSummary;
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
+use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::picks::Sightings;
 use zonewise_hints::planner::reason::Skip;
 
@@ -64,6 +65,25 @@ impl ControllerState {
 
     pub(super) fn set_failing(&self, failing: FailingSlices) {
         self.set(&self.failing, failing);
+    }
+
+    /// Shows the `picking` to the status API, which builds the rows that it changes again.
+    pub(crate) fn set_picking(&self, cluster: &Cluster, picking: Picking) {
+        let new = Arc::new(picking);
+        let old = self.picking.swap(new.clone());
+        let affects_all = old.data_plane != new.data_plane
+            || old.platform != new.platform
+            || old.sightings.proxied != new.sightings.proxied;
+        for name in cluster.service_names() {
+            let [before, after] = [&old, &new].map(|picking| {
+                let pods = picking.sightings.pods.get(&name);
+                let signs = pods.map_or_default(|it| &*it.signs);
+                (picking.reasons.get(&name), signs)
+            });
+            if affects_all || before != after {
+                cluster.changes().note_advice(&name);
+            }
+        }
     }
 
     fn set<T: PartialEq>(&self, field: &ArcSwap<T>, value: T) {

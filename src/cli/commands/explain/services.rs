@@ -16,7 +16,7 @@ use crate::cli::support::Failure;
 pub(super) struct ServiceArgs {
     #[command(flatten)]
     pub selection: SelectionArgs,
-    /// Show only Services whose verdict is a problem, such as a full pod, or missing or drifted hints
+    /// Show only Services whose verdict is a problem, such as a full pod or missing hints
     #[arg(long)]
     pub problems: bool,
     /// Order of the Services; defaults to problems in tables, and to name otherwise. busiest sorts by the planned load, and

@@ -40,8 +40,8 @@ pub(super) struct Loads {
     pub timelines: BTreeMap<Arc<str>, Box<Timeline>>,
     /// The newest reading of each pod, by Service.
     pods: BTreeMap<Arc<str>, Arc<PodReadings>>,
-    /// By namespace. Unlike the loads, they cover all Services of a namespace that is read.
-    cores: BTreeMap<Arc<str>, ServiceCores>,
+    /// By namespace. Unlike the loads, they cover all Services.
+    pub cores: BTreeMap<Arc<str>, ServiceCores>,
     /// How many helps this process has stored, in all its terms.
     pub helps: u64,
     /// How many rescues have begun while this process led.
@@ -210,6 +210,19 @@ impl LoadStore {
         loads.outdated.extend(changed.cloned());
         loads.cores.insert(namespace.into(), new);
         if !loads.outdated.is_empty() {
+            self.changed.notify_one();
+        }
+    }
+
+    /// Forgets the cores of all but these `namespaces`, each of which is given by its Services.
+    pub(crate) fn retain_cores(&self, namespaces: &[&[Arc<str>]]) {
+        let kept: BTreeSet<&str> = namespaces.iter().map(|it| split(&it[0]).0).collect();
+        let loads = &mut *self.loads();
+        for (_, gone) in loads
+            .cores
+            .extract_if(.., |name, _| !kept.contains(&**name))
+        {
+            loads.outdated.extend(gone.into_keys());
             self.changed.notify_one();
         }
     }
@@ -454,12 +467,6 @@ impl LoadStore {
 
         let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
         loads.namespaces.retain(|name, _| left.contains(&**name));
-        for (_, gone) in loads
-            .cores
-            .extract_if(.., |name, _| !left.contains(&**name))
-        {
-            loads.outdated.extend(gone.into_keys());
-        }
         if !loads.outdated.is_empty() {
             self.changed.notify_one();
         }
@@ -501,6 +508,7 @@ impl LoadStore {
     pub(super) fn clear(&self) {
         self.cpu.keep_only(std::iter::empty());
         self.retain(|_| false);
+        self.retain_cores(&[]);
         self.loads().timelines.clear();
         self.set_unavailable(None);
         self.set_failing(Vec::new());

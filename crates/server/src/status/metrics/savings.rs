@@ -16,21 +16,30 @@ use crate::status::index::{IndexedService, ServiceIndex};
 /// Bounds the series. The limit on rewrites gives an inherited Overlap about 200 Services.
 const MAX_SERVICES: usize = 500;
 
-type Figure = fn(Credit) -> Option<f64>;
+type Figure = fn(&IndexedService, Credit) -> Option<f64>;
 
 const FIGURES: [(&str, &str, Figure); 2] = [
     (
         SHARE,
         "Share of a Service's traffic that zonewise keeps in zone beyond Kubernetes' own routing, \
          for the 500 largest Services for which it is not 0. Absent on a follower",
-        |it| Some(it.in_zone),
+        |_, credit| Some(credit.in_zone),
     ),
     (
         DOLLARS,
         "The dollars a month for zonewise_service_saved_ratio, if the Service has bytes with a price",
-        |it| it.monthly_dollars.filter(|dollars| *dollars != 0.0),
+        dollars,
     ),
 ];
+
+/// Zero bytes save $0. Without that sample, a reader would price the time by later bytes.
+fn dollars(service: &IndexedService, credit: Credit) -> Option<f64> {
+    let traffic = service.rows.iter().find_map(|row| row.traffic.as_ref())?;
+    if traffic.price_per_gb == 0.0 {
+        return None;
+    }
+    credit.monthly_dollars
+}
 
 pub(super) fn encode(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -> fmt::Result {
     // An empty index would look like a time without savings.
@@ -54,7 +63,7 @@ pub(super) fn encode(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) 
     for (name, help, read) in FIGURES {
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
         for (service, credit) in &services {
-            if let Some(value) = read(*credit) {
+            if let Some(value) = read(service, *credit) {
                 let (namespace, name) = split(&service.name);
                 let labels = [("service_namespace", namespace), ("service_name", name)];
                 ConstGauge::new(value).encode(family.encode_family(&labels)?)?;

@@ -1,0 +1,58 @@
+//! Reads the CPU in the namespaces that the loop does not measure. The totals weigh each Service by
+//! its CPU, and would overstate the share in zone if they left out those without hints.
+
+use std::sync::Arc;
+
+use tokio::time::sleep;
+use zonewise_client::samples::source::Cause;
+use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::usage::samples::Samples;
+use zonewise_report::service_cores;
+
+use super::LoadLoop;
+
+/// No decision depends on these figures, so a namespace is read once in so many windows.
+const WINDOWS: usize = 10;
+
+impl LoadLoop {
+    /// Runs until the term ends. It reads nothing unless the loop reads the metrics API.
+    pub(super) async fn run_sizes(&self) {
+        for turn in (0..WINDOWS).cycle() {
+            sleep(self.window()).await;
+            let is_measuring = self.loads.read(|it| !it.namespaces.is_empty());
+            if !is_measuring || !self.source.reads_by_namespace() {
+                self.loads.retain_cores(&[]);
+                continue;
+            }
+            let names = self.cluster.service_names();
+            let namespaces = names.chunk_by(|one, other| split(one).0 == split(other).0);
+            let namespaces: Vec<_> = namespaces.collect();
+            self.loads.retain_cores(&namespaces);
+            self.read_sizes(&namespaces, turn).await;
+        }
+    }
+
+    /// Reads the new `namespaces`, and those whose `turn` it is. Each is given by its Services.
+    async fn read_sizes(&self, namespaces: &[&[Arc<str>]], turn: usize) {
+        for (number, services) in namespaces.iter().enumerate() {
+            let (namespace, _) = split(&services[0]);
+            let (is_measured, is_known) = self.loads.read(|it| {
+                (
+                    it.namespaces.contains_key(namespace),
+                    it.cores.contains_key(namespace),
+                )
+            });
+            if is_measured || (is_known && number % WINDOWS != turn) {
+                continue;
+            }
+            let samples = match self.source.read(Some(namespace)).await {
+                Ok(mut all) => all.remove(namespace).unwrap_or_default(),
+                Err(error) if error.cause == Cause::Forbidden => Samples::default(),
+                // A source that fails gets no further request in this window.
+                Err(_) => return,
+            };
+            let cores = service_cores(&self.cluster, services, &samples);
+            self.loads.set_cores(namespace, cores);
+        }
+    }
+}
